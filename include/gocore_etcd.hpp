@@ -22,7 +22,7 @@
 // different types, so pass handles of the C interface between them.
 //
 // Timeouts are durations or points in time (Timeout). If you compute a timeout, pass it as a point in time: a remaining
-// duration could be 0, which is the default of a call and often no limit.
+// duration could be 0, which is the default of a call and often no timeout.
 //
 // Handlers are any callable objects that can be moved. They run on threads of the library, or in Client::dispatch. If a
 // handler throws, the exception is logged, and the subscription continues. It is written to stderr instead if the log
@@ -30,7 +30,7 @@
 //
 // Threads, timeouts, fork, exit: see the first page of gocore_etcd.h.
 //
-// Each capability has a file of its own, which can also be included alone.
+// Each feature has a file of its own, which can also be included alone.
 #ifndef GOCORE_ETCD_HPP
 #define GOCORE_ETCD_HPP
 

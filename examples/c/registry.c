@@ -87,8 +87,8 @@ int main(int argc, char **argv)
     if (gocore_etcd_client_connect(&config, &client, &err) != GOCORE_ETCD_STATUS_OK)
         return failed(err);
     code = run(client, &ends);
-    /* This also deregisters. With the limit, the program ends in time while etcd is unavailable: 10 s after SIGTERM,
-     * containers are killed. Others then see the instance until its TTL is over. */
+    /* This also deregisters. With the timeout, the program exits in time while etcd is unavailable: 10 s after
+     * SIGTERM, containers are killed. Others then see the instance until its TTL expires. */
     if (gocore_etcd_client_close(client, 4000, &err) == GOCORE_ETCD_STATUS_OK)
         puts("deregistered");
     else

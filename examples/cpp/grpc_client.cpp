@@ -1,9 +1,9 @@
-// Calls a gRPC service, while its instances come, end and are killed.
+// Calls a gRPC service, while its instances start, exit and are killed.
 //
 //   c++ -std=c++17 grpc_client.cpp $(pkg-config --cflags --libs grpc++) -lgocore_etcd -o grpc_client
 //   ./grpc_client [ENDPOINT]...      (default: 127.0.0.1:2379)
 //
-// Start some `grpc_server`. It ends at SIGTERM.
+// Start some `grpc_server`. It exits at SIGTERM.
 
 #include <gocore_etcd.hpp>
 
@@ -30,7 +30,7 @@ public:
     grpc::Status greet(std::string &address)
     {
         grpc::Status status(grpc::StatusCode::UNAVAILABLE, "there is no instance");
-        // Only calls that may be repeated should be.
+        // Retry only idempotent calls.
         for (int attempts = 0; attempts < 3 && status.error_code() == grpc::StatusCode::UNAVAILABLE; ++attempts) {
             const auto instance = view_.pick();
             if (!instance)
@@ -65,7 +65,7 @@ private:
     }
 
     const etcd::ServiceView &view_;
-    /// A program that runs for long removes those whose address is no longer in the view.
+    /// A long-running program removes the stubs whose address is no longer in the view.
     std::map<std::string, std::unique_ptr<grpc::GenericStub>> stubs_;
 };
 

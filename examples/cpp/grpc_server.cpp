@@ -3,7 +3,7 @@
 //   c++ -std=c++17 grpc_server.cpp $(pkg-config --cflags --libs grpc++) -lgocore_etcd -o grpc_server
 //   ./grpc_server [ENDPOINT]...      (default: 127.0.0.1:2379)
 //
-// Run it several times. At SIGTERM it finishes what it has begun, and ends. A real service has classes that were
+// Run it several times. At SIGTERM it finishes the calls in progress, and exits. A real service has classes that were
 // generated from its .proto file; this one answers any call with the bytes that it got.
 
 #include <gocore_etcd.hpp>
@@ -52,7 +52,7 @@ try {
     const auto server = builder.BuildAndStart();
     const std::string address = "127.0.0.1:" + std::to_string(port);
 
-    // The port is open, so callers may come.
+    // The port is open, so the instance can be registered.
     etcd::Config config;
     config.endpoints.assign(argv + 1, argv + argc);
     if (config.endpoints.empty())

@@ -51,8 +51,8 @@ try {
         int signal;
         sigwait(&ends, &signal); // the program serves until then
     }
-    // This also deregisters. With the limit, the program ends in time while etcd is unavailable: 10 s after SIGTERM,
-    // containers are killed. Others then see the instance until its TTL is over.
+    // This also deregisters. With the timeout, the program exits in time while etcd is unavailable: 10 s after SIGTERM,
+    // containers are killed. Others then see the instance until its TTL expires.
     etcd::Error error;
     if (client.close(std::chrono::seconds(4), error))
         std::cout << "deregistered\n";

@@ -34,7 +34,7 @@ class Greeter:
                     greet: grpc.UnaryUnaryMultiCallable[bytes, bytes] = channel.unary_unary("/demo.Greeter/Greet")
                     return greet(name, timeout=5), instance.address
             except grpc.RpcError as error:
-                # Only calls that may be repeated should be.
+                # Retry only idempotent calls.
                 if error.code() is not grpc.StatusCode.UNAVAILABLE or attempts == MAX_ATTEMPTS:
                     raise
 

@@ -28,7 +28,7 @@ def main() -> None:
     server.add_generic_rpc_handlers([grpc.method_handlers_generic_handler("demo.Greeter", methods)])
     address = f"127.0.0.1:{server.add_insecure_port('127.0.0.1:0')}"
     server.start()
-    # The port is open, so callers may come.
+    # The port is open, so the instance can be registered.
     with Client(sys.argv[1:] or ["127.0.0.1:2379"]) as client:
         registration = client.register(Descriptor("greeter", address, address))
         print(f"serving at {address}", flush=True)

@@ -69,8 +69,7 @@ async fn call(service: &mut HealthClient<Channel>, endpoints: &Endpoints) -> Res
         attempts += 1;
         match service.check(HealthCheckRequest::default()).await {
             Ok(_) => return Ok(()),
-            // Only calls that may be repeated should be. Statuses of a lost connection have many codes, but always a
-            // source.
+            // Retry only idempotent calls. Statuses of a lost connection have many codes, but always a source.
             Err(status) if is_lost(&status) && attempts < 3 => endpoints.refresh().await,
             Err(status) => return Err(status),
         }

@@ -1,7 +1,7 @@
 # find_package(gocore_etcd @VERSION@ REQUIRED)
 # target_link_libraries(program PRIVATE gocore_etcd::gocore_etcd)         or gocore_etcd::static
 #
-# Where this file lies says where the rest is: the installation may be moved as a whole.
+# All paths are relative to this file, so the installation may be moved as a whole.
 get_filename_component(_gocore_etcd_libraries "${CMAKE_CURRENT_LIST_DIR}/../.." ABSOLUTE)
 get_filename_component(_gocore_etcd_headers "${_gocore_etcd_libraries}/@PREFIX@/include" ABSOLUTE)
 if(NOT EXISTS "${_gocore_etcd_headers}/gocore_etcd.h")

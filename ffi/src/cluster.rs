@@ -18,8 +18,8 @@ use crate::common::callback::completion::begin;
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, enter};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::common::out::{Out, Plain};
-use crate::common::request::{Request, ready};
+use crate::common::out::{Out, OutValue};
+use crate::common::request::{Request, async_call};
 use crate::common::subscription::{gocore_etcd_done_callback, gocore_etcd_user_free};
 
 /// Receives the result of gocore_etcd_cluster_members_async or gocore_etcd_cluster_status_async. With another status
@@ -43,13 +43,13 @@ fn request<T, F: Future<Output = Result<T>> + Send>(
     op: &'static str,
     client: &ClientShared,
     timeout_ms: i64,
-    ask: impl FnOnce(Cluster) -> F + Send + 'static,
+    send: impl FnOnce(Cluster) -> F + Send + 'static,
 ) -> Result<Request<T>> {
     let mut cluster = client.client.cluster();
     if let Some(timeout) = parse_timeout(op, timeout_ms)?.for_request() {
         cluster = cluster.with_timeout(timeout);
     }
-    Ok(Box::pin(async move { ask(cluster).await.map_err(|error| renamed(error, op)) }))
+    Ok(Box::pin(async move { send(cluster).await.map_err(|error| renamed(error, op)) }))
 }
 
 async fn members(cluster: Cluster) -> Result<gocore_etcd_member_listing> {
@@ -116,7 +116,7 @@ pub extern "C" fn gocore_etcd_cluster_members_async(
     begin("cluster.members_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let work = request(op, &client, timeout_ms, members)?;
-        ready(op, client, work)
+        async_call(op, client, work)
     })
 }
 
@@ -170,7 +170,7 @@ pub extern "C" fn gocore_etcd_cluster_status_async(
     begin("cluster.status_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let work = request(op, &client, timeout_ms, status)?;
-        ready(op, client, work)
+        async_call(op, client, work)
     })
 }
 
@@ -190,7 +190,7 @@ pub extern "C" fn gocore_etcd_cluster_revision(
 ) -> gocore_etcd_status {
     let op = "cluster.revision";
     enter(op, err, || {
-        let out = Plain::new(revision);
+        let out = OutValue::new(revision);
         if revision.is_null() {
             return Err(invalid(op, "revision", "must not be NULL"));
         }
@@ -222,7 +222,7 @@ pub extern "C" fn gocore_etcd_cluster_revision_async(
     begin("cluster.revision_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let work = request(op, &client, timeout_ms, current_revision)?;
-        ready(op, client, work)
+        async_call(op, client, work)
     })
 }
 
@@ -272,6 +272,6 @@ pub extern "C" fn gocore_etcd_cluster_compact_async(
     begin("cluster.compact_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let work = compact(op, &client, revision, timeout_ms)?;
-        ready(op, client, work)
+        async_call(op, client, work)
     })
 }

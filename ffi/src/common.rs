@@ -1,4 +1,4 @@
-//! What all capabilities share. It uses none of them.
+//! What all other modules share. It uses none of them.
 //!
 //! - [`version`], [`error`], [`cancel`], [`subscription`], [`log`]: sections of the header
 //! - `args`: checks the arguments that C passes and converts them to Rust types
@@ -8,7 +8,7 @@
 //! - `background`: the runtime behind a handle, where its callbacks run, and what closing waits for
 //! - `callback`: completions and subscriptions
 //! - `client_shared`, `request`: the client behind a handle, and a request with it
-//! - [`held`]: what is held until it is released or lost
+//! - [`held`]: locks, leaderships, leases and other objects that are held until they are released or lost
 
 pub(crate) mod args;
 pub(crate) mod background;

@@ -15,7 +15,7 @@ use gocore_etcd_core::{Descriptor, Result};
 use crate::common::args::{Input, array, getter, input, string};
 use crate::common::entry_point::{OK, enter};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::common::out::{self, BorrowedString, Out, Plain};
+use crate::common::out::{self, BorrowedString, Out, OutValue};
 
 /// One entry of an instance's metadata.
 #[derive(Clone, Copy)]
@@ -128,13 +128,13 @@ pub extern "C" fn gocore_etcd_instance_new(
 }
 
 /// Returns one of the strings and writes its length to `len`.
-fn borrowed(
+fn string_field(
     instance: *const gocore_etcd_instance,
     len: *mut usize,
-    of: impl FnOnce(&Content) -> Option<&BorrowedString>,
+    select: impl FnOnce(&Content) -> Option<&BorrowedString>,
 ) -> *const c_char {
-    let len = Plain::new(len);
-    getter(instance, ptr::null(), |instance| of(&instance.0).map_or(ptr::null(), |text| text.borrowed(&len)))
+    let len = OutValue::new(len);
+    getter(instance, ptr::null(), |instance| select(&instance.0).map_or(ptr::null(), |text| text.as_ptr_and_len(&len)))
 }
 
 /// The name of the service. `*len` (which may be NULL) is its length.
@@ -143,7 +143,7 @@ fn borrowed(
 /// another program has written them. NULL and 0 if `instance` is NULL. Threads: any. Errors: none. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_instance_name(instance: *const gocore_etcd_instance, len: *mut usize) -> *const c_char {
-    borrowed(instance, len, |found| Some(&found.name))
+    string_field(instance, len, |found| Some(&found.name))
 }
 
 /// The id of the instance within the service. `*len` (which may be NULL) is its length.
@@ -151,7 +151,7 @@ pub extern "C" fn gocore_etcd_instance_name(instance: *const gocore_etcd_instanc
 /// Ownership: as for gocore_etcd_instance_name. Threads: any. Errors: none. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_instance_id(instance: *const gocore_etcd_instance, len: *mut usize) -> *const c_char {
-    borrowed(instance, len, |found| Some(&found.id))
+    string_field(instance, len, |found| Some(&found.id))
 }
 
 /// Where the instance can be reached, usually "host:port". `*len` (which may be NULL) is its length.
@@ -162,7 +162,7 @@ pub extern "C" fn gocore_etcd_instance_address(
     instance: *const gocore_etcd_instance,
     len: *mut usize,
 ) -> *const c_char {
-    borrowed(instance, len, |found| Some(&found.address))
+    string_field(instance, len, |found| Some(&found.address))
 }
 
 /// The value of the metadata entry `key`, or NULL if there is none. `*len` (which may be NULL) is its length.
@@ -174,7 +174,7 @@ pub extern "C" fn gocore_etcd_instance_metadata(
     key: *const c_char,
     len: *mut usize,
 ) -> *const c_char {
-    borrowed(instance, len, |found| {
+    string_field(instance, len, |found| {
         // A `key` that is not UTF-8 matches no entry.
         let key = string("instance.metadata", "key", key).ok()?;
         let at = found.metadata.binary_search_by(|(name, _)| name.as_bytes().cmp(key.as_bytes())).ok()?;
@@ -200,7 +200,7 @@ pub extern "C" fn gocore_etcd_instance_metadata_key(
     index: usize,
     len: *mut usize,
 ) -> *const c_char {
-    borrowed(instance, len, |found| found.metadata.get(index).map(|(key, _)| key))
+    string_field(instance, len, |found| found.metadata.get(index).map(|(key, _)| key))
 }
 
 /// The value of the metadata entry at `index`, or NULL beyond the last. `*len` (which may be NULL) is its length.
@@ -212,7 +212,7 @@ pub extern "C" fn gocore_etcd_instance_metadata_value(
     index: usize,
     len: *mut usize,
 ) -> *const c_char {
-    borrowed(instance, len, |found| found.metadata.get(index).map(|(_, value)| value))
+    string_field(instance, len, |found| found.metadata.get(index).map(|(_, value)| value))
 }
 
 /// A second handle of the same instance, for callers that want to keep it longer than the callback or the listing. The

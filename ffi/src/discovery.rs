@@ -21,7 +21,7 @@ use gocore_etcd_core::bridge::{CancelToken, checked_discover, checked_services};
 
 use crate::client::gocore_etcd_client;
 use crate::common::args::{handle, parse_timeout, string};
-use crate::common::callback::completion::{Ready, begin};
+use crate::common::callback::completion::{AsyncCall, begin};
 use crate::common::callback::stream::{listen, subscribe};
 use crate::common::entry_point::{OK, enter};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
@@ -34,7 +34,7 @@ use crate::discovery::listing::{gocore_etcd_instance_listing, gocore_etcd_servic
 /// instances, which is GOCORE_ETCD_STATUS_OK too.
 ///
 /// `name` is below the client's prefix. Surrounding slashes are trimmed, inner ones kept. An instance whose process
-/// has died is listed until its TTL is over. An entry that cannot be read does not hide the others; the listing reports
+/// has died is listed until its TTL expires. An entry that cannot be read does not hide the others; the listing reports
 /// it.
 ///
 /// `timeout_ms`: 0 is the client's request timeout, which is also the maximum for each request. Cost: one request for
@@ -56,8 +56,8 @@ pub extern "C" fn gocore_etcd_discovery_discover(
         let client = handle(op, "client", client)?;
         let name = string(op, "name", name)?.to_owned();
         let timeout = parse_timeout(op, timeout_ms)?;
-        let asking = client.client.clone();
-        out.give(client.wait(op, timeout, async move { asking.discover(&name).await })?.into());
+        let requester = client.client.clone();
+        out.give(client.wait(op, timeout, async move { requester.discover(&name).await })?.into());
         Ok(OK)
     })
 }
@@ -98,13 +98,13 @@ pub extern "C" fn gocore_etcd_discovery_discover_async(
         let wait = (parse_timeout(op, timeout_ms)?, CancelToken::new());
         let work = checked_discover(&client.client, name)?;
         let key = client.client.key(["services", name]);
-        Ok(Ready {
+        Ok(AsyncCall {
             owner: client,
             wait,
             key,
             writes: false,
             work,
-            make: |found, _| gocore_etcd_instance_listing::from(found),
+            convert: |found, _| gocore_etcd_instance_listing::from(found),
         })
     })
 }
@@ -130,8 +130,8 @@ pub extern "C" fn gocore_etcd_discovery_services(
         let out = Out::new(op, "services", services)?;
         let client = handle(op, "client", client)?;
         let timeout = parse_timeout(op, timeout_ms)?;
-        let asking = client.client.clone();
-        out.give(client.wait(op, timeout, async move { asking.services().await })?.into());
+        let requester = client.client.clone();
+        out.give(client.wait(op, timeout, async move { requester.services().await })?.into());
         Ok(OK)
     })
 }
@@ -169,13 +169,13 @@ pub extern "C" fn gocore_etcd_discovery_services_async(
         let wait = (parse_timeout(op, timeout_ms)?, CancelToken::new());
         let work = checked_services(&client.client)?;
         let key = client.client.key(["services"]);
-        Ok(Ready {
+        Ok(AsyncCall {
             owner: client,
             wait,
             key,
             writes: false,
             work,
-            make: |names, _| gocore_etcd_service_listing::from(names),
+            convert: |names, _| gocore_etcd_service_listing::from(names),
         })
     })
 }

@@ -29,7 +29,7 @@ use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, enter};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::held::HeldShared;
-use crate::common::out::{Out, Plain};
+use crate::common::out::{Out, OutValue};
 use crate::common::request::Request;
 use crate::kv::entry::{gocore_etcd_kv_entry, gocore_etcd_kv_listing};
 use crate::kv::range::{RangeUsage, gocore_etcd_range_options};
@@ -97,11 +97,11 @@ impl Put {
     }
 
     /// Writes a key if the lock or leadership is still held when etcd applies the write.
-    pub(crate) fn guarded<T: Owned>(
+    pub(crate) fn write_guarded<T: Owned>(
         self,
         op: &'static str,
         shared: &Arc<HeldShared<T>>,
-        revision: &Plain<i64>,
+        revision: &OutValue<i64>,
     ) -> Result<gocore_etcd_status> {
         let (writer, options) = (shared.clone(), PutOptions { lease: self.lease, timeout: self.timeout.for_request() });
         let write = async move { writer.held.put(self.key, self.value, options).await };
@@ -113,7 +113,7 @@ impl Put {
 }
 
 /// Returns a `Kv` whose requests use `timeout` as their timeout.
-pub(crate) fn timed(client: &ClientShared, timeout: Timeout) -> Kv {
+pub(crate) fn kv_with_timeout(client: &ClientShared, timeout: Timeout) -> Kv {
     let kv = client.client.kv();
     match timeout.for_request() {
         Some(timeout) => kv.with_timeout(timeout),
@@ -125,10 +125,10 @@ pub(crate) fn request<T, F: Future<Output = Result<T>> + Send>(
     op: &'static str,
     client: &ClientShared,
     timeout: Timeout,
-    ask: impl FnOnce(Kv) -> F + Send + 'static,
+    send: impl FnOnce(Kv) -> F + Send + 'static,
 ) -> Request<T> {
-    let kv = timed(client, timeout);
-    Box::pin(async move { ask(kv).await.map_err(|error| renamed(error, op)) })
+    let kv = kv_with_timeout(client, timeout);
+    Box::pin(async move { send(kv).await.map_err(|error| renamed(error, op)) })
 }
 
 /// The range for reading one key with these options. None if they are the default, so that the get can be batched with
@@ -284,7 +284,7 @@ pub extern "C" fn gocore_etcd_kv_put(
 ) -> gocore_etcd_status {
     let op = "kv.put";
     enter(op, err, || {
-        let out = Plain::new(revision);
+        let out = OutValue::new(revision);
         let client = handle(op, "client", client)?;
         let written = put(op, &client, Put::read(op, (key, key_len), (value, value_len), options, timeout_ms)?);
         out.put(client.wait(op, Timeout::Never, written)?);
@@ -312,7 +312,7 @@ pub extern "C" fn gocore_etcd_kv_delete(
 ) -> gocore_etcd_status {
     let op = "kv.delete";
     enter(op, err, || {
-        let out = Plain::new(deleted);
+        let out = OutValue::new(deleted);
         let client = handle(op, "client", client)?;
         let gone = delete(op, &client, (key, key_len), options, timeout_ms)?;
         out.put(client.wait(op, Timeout::Never, gone)?);

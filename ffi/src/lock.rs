@@ -33,7 +33,7 @@ use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::held::loss;
 use crate::common::held::owned::{self, gocore_etcd_lock, read_once};
 use crate::common::held::{self};
-use crate::common::out::{self, Out, Plain};
+use crate::common::out::{self, Out, OutValue};
 use crate::common::request::Request;
 use crate::kv::{Put, gocore_etcd_put_options};
 
@@ -276,10 +276,10 @@ pub extern "C" fn gocore_etcd_lock_put(
 ) -> gocore_etcd_status {
     let op = "lock.put";
     enter(op, err, || {
-        let out = Plain::new(revision);
+        let out = OutValue::new(revision);
         let lock = handle(op, "lock", lock)?;
         let put = Put::read(op, (key, key_len), (value, value_len), options, timeout_ms)?;
-        put.guarded(op, &lock, &out)
+        put.write_guarded(op, &lock, &out)
     })
 }
 

@@ -18,7 +18,7 @@ use gocore_etcd_core::{Descriptor, HealthCheck, RegisterOptions, Registration, R
 
 use crate::client::gocore_etcd_client;
 use crate::common::args::{Input, flag, handle, input, milliseconds, must_be_zero, parse_timeout};
-use crate::common::callback::completion::{Ready, begin};
+use crate::common::callback::completion::{AsyncCall, begin};
 use crate::common::callback::stream::subscribe;
 use crate::common::callback::user_data::UserData;
 use crate::common::client_shared::ClientShared;
@@ -93,7 +93,7 @@ struct Options {
 }
 
 /// A registration whose arguments are checked.
-struct Prepared<W> {
+struct PreparedRegistration<W> {
     key: String,
     work: W,
     check: Option<CheckCallbacks>,
@@ -112,7 +112,7 @@ impl Options {
         client: &ClientShared,
         descriptor: *const gocore_etcd_descriptor,
         timeout_ms: i64,
-    ) -> Result<Prepared<impl Future<Output = Result<Registration>> + Send + 'static + use<>>> {
+    ) -> Result<PreparedRegistration<impl Future<Output = Result<Registration>> + Send + 'static + use<>>> {
         let descriptor: Descriptor = descriptor::read(op, descriptor)?;
         // The core enforces the timeout itself, and then removes what it may have written.
         let mut options = RegisterOptions { exclusive: false, timeout: parse_timeout(op, timeout_ms)?.for_request() };
@@ -159,7 +159,7 @@ impl Options {
             };
             subscribe(op, client, requests, self.check_user, call, keep)?;
         }
-        Ok(Prepared { key, work, check })
+        Ok(PreparedRegistration { key, work, check })
     }
 }
 
@@ -204,7 +204,7 @@ pub extern "C" fn gocore_etcd_registry_register(
         let options = Options::read(op, options);
         let out = Out::new(op, "registration", registration)?;
         let client = handle(op, "client", client)?;
-        let Prepared { work, check, .. } = options?.prepare(op, &client, descriptor, timeout_ms)?;
+        let PreparedRegistration { work, check, .. } = options?.prepare(op, &client, descriptor, timeout_ms)?;
         let registered = client.wait(op, Timeout::Never, work).inspect_err(|_| {
             // The check may use local variables of the caller. If it hangs, `check_user_free` reports its end.
             drop(check.as_ref().map(|check| check.0.cancel_wait(op, Timeout::After(CHECK_END_TIMEOUT))));
@@ -251,8 +251,8 @@ pub extern "C" fn gocore_etcd_registry_register_async(
     let options = Options::read(op, options);
     begin(op, callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
-        let Prepared { key, work, check } = options?.prepare(op, &client, descriptor, timeout_ms)?;
-        let make = |registration, client| gocore_etcd_registration::new(registration, client, check);
-        Ok(Ready { owner: client, wait: (Timeout::Never, CancelToken::new()), key, writes: false, work, make })
+        let PreparedRegistration { key, work, check } = options?.prepare(op, &client, descriptor, timeout_ms)?;
+        let convert = |registration, client| gocore_etcd_registration::new(registration, client, check);
+        Ok(AsyncCall { owner: client, wait: (Timeout::Never, CancelToken::new()), key, writes: false, work, convert })
     })
 }

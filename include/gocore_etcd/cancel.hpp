@@ -27,7 +27,7 @@ inline const gocore_etcd_cancel_token *handle_of(const CancelToken *token) noexc
 }
 
 /// The timeout for a C function that waits for others. A single try has none: it is set in the options.
-template <typename Options> int64_t wait_of(const Options &given, const Timeout &timeout) noexcept
+template <typename Options> int64_t wait_ms(const Options &given, const Timeout &timeout) noexcept
 {
     return given.once != 0 ? 0 : timeout.for_wait();
 }

@@ -58,7 +58,7 @@ public:
     /// The leadership while it leads. Resigning it ends the candidacy; destroying it does not.
     std::optional<Leadership> leadership() const noexcept
     {
-        return detail::taken_as<Leadership>(gocore_etcd_candidacy_leadership(handle_.get()));
+        return detail::adopt<Leadership>(gocore_etcd_candidacy_leadership(handle_.get()));
     }
     /// Ends the candidacy: releases the leadership, or leaves the queue. False on an error.
     bool resign(Timeout timeout, Error &error) const noexcept

@@ -38,7 +38,7 @@ inline void end(gocore_etcd_client *client) noexcept
 /// A client of an etcd cluster. The destructor closes it, within one timeout: what is left of that of the last `close`,
 /// else Config::close_timeout, else `close_limit`. With Config::dispatch the destructor also runs all remaining
 /// handlers, and none runs afterwards; inside a handler it leaves them to threads of the library. Each base class has
-/// the functions of one capability and is described in the file of that capability.
+/// the functions of one feature, such as locks, and is described in the file of that feature.
 class [[nodiscard]] Client : public WithKv<Client>,
                              public WithLeases<Client>,
                              public WithCluster<Client>,
@@ -77,7 +77,7 @@ public:
             const detail::PlainConfig plain(config, options, error);
             if (!error)
                 gocore_etcd_client_connect(plain.get(), &client, detail::Slot(error));
-            return detail::taken_as<Client>(client);
+            return detail::adopt<Client>(client);
         });
     }
 
@@ -87,14 +87,14 @@ public:
     /// error.
     std::string key(const std::vector<std::string> &parts, Error &error) const noexcept
     {
-        return joined(gocore_etcd_client_key, parts, error);
+        return join_parts(gocore_etcd_client_key, parts, error);
     }
     /// The range of all keys below the key that `key` builds from the same parts, without that key itself: for `user/1`
     /// the keys below `user/1/`, but none of `user/10`. On an error it is the range of an empty key, which every call
     /// refuses.
     Range below(const std::vector<std::string> &parts, Error &error) const noexcept
     {
-        Range range(joined(gocore_etcd_client_below, parts, error));
+        Range range(join_parts(gocore_etcd_client_below, parts, error));
         range.scope = error ? Scope::key : Scope::prefix;
         return range;
     }
@@ -204,7 +204,7 @@ private:
     }
     /// Builds a string from parts with the C function `join`.
     template <typename Join>
-    std::string joined(Join &&join, const std::vector<std::string> &parts, Error &error) const noexcept
+    std::string join_parts(Join &&join, const std::vector<std::string> &parts, Error &error) const noexcept
     {
         return detail::catch_oom(error, [&] {
             std::vector<const char *> given;

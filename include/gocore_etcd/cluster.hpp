@@ -24,7 +24,7 @@ public:
             gocore_etcd_member_listing *result = nullptr;
             gocore_etcd_cluster_members(client_, timeout.for_request(), &result, detail::Slot(error));
             const detail::Handle<gocore_etcd_member_listing, gocore_etcd_member_listing_free> owned(result);
-            return detail::copied_members(owned.get());
+            return detail::copy_members(owned.get());
         });
     }
     template <typename Handler>
@@ -34,7 +34,7 @@ public:
             return gocore_etcd_cluster_members_async(client_, timeout.for_request(), callback..., detail::Slot(error));
         };
         return detail::copy_async<std::vector<Member>, gocore_etcd_member_listing, gocore_etcd_member_listing_free,
-                                 detail::copied_members>(std::forward<Handler>(handler), error, start);
+                                 detail::copy_members>(std::forward<Handler>(handler), error, start);
     }
     /// The status of each member, sorted by name. Works without a quorum. The members are asked at the client's
     /// endpoints and at the URLs that they advertise. One that does not answer has an `error`; the call waits for it
@@ -45,7 +45,7 @@ public:
             gocore_etcd_member_listing *result = nullptr;
             gocore_etcd_cluster_status(client_, timeout.for_request(), &result, detail::Slot(error));
             const detail::Handle<gocore_etcd_member_listing, gocore_etcd_member_listing_free> owned(result);
-            return detail::copied_status(owned.get());
+            return detail::copy_status(owned.get());
         });
     }
     template <typename Handler>
@@ -55,7 +55,7 @@ public:
             return gocore_etcd_cluster_status_async(client_, timeout.for_request(), callback..., detail::Slot(error));
         };
         return detail::copy_async<std::vector<MemberStatus>, gocore_etcd_member_listing,
-                                 gocore_etcd_member_listing_free, detail::copied_status>(
+                                 gocore_etcd_member_listing_free, detail::copy_status>(
             std::forward<Handler>(handler), error, start);
     }
     /// The current revision of the store. 0 on an error.

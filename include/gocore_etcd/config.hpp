@@ -31,7 +31,7 @@ struct Config {
     /// unavailable. Problems that only the server can detect, such as a wrong password, are reported by later calls and
     /// in the log.
     bool lazy = false;
-    /// How long closing the client may take if `close` has no limit. Zero is the default.
+    /// How long closing the client may take if `close` has no timeout. Zero is the default.
     std::chrono::duration<int32_t, std::milli> close_timeout{0};
 };
 
@@ -49,9 +49,9 @@ struct ConnectOptions {
 namespace detail {
 
 /// A string for C. An empty string means that there is none, and becomes NULL.
-inline const char *optional_text(const std::string &given, const char *refusal, Error &error) noexcept
+inline const char *optional_text(const std::string &given, const char *message, Error &error) noexcept
 {
-    return given.empty() ? nullptr : text(given, refusal, error);
+    return given.empty() ? nullptr : text(given, message, error);
 }
 
 /// A Config as a C struct. It borrows the strings, and sets `error` if one of them contains NUL.
@@ -62,9 +62,9 @@ public:
         plain_.cache_dir = optional_text(options.cache_dir, "invalid argument: cache_dir: must not contain NUL", error);
         plain_.password_file =
             optional_text(options.password_file, "invalid argument: password_file: must not contain NUL", error);
-        const char *const refusal = "invalid argument: metric_labels: must not contain NUL";
+        const char *const message = "invalid argument: metric_labels: must not contain NUL";
         for (const auto &label : options.metric_labels)
-            labels_.push_back({text(label.first, refusal, error), text(label.second, refusal, error)});
+            labels_.push_back({text(label.first, message, error), text(label.second, message, error)});
         plain_.metric_labels = labels_.data();
         plain_.metric_labels_len = labels_.size();
         for (const std::string &endpoint : config.endpoints)

@@ -37,9 +37,9 @@ namespace detail {
 using CustomData = UserData<std::shared_ptr<CustomSource>>;
 
 /// Runs `call(Error &)`. Returns the status for C, and writes the reason.
-template <typename Call> int32_t answered(const char *name, char *why, size_t why_len, Call &&call) noexcept
+template <typename Call> int32_t run_custom(const char *name, char *why, size_t why_len, Call &&call) noexcept
 {
-    const Error result = caught(GOCORE_ETCD_STATUS_UNAVAILABLE, name, [&] {
+    const Error result = catch_as_error(GOCORE_ETCD_STATUS_UNAVAILABLE, name, [&] {
         Error failure;
 #if GOCORE_ETCD_HAS_EXCEPTIONS
         try {
@@ -58,7 +58,7 @@ template <typename Call> int32_t answered(const char *name, char *why, size_t wh
 
 inline int32_t load_custom(void *data, gocore_etcd_config_draft *draft, char *why, size_t why_len) noexcept
 {
-    return answered("load", why, why_len, [&](Error &failure) {
+    return run_custom("load", why, why_len, [&](Error &failure) {
         const std::string json = CustomData::of(data)->load(failure);
         if (!failure && json.find('\0') != std::string::npos)
             failure = Error(GOCORE_ETCD_STATUS_MALFORMED, "the document contains NUL");
@@ -69,7 +69,7 @@ inline int32_t load_custom(void *data, gocore_etcd_config_draft *draft, char *wh
 
 inline int32_t save_custom(void *data, const char *json, char *why, size_t why_len) noexcept
 {
-    return answered("save", why, why_len, [&](Error &failure) { CustomData::of(data)->save(json, failure); });
+    return run_custom("save", why, why_len, [&](Error &failure) { CustomData::of(data)->save(json, failure); });
 }
 
 /// Returns NULL on an error.

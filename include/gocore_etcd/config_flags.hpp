@@ -35,10 +35,10 @@ inline Arguments parse_args(gocore_etcd_config_manager *manager, int argc, const
                             const std::vector<Flag> &flags, Error &error) noexcept
 {
     return catch_oom(error, [&] {
-        const char *refusal = "invalid argument: flags: must not contain NUL";
+        const char *message = "invalid argument: flags: must not contain NUL";
         std::vector<gocore_etcd_config_flag> plain;
         for (const Flag &flag : flags)
-            plain.push_back({text(flag.path, refusal, error), text(flag.description, refusal, error), flag.secret, 0});
+            plain.push_back({text(flag.path, message, error), text(flag.description, message, error), flag.secret, 0});
         // C changes the array, but not the strings.
         std::vector<char *> args;
         for (int n = 0; argv != nullptr && n < argc; ++n)

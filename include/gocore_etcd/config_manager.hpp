@@ -101,7 +101,7 @@ template <typename Change> struct Changer {
     /// An empty string changes nothing.
     void operator()(const char *json, gocore_etcd_config_draft *draft) noexcept
     {
-        failure = caught(GOCORE_ETCD_STATUS_INVALID_ARGUMENT, "config.update: invalid argument: change", [&] {
+        failure = catch_as_error(GOCORE_ETCD_STATUS_INVALID_ARGUMENT, "config.update: invalid argument: change", [&] {
             const std::string changed = change(view(json));
             Error error;
             if (!changed.empty() && json_text(changed, error) != nullptr)
@@ -120,9 +120,9 @@ template <typename Change, typename Handler> struct AsyncUpdate {
 };
 
 /// Runs a change handler. An exception is logged, and becomes an error of the manager.
-template <typename Call> void applied(Call &&call) noexcept
+template <typename Call> void run_change_handler(Call &&call) noexcept
 {
-    const Error failure = caught(GOCORE_ETCD_STATUS_INTERNAL, "a handler", [&] { return call(), Error(); });
+    const Error failure = catch_as_error(GOCORE_ETCD_STATUS_INTERNAL, "a handler", [&] { return call(), Error(); });
     if (!failure)
         return;
     if (!gocore_etcd_log_write(GOCORE_ETCD_LOG_ERROR, failure.what()))
@@ -133,7 +133,7 @@ template <typename Call> void applied(Call &&call) noexcept
 using Validate = std::function<std::string(std::string_view json)>;
 
 /// Runs a validator. If it throws, the configuration is refused, and the exception's message is the reason.
-inline bool validated(const Validate &validate, const char *json, char *why, size_t why_len) noexcept
+inline bool run_validator(const Validate &validate, const char *json, char *why, size_t why_len) noexcept
 {
     bool accepted = false;
     const auto refuse = [&](const char *reason) { std::snprintf(why, why_len, "%s", reason); };
@@ -171,7 +171,7 @@ public:
             return false;
         }
         const bool was_inside = std::exchange(is_inside, true);
-        const bool accepted = validated(*running, json, why, why_len);
+        const bool accepted = run_validator(*running, json, why, why_len);
         is_inside = was_inside;
         const std::lock_guard<std::mutex> locked(mutex_);
         running.reset();
@@ -238,7 +238,7 @@ public:
                 return std::optional<ConfigManager>();
             if (!settings.validate) {
                 gocore_etcd_config_manager_new(plain.get(), nullptr, nullptr, nullptr, &manager, detail::Slot(error));
-                return detail::taken_as<ConfigManager>(manager);
+                return detail::adopt<ConfigManager>(manager);
             }
             using Shared = std::shared_ptr<detail::Validator>;
             using Data = detail::UserData<Shared>;
@@ -250,10 +250,10 @@ public:
             std::shared_ptr<void> closes(nullptr, [validator](void *) { validator->close(); });
             gocore_etcd_config_manager_new(plain.get(), callback, Data::make(Shared(validator)), Data::free, &manager,
                                            detail::Slot(error));
-            std::optional<ConfigManager> made = detail::taken_as<ConfigManager>(manager);
-            if (made)
-                made->closes_validator_ = std::move(closes);
-            return made;
+            std::optional<ConfigManager> created = detail::adopt<ConfigManager>(manager);
+            if (created)
+                created->closes_validator_ = std::move(closes);
+            return created;
         });
     }
 
@@ -363,7 +363,7 @@ public:
         });
     }
     /// Ends the watch and waits for a running validator, except inside a handler. False if the validator still runs
-    /// after `timeout` (zero: no limit).
+    /// after `timeout` (zero: no timeout).
     bool stop_watch(Timeout timeout, Error &error) const noexcept
     {
         return gocore_etcd_config_manager_stop_watch(handle_.get(), timeout.for_wait(), detail::Slot(error)) ==
@@ -390,10 +390,10 @@ public:
         using Data = detail::UserData<Handler>;
         const gocore_etcd_config_manager_change_callback callback = [](void *data, const char *old_json,
                                                                        const char *new_json) {
-            detail::applied([&] { Data::of(data)(detail::view(old_json), detail::view(new_json)); });
+            detail::run_change_handler([&] { Data::of(data)(detail::view(old_json), detail::view(new_json)); });
         };
-        return detail::subscribed(std::forward<Handler>(handler), error, [&](auto... given) {
-            gocore_etcd_config_manager_on_change(handle_.get(), callback, given..., detail::Slot(error));
+        return detail::subscribe(std::forward<Handler>(handler), error, [&](auto... args) {
+            gocore_etcd_config_manager_on_change(handle_.get(), callback, args..., detail::Slot(error));
         });
     }
     /// Runs `handler(const Error &)` with each error that occurs while the configuration is watched. The active
@@ -405,8 +405,8 @@ public:
             const Error copy(gocore_etcd_error_clone(problem));
             detail::run_handler([&] { Data::of(data)(copy); });
         };
-        return detail::subscribed(std::forward<Handler>(handler), error, [&](auto... given) {
-            gocore_etcd_config_manager_on_error(handle_.get(), callback, given..., detail::Slot(error));
+        return detail::subscribe(std::forward<Handler>(handler), error, [&](auto... args) {
+            gocore_etcd_config_manager_on_error(handle_.get(), callback, args..., detail::Slot(error));
         });
     }
 

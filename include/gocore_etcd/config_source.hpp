@@ -140,7 +140,7 @@ inline const char *config_name(const std::string &name, Error &error) noexcept
 using Text = Handle<char, gocore_etcd_string_free>;
 
 /// As start_async, for a call that loads a document. The handler receives a ConfigDocument and the error.
-template <typename Handler, typename Start> bool loaded(Handler &&handler, Error &error, Start &&start) noexcept
+template <typename Handler, typename Start> bool document_async(Handler &&handler, Error &error, Start &&start) noexcept
 {
     using Data = UserData<Handler>;
     const gocore_etcd_config_load_callback callback = [](void *data, gocore_etcd_status, char *json, int64_t revision,
@@ -174,14 +174,14 @@ public:
             return {};
         gocore_etcd_config_source *source = nullptr;
         gocore_etcd_config_source_open_file(directory, file, &source, detail::Slot(error));
-        return detail::taken_as<ConfigSource>(source);
+        return detail::adopt<ConfigSource>(source);
     }
     /// Opens a source of your own, which is kept until this, its watches and its managers are destroyed. Calls none of
     /// its functions yet. Empty on an error.
     static std::optional<ConfigSource> custom(std::shared_ptr<CustomSource> source, const CustomSourceOptions &options,
                                               Error &error) noexcept
     {
-        return detail::taken_as<ConfigSource>(detail::open_custom(std::move(source), options, error));
+        return detail::adopt<ConfigSource>(detail::open_custom(std::move(source), options, error));
     }
     static std::optional<ConfigSource> custom(std::shared_ptr<CustomSource> source, Error &error) noexcept
     {
@@ -213,8 +213,8 @@ public:
     /// this returns. False on an error; then the handler never runs.
     template <typename Handler> bool load_async(Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
-        return detail::loaded(std::forward<Handler>(handler), error, [&](auto... given) {
-            return gocore_etcd_config_source_load_async(handle_.get(), timeout.for_request(), given...,
+        return detail::document_async(std::forward<Handler>(handler), error, [&](auto... args) {
+            return gocore_etcd_config_source_load_async(handle_.get(), timeout.for_request(), args...,
                                                         detail::Slot(error));
         });
     }
@@ -251,9 +251,9 @@ public:
     {
         const auto plain = detail::plain(options, error);
         const char *document = plain ? detail::json_text(json, error) : nullptr;
-        const auto start = [&](auto... given) {
+        const auto start = [&](auto... args) {
             return gocore_etcd_config_source_save_async(handle_.get(), document, &*plain, options.timeout.for_request(),
-                                                        given..., detail::Slot(error));
+                                                        args..., detail::Slot(error));
         };
         return document != nullptr && detail::number_async<int64_t>(std::forward<Handler>(handler), error, start);
     }
@@ -274,9 +274,9 @@ public:
                          Error &error) const noexcept
     {
         const auto plain = detail::plain(options, error);
-        return plain && detail::number_async<int64_t>(std::forward<Handler>(handler), error, [&](auto... given) {
+        return plain && detail::number_async<int64_t>(std::forward<Handler>(handler), error, [&](auto... args) {
             return gocore_etcd_config_source_save_from_async(handle_.get(), other.handle_.get(), &*plain,
-                                                             options.timeout.for_request(), given...,
+                                                             options.timeout.for_request(), args...,
                                                              detail::Slot(error));
         });
     }
@@ -288,18 +288,18 @@ public:
             gocore_etcd_config_history *found = nullptr;
             gocore_etcd_config_source_history(handle_.get(), timeout.for_request(), &found, detail::Slot(error));
             const detail::Handle<gocore_etcd_config_history, gocore_etcd_config_history_free> held(found);
-            return detail::copied_versions(found);
+            return detail::copy_versions(found);
         });
     }
     /// As history, without blocking; see load_async. The handler is `handler(std::vector<ConfigVersion>, Error)`.
     template <typename Handler> bool history_async(Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
-        const auto start = [&](auto... given) {
-            return gocore_etcd_config_source_history_async(handle_.get(), timeout.for_request(), given...,
+        const auto start = [&](auto... args) {
+            return gocore_etcd_config_source_history_async(handle_.get(), timeout.for_request(), args...,
                                                            detail::Slot(error));
         };
         return detail::copy_async<std::vector<ConfigVersion>, gocore_etcd_config_history,
-                                 gocore_etcd_config_history_free, detail::copied_versions>(
+                                 gocore_etcd_config_history_free, detail::copy_versions>(
             std::forward<Handler>(handler), error, start);
     }
     /// Reads the document of a version, or of ConfigVersion::previous. Its revision is 0. NOT_FOUND for a version that
@@ -318,8 +318,8 @@ public:
     template <typename Handler>
     bool load_version_async(int64_t version, Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
-        return detail::loaded(std::forward<Handler>(handler), error, [&](auto... given) {
-            return gocore_etcd_config_source_load_version_async(handle_.get(), version, timeout.for_request(), given...,
+        return detail::document_async(std::forward<Handler>(handler), error, [&](auto... args) {
+            return gocore_etcd_config_source_load_version_async(handle_.get(), version, timeout.for_request(), args...,
                                                                 detail::Slot(error));
         });
     }
@@ -340,9 +340,9 @@ public:
                         Error &error) const noexcept
     {
         const auto plain = detail::plain(options, error);
-        return plain && detail::number_async<int64_t>(std::forward<Handler>(handler), error, [&](auto... given) {
+        return plain && detail::number_async<int64_t>(std::forward<Handler>(handler), error, [&](auto... args) {
             return gocore_etcd_config_source_rollback_async(handle_.get(), version, &*plain,
-                                                            options.timeout.for_request(), given...,
+                                                            options.timeout.for_request(), args...,
                                                             detail::Slot(error));
         });
     }
@@ -356,8 +356,8 @@ public:
     template <typename Handler>
     bool forget_history_async(Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
-        return detail::call_async(std::forward<Handler>(handler), error, [&](auto... given) {
-            return gocore_etcd_config_source_forget_history_async(handle_.get(), timeout.for_request(), given...,
+        return detail::call_async(std::forward<Handler>(handler), error, [&](auto... args) {
+            return gocore_etcd_config_source_forget_history_async(handle_.get(), timeout.for_request(), args...,
                                                                   detail::Slot(error));
         });
     }
@@ -369,11 +369,11 @@ public:
         using Data = detail::UserData<Handler>;
         const gocore_etcd_config_watch_callback callback = [](void *data, const gocore_etcd_config_change *change,
                                                               const gocore_etcd_error *problem) {
-            std::optional<ConfigChange> kept = detail::taken_as<ConfigChange>(gocore_etcd_config_change_clone(change));
+            std::optional<ConfigChange> kept = detail::adopt<ConfigChange>(gocore_etcd_config_change_clone(change));
             detail::run_handler([&] { Data::of(data)(std::move(kept), Error(gocore_etcd_error_clone(problem))); });
         };
-        return detail::subscribed(std::forward<Handler>(handler), error, [&](auto... given) {
-            gocore_etcd_config_source_watch(handle_.get(), callback, given..., detail::Slot(error));
+        return detail::subscribe(std::forward<Handler>(handler), error, [&](auto... args) {
+            gocore_etcd_config_source_watch(handle_.get(), callback, args..., detail::Slot(error));
         });
     }
 
@@ -504,7 +504,7 @@ public:
         gocore_etcd_config_source *source = nullptr;
         gocore_etcd_client *client = static_cast<const Client *>(this)->get();
         gocore_etcd_config_source_open(client, text, &given, &source, detail::Slot(error));
-        return detail::taken_as<ConfigSource>(source);
+        return detail::adopt<ConfigSource>(source);
     }
 
     // The same calls with default arguments.

@@ -36,7 +36,7 @@ struct ConfigVersion {
 
 namespace detail {
 
-inline std::vector<ConfigVersion> copied_versions(const gocore_etcd_config_history *history)
+inline std::vector<ConfigVersion> copy_versions(const gocore_etcd_config_history *history)
 {
     std::vector<ConfigVersion> versions(gocore_etcd_config_history_len(history));
     for (size_t n = 0; n < versions.size(); ++n) {

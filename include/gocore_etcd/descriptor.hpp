@@ -51,9 +51,9 @@ class PlainMetadata {
 public:
     PlainMetadata(const Metadata &metadata, Error &error)
     {
-        const char *refusal = "invalid argument: metadata: must not contain NUL";
+        const char *message = "invalid argument: metadata: must not contain NUL";
         for (const auto &[key, value] : metadata)
-            plain_.push_back({text(key, refusal, error), text(value, refusal, error)});
+            plain_.push_back({text(key, message, error), text(value, message, error)});
     }
     /// Not NULL even if there are no entries, because in an update NULL means no change.
     const gocore_etcd_metadata *data() const noexcept { return plain_.empty() ? &none_ : plain_.data(); }

@@ -31,7 +31,7 @@ public:
             gocore_etcd_instance_listing *listing = nullptr;
             gocore_etcd_discovery_discover(client(), text, timeout.for_request(), &listing, detail::Slot(error));
             const detail::Handle<gocore_etcd_instance_listing, gocore_etcd_instance_listing_free> held(listing);
-            return detail::copied(listing);
+            return detail::copy_of(listing);
         });
     }
     /// As discover, without blocking. `handler(Instances, Error)` runs exactly once with the result, possibly before
@@ -46,7 +46,7 @@ public:
         };
         return text != nullptr &&
                detail::copy_async<Instances, gocore_etcd_instance_listing, gocore_etcd_instance_listing_free,
-                                 detail::copied>(std::forward<Handler>(handler), error, start);
+                                 detail::copy_of>(std::forward<Handler>(handler), error, start);
     }
     /// Returns the names of all services, sorted. This reads the entries of all services, so it is meant for operators
     /// and tools.
@@ -56,7 +56,7 @@ public:
             gocore_etcd_service_listing *listing = nullptr;
             gocore_etcd_discovery_services(client(), timeout.for_request(), &listing, detail::Slot(error));
             const detail::Handle<gocore_etcd_service_listing, gocore_etcd_service_listing_free> held(listing);
-            return detail::copied(listing);
+            return detail::copy_of(listing);
         });
     }
     /// As services, without blocking; see discover_async. The handler is `handler(std::vector<std::string>, Error)`.
@@ -67,8 +67,8 @@ public:
                                                         detail::Slot(error));
         };
         return detail::copy_async<std::vector<std::string>, gocore_etcd_service_listing,
-                                 gocore_etcd_service_listing_free, detail::copied>(std::forward<Handler>(handler),
-                                                                                   error, start);
+                                 gocore_etcd_service_listing_free, detail::copy_of>(std::forward<Handler>(handler),
+                                                                                    error, start);
     }
     /// Watches a service: `handler(const ServiceEvent &)` receives an event for each current instance, and then every
     /// change, in order. Applying the events in order always gives the correct list of instances. Empty on an error.
@@ -82,8 +82,8 @@ public:
         const gocore_etcd_service_callback callback = [](void *data, const gocore_etcd_service_event *event) {
             detail::run_handler([&] { Data::of(data)(ServiceEvent(event)); });
         };
-        return detail::subscribed(std::forward<Handler>(handler), error, [&](auto... given) {
-            gocore_etcd_discovery_watch(client(), text, callback, given..., detail::Slot(error));
+        return detail::subscribe(std::forward<Handler>(handler), error, [&](auto... args) {
+            gocore_etcd_discovery_watch(client(), text, callback, args..., detail::Slot(error));
         });
     }
     /// Creates a live list of the instances of a service. Create one for each service that you call, and keep it. Empty
@@ -95,7 +95,7 @@ public:
             return {};
         gocore_etcd_service_view *view = nullptr;
         gocore_etcd_discovery_view(client(), text, &view, detail::Slot(error));
-        return detail::taken_as<ServiceView>(view);
+        return detail::adopt<ServiceView>(view);
     }
     /// As above, with options.
     [[nodiscard]] std::optional<ServiceView> service_view(const std::string &name, const ViewOptions &options,
@@ -108,7 +108,7 @@ public:
             return {};
         gocore_etcd_service_view *view = nullptr;
         gocore_etcd_discovery_view_with(client(), text, &given, &view, detail::Slot(error));
-        return detail::taken_as<ServiceView>(view);
+        return detail::adopt<ServiceView>(view);
     }
 
     // The same calls with default arguments.

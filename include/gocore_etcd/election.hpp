@@ -9,7 +9,7 @@
 GOCORE_ETCD_BEGIN
 
 /// Options of a candidate. `ttl`: 0 is the default of 15 s; anything else is rounded up to whole seconds, and what the
-/// server grants counts. `timeout`: 0 is no limit.
+/// server grants counts. `timeout`: 0 is no timeout.
 struct ElectionOptions {
     Milliseconds ttl{0};
     /// How long campaign waits, and a token that ends the waiting early. try_campaign ignores the token, because it
@@ -91,9 +91,9 @@ public:
             return {};
         gocore_etcd_leadership *leadership = nullptr;
         gocore_etcd_election_campaign(client(), candidate.key, candidate.identity, &given,
-                                      detail::wait_of(given, options.timeout), detail::handle_of(options.cancel),
+                                      detail::wait_ms(given, options.timeout), detail::handle_of(options.cancel),
                                       &leadership, detail::Slot(error));
-        return detail::taken_as<Leadership>(leadership);
+        return detail::adopt<Leadership>(leadership);
     }
     /// Takes the leadership if it has no leader and no candidate. Empty if another client does, and on an error.
     [[nodiscard]] std::optional<Leadership> try_campaign(const std::string &key, const std::string &identity,
@@ -106,7 +106,7 @@ public:
         gocore_etcd_leadership *leadership = nullptr;
         gocore_etcd_election_try_campaign(client(), candidate.key, candidate.identity, &given,
                                           options.timeout.for_request(), &leadership, detail::Slot(error));
-        return detail::taken_as<Leadership>(leadership);
+        return detail::adopt<Leadership>(leadership);
     }
     /// As campaign, without blocking. `handler(std::optional<Leadership>, Error)` runs exactly once with the result,
     /// possibly before this returns. False on an error; then the handler never runs.
@@ -120,7 +120,7 @@ public:
             return false;
         const auto start = [&](auto... callback) {
             return gocore_etcd_election_campaign_async(
-                client(), candidate.key, candidate.identity, &given, detail::wait_of(given, options.timeout),
+                client(), candidate.key, candidate.identity, &given, detail::wait_ms(given, options.timeout),
                 detail::handle_of(options.cancel), callback..., detail::Slot(error));
         };
         return detail::call_async<Leadership, gocore_etcd_leadership>(std::forward<Handler>(handler), error, start);
@@ -148,7 +148,7 @@ public:
             gocore_etcd_candidacy *candidacy = nullptr;
             gocore_etcd_election_candidacy(client(), candidate.key, candidate.identity, &given, callback, data,
                                            Data::free, &candidacy, detail::Slot(error));
-            return detail::taken_as<Candidacy>(candidacy);
+            return detail::adopt<Candidacy>(candidacy);
         });
     }
     /// Campaigns in the background, and calls `start(const Leadership &)`, which does the work, whenever it leads, on a
@@ -168,8 +168,8 @@ public:
         if (!candidate)
             return {};
         return detail::catch_oom(error, [&] {
-            const gocore_etcd_run_start_callback work = [](void *data, gocore_etcd_leadership *lent) {
-                const detail::BorrowedLeadership leadership(lent);
+            const gocore_etcd_run_start_callback work = [](void *data, gocore_etcd_leadership *borrowed) {
+                const detail::BorrowedLeadership leadership(borrowed);
                 Run run = Run::again;
                 detail::run_handler([&] { run = Data::of(data).start(leadership.get()); });
                 return static_cast<int32_t>(run);
@@ -192,7 +192,7 @@ public:
             return {};
         gocore_etcd_leader *leader = nullptr;
         gocore_etcd_election_leader(client(), name, timeout.for_request(), &leader, detail::Slot(error));
-        return detail::taken_as<Leader>(leader);
+        return detail::adopt<Leader>(leader);
     }
     /// Observes who leads a key: `handler(std::optional<Leader>, Error problem)` receives the current leader, or that
     /// there is none, and then every change. `problem` says why the leader cannot be read, and otherwise converts to
@@ -204,8 +204,8 @@ public:
         const char *name = detail::election_key(key, error);
         if (name == nullptr)
             return {};
-        return detail::observed(std::forward<Handler>(handler), error, [&](auto... given) {
-            gocore_etcd_election_observe(client(), name, given..., detail::Slot(error));
+        return detail::observe_leaders(std::forward<Handler>(handler), error, [&](auto... args) {
+            gocore_etcd_election_observe(client(), name, args..., detail::Slot(error));
         });
     }
 

@@ -48,15 +48,15 @@ struct Listing {
 
 namespace detail {
 
-inline std::optional<Entry> copied(const gocore_etcd_kv_entry *entry)
+inline std::optional<Entry> copy_of(const gocore_etcd_kv_entry *entry)
 {
     return entry == nullptr ? std::nullopt : std::optional<Entry>(std::in_place, entry);
 }
 
 /// Copies an entry and frees it.
-inline std::optional<Entry> taken_entry(gocore_etcd_kv_entry *entry)
+inline std::optional<Entry> take_entry(gocore_etcd_kv_entry *entry)
 {
-    return copied(Handle<gocore_etcd_kv_entry, gocore_etcd_kv_entry_free>(entry).get());
+    return copy_of(Handle<gocore_etcd_kv_entry, gocore_etcd_kv_entry_free>(entry).get());
 }
 
 } // namespace detail

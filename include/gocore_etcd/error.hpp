@@ -37,11 +37,11 @@ GOCORE_ETCD_BEGIN
 
 /// A TTL or an interval. Zero selects the default.
 using Milliseconds = std::chrono::milliseconds;
-/// No limit.
+/// No timeout.
 inline constexpr Milliseconds wait_forever{GOCORE_ETCD_WAIT_FOREVER};
 
 /// How long a call may take: a duration or a point in time. A duration of zero is the call's default, and -1 ms
-/// (`wait_forever`) is no limit. A duration of more than a year is refused. Computed timeouts are best passed as a
+/// (`wait_forever`) is no timeout. A duration of more than a year is refused. Computed timeouts are best passed as a
 /// point in time. If that has passed, the call is a single try, as with a duration below -1 ms. A single try only waits
 /// for etcd, within the client's request timeout, and not for other owners. A call that can do nothing but wait then
 /// only checks the current state.
@@ -50,7 +50,7 @@ public:
     constexpr Timeout() noexcept : Milliseconds(0) {}
     template <typename Rep, typename Period,
               typename = std::enable_if_t<std::is_convertible_v<std::chrono::duration<Rep, Period>, Milliseconds>>>
-    constexpr Timeout(std::chrono::duration<Rep, Period> limit) noexcept : Milliseconds(saturated(limit))
+    constexpr Timeout(std::chrono::duration<Rep, Period> limit) noexcept : Milliseconds(saturate(limit))
     {
     }
     constexpr Timeout(std::chrono::steady_clock::time_point until) noexcept
@@ -58,18 +58,18 @@ public:
     {
     }
 
-    bool is_single_try() const noexcept { return left() < wait_forever; }
+    bool is_single_try() const noexcept { return time_left() < wait_forever; }
     /// The timeout for C functions that send a request.
     int64_t for_request() const noexcept
     {
-        const Milliseconds limit = left();
-        return limit < wait_forever ? 0 : limit.count();
+        const Milliseconds timeout = time_left();
+        return timeout < wait_forever ? 0 : timeout.count();
     }
     /// The timeout for C functions that wait for something else.
     int64_t for_wait() const noexcept
     {
-        const Milliseconds limit = left();
-        return limit < wait_forever ? 1 : limit.count();
+        const Milliseconds timeout = time_left();
+        return timeout < wait_forever ? 1 : timeout.count();
     }
 
 private:
@@ -79,18 +79,18 @@ private:
     static constexpr int64_t epoch = min_duration + min_duration / 2;
 
     /// The duration in milliseconds, or the longest if it is too long, such as hours::max(). Compared in the unit of
-    /// `limit`, because converting it could overflow.
+    /// `timeout`, because converting it could overflow.
     template <typename Rep, typename Period>
-    static constexpr Milliseconds saturated(std::chrono::duration<Rep, Period> limit) noexcept
+    static constexpr Milliseconds saturate(std::chrono::duration<Rep, Period> timeout) noexcept
     {
         using Ticks = std::chrono::duration<int64_t, Period>;
         constexpr Ticks shortest = std::chrono::duration_cast<Ticks>(Milliseconds(min_duration));
-        if (limit > -shortest)
+        if (timeout > -shortest)
             return Milliseconds::max();
-        return limit < limit.zero() && limit < shortest ? Milliseconds(min_duration) : Milliseconds(limit);
+        return timeout < timeout.zero() && timeout < shortest ? Milliseconds(min_duration) : Milliseconds(timeout);
     }
 
-    Milliseconds left() const noexcept
+    Milliseconds time_left() const noexcept
     {
         if (count() >= min_duration)
             return *this;
@@ -100,7 +100,7 @@ private:
         if (until <= now)
             return Milliseconds(-2);
         const auto left = std::chrono::ceil<Milliseconds>(until - now);
-        // C accepts at most a year. Anything longer, such as time_point::max(), is no limit.
+        // C accepts at most a year. Anything longer, such as time_point::max(), is no timeout.
         return left > std::chrono::hours(24 * 365) ? wait_forever : left;
     }
 };
@@ -179,13 +179,13 @@ private:
 namespace detail {
 
 /// Frees a handle of the C interface.
-template <typename T, void (*Free)(T *)> struct Freed {
+template <typename T, void (*Free)(T *)> struct Deleter {
     void operator()(T *handle) const noexcept { Free(handle); }
 };
-template <typename T, void (*Free)(T *)> using Handle = std::unique_ptr<T, Freed<T, Free>>;
+template <typename T, void (*Free)(T *)> using Handle = std::unique_ptr<T, Deleter<T, Free>>;
 
 /// An object of the class T that owns `handle`. Empty for NULL.
-template <typename T, typename Plain> std::optional<T> taken_as(Plain *handle) noexcept
+template <typename T, typename Plain> std::optional<T> adopt(Plain *handle) noexcept
 {
     return handle == nullptr ? std::nullopt : std::optional<T>(std::in_place, handle);
 }
@@ -236,11 +236,11 @@ template <typename Call> auto catch_oom(Error &error, Call &&call, bool maybe_ap
 }
 
 /// A string for C. If it contains NUL, where C would take it to end, sets the error and returns NULL.
-inline const char *text(const std::string &text, const char *refusal, Error &error) noexcept
+inline const char *text(const std::string &text, const char *message, Error &error) noexcept
 {
     if (text.find('\0') == std::string::npos)
         return text.c_str();
-    error = Error(GOCORE_ETCD_STATUS_INVALID_ARGUMENT, refusal);
+    error = Error(GOCORE_ETCD_STATUS_INVALID_ARGUMENT, message);
     return nullptr;
 }
 

@@ -183,7 +183,7 @@ public:
         gocore_etcd_run *run = nullptr;
         if (text != nullptr)
             gocore_etcd_job_once(client(), text, &given, options.timeout.for_request(), &run, detail::Slot(error));
-        return detail::taken_as<JobRun>(run);
+        return detail::adopt<JobRun>(run);
     }
     /// As once, without blocking. `handler(std::optional<JobRun>, Error)` runs exactly once with the result, possibly
     /// before this returns. False on an error; then the handler never runs.

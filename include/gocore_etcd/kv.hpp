@@ -26,7 +26,7 @@ struct GetOptions {
     /// Lets any member answer, as Range::serializable. Set `revision` before calling it.
     GetOptions &serializable() noexcept
     {
-        revision = detail::any_member + detail::plain_revision(revision);
+        revision = detail::serializable_marker + detail::plain_revision(revision);
         return *this;
     }
 };
@@ -42,9 +42,9 @@ inline gocore_etcd_get_options plain(const GetOptions &options) noexcept
 }
 
 /// Copies of results of the C interface.
-inline Listing copied(const gocore_etcd_kv_listing *listing) { return Listing(listing); }
+inline Listing copy_of(const gocore_etcd_kv_listing *listing) { return Listing(listing); }
 
-inline TxnResult copied(const gocore_etcd_txn_result *result) { return TxnResult(result); }
+inline TxnResult copy_of(const gocore_etcd_txn_result *result) { return TxnResult(result); }
 
 } // namespace detail
 
@@ -63,7 +63,7 @@ public:
             gocore_etcd_kv_entry *found = nullptr;
             gocore_etcd_kv_get(client_, key.data(), key.size(), &given, options.timeout.for_request(), &found,
                                detail::Slot(error));
-            return detail::taken_entry(found);
+            return detail::take_entry(found);
         });
     }
     /// As get, without blocking. `handler(std::optional<Entry>, Error)` runs exactly once with the result, possibly
@@ -77,7 +77,7 @@ public:
                                             callback..., detail::Slot(error));
         };
         return detail::copy_async<std::optional<Entry>, gocore_etcd_kv_entry, gocore_etcd_kv_entry_free,
-                                  detail::copied>(
+                                  detail::copy_of>(
             std::forward<Handler>(handler), error, start);
     }
     /// Reads a range of keys.
@@ -101,14 +101,14 @@ public:
             return gocore_etcd_kv_list_async(client_, range.key.data(), range.key.size(), &options,
                                              timeout.for_request(), callback..., detail::Slot(error));
         };
-        return detail::copy_async<Listing, gocore_etcd_kv_listing, gocore_etcd_kv_listing_free, detail::copied>(
+        return detail::copy_async<Listing, gocore_etcd_kv_listing, gocore_etcd_kv_listing_free, detail::copy_of>(
             std::forward<Handler>(handler), error, start);
     }
     /// Writes a key. Returns the revision.
     int64_t put(std::string_view key, std::string_view value, const PutOptions &options, Error &error) const noexcept
     {
         return detail::put(key, value, options,
-                           [&](auto... given) { gocore_etcd_kv_put(client_, given..., detail::Slot(error)); });
+                           [&](auto... args) { gocore_etcd_kv_put(client_, args..., detail::Slot(error)); });
     }
     /// As put, without blocking; see get_async. The handler is `handler(int64_t revision, Error)`. Writes that are in
     /// flight at the same time may be applied in any order.
@@ -171,7 +171,7 @@ public:
                 return gocore_etcd_kv_txn_async(client_, plain.get(), timeout.for_request(), callback...,
                                                 detail::Slot(error));
             };
-            return detail::copy_async<TxnResult, gocore_etcd_txn_result, gocore_etcd_txn_result_free, detail::copied,
+            return detail::copy_async<TxnResult, gocore_etcd_txn_result, gocore_etcd_txn_result_free, detail::copy_of,
                                      true>(std::forward<Handler>(handler), error, start);
         });
     }

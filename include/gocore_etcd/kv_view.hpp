@@ -31,7 +31,7 @@ public:
         return detail::catch_oom(error, [&] {
             gocore_etcd_kv_entry *found = nullptr;
             gocore_etcd_kv_view_get(handle_.get(), key.data(), key.size(), &found, detail::Slot(error));
-            return detail::taken_entry(found);
+            return detail::take_entry(found);
         });
     }
     /// A copy of all keys at one revision, sorted by key. Empty before the first read, and on an error.
@@ -43,7 +43,7 @@ public:
             return Listing(listing.get());
         });
     }
-    /// Waits until the range was read and has at least `min_keys` keys. `timeout`: by default there is no limit. False
+    /// Waits until the range was read and has at least `min_keys` keys. `timeout`: by default there is none. False
     /// on an error.
     bool wait_synced(size_t min_keys, Timeout timeout, const CancelToken *cancel, Error &error) const noexcept
     {
@@ -58,8 +58,8 @@ public:
             detail::run_handler(
                 [&] { detail::UserData<Handler>::of(data)(at, Error(gocore_etcd_error_clone(problem))); });
         };
-        return detail::subscribed(std::forward<Handler>(handler), error, [&](auto... given) {
-            gocore_etcd_kv_view_on_change(handle_.get(), callback, given..., detail::Slot(error));
+        return detail::subscribe(std::forward<Handler>(handler), error, [&](auto... args) {
+            gocore_etcd_kv_view_on_change(handle_.get(), callback, args..., detail::Slot(error));
         });
     }
 
@@ -102,10 +102,10 @@ public:
     [[nodiscard]] std::optional<KvView> view(const Range &range, Error &error) const noexcept
     {
         const gocore_etcd_range_options options = detail::plain(range);
-        gocore_etcd_kv_view *made = nullptr;
-        gocore_etcd_kv_view_new(static_cast<const Kv *>(this)->get(), range.key.data(), range.key.size(), &options, &made,
-                                detail::Slot(error));
-        return detail::taken_as<KvView>(made);
+        gocore_etcd_kv_view *handle = nullptr;
+        gocore_etcd_kv_view_new(static_cast<const Kv *>(this)->get(), range.key.data(), range.key.size(), &options,
+                                &handle, detail::Slot(error));
+        return detail::adopt<KvView>(handle);
     }
 
 #if GOCORE_ETCD_HAS_EXCEPTIONS

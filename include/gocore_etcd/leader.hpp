@@ -45,15 +45,15 @@ namespace detail {
 
 /// Subscribes a handler to leaders. `start(callback, user_data, user_free, out)` calls the C function.
 template <typename Handler, typename Start>
-Subscription observed(Handler &&handler, Error &error, Start &&start) noexcept
+Subscription observe_leaders(Handler &&handler, Error &error, Start &&start) noexcept
 {
     using Data = UserData<Handler>;
     const gocore_etcd_leader_callback callback = [](void *data, const gocore_etcd_leader *leader,
                                                     const gocore_etcd_error *problem) {
-        std::optional<Leader> leads = taken_as<Leader>(gocore_etcd_leader_clone(leader));
-        run_handler([&] { Data::of(data)(std::move(leads), Error(gocore_etcd_error_clone(problem))); });
+        std::optional<Leader> current = adopt<Leader>(gocore_etcd_leader_clone(leader));
+        run_handler([&] { Data::of(data)(std::move(current), Error(gocore_etcd_error_clone(problem))); });
     };
-    return subscribed(std::forward<Handler>(handler), error, [&](auto... given) { start(callback, given...); });
+    return detail::subscribe(std::forward<Handler>(handler), error, [&](auto... args) { start(callback, args...); });
 }
 
 } // namespace detail

@@ -68,8 +68,8 @@ public:
     /// Writes a key if this leadership is still held when etcd applies the write. Returns the revision.
     int64_t put(std::string_view key, std::string_view value, const PutOptions &options, Error &error) const noexcept
     {
-        return detail::put(key, value, options, [&](auto... given) {
-            gocore_etcd_leadership_put(handle_.get(), given..., detail::Slot(error));
+        return detail::put(key, value, options, [&](auto... args) {
+            gocore_etcd_leadership_put(handle_.get(), args..., detail::Slot(error));
         });
     }
     /// Returns the current leader of this election, which may be this or another candidate. It also works after the
@@ -78,13 +78,13 @@ public:
     {
         gocore_etcd_leader *leader = nullptr;
         gocore_etcd_leadership_leader(handle_.get(), timeout.for_request(), &leader, detail::Slot(error));
-        return detail::taken_as<Leader>(leader);
+        return detail::adopt<Leader>(leader);
     }
     /// Observes this election as Client::observe does, also after the leadership has ended. Empty on an error.
     template <typename Handler> Subscription observe(Handler &&handler, Error &error) const noexcept
     {
-        return detail::observed(std::forward<Handler>(handler), error, [&](auto... given) {
-            gocore_etcd_leadership_observe(handle_.get(), given..., detail::Slot(error));
+        return detail::observe_leaders(std::forward<Handler>(handler), error, [&](auto... args) {
+            gocore_etcd_leadership_observe(handle_.get(), args..., detail::Slot(error));
         });
     }
 

@@ -65,7 +65,7 @@ public:
     {
         gocore_etcd_lease *lease = nullptr;
         gocore_etcd_lease_grant(client(), ttl.count(), timeout.for_request(), &lease, detail::Slot(error));
-        return detail::taken_as<Lease>(lease);
+        return detail::adopt<Lease>(lease);
     }
     /// As lease, without blocking. `handler(std::optional<Lease>, Error)` runs exactly once with the result, possibly
     /// before this returns. False on an error; then the handler never runs.

@@ -40,12 +40,12 @@ inline gocore_etcd_time_to_live_options time_to_live_options(bool keys) noexcept
     return options;
 }
 
-inline std::optional<LeaseInfo> copied_lease(const gocore_etcd_lease_info *info)
+inline std::optional<LeaseInfo> copy_lease(const gocore_etcd_lease_info *info)
 {
     return info == nullptr ? std::nullopt : std::optional<LeaseInfo>(std::in_place, info);
 }
 
-inline std::vector<int64_t> copied_ids(const gocore_etcd_lease_listing *listing)
+inline std::vector<int64_t> copy_ids(const gocore_etcd_lease_listing *listing)
 {
     std::vector<int64_t> ids(gocore_etcd_lease_listing_len(listing));
     for (size_t n = 0; n < ids.size(); ++n)
@@ -111,7 +111,7 @@ public:
             gocore_etcd_lease_info *found = nullptr;
             gocore_etcd_leases_time_to_live(client_, id, &options, timeout.for_request(), &found, detail::Slot(error));
             const detail::Handle<gocore_etcd_lease_info, gocore_etcd_lease_info_free> info(found);
-            return detail::copied_lease(info.get());
+            return detail::copy_lease(info.get());
         });
     }
     template <typename Handler>
@@ -123,7 +123,7 @@ public:
                                                          detail::Slot(error));
         };
         return detail::copy_async<std::optional<LeaseInfo>, gocore_etcd_lease_info, gocore_etcd_lease_info_free,
-                                 detail::copied_lease>(std::forward<Handler>(handler), error, start);
+                                 detail::copy_lease>(std::forward<Handler>(handler), error, start);
     }
     /// Revokes a lease, which deletes its keys. False on an error. It is not an error if the lease does not exist (any
     /// more).
@@ -148,7 +148,7 @@ public:
             gocore_etcd_lease_listing *result = nullptr;
             gocore_etcd_leases_list(client_, timeout.for_request(), &result, detail::Slot(error));
             const detail::Handle<gocore_etcd_lease_listing, gocore_etcd_lease_listing_free> owned(result);
-            return detail::copied_ids(owned.get());
+            return detail::copy_ids(owned.get());
         });
     }
     template <typename Handler>
@@ -158,7 +158,7 @@ public:
             return gocore_etcd_leases_list_async(client_, timeout.for_request(), callback..., detail::Slot(error));
         };
         return detail::copy_async<std::vector<int64_t>, gocore_etcd_lease_listing, gocore_etcd_lease_listing_free,
-                                 detail::copied_ids>(std::forward<Handler>(handler), error, start);
+                                 detail::copy_ids>(std::forward<Handler>(handler), error, start);
     }
 
     // The same calls with default arguments.

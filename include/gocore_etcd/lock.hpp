@@ -12,7 +12,7 @@
 GOCORE_ETCD_BEGIN
 
 /// Options for acquiring a lock. `ttl`: 0 is the default of 30 s; anything else is rounded up to whole seconds, and
-/// what the server grants counts. `timeout`: 0 is no limit.
+/// what the server grants counts. `timeout`: 0 is no timeout.
 struct LockOptions {
     Milliseconds ttl{0};
     Timeout timeout = {};
@@ -68,7 +68,7 @@ public:
     int64_t put(std::string_view key, std::string_view value, const PutOptions &options, Error &error) const noexcept
     {
         return detail::put(key, value, options,
-                           [&](auto... given) { gocore_etcd_lock_put(handle_.get(), given..., detail::Slot(error)); });
+                           [&](auto... args) { gocore_etcd_lock_put(handle_.get(), args..., detail::Slot(error)); });
     }
 
     // The same calls with default arguments.
@@ -133,9 +133,9 @@ public:
         if (name == nullptr)
             return {};
         gocore_etcd_lock *lock = nullptr;
-        gocore_etcd_lock_acquire(client(), name, &given, detail::wait_of(given, options.timeout),
+        gocore_etcd_lock_acquire(client(), name, &given, detail::wait_ms(given, options.timeout),
                                  detail::handle_of(options.cancel), &lock, detail::Slot(error));
-        return detail::taken_as<Lock>(lock);
+        return detail::adopt<Lock>(lock);
     }
     /// Acquires a lock if that needs no waiting. Empty otherwise, and on an error.
     template <typename Options = LockOptions>
@@ -148,7 +148,7 @@ public:
             return {};
         gocore_etcd_lock *lock = nullptr;
         gocore_etcd_lock_try_acquire(client(), name, &given, options.timeout.for_request(), &lock, detail::Slot(error));
-        return detail::taken_as<Lock>(lock);
+        return detail::adopt<Lock>(lock);
     }
     /// As lock, without blocking. `handler(std::optional<Lock>, Error)` runs exactly once with the result, possibly
     /// before this returns. False on an error; then the handler never runs.
@@ -160,7 +160,7 @@ public:
         if (name == nullptr)
             return false;
         return detail::call_async<Lock, gocore_etcd_lock>(std::forward<Handler>(handler), error, [&](auto... callback) {
-            return gocore_etcd_lock_acquire_async(client(), name, &given, detail::wait_of(given, options.timeout),
+            return gocore_etcd_lock_acquire_async(client(), name, &given, detail::wait_ms(given, options.timeout),
                                                   detail::handle_of(options.cancel), callback..., detail::Slot(error));
         });
     }

@@ -35,8 +35,8 @@ template <typename Handler> Subscription subscribe_log(LogLevel level, Handler &
                              gocore_etcd_log_record_dropped(record)};
         detail::run_handler([&] { Data::of(data)(converted); }, detail::ErrorSink::standard_error);
     };
-    return detail::subscribed(std::forward<Handler>(handler), error, [&](auto... given) {
-        gocore_etcd_log_subscribe(static_cast<int32_t>(level), callback, given..., detail::Slot(error));
+    return detail::subscribe(std::forward<Handler>(handler), error, [&](auto... args) {
+        gocore_etcd_log_subscribe(static_cast<int32_t>(level), callback, args..., detail::Slot(error));
     });
 }
 

@@ -16,7 +16,7 @@ public:
     const Plain *get() const noexcept { return handle_.get(); }
     /// Why it was lost. `none` while it is held, and after it was released.
     LossReason loss_reason() const noexcept { return static_cast<LossReason>(Reason(handle_.get())); }
-    /// Waits until it is no longer held. False if it still is after `timeout` (zero: no limit), and on an error.
+    /// Waits until it is no longer held. False if it still is after `timeout` (zero: no timeout), and on an error.
     bool wait_lost(Timeout timeout, const CancelToken *cancel, Error &error) const noexcept
     {
         return WaitLost(handle_.get(), timeout.for_wait(), detail::handle_of(cancel), detail::Slot(error)) ==
@@ -25,8 +25,8 @@ public:
     /// Runs `handler()` once when it is lost, but not when it is released. Empty on an error.
     template <typename Handler> Subscription on_lost(Handler &&handler, Error &error) const noexcept
     {
-        return detail::subscribed(std::forward<Handler>(handler), error, [&](auto... given) {
-            OnLost(handle_.get(), detail::UserData<Handler>::call, given..., detail::Slot(error));
+        return detail::subscribe(std::forward<Handler>(handler), error, [&](auto... args) {
+            OnLost(handle_.get(), detail::UserData<Handler>::call, args..., detail::Slot(error));
         });
     }
 

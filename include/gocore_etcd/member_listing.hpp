@@ -49,7 +49,7 @@ namespace detail {
 
 /// The strings that `nth` returns for the member at `index`, up to the first NULL.
 template <typename Nth>
-std::vector<std::string> copied_strings(Nth nth, const gocore_etcd_member_listing *listing, size_t index)
+std::vector<std::string> copy_strings(Nth nth, const gocore_etcd_member_listing *listing, size_t index)
 {
     std::vector<std::string> strings;
     while (const char *string = nth(listing, index, strings.size()))
@@ -57,22 +57,22 @@ std::vector<std::string> copied_strings(Nth nth, const gocore_etcd_member_listin
     return strings;
 }
 
-inline std::vector<Member> copied_members(const gocore_etcd_member_listing *listing)
+inline std::vector<Member> copy_members(const gocore_etcd_member_listing *listing)
 {
     std::vector<Member> members(gocore_etcd_member_listing_len(listing));
     for (size_t n = 0; n < members.size(); ++n) {
         members[n].id = gocore_etcd_member_listing_id(listing, n);
         members[n].name = gocore_etcd_member_listing_name(listing, n);
-        members[n].client_urls = copied_strings(gocore_etcd_member_listing_client_url, listing, n);
-        members[n].peer_urls = copied_strings(gocore_etcd_member_listing_peer_url, listing, n);
+        members[n].client_urls = copy_strings(gocore_etcd_member_listing_client_url, listing, n);
+        members[n].peer_urls = copy_strings(gocore_etcd_member_listing_peer_url, listing, n);
         members[n].is_learner = gocore_etcd_member_listing_is_learner(listing, n);
     }
     return members;
 }
 
-inline std::vector<MemberStatus> copied_status(const gocore_etcd_member_listing *listing)
+inline std::vector<MemberStatus> copy_status(const gocore_etcd_member_listing *listing)
 {
-    std::vector<Member> members = copied_members(listing);
+    std::vector<Member> members = copy_members(listing);
     std::vector<MemberStatus> all(members.size());
     for (size_t n = 0; n < all.size(); ++n) {
         all[n].member = std::move(members[n]);
@@ -84,7 +84,7 @@ inline std::vector<MemberStatus> copied_status(const gocore_etcd_member_listing 
         all[n].revision = gocore_etcd_member_listing_revision(listing, n);
         all[n].db_size = gocore_etcd_member_listing_db_size(listing, n);
         all[n].db_size_in_use = gocore_etcd_member_listing_db_size_in_use(listing, n);
-        all[n].alarms = copied_strings(gocore_etcd_member_listing_alarm, listing, n);
+        all[n].alarms = copy_strings(gocore_etcd_member_listing_alarm, listing, n);
     }
     return all;
 }

@@ -18,7 +18,7 @@ public:
     int64_t put_if_absent(std::string_view key, std::string_view value, const PutOptions &options,
                           Error &error) const noexcept
     {
-        const auto write = [&](auto... given) { gocore_etcd_kv_put_if_absent(raw(), given..., detail::Slot(error)); };
+        const auto write = [&](auto... args) { gocore_etcd_kv_put_if_absent(client(), args..., detail::Slot(error)); };
         return detail::put(key, value, options, write);
     }
     /// As put_if_absent, without blocking. `handler(int64_t revision, Error)` runs exactly once with the result,
@@ -29,20 +29,21 @@ public:
     {
         const gocore_etcd_put_options given = detail::plain(options);
         return detail::number_async<int64_t>(std::forward<Handler>(handler), error, [&](auto... callback) {
-            return gocore_etcd_kv_put_if_absent_async(raw(), key.data(), key.size(), value.data(), value.size(), &given,
-                                                      options.timeout.for_request(), callback..., detail::Slot(error));
+            return gocore_etcd_kv_put_if_absent_async(client(), key.data(), key.size(), value.data(), value.size(),
+                                                      &given, options.timeout.for_request(), callback...,
+                                                      detail::Slot(error));
         });
     }
     /// Returns a key as soon as it exists. It keeps waiting while etcd is unavailable. `timeout`: by default there is
-    /// no limit. Empty on an error.
+    /// none. Empty on an error.
     std::optional<Entry> wait_for(std::string_view key, Timeout timeout, const CancelToken *cancel,
                                   Error &error) const noexcept
     {
         return detail::catch_oom(error, [&] {
             gocore_etcd_kv_entry *found = nullptr;
-            gocore_etcd_kv_wait_for(raw(), key.data(), key.size(), timeout.for_wait(), detail::handle_of(cancel), &found,
-                                    detail::Slot(error));
-            return detail::taken_entry(found);
+            gocore_etcd_kv_wait_for(client(), key.data(), key.size(), timeout.for_wait(), detail::handle_of(cancel),
+                                    &found, detail::Slot(error));
+            return detail::take_entry(found);
         });
     }
     /// As wait_for, without blocking; see put_if_absent_async. The handler is `handler(std::optional<Entry>, Error)`.
@@ -51,11 +52,11 @@ public:
                         Error &error) const noexcept
     {
         const auto start = [&](auto... callback) {
-            return gocore_etcd_kv_wait_for_async(raw(), key.data(), key.size(), timeout.for_wait(),
+            return gocore_etcd_kv_wait_for_async(client(), key.data(), key.size(), timeout.for_wait(),
                                                  detail::handle_of(cancel), callback..., detail::Slot(error));
         };
         return detail::copy_async<std::optional<Entry>, gocore_etcd_kv_entry, gocore_etcd_kv_entry_free,
-                                  detail::copied>(
+                                  detail::copy_of>(
             std::forward<Handler>(handler), error, start);
     }
 
@@ -99,7 +100,7 @@ public:
 #endif
 
 private:
-    gocore_etcd_client *raw() const noexcept { return static_cast<const Kv *>(this)->get(); }
+    gocore_etcd_client *client() const noexcept { return static_cast<const Kv *>(this)->get(); }
 };
 
 GOCORE_ETCD_END

@@ -41,8 +41,8 @@ public:
                             Error &error) const noexcept
     {
         gocore_etcd_kv_entry *prev = nullptr;
-        const int64_t revision = detail::put(key, value, options, [&](auto... given) {
-            gocore_etcd_kv_put_with_prev(client(), given..., &prev, detail::Slot(error));
+        const int64_t revision = detail::put(key, value, options, [&](auto... args) {
+            gocore_etcd_kv_put_with_prev(client(), args..., &prev, detail::Slot(error));
         });
         return detail::put_result(revision, prev, error);
     }
@@ -87,7 +87,7 @@ public:
             return gocore_etcd_kv_delete_with_prev_async(client(), range.key.data(), range.key.size(), &options,
                                                          timeout.for_request(), callback..., detail::Slot(error));
         };
-        return detail::copy_async<Listing, gocore_etcd_kv_listing, gocore_etcd_kv_listing_free, copied, true>(
+        return detail::copy_async<Listing, gocore_etcd_kv_listing, gocore_etcd_kv_listing_free, copy_of, true>(
             std::forward<Handler>(handler), error, start);
     }
 
@@ -127,7 +127,7 @@ public:
 #endif
 
 private:
-    static Listing copied(const gocore_etcd_kv_listing *listing) { return Listing(listing); }
+    static Listing copy_of(const gocore_etcd_kv_listing *listing) { return Listing(listing); }
     gocore_etcd_client *client() const noexcept { return static_cast<const Kv *>(this)->get(); }
 };
 

@@ -95,8 +95,8 @@ public:
     /// unpublished. Empty on an error.
     template <typename Handler> Subscription on_state(Handler &&handler, Error &error) const noexcept
     {
-        return detail::subscribed(std::forward<Handler>(handler), error, [&](auto... given) {
-            gocore_etcd_publication_on_state(handle_.get(), detail::report_state<Handler>, given...,
+        return detail::subscribe(std::forward<Handler>(handler), error, [&](auto... args) {
+            gocore_etcd_publication_on_state(handle_.get(), detail::report_state<Handler>, args...,
                                              detail::Slot(error));
         });
     }

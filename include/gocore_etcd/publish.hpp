@@ -43,7 +43,7 @@ public:
         gocore_etcd_publication *publication = nullptr;
         gocore_etcd_kv_publish(static_cast<const Kv *>(this)->get(), key.data(), key.size(), value.data(), value.size(),
                                &given, options.timeout.for_request(), &publication, detail::Slot(error));
-        return detail::taken_as<Publication>(publication);
+        return detail::adopt<Publication>(publication);
     }
     /// As publish, without blocking. `handler(std::optional<Publication>, Error)` runs exactly once with the result,
     /// possibly before this returns. False on an error; then the handler never runs.

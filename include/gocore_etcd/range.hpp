@@ -32,11 +32,11 @@ namespace detail {
 
 // Range and GetOptions must keep their size. So a serializable read is stored in their `revision`, as a number far
 // below zero, which no revision has.
-inline constexpr int64_t any_member = std::numeric_limits<int64_t>::min();
-constexpr bool is_serializable(int64_t revision) noexcept { return revision < any_member / 2; }
+inline constexpr int64_t serializable_marker = std::numeric_limits<int64_t>::min();
+constexpr bool is_serializable(int64_t revision) noexcept { return revision < serializable_marker / 2; }
 constexpr int64_t plain_revision(int64_t revision) noexcept
 {
-    return is_serializable(revision) ? revision - any_member : revision;
+    return is_serializable(revision) ? revision - serializable_marker : revision;
 }
 
 /// The length of the prefix that Range::prefix_len stands for.
@@ -87,10 +87,10 @@ struct Range {
         return *this;
     }
     /// Lets any member answer from its own data, without consulting the others (a serializable read). This also works
-    /// while the cluster has no quorum, and the answer may be older than the last write.
+    /// while the cluster has no quorum, and the response may be older than the last write.
     Range &serializable() noexcept
     {
-        revision = detail::any_member + detail::plain_revision(revision);
+        revision = detail::serializable_marker + detail::plain_revision(revision);
         return *this;
     }
     /// The range of the next page, after `page` was read with this range and a limit. Empty after the last page, and on
@@ -105,11 +105,11 @@ struct Range {
             const bool descends = order == static_cast<Order>(GOCORE_ETCD_ORDER_KEY_DESCENDING);
             // Each page shortens the range, so that reading in pages ends, whatever the server answers.
             const bool is_beyond = scope == Scope::between && end != std::string_view("\0", 1) && last >= end;
-            const char *refusal = order != Order::key && !descends ? "invalid argument: order: must be by key for pages"
+            const char *message = order != Order::key && !descends ? "invalid argument: order: must be by key for pages"
                                   : last < key || is_beyond ? "invalid argument: page: is not a page of this range"
                                                             : nullptr;
-            if (refusal != nullptr) {
-                error = Error(GOCORE_ETCD_STATUS_INVALID_ARGUMENT, refusal);
+            if (message != nullptr) {
+                error = Error(GOCORE_ETCD_STATUS_INVALID_ARGUMENT, message);
                 return std::nullopt;
             }
             Range next = *this;

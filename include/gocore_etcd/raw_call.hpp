@@ -12,7 +12,7 @@ GOCORE_ETCD_BEGIN
 
 namespace detail {
 
-inline std::string copied_response(const gocore_etcd_raw_response *response)
+inline std::string copy_response(const gocore_etcd_raw_response *response)
 {
     size_t len = 0;
     const uint8_t *data = gocore_etcd_raw_response_data(response, &len);
@@ -38,7 +38,7 @@ public:
             gocore_etcd_client_raw_call(client(), method.c_str(), request.data(), request.size(),
                                         timeout.for_request(), &result, detail::Slot(error));
             const detail::Handle<gocore_etcd_raw_response, gocore_etcd_raw_response_free> owned(result);
-            return detail::copied_response(owned.get());
+            return detail::copy_response(owned.get());
         }, true);
     }
     template <typename Handler>
@@ -52,7 +52,7 @@ public:
                                                      timeout.for_request(), callback..., detail::Slot(error));
         };
         return detail::copy_async<std::string, gocore_etcd_raw_response, gocore_etcd_raw_response_free,
-                                 detail::copied_response, true>(std::forward<Handler>(handler), error, start);
+                                 detail::copy_response, true>(std::forward<Handler>(handler), error, start);
     }
 
     // The same calls with default arguments.

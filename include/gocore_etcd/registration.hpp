@@ -168,8 +168,8 @@ public:
     /// deregistered. Empty on an error.
     template <typename Handler> Subscription on_state(Handler &&handler, Error &error) const noexcept
     {
-        return detail::subscribed(std::forward<Handler>(handler), error, [&](auto... given) {
-            gocore_etcd_registration_on_state(handle_.get(), detail::report_state<Handler>, given...,
+        return detail::subscribe(std::forward<Handler>(handler), error, [&](auto... args) {
+            gocore_etcd_registration_on_state(handle_.get(), detail::report_state<Handler>, args...,
                                               detail::Slot(error));
         });
     }

@@ -40,7 +40,7 @@ namespace detail {
 inline bool run_check(void *function, char *why, size_t why_len) noexcept
 {
     bool passes = false;
-    const Error thrown = caught(GOCORE_ETCD_STATUS_INTERNAL, "it", [&] {
+    const Error thrown = catch_as_error(GOCORE_ETCD_STATUS_INTERNAL, "it", [&] {
         passes = UserData<std::function<bool()>>::of(function)();
         return Error();
     });
@@ -89,7 +89,7 @@ public:
                 gocore_etcd_registry_register(client(), plain.get(), &given, options.timeout.for_request(),
                                               &registration, detail::Slot(error));
             }
-            return detail::taken_as<Registration>(registration);
+            return detail::adopt<Registration>(registration);
         });
     }
     /// As register_service, without blocking. `handler(std::optional<Registration>, Error)` runs exactly once with the

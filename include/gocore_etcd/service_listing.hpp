@@ -34,7 +34,7 @@ inline std::vector<Descriptor> descriptors_of(const gocore_etcd_instance_listing
     return found;
 }
 
-inline Instances copied(const gocore_etcd_instance_listing *listing)
+inline Instances copy_of(const gocore_etcd_instance_listing *listing)
 {
     Instances found{descriptors_of(listing), gocore_etcd_instance_listing_revision(listing)};
     for (size_t n = 0; n < gocore_etcd_instance_listing_problems_len(listing); ++n) {
@@ -46,7 +46,7 @@ inline Instances copied(const gocore_etcd_instance_listing *listing)
     return found;
 }
 
-inline std::vector<std::string> copied(const gocore_etcd_service_listing *listing)
+inline std::vector<std::string> copy_of(const gocore_etcd_service_listing *listing)
 {
     std::vector<std::string> names;
     names.reserve(gocore_etcd_service_listing_len(listing));

@@ -129,7 +129,7 @@ public:
             gocore_etcd_instance *instance = nullptr;
             if (handle_)
                 gocore_etcd_service_view_pick_with(handle_.get(), nullptr, &instance, detail::Slot(error));
-            return taken(instance);
+            return take_instance(instance);
         });
     }
     /// As pick, with options. Empty if no instance is accepted, and on an error. With a key or a filter, it looks at
@@ -145,7 +145,7 @@ public:
                 return std::nullopt;
             gocore_etcd_instance *instance = nullptr;
             gocore_etcd_service_view_pick_with(handle_.get(), plain.get(), &instance, detail::Slot(error));
-            return taken(instance);
+            return take_instance(instance);
         });
     }
     /// Picks an instance as pick_with does, for a call whose result is reported.
@@ -174,8 +174,8 @@ public:
     {
         report(instance, gocore_etcd_service_view_report_success);
     }
-    /// Waits until the instances were read and there are at least `min_instances` of them. `timeout`: zero is no limit.
-    /// False on an error.
+    /// Waits until the instances were read and there are at least `min_instances` of them. `timeout`: zero is no
+    /// timeout. False on an error.
     bool wait_synced(size_t min_instances, Timeout timeout, const CancelToken *cancel, Error &error) const noexcept
     {
         return gocore_etcd_service_view_wait_synced(handle_.get(), min_instances, timeout.for_wait(),
@@ -193,8 +193,8 @@ public:
             detail::run_handler(
                 [&] { Data::of(data)(detail::descriptors_of(instances), Error(gocore_etcd_error_clone(problem))); });
         };
-        return detail::subscribed(std::forward<Handler>(handler), error, [&](auto... given) {
-            gocore_etcd_service_view_on_change(handle_.get(), callback, given..., detail::Slot(error));
+        return detail::subscribe(std::forward<Handler>(handler), error, [&](auto... args) {
+            gocore_etcd_service_view_on_change(handle_.get(), callback, args..., detail::Slot(error));
         });
     }
 
@@ -251,7 +251,7 @@ public:
 
 private:
     /// Copies an instance and frees it.
-    static std::optional<Descriptor> taken(gocore_etcd_instance *instance)
+    static std::optional<Descriptor> take_instance(gocore_etcd_instance *instance)
     {
         const detail::Handle<gocore_etcd_instance, gocore_etcd_instance_free> owned(instance);
         return owned ? std::optional<Descriptor>(detail::descriptor_of(instance)) : std::nullopt;
@@ -264,11 +264,11 @@ private:
         detail::catch_oom(error, [&] {
             const Descriptor without_metadata{instance.name, instance.id, instance.address};
             const detail::PlainDescriptor plain(without_metadata, error);
-            gocore_etcd_instance *made = nullptr;
+            gocore_etcd_instance *handle = nullptr;
             if (!error)
-                gocore_etcd_instance_new(plain.get(), &made, nullptr);
-            const detail::Handle<gocore_etcd_instance, gocore_etcd_instance_free> owned(made);
-            report_to_view(handle_.get(), made);
+                gocore_etcd_instance_new(plain.get(), &handle, nullptr);
+            const detail::Handle<gocore_etcd_instance, gocore_etcd_instance_free> owned(handle);
+            report_to_view(handle_.get(), handle);
             return !error;
         });
     }

@@ -36,7 +36,7 @@ public:
     /// outside of the handlers of subscriptions.
     static bool cancel_current() noexcept { return gocore_etcd_subscription_cancel_current(); }
     /// For a subscription that observes an election: whether it receives changes as they happen. False before the first
-    /// answer, and while etcd is unavailable or denies access; another client may lead by then. False for every other
+    /// response, and while etcd is unavailable or denies access; another client may lead by then. False for every other
     /// subscription, and for one that has ended.
     bool is_current() const noexcept { return gocore_etcd_subscription_is_current(handle_.get()); }
 
@@ -79,7 +79,8 @@ template <typename Call> void run_handler(Call &&call, [[maybe_unused]] ErrorSin
 /// Runs a function of the program that returns an Error. An exception becomes an error with `status`, whose message
 /// begins with `name`.
 template <typename Call>
-Error caught([[maybe_unused]] gocore_etcd_status status, [[maybe_unused]] const char *name, Call &&call) noexcept
+Error catch_as_error([[maybe_unused]] gocore_etcd_status status, [[maybe_unused]] const char *name,
+                     Call &&call) noexcept
 {
 #if GOCORE_ETCD_HAS_EXCEPTIONS
     Error error = out_of_memory(false);
@@ -126,9 +127,9 @@ bool call_async(Handler &&handler, Error &error, Start &&start) noexcept
 {
     using Data = UserData<Handler>;
     using Callback = void (*)(void *, gocore_etcd_status, Plain *, gocore_etcd_error *);
-    const Callback callback = [](void *data, gocore_etcd_status, Plain *made, gocore_etcd_error *failure) {
-        std::optional<T> taken = taken_as<T>(made);
-        run_handler([&] { Data::of(data)(std::move(taken), Error(failure)); });
+    const Callback callback = [](void *data, gocore_etcd_status, Plain *handle, gocore_etcd_error *failure) {
+        std::optional<T> result = adopt<T>(handle);
+        run_handler([&] { Data::of(data)(std::move(result), Error(failure)); });
     };
     return start_async(std::forward<Handler>(handler), error, callback, std::forward<Start>(start));
 }
@@ -155,10 +156,10 @@ bool number_async(Handler &&handler, Error &error, Start &&start) noexcept
     return start_async(std::forward<Handler>(handler), error, callback, std::forward<Start>(start));
 }
 
-/// As start_async, for a call whose result must be freed with `Free`. The handler receives a copy, which `Copied`
+/// As start_async, for a call whose result must be freed with `Free`. The handler receives a copy, which `MakeCopy`
 /// makes, and the error. `writes`: whether the call writes. If there is no memory for the copy, the error then says
 /// that the write may have been applied.
-template <typename Copy, typename Plain, void (*Free)(Plain *), Copy (*Copied)(const Plain *), bool writes = false,
+template <typename Copy, typename Plain, void (*Free)(Plain *), Copy (*MakeCopy)(const Plain *), bool writes = false,
           typename Handler, typename Start>
 bool copy_async(Handler &&handler, Error &error, Start &&start) noexcept
 {
@@ -169,7 +170,7 @@ bool copy_async(Handler &&handler, Error &error, Start &&start) noexcept
         Error problem(failure);
         Copy copy{};
         if (!problem)
-            copy = catch_oom(problem, [&] { return Copied(plain); }, writes);
+            copy = catch_oom(problem, [&] { return MakeCopy(plain); }, writes);
         run_handler([&] { Data::of(data)(std::move(copy), std::move(problem)); });
     };
     return start_async(std::forward<Handler>(handler), error, callback, std::forward<Start>(start));
@@ -177,7 +178,7 @@ bool copy_async(Handler &&handler, Error &error, Start &&start) noexcept
 
 /// Subscribes a handler. `start(user_data, user_free, out)` calls the C function. Empty on an error.
 template <typename Handler, typename Start>
-Subscription subscribed(Handler &&handler, Error &error, Start &&start) noexcept
+Subscription subscribe(Handler &&handler, Error &error, Start &&start) noexcept
 {
     using Data = UserData<Handler>;
     return catch_oom(error, [&] {

@@ -47,9 +47,9 @@ public:
             const WatchUpdate kept(update);
             detail::run_handler([&] { Data::of(data)(kept); });
         };
-        return detail::subscribed(std::forward<Handler>(handler), error, [&](auto... given) {
+        return detail::subscribe(std::forward<Handler>(handler), error, [&](auto... args) {
             gocore_etcd_kv_watch(static_cast<const Kv *>(this)->get(), range.key.data(), range.key.size(), &options,
-                                 callback, given..., detail::Slot(error));
+                                 callback, args..., detail::Slot(error));
         });
     }
 

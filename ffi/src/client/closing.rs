@@ -13,8 +13,8 @@ use gocore_etcd_core::bridge::{CancelToken, Operation, Timeout};
 
 use crate::client::{CALLBACK_TIMEOUT, gocore_etcd_client};
 use crate::common::args::{handle, parse_timeout};
-use crate::common::callback::completion::{Ready, begin};
-use crate::common::client_shared::{ClientShared, OptionalDeadline, left};
+use crate::common::callback::completion::{AsyncCall, begin};
+use crate::common::client_shared::{ClientShared, OptionalDeadline, time_left};
 use crate::common::entry_point::{OK, enter};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::executor::dispatch::Queue;
@@ -45,13 +45,13 @@ pub extern "C" fn gocore_etcd_client_close_async(
         let until = client.set_close_deadline(parse_timeout(op, timeout_ms)?, CALLBACK_TIMEOUT);
         client.closing.cancel();
         let (closing, others) = (client.client.clone(), client.others_ended());
-        let work = client.unless_over(op, async move {
+        let work = client.unless_abandoned(op, async move {
             let closed = closing.close().await;
             others.await;
             closed
         });
-        let wait = (left(until), CancelToken::new());
-        Ok(Ready { owner: client, wait, key: String::new(), writes: false, work, make: |(), _| () })
+        let wait = (time_left(until), CancelToken::new());
+        Ok(AsyncCall { owner: client, wait, key: String::new(), writes: false, work, convert: |(), _| () })
     })
 }
 
@@ -86,7 +86,7 @@ pub extern "C" fn gocore_etcd_client_finish(
             (timeout, _) => client.set_close_deadline(timeout, FINISH_TIMEOUT),
         };
         match &client.executor {
-            CallbackExecutor::Dispatch(queue) if !executor::is_inside() => finish(op, &client, queue, until),
+            CallbackExecutor::Dispatch(queue) if !executor::is_inside_callback() => finish(op, &client, queue, until),
             _ => client.close(op, until),
         }
         .map(|()| OK)
@@ -108,7 +108,7 @@ fn finish(op: &'static str, client: &ClientShared, queue: &Arc<Queue>, until: Op
     let same_runtime = runtime.clone();
     let complete = move |closed: Result<()>| {
         // Calls in flight now call back, and no new ones begin.
-        background.over.cancel();
+        background.abandoned.cancel();
         let rest = background.callbacks_ended();
         let report = move |_: Result<()>| {
             drop(outcome.set(closed));
@@ -116,9 +116,9 @@ fn finish(op: &'static str, client: &ClientShared, queue: &Arc<Queue>, until: Op
         };
         Operation::start(&same_runtime, op, Timeout::Never, CancelToken::new(), rest.map(Ok), report);
     };
-    Operation::start(&runtime, op, left(until), CancelToken::new(), close, complete);
+    Operation::start(&runtime, op, time_left(until), CancelToken::new(), close, complete);
     drop(runtime);
     queue.dispatch_until(|| result.get().is_some());
-    client.end_threads(left(until));
+    client.end_threads(time_left(until));
     result.get().cloned().unwrap_or(Ok(()))
 }

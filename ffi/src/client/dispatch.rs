@@ -12,7 +12,7 @@ use crate::common::args::{Handle, getter, handle, parse_timeout};
 use crate::common::entry_point::{OK, enter};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::executor::CallbackExecutor;
-use crate::common::out::Plain;
+use crate::common::out::OutValue;
 
 /// Runs the callbacks of this client that are due, on this thread. `*count` (which may be NULL) is how many ran.
 ///
@@ -35,7 +35,7 @@ pub extern "C" fn gocore_etcd_client_dispatch(
 ) -> gocore_etcd_status {
     let op = "client.dispatch";
     enter(op, err, || {
-        let out = Plain::new(count);
+        let out = OutValue::new(count);
         let client = handle(op, "client", client)?;
         let timeout = parse_timeout(op, timeout_ms)?;
         let CallbackExecutor::Dispatch(queue) = &client.executor else {

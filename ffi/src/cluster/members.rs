@@ -10,15 +10,15 @@ use std::ptr;
 use gocore_etcd_core::{Member, MemberStatus};
 
 use crate::common::args::getter;
-use crate::common::out::{self, BorrowedString, Plain};
+use crate::common::out::{self, BorrowedString, OutValue};
 
 /// The members of a cluster.
 ///
 /// Ownership: freed with gocore_etcd_member_listing_free. Threads: any number may read it at once.
-pub struct gocore_etcd_member_listing(Vec<Listed>);
+pub struct gocore_etcd_member_listing(Vec<MemberEntry>);
 
 /// A member, with its strings as C needs them.
-struct Listed {
+struct MemberEntry {
     status: MemberStatus,
     name: BorrowedString,
     client_urls: Vec<BorrowedString>,
@@ -40,7 +40,7 @@ impl gocore_etcd_member_listing {
 
     pub(crate) fn of_status(members: Vec<MemberStatus>) -> Self {
         let texts = |strings: &[String]| strings.iter().cloned().map(BorrowedString::from).collect();
-        let listed = |status: MemberStatus| Listed {
+        let entry = |status: MemberStatus| MemberEntry {
             name: status.member.name.clone().into(),
             client_urls: texts(&status.member.client_urls),
             peer_urls: texts(&status.member.peer_urls),
@@ -49,12 +49,12 @@ impl gocore_etcd_member_listing {
             alarms: texts(&status.alarms),
             status,
         };
-        Self(members.into_iter().map(listed).collect())
+        Self(members.into_iter().map(entry).collect())
     }
 }
 
-fn borrowed(text: Option<&BorrowedString>) -> *const c_char {
-    text.map_or(ptr::null(), |text| text.borrowed(&Plain::new(ptr::null_mut())))
+fn string_or_null(text: Option<&BorrowedString>) -> *const c_char {
+    text.map_or(ptr::null(), |text| text.as_ptr_and_len(&OutValue::new(ptr::null_mut())))
 }
 
 /// The number of members.
@@ -81,7 +81,7 @@ pub extern "C" fn gocore_etcd_member_listing_name(
     listing: *const gocore_etcd_member_listing,
     index: usize,
 ) -> *const c_char {
-    getter(listing, ptr::null(), |listing| borrowed(listing.0.get(index).map(|it| &it.name)))
+    getter(listing, ptr::null(), |listing| string_or_null(listing.0.get(index).map(|it| &it.name)))
 }
 
 /// The URL number `n` that it advertises to clients, or NULL beyond the last.
@@ -93,7 +93,7 @@ pub extern "C" fn gocore_etcd_member_listing_client_url(
     index: usize,
     n: usize,
 ) -> *const c_char {
-    getter(listing, ptr::null(), |listing| borrowed(listing.0.get(index).and_then(|it| it.client_urls.get(n))))
+    getter(listing, ptr::null(), |listing| string_or_null(listing.0.get(index).and_then(|it| it.client_urls.get(n))))
 }
 
 /// The URL number `n` at which the other members reach it, or NULL beyond the last.
@@ -105,7 +105,7 @@ pub extern "C" fn gocore_etcd_member_listing_peer_url(
     index: usize,
     n: usize,
 ) -> *const c_char {
-    getter(listing, ptr::null(), |listing| borrowed(listing.0.get(index).and_then(|it| it.peer_urls.get(n))))
+    getter(listing, ptr::null(), |listing| string_or_null(listing.0.get(index).and_then(|it| it.peer_urls.get(n))))
 }
 
 /// Whether it is a learner, which does not vote.
@@ -127,7 +127,7 @@ pub extern "C" fn gocore_etcd_member_listing_error(
     listing: *const gocore_etcd_member_listing,
     index: usize,
 ) -> *const c_char {
-    getter(listing, ptr::null(), |listing| borrowed(listing.0.get(index).and_then(|it| it.error.as_ref())))
+    getter(listing, ptr::null(), |listing| string_or_null(listing.0.get(index).and_then(|it| it.error.as_ref())))
 }
 
 /// Its version of etcd, such as "3.6.5".
@@ -138,7 +138,7 @@ pub extern "C" fn gocore_etcd_member_listing_version(
     listing: *const gocore_etcd_member_listing,
     index: usize,
 ) -> *const c_char {
-    getter(listing, ptr::null(), |listing| borrowed(listing.0.get(index).map(|it| &it.version)))
+    getter(listing, ptr::null(), |listing| string_or_null(listing.0.get(index).map(|it| &it.version)))
 }
 
 /// Whether it is the leader.
@@ -197,7 +197,7 @@ pub extern "C" fn gocore_etcd_member_listing_alarm(
     index: usize,
     n: usize,
 ) -> *const c_char {
-    getter(listing, ptr::null(), |listing| borrowed(listing.0.get(index).and_then(|it| it.alarms.get(n))))
+    getter(listing, ptr::null(), |listing| string_or_null(listing.0.get(index).and_then(|it| it.alarms.get(n))))
 }
 
 /// Frees `listing`. NULL is allowed.

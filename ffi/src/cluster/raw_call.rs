@@ -14,8 +14,8 @@ use crate::common::callback::completion::begin;
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, enter};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::common::out::{self, Out, Plain, borrowed_bytes};
-use crate::common::request::{Request, ready};
+use crate::common::out::{self, Out, OutValue, borrowed_bytes};
+use crate::common::request::{Request, async_call};
 use crate::common::subscription::gocore_etcd_user_free;
 
 /// The response to a raw call.
@@ -108,7 +108,7 @@ pub extern "C" fn gocore_etcd_client_raw_call_async(
     begin("client.raw_call_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let work = prepare(op, &client, method, (request, request_len), timeout_ms)?;
-        ready(op, client, work)
+        async_call(op, client, work)
     })
 }
 
@@ -120,7 +120,7 @@ pub extern "C" fn gocore_etcd_raw_response_data(
     response: *const gocore_etcd_raw_response,
     len: *mut usize,
 ) -> *const u8 {
-    Plain::new(len);
+    OutValue::new(len);
     getter(response, ptr::null(), |response| borrowed_bytes(&response.0, len))
 }
 

@@ -94,13 +94,13 @@ pub(crate) fn array<'a, T>(op: &'static str, argument: impl Display, first: *con
         return Ok(&[]);
     }
     if first.is_null() {
-        return Err(refused(op, argument, format!("is NULL, with a length of {len}")));
+        return Err(invalid_argument(op, argument, format!("is NULL, with a length of {len}")));
     }
     if !first.is_aligned() {
-        return Err(refused(op, argument, "is not aligned"));
+        return Err(invalid_argument(op, argument, "is not aligned"));
     }
     if len.checked_mul(size_of::<T>().max(1)).is_none_or(|size| size > isize::MAX as usize) {
-        return Err(refused(op, argument, format!("a length of {len} exceeds the address space")));
+        return Err(invalid_argument(op, argument, format!("a length of {len} exceeds the address space")));
     }
     // SAFETY: it is not NULL, is aligned, and has at most `isize::MAX` bytes. By the conventions there are `len`
     // elements, and nobody changes them while the call runs.
@@ -128,7 +128,7 @@ pub(crate) fn input<T: Input>(op: &'static str, argument: impl Display, given: *
     let size = unsafe { given.cast::<usize>().read_unaligned() };
     if !(T::FIRST_SIZE..=MAX_STRUCT_SIZE).contains(&size) {
         let why = format!("struct_size is {size}, expected {}: use its _INIT macro", size_of::<T>());
-        return Err(refused(op, argument, why));
+        return Err(invalid_argument(op, argument, why));
     }
     // SAFETY: by the conventions the struct is as large as it says.
     let given = unsafe { slice::from_raw_parts(given.cast::<u8>(), size) };
@@ -171,7 +171,7 @@ pub(crate) fn choice<T: Copy>(
     choices: &[(i32, T)],
 ) -> Result<T> {
     let chosen = choices.iter().find(|(known, _)| *known == number);
-    chosen.map(|(_, value)| *value).ok_or_else(|| refused(op, argument, format!("{number} is not a valid value")))
+    chosen.map(|(_, value)| *value).ok_or_else(|| invalid_argument(op, argument, format!("{number} is not a valid value")))
 }
 
 /// An option that is switched off with 0 and on with 1.
@@ -183,12 +183,12 @@ pub(crate) fn flag(op: &'static str, argument: impl Display, number: i32) -> Res
 pub(crate) fn must_be_zero(op: &'static str, argument: impl Display, number: i32) -> Result<()> {
     match number {
         0 => Ok(()),
-        _ => Err(refused(op, argument, "must be zero")),
+        _ => Err(invalid_argument(op, argument, "must be zero")),
     }
 }
 
 /// An invalid argument whose name is only formatted for the error.
-pub(crate) fn refused(op: &'static str, argument: impl Display, why: impl Display) -> Error {
+pub(crate) fn invalid_argument(op: &'static str, argument: impl Display, why: impl Display) -> Error {
     invalid(op, &argument.to_string(), why)
 }
 

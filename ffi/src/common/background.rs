@@ -16,27 +16,27 @@ use gocore_etcd_core::{ErrorKind, Result};
 use tokio::sync::watch;
 
 use crate::common::entry_point::{CALLS, wait};
-use crate::common::executor::{CallbackExecutor, Member, end_unless_needed};
+use crate::common::executor::{CallbackExecutor, ThreadReservation, end_unless_needed};
 
 pub(crate) struct Background {
     /// None after a client was closed.
-    running: RwLock<Option<Running>>,
+    running: RwLock<Option<RuntimeGuard>>,
     /// Where callbacks run.
     pub(crate) executor: CallbackExecutor,
     /// Cancelled when closing begins. No callback of a subscription begins after that.
     pub(crate) closing: CancelToken,
     /// Cancelled when nobody will run callbacks any more. Calls in flight then fail with Closed, and no new ones begin.
-    pub(crate) over: CancelToken,
+    pub(crate) abandoned: CancelToken,
     pending: Arc<watch::Sender<Counts>>,
 }
 
 /// Keeps the runtime running.
-pub(crate) struct Running(Runtime);
+pub(crate) struct RuntimeGuard(Runtime);
 
-/// The number of `Running` values in this process.
+/// The number of `RuntimeGuard` values in this process.
 static RUNNING: PerProcess<AtomicUsize> = PerProcess::new();
 
-impl Running {
+impl RuntimeGuard {
     /// # Errors
     /// ResourceExhausted if the system provides no thread.
     pub(crate) fn start(op: &'static str) -> Result<Self> {
@@ -44,14 +44,14 @@ impl Running {
     }
 }
 
-impl From<Runtime> for Running {
+impl From<Runtime> for RuntimeGuard {
     fn from(runtime: Runtime) -> Self {
         RUNNING.get().fetch_add(1, Ordering::Relaxed);
         Self(runtime)
     }
 }
 
-impl Drop for Running {
+impl Drop for RuntimeGuard {
     fn drop(&mut self) {
         RUNNING.get().fetch_sub(1, Ordering::Relaxed);
     }
@@ -66,7 +66,7 @@ struct Counts {
     /// Calls and subscriptions that may still call back.
     callbacks: usize,
     /// Work functions of `gocore_etcd_election_run`, which have their own thread and may run for hours.
-    works: usize,
+    work_functions: usize,
     /// How many of the counted calls are waiting for all others, because their callback reports that the client is
     /// closed.
     waiting: usize,
@@ -74,8 +74,8 @@ struct Counts {
 
 impl Background {
     pub(crate) fn new(runtime: Runtime, executor: CallbackExecutor) -> Self {
-        let running = RwLock::new(Some(Running::from(runtime)));
-        Self { running, executor, closing: CancelToken::new(), over: CancelToken::new(), pending: Arc::default() }
+        let running = RwLock::new(Some(RuntimeGuard::from(runtime)));
+        Self { running, executor, closing: CancelToken::new(), abandoned: CancelToken::new(), pending: Arc::default() }
     }
 
     /// The runtime that does the work. After closing, calls start another one, which ends with them.
@@ -123,7 +123,7 @@ impl Background {
 
     /// Completes when no callback can come any more.
     pub(crate) fn all_ended(&self) -> impl Future<Output = ()> + Send + 'static + use<> {
-        self.until(|counts| counts.callbacks + counts.works == 0)
+        self.until(|counts| counts.callbacks + counts.work_functions == 0)
     }
 
     /// As [`all_ended`](Self::all_ended), but without waiting for work that has its own thread.
@@ -136,18 +136,18 @@ impl Background {
         async move { drop(pending.wait_for(holds).await) }
     }
 
-    /// Runs `work` until it ends. Fails with Closed if `over` is cancelled first.
-    pub(crate) fn unless_over<T, W: Future<Output = Result<T>> + Send + 'static>(
+    /// Runs `work` until it ends. Fails with Closed if `abandoned` is cancelled first.
+    pub(crate) fn unless_abandoned<T, W: Future<Output = Result<T>> + Send + 'static>(
         &self,
         op: &'static str,
         work: W,
     ) -> impl Future<Output = Result<T>> + Send + 'static + use<T, W> {
-        let over = self.over.clone();
+        let abandoned = self.abandoned.clone();
         async move {
             tokio::select! {
                 biased;
                 result = work => result,
-                () = over.cancelled() => Err(failed(ErrorKind::Closed, op, "the client was closed meanwhile")),
+                () = abandoned.cancelled() => Err(failed(ErrorKind::Closed, op, "the client was closed meanwhile")),
             }
         }
     }
@@ -157,16 +157,16 @@ impl Background {
         let pending = self.pending.clone();
         async move {
             pending.send_modify(|counts| counts.waiting += 1);
-            let _waiting = Waiting(&pending);
-            drop(pending.subscribe().wait_for(|counts| counts.callbacks + counts.works <= counts.waiting).await);
+            let _waiting = WaitingGuard(&pending);
+            drop(pending.subscribe().wait_for(|counts| counts.callbacks + counts.work_functions <= counts.waiting).await);
         }
     }
 }
 
 /// Decrements `Counts::waiting` when it is dropped.
-struct Waiting<'a>(&'a watch::Sender<Counts>);
+struct WaitingGuard<'a>(&'a watch::Sender<Counts>);
 
-impl Drop for Waiting<'_> {
+impl Drop for WaitingGuard<'_> {
     fn drop(&mut self) {
         self.0.send_modify(|counts| counts.waiting -= 1);
     }
@@ -180,45 +180,45 @@ impl AsRef<Background> for Background {
 
 /// Counts something that may still call back, until it is dropped. Also ensures that there is a thread for the
 /// callback.
-pub(crate) struct Pending {
-    of: ForkGuarded<Arc<watch::Sender<Counts>>>,
-    counted: Counted,
-    _member: Member,
+pub(crate) struct PendingCallback {
+    counts: ForkGuarded<Arc<watch::Sender<Counts>>>,
+    field: CountField,
+    _reservation: ThreadReservation,
 }
 
-/// Selects the field of `Counts` that a `Pending` increments.
-type Counted = fn(&mut Counts) -> &mut usize;
+/// Selects the field of `Counts` that a `PendingCallback` increments.
+type CountField = fn(&mut Counts) -> &mut usize;
 
-impl Pending {
+impl PendingCallback {
     /// # Errors
     /// ResourceExhausted if the system provides no thread. Closed if nobody would run the callback.
     pub(crate) fn begin(background: &Background, op: &'static str) -> Result<Self> {
-        Self::counted(background, op, |counts| &mut counts.callbacks)
+        Self::increment(background, op, |counts| &mut counts.callbacks)
     }
 
     /// As `begin`, for work that has its own thread.
     pub(crate) fn begin_work(background: &Background, op: &'static str) -> Result<Self> {
-        Self::counted(background, op, |counts| &mut counts.works)
+        Self::increment(background, op, |counts| &mut counts.work_functions)
     }
 
-    fn counted(background: &Background, op: &'static str, counted: Counted) -> Result<Self> {
-        let member = Member::join(op)?;
-        background.pending.send_modify(|counts| *counted(counts) += 1);
-        let pending = Self { of: ForkGuarded::new(background.pending.clone()), counted, _member: member };
-        // Checked after counting: cancelling `over` either happens before this check, or waits for this count.
-        if background.over.is_cancelled() {
+    fn increment(background: &Background, op: &'static str, field: CountField) -> Result<Self> {
+        let reservation = ThreadReservation::new(op)?;
+        background.pending.send_modify(|counts| *field(counts) += 1);
+        let pending = Self { counts: ForkGuarded::new(background.pending.clone()), field, _reservation: reservation };
+        // Checked after counting: cancelling `abandoned` either happens before this check, or waits for this count.
+        if background.abandoned.is_cancelled() {
             return Err(failed(ErrorKind::Closed, op, "the client is closed"));
         }
         Ok(pending)
     }
 }
 
-impl Drop for Pending {
+impl Drop for PendingCallback {
     fn drop(&mut self) {
         // Closing the client waits for this.
         happens_before(&CALLS);
-        if let Ok(pending) = self.of.get("pending") {
-            pending.send_modify(|counts| *(self.counted)(counts) -= 1);
+        if let Ok(pending) = self.counts.get("pending") {
+            pending.send_modify(|counts| *(self.field)(counts) -= 1);
         }
     }
 }

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use gocore_etcd_core::bridge::{CancelToken, ForkGuarded};
 
 use crate::common::args::{Handle, optional_handle, shared_getter};
-use crate::common::entry_point::shielded;
+use crate::common::entry_point::enter_without_status;
 use crate::common::out;
 use gocore_etcd_core::Result;
 
@@ -33,7 +33,7 @@ impl Handle for gocore_etcd_cancel_token {
 /// Ownership: the caller frees it. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_cancel_token_new() -> *mut gocore_etcd_cancel_token {
-    let new = shielded("cancel_token.new", || {
+    let new = enter_without_status("cancel_token.new", || {
         Ok(out::into_raw(gocore_etcd_cancel_token(ForkGuarded::new(Arc::new(CancelToken::new())))))
     });
     new.unwrap_or(std::ptr::null_mut())
@@ -46,7 +46,7 @@ pub extern "C" fn gocore_etcd_cancel_token_new() -> *mut gocore_etcd_cancel_toke
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_cancel_token_cancel(token: *mut gocore_etcd_cancel_token) {
     let op = "cancel_token.cancel";
-    let cancelled = shielded(op, || {
+    let cancelled = enter_without_status(op, || {
         if let Some(token) = optional_handle(op, token)? {
             token.cancel();
         }

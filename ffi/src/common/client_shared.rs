@@ -24,7 +24,7 @@ pub(crate) struct ClientShared {
 pub(crate) type OptionalDeadline = Option<Instant>;
 
 /// The time left until the deadline, as a timeout.
-pub(crate) fn left(until: OptionalDeadline) -> Timeout {
+pub(crate) fn time_left(until: OptionalDeadline) -> Timeout {
     until.map_or(Timeout::Never, |at| Timeout::After(at.saturating_duration_since(Instant::now())))
 }
 
@@ -60,12 +60,12 @@ impl ClientShared {
         let closed = self.wait(op, Timeout::Never, async move { closing.close_within(timeout).await });
         // Inside a callback it would wait for itself. Callbacks that the application dispatches may need this very
         // thread.
-        let returned = match matches!(self.executor, CallbackExecutor::Threads) && !executor::is_inside() {
-            true => self.wait_for_callbacks(op, left(until)),
+        let returned = match matches!(self.executor, CallbackExecutor::Threads) && !executor::is_inside_callback() {
+            true => self.wait_for_callbacks(op, time_left(until)),
             false => Ok(()),
         };
-        if !executor::is_inside() {
-            self.end_threads(left(until));
+        if !executor::is_inside_callback() {
+            self.end_threads(time_left(until));
         }
         closed.and(returned)
     }

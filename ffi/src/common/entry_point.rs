@@ -1,8 +1,8 @@
 //! The start of every C function, and how a blocking one waits.
 //!
 //! A signal handler must not run while its thread holds a lock that the runtime needs. So signals are blocked in
-//! [`enter`], [`shielded`], `shared_getter` and `free_shared`, and allowed again while the thread waits or runs a
-//! function of the application. Functions that take no such lock save the two system calls.
+//! [`enter`], [`enter_without_status`], `shared_getter` and `free_shared`, and allowed again while the thread waits or
+//! runs a function of the application. Functions that take no such lock save the two system calls.
 
 use std::future::Future;
 
@@ -23,7 +23,7 @@ pub(crate) const OK: gocore_etcd_status = gocore_etcd_status::GOCORE_ETCD_STATUS
 pub(crate) static CALLS: u8 = 0;
 
 /// Runs `work` with signals blocked and catches panics. For functions without a status.
-pub(crate) fn shielded<T>(op: &'static str, work: impl FnOnce() -> Result<T>) -> Result<T> {
+pub(crate) fn enter_without_status<T>(op: &'static str, work: impl FnOnce() -> Result<T>) -> Result<T> {
     let _blocked = BlockedSignals::new();
     guarded(op, work)
 }
@@ -81,6 +81,6 @@ pub(crate) fn wait<T: Send + 'static>(
 
 /// Marks the error of a write as "maybe applied" if the caller's timeout ended it. Adds `key` if it names none.
 pub(crate) fn mark_timed_out_write(error: Error, timeout: Timeout, key: &str) -> Error {
-    let cut = error.kind() == ErrorKind::DeadlineExceeded && matches!(timeout, Timeout::After(_));
-    or_key(if cut { maybe_applied(error) } else { error }, key)
+    let timed_out = error.kind() == ErrorKind::DeadlineExceeded && matches!(timeout, Timeout::After(_));
+    or_key(if timed_out { maybe_applied(error) } else { error }, key)
 }

@@ -17,7 +17,7 @@ use std::sync::Arc;
 use gocore_etcd_core::bridge::happens_after;
 
 use self::dispatch::Queue;
-pub(crate) use self::pool::{Member, end_unless_needed};
+pub(crate) use self::pool::{ThreadReservation, end_unless_needed};
 pub(crate) use self::thread::OwnThread;
 use crate::common::entry_point::CALLS;
 
@@ -92,22 +92,22 @@ thread_local! {
 
 impl CallbackContext {
     /// Sets the context of this thread until the result is dropped.
-    fn enter(self) -> Entered {
-        Entered(CONTEXT.replace(self))
+    fn enter(self) -> ContextGuard {
+        ContextGuard(CONTEXT.replace(self))
     }
 }
 
 /// Restores the previous context.
-struct Entered(CallbackContext);
+struct ContextGuard(CallbackContext);
 
-impl Drop for Entered {
+impl Drop for ContextGuard {
     fn drop(&mut self) {
         CONTEXT.set(self.0);
     }
 }
 
 /// Whether this thread is inside a callback or the work function of `gocore_etcd_election_run`.
-pub(crate) fn is_inside() -> bool {
+pub(crate) fn is_inside_callback() -> bool {
     CONTEXT.get() != CallbackContext::Nothing
 }
 

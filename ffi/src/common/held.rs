@@ -15,12 +15,12 @@ use gocore_etcd_core::Result;
 use gocore_etcd_core::bridge::{CancelToken, Runtime, Timeout};
 
 use crate::common::args::parse_timeout;
-use crate::common::callback::completion::Ready;
+use crate::common::callback::completion::AsyncCall;
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::OK;
 use crate::common::entry_point::mark_timed_out_write;
 use crate::common::error::gocore_etcd_status;
-use crate::common::request::{Request, Unchanged};
+use crate::common::request::{Request, Identity};
 
 /// The state that a handle shares with the calls on it. Only short calls keep a reference, so that freeing the handle
 /// soon releases what is held.
@@ -70,9 +70,9 @@ pub(crate) fn change_async(
     key: &str,
     timeout: Timeout,
     change: impl Future<Output = Result<()>> + Send + 'static,
-) -> Ready<ClientShared, EagerRequest, Unchanged<()>> {
+) -> AsyncCall<ClientShared, EagerRequest, Identity<()>> {
     // A release continues while the client closes.
-    let work = EagerRequest { runtime: client.runtime(op).ok(), work: Box::pin(client.unless_over(op, change)) };
+    let work = EagerRequest { runtime: client.runtime(op).ok(), work: Box::pin(client.unless_abandoned(op, change)) };
     let (owner, wait, key) = (client.clone(), (timeout, CancelToken::new()), key.to_owned());
-    Ready { owner, wait, key, writes: true, work, make: |(), _| () }
+    AsyncCall { owner, wait, key, writes: true, work, convert: |(), _| () }
 }

@@ -11,10 +11,10 @@ use gocore_etcd_core::bridge::{CancelToken, Log, LogLevel, LogRecord, invalid};
 
 use crate::common::args::{choice, getter, lossy_string};
 use crate::common::callback::user_data::UserData;
-use crate::common::entry_point::{OK, enter, shielded};
+use crate::common::entry_point::{OK, enter, enter_without_status};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::common::executor::events::{After, Events, Handler};
-use crate::common::executor::{CallbackExecutor, Member};
+use crate::common::executor::events::{NextStep, Events, Handler};
+use crate::common::executor::{CallbackExecutor, ThreadReservation};
 use crate::common::out::Out;
 use crate::common::subscription::{gocore_etcd_subscription, gocore_etcd_user_free};
 
@@ -74,9 +74,9 @@ pub extern "C" fn gocore_etcd_log_subscribe(
         let out = Out::new(op, "subscription", subscription)?;
         let level = choice(op, "level", level, &LEVELS)?;
         let callback = callback.ok_or_else(|| invalid(op, "callback", "must not be NULL"))?;
-        let member = Member::join(op)?;
+        let reservation = ThreadReservation::new(op)?;
         let log = Log::new(level);
-        let events = Events::new(CallbackExecutor::Threads, Sink { callback, user, log: log.clone(), _member: member });
+        let events = Events::new(CallbackExecutor::Threads, Sink { callback, user, log: log.clone(), _reservation: reservation });
         out.give(events.clone().into());
         log.listen(move || events.wake());
         Ok(OK)
@@ -94,7 +94,7 @@ pub extern "C" fn gocore_etcd_log_subscribe(
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_log_write(level: i32, message: *const c_char) -> bool {
     const TARGET: &str = "gocore_etcd::host";
-    let written = shielded("log.write", || {
+    let written = enter_without_status("log.write", || {
         let message = lossy_string("log.write", "message", message)?;
         let level = choice("log.write", "level", level, &LEVELS)?;
         match level {
@@ -145,19 +145,19 @@ struct Sink {
     callback: extern "C" fn(user_data: *mut c_void, record: *const gocore_etcd_log_record),
     user: UserData,
     log: Arc<Log>,
-    _member: Member,
+    _reservation: ThreadReservation,
 }
 
 impl Handler for Sink {
-    fn call(&mut self, cancelled: &CancelToken) -> After {
+    fn call(&mut self, cancelled: &CancelToken) -> NextStep {
         // One record at a time, so that cancelling takes effect between two callbacks.
         let (taken, dropped) = self.log.take(1);
-        let Some(record) = taken.into_iter().next() else { return After::Idle };
+        let Some(record) = taken.into_iter().next() else { return NextStep::Idle };
         if cancelled.is_cancelled() {
-            return After::Over;
+            return NextStep::End;
         }
         (self.callback)(self.user.data(), &gocore_etcd_log_record::new(&record, dropped));
-        After::More
+        NextStep::More
     }
 }
 

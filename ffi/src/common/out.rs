@@ -61,20 +61,20 @@ impl BorrowedString {
     }
 
     /// The string. `*len` receives its length.
-    pub(crate) fn borrowed(&self, len: &Plain<usize>) -> *const c_char {
+    pub(crate) fn as_ptr_and_len(&self, len: &OutValue<usize>) -> *const c_char {
         len.put(self.as_bytes().len());
         self.0.as_ptr().cast()
     }
 }
 
 /// An output parameter for a plain value; NULL if C does not want it. After a failure the output is the type's zero.
-pub(crate) struct Plain<T>(*mut T);
+pub(crate) struct OutValue<T>(*mut T);
 
-impl<T: Default> Plain<T> {
+impl<T: Default> OutValue<T> {
     pub(crate) fn new(place: *mut T) -> Self {
-        let plain = Self(place);
-        plain.put(T::default());
-        plain
+        let out = Self(place);
+        out.put(T::default());
+        out
     }
 
     pub(crate) fn put(&self, value: T) {
@@ -120,7 +120,7 @@ pub(crate) fn free_string(text: *mut c_char) {
 
 /// Returns the bytes and writes their length to `len`. For no bytes, the pointer is not NULL but must not be read.
 pub(crate) fn borrowed_bytes(bytes: &[u8], len: *mut usize) -> *const u8 {
-    Plain::new(len).put(bytes.len());
+    OutValue::new(len).put(bytes.len());
     bytes.as_ptr()
 }
 

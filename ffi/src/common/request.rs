@@ -6,7 +6,7 @@ use std::sync::Arc;
 use gocore_etcd_core::bridge::{CancelToken, Timeout, failed};
 use gocore_etcd_core::{ErrorKind, Result};
 
-use crate::common::callback::completion::Ready;
+use crate::common::callback::completion::AsyncCall;
 use crate::common::client_shared::ClientShared;
 
 /// A request whose arguments are checked, ready to be sent. It enforces its own timeout, so that a timeout error can
@@ -14,17 +14,17 @@ use crate::common::client_shared::ClientShared;
 pub(crate) type Request<T> = Pin<Box<dyn Future<Output = Result<T>> + Send>>;
 
 /// For calls whose result the callback receives unchanged.
-pub(crate) type Unchanged<T> = fn(T, Arc<ClientShared>) -> T;
+pub(crate) type Identity<T> = fn(T, Arc<ClientShared>) -> T;
 
 /// A request for a call that does not block. The request has its own timeout, and its errors name the key.
-pub(crate) fn ready<T>(
+pub(crate) fn async_call<T>(
     op: &'static str,
     client: Arc<ClientShared>,
     work: Request<T>,
-) -> Result<Ready<ClientShared, Request<T>, Unchanged<T>>> {
+) -> Result<AsyncCall<ClientShared, Request<T>, Identity<T>>> {
     if client.closing.is_cancelled() {
         return Err(failed(ErrorKind::Closed, op, "the client is closed"));
     }
     let wait = (Timeout::Never, CancelToken::new());
-    Ok(Ready { owner: client, wait, key: String::new(), writes: false, work, make: |given, _| given })
+    Ok(AsyncCall { owner: client, wait, key: String::new(), writes: false, work, convert: |given, _| given })
 }

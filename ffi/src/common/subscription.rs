@@ -9,7 +9,7 @@ use std::sync::Arc;
 use gocore_etcd_core::bridge::ForkGuarded;
 
 use crate::common::args::{Handle, handle, optional_handle, parse_timeout, shared_getter};
-use crate::common::entry_point::{OK, enter, shielded};
+use crate::common::entry_point::{OK, enter, enter_without_status};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::executor::events::{self, Events};
 use crate::common::out;
@@ -42,7 +42,7 @@ impl From<Arc<Events>> for gocore_etcd_subscription {
 
 impl gocore_etcd_subscription {
     /// A subscription to a source that knows whether it is current.
-    pub(crate) fn observing(events: Arc<Events>, is_current: impl Fn() -> bool + Send + Sync + 'static) -> Self {
+    pub(crate) fn with_is_current(events: Arc<Events>, is_current: impl Fn() -> bool + Send + Sync + 'static) -> Self {
         Self { events: ForkGuarded::new(events), is_current: Some(ForkGuarded::new(Box::new(is_current))) }
     }
 }
@@ -64,7 +64,7 @@ impl Drop for gocore_etcd_subscription {
 }
 
 /// For a subscription to who leads (gocore_etcd_election_observe, gocore_etcd_leadership_observe): whether it receives
-/// changes as they happen. False before the first answer, and while etcd is unavailable or denies access; another
+/// changes as they happen. False before the first response, and while etcd is unavailable or denies access; another
 /// client may lead by then. Changes that the callback has not received yet do not matter. False for every other
 /// subscription, and for one that has ended.
 ///
@@ -88,7 +88,7 @@ pub extern "C" fn gocore_etcd_subscription_is_current(subscription: *const gocor
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_subscription_cancel(subscription: *mut gocore_etcd_subscription) {
     let op = "subscription.cancel";
-    let cancelled = shielded(op, || {
+    let cancelled = enter_without_status(op, || {
         if let Some(events) = optional_handle(op, subscription)? {
             events.cancel();
         }
@@ -107,7 +107,7 @@ pub extern "C" fn gocore_etcd_subscription_cancel(subscription: *mut gocore_etcd
 /// Threads: any; never waits. Errors: none; false in a forked child. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_subscription_cancel_current() -> bool {
-    shielded("subscription.cancel_current", || Ok(events::cancel_current())).unwrap_or(false)
+    enter_without_status("subscription.cancel_current", || Ok(events::cancel_current())).unwrap_or(false)
 }
 
 /// Ends a subscription, and waits until a running callback has returned and `user_free` has run, which may happen on

@@ -93,19 +93,19 @@ pub extern "C" fn gocore_etcd_config_source_open_custom(
             poll_interval: milliseconds(op, "custom.poll_interval_ms", given.poll_interval_ms)?,
             trigger: None,
         });
-        let answer = move |user_data, request: Result<SourceRequest>| {
+        let respond = move |user_data, request: Result<SourceRequest>| {
             let Some(request) = request.ok().filter(|request| !request.is_abandoned()) else { return };
             let result = match request.document().zip(save) {
                 Some((document, save)) => {
-                    called(|why, len| save(user_data, json(document).as_ptr(), why, len)).map(|()| Document::default())
+                    run_callback(|why, len| save(user_data, json(document).as_ptr(), why, len)).map(|()| Document::default())
                 }
-                None => loaded(|draft, why, len| load(user_data, draft, why, len)),
+                None => run_load(|draft, why, len| load(user_data, draft, why, len)),
             };
             request.reply(result);
         };
         let background = Arc::new(Background::new(Runtime::shared(op)?, CallbackExecutor::Threads));
         // The subscription ends when the stream of requests ends.
-        subscribe(op, &background, requests, user, answer, drop)?;
+        subscribe(op, &background, requests, user, respond, drop)?;
         out.give(gocore_etcd_config_source::new(Location::Custom(source), background));
         Ok(OK)
     })
@@ -114,7 +114,7 @@ pub extern "C" fn gocore_etcd_config_source_open_custom(
 type Failure = (ErrorKind, String);
 
 /// Runs a callback with a buffer for the reason of its failure.
-fn called(callback: impl FnOnce(*mut c_char, usize) -> i32) -> Result<(), Failure> {
+fn run_callback(callback: impl FnOnce(*mut c_char, usize) -> i32) -> Result<(), Failure> {
     let mut why = [0_u8; 1024];
     // The last byte stays NUL.
     let status = callback(why.as_mut_ptr().cast(), why.len() - 1);
@@ -126,9 +126,9 @@ fn called(callback: impl FnOnce(*mut c_char, usize) -> i32) -> Result<(), Failur
 }
 
 /// Runs the load callback and returns the document that it has set in the draft.
-fn loaded(load: impl FnOnce(*mut gocore_etcd_config_draft, *mut c_char, usize) -> i32) -> Result<Document, Failure> {
+fn run_load(load: impl FnOnce(*mut gocore_etcd_config_draft, *mut c_char, usize) -> i32) -> Result<Document, Failure> {
     let mut draft = gocore_etcd_config_draft(None);
-    called(|why, len| load(&mut draft, why, len))?;
+    run_callback(|why, len| load(&mut draft, why, len))?;
     match draft.0 {
         Some(document) => document.map_err(|error| (ErrorKind::Malformed, gocore_etcd_core::bridge::reason(&error))),
         None => Err((ErrorKind::NotFound, "nothing is stored".to_owned())),

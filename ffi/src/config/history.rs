@@ -13,10 +13,10 @@ use gocore_etcd_core::{Document, EtcdSource, Result, Source};
 
 use crate::common::args::{handle, parse_timeout};
 use crate::common::background::Background;
-use crate::common::callback::completion::{Ready, begin};
+use crate::common::callback::completion::{AsyncCall, begin};
 use crate::common::entry_point::{OK, enter, mark_timed_out_write};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::common::out::{Out, Plain};
+use crate::common::out::{Out, OutValue};
 use crate::common::subscription::{gocore_etcd_done_callback, gocore_etcd_user_free};
 use crate::config::source::callbacks::{gocore_etcd_config_load_callback, gocore_etcd_config_save_callback};
 use crate::config::source::{SaveOptions, gocore_etcd_config_save_options, gocore_etcd_config_source};
@@ -60,25 +60,25 @@ impl<T: Send + 'static, W: Future<Output = Result<T>> + Send + 'static> Call<W> 
         result.map_err(|error| if writes { mark_timed_out_write(error, Timeout::Never, &self.key) } else { error })
     }
 
-    fn ready<H: From<T>>(self, writes: bool) -> Ready<Background, W, Make<T, H>> {
+    fn into_async_call<H: From<T>>(self, writes: bool) -> AsyncCall<Background, W, Convert<T, H>> {
         let Self { background: owner, key, work } = self;
-        Ready { owner, wait: (Timeout::Never, CancelToken::new()), key, writes, work, make: |made, _| made.into() }
+        AsyncCall { owner, wait: (Timeout::Never, CancelToken::new()), key, writes, work, convert: |output, _| output.into() }
     }
 }
 
 /// Turns the result of a call into its handle.
-type Make<T, H> = fn(T, Arc<Background>) -> H;
+type Convert<T, H> = fn(T, Arc<Background>) -> H;
 
 /// The requested version; None for `GOCORE_ETCD_PREVIOUS_VERSION`.
-fn chosen(version: i64) -> Option<i64> {
+fn requested_version(version: i64) -> Option<i64> {
     (version != GOCORE_ETCD_PREVIOUS_VERSION).then_some(version)
 }
 
 async fn roll_back(source: EtcdSource, version: i64, options: SaveOptions) -> Result<i64> {
     let source = source.with_message(&options.message);
     match options.if_revision {
-        Some(revision) => source.rollback_if(chosen(version), revision).await,
-        None => source.rollback(chosen(version)).await,
+        Some(revision) => source.rollback_if(requested_version(version), revision).await,
+        None => source.rollback(requested_version(version)).await,
     }
 }
 
@@ -123,7 +123,7 @@ pub extern "C" fn gocore_etcd_config_source_load_version(
     enter(op, err, || {
         let out = Out::new(op, "json", json)?;
         let call =
-            Call::new(op, source, timeout_ms, |source| async move { source.load_version(chosen(version)).await })?;
+            Call::new(op, source, timeout_ms, |source| async move { source.load_version(requested_version(version)).await })?;
         out.give_string(crate::config::source::json(&call.wait(op, false)?));
         Ok(OK)
     })
@@ -152,7 +152,7 @@ pub extern "C" fn gocore_etcd_config_source_rollback(
 ) -> gocore_etcd_status {
     let op = "config.rollback";
     enter(op, err, || {
-        let out = Plain::new(revision);
+        let out = OutValue::new(revision);
         let options = SaveOptions::read(op, options)?;
         out.put(Call::new(op, source, timeout_ms, |source| roll_back(source, version, options))?.wait(op, true)?);
         Ok(OK)
@@ -200,7 +200,7 @@ pub extern "C" fn gocore_etcd_config_source_history_async(
 ) -> gocore_etcd_status {
     begin("config.history_async", callback, (user_data, user_free), err, |op| {
         Ok(Call::new(op, source, timeout_ms, async |source| source.history().await)?
-            .ready::<gocore_etcd_config_history>(false))
+            .into_async_call::<gocore_etcd_config_history>(false))
     })
 }
 
@@ -226,8 +226,8 @@ pub extern "C" fn gocore_etcd_config_source_load_version_async(
 ) -> gocore_etcd_status {
     begin("config.load_version_async", callback, (user_data, user_free), err, |op| {
         let call =
-            Call::new(op, source, timeout_ms, |source| async move { source.load_version(chosen(version)).await })?;
-        Ok(call.ready::<Document>(false))
+            Call::new(op, source, timeout_ms, |source| async move { source.load_version(requested_version(version)).await })?;
+        Ok(call.into_async_call::<Document>(false))
     })
 }
 
@@ -254,7 +254,7 @@ pub extern "C" fn gocore_etcd_config_source_rollback_async(
 ) -> gocore_etcd_status {
     begin("config.rollback_async", callback, (user_data, user_free), err, |op| {
         let options = SaveOptions::read(op, options)?;
-        Ok(Call::new(op, source, timeout_ms, |source| roll_back(source, version, options))?.ready::<i64>(true))
+        Ok(Call::new(op, source, timeout_ms, |source| roll_back(source, version, options))?.into_async_call::<i64>(true))
     })
 }
 
@@ -278,6 +278,6 @@ pub extern "C" fn gocore_etcd_config_source_forget_history_async(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     begin("config.forget_history_async", callback, (user_data, user_free), err, |op| {
-        Ok(Call::new(op, source, timeout_ms, async |source| source.forget_history().await)?.ready::<()>(true))
+        Ok(Call::new(op, source, timeout_ms, async |source| source.forget_history().await)?.into_async_call::<()>(true))
     })
 }

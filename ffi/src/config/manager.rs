@@ -12,7 +12,7 @@
 
 pub mod callbacks;
 pub mod flags;
-mod managed;
+mod inner;
 mod settings;
 pub mod snapshot;
 mod update_callback;
@@ -25,13 +25,13 @@ use gocore_etcd_core::bridge::{ForkGuarded, Runtime, allow_signals, invalid};
 use gocore_etcd_core::config::engine::Engine;
 use gocore_etcd_core::{Document, ErrorKind, Result};
 
-use self::managed::Validator;
-pub(crate) use self::managed::{Managed, ManagerShared};
-pub(crate) use self::update_callback::{Done, UpdateCallback};
+use self::inner::Validator;
+pub(crate) use self::inner::{ManagerInner, ManagerShared};
+pub(crate) use self::update_callback::{CompletionCallback, UpdateCallback};
 use crate::common::args::{Handle, Input, handle, optional_handle, parse_timeout, shared_getter};
-use crate::common::background::{Background, Running};
+use crate::common::background::{Background, RuntimeGuard};
 use crate::common::callback::user_data::UserData;
-use crate::common::entry_point::{OK, enter, shielded};
+use crate::common::entry_point::{OK, enter, enter_without_status};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::executor::CallbackExecutor;
 use crate::common::out::{self, Out};
@@ -153,8 +153,8 @@ pub extern "C" fn gocore_etcd_config_manager_new(
         let defaults = Json::from(json(&setup.defaults));
         let engine = Engine::new(setup, defaults)?;
         let validator = Validator::new(op, validate, user, background)?;
-        let managed = Arc::new(Managed::new(engine, validator, name, Running::start(op)?));
-        out.give(gocore_etcd_config_manager(ForkGuarded::new(Arc::new(ManagerShared::new(managed)))));
+        let inner = Arc::new(ManagerInner::new(engine, validator, name, RuntimeGuard::start(op)?));
+        out.give(gocore_etcd_config_manager(ForkGuarded::new(Arc::new(ManagerShared::new(inner)))));
         Ok(OK)
     })
 }
@@ -179,7 +179,7 @@ pub extern "C" fn gocore_etcd_config_manager_read(
     let op = "config.read";
     enter(op, err, || {
         let manager = handle(op, "manager", manager)?;
-        manager.managed.read(op, parse_timeout(op, timeout_ms)?)?;
+        manager.inner.read(op, parse_timeout(op, timeout_ms)?)?;
         Ok(OK)
     })
 }
@@ -210,7 +210,7 @@ pub extern "C" fn gocore_etcd_config_manager_write(
     enter(op, err, || {
         let manager = handle(op, "manager", manager)?;
         let document = document(op, "json", json)?;
-        manager.managed.write(op, parse_timeout(op, timeout_ms)?, document)?;
+        manager.inner.write(op, parse_timeout(op, timeout_ms)?, document)?;
         Ok(OK)
     })
 }
@@ -231,8 +231,8 @@ pub type gocore_etcd_config_update_callback =
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_draft_set(draft: *mut gocore_etcd_config_draft, json: *const c_char) {
     let op = "config.update";
-    if let Some(draft) = received(draft) {
-        draft.0 = Some(shielded(op, || document(op, "json", json)));
+    if let Some(draft) = borrow_draft(draft) {
+        draft.0 = Some(enter_without_status(op, || document(op, "json", json)));
     }
 }
 
@@ -246,7 +246,7 @@ fn draft_of(change: Change, user_data: *mut c_void, json: &CStr) -> Option<Resul
 }
 
 /// Borrows the draft that a callback has received. None for NULL.
-fn received<'a>(draft: *mut gocore_etcd_config_draft) -> Option<&'a mut gocore_etcd_config_draft> {
+fn borrow_draft<'a>(draft: *mut gocore_etcd_config_draft) -> Option<&'a mut gocore_etcd_config_draft> {
     // SAFETY: the caller passes the draft that its callback has received, and that only this thread uses.
     unsafe { draft.as_mut() }
 }
@@ -271,7 +271,7 @@ pub extern "C" fn gocore_etcd_config_manager_update(
     enter(op, err, || {
         let manager = handle(op, "manager", manager)?;
         let change = change.ok_or_else(|| invalid(op, "change", "must not be NULL"))?;
-        manager.managed.update(op, parse_timeout(op, timeout_ms)?, |json| draft_of(change, user_data, json))?;
+        manager.inner.update(op, parse_timeout(op, timeout_ms)?, |json| draft_of(change, user_data, json))?;
         Ok(OK)
     })
 }
@@ -284,7 +284,7 @@ pub extern "C" fn gocore_etcd_config_manager_update(
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_manager_age(manager: *const gocore_etcd_config_manager) -> i64 {
     shared_getter(manager, 0, |manager| {
-        let age = manager.0.get("config.age").ok().and_then(|shared| shared.managed.engine.age());
+        let age = manager.0.get("config.age").ok().and_then(|shared| shared.inner.engine.age());
         age.map_or(-1, |age| i64::try_from(age.as_millis()).unwrap_or(i64::MAX))
     })
 }
@@ -297,7 +297,7 @@ pub extern "C" fn gocore_etcd_config_manager_age(manager: *const gocore_etcd_con
 pub extern "C" fn gocore_etcd_config_manager_get(manager: *const gocore_etcd_config_manager) -> *mut c_char {
     shared_getter(manager, ptr::null_mut(), |manager| {
         let shared = manager.0.get("config.get");
-        shared.map_or(ptr::null_mut(), |shared| CStr::to_owned(&shared.managed.engine.get()).into_raw())
+        shared.map_or(ptr::null_mut(), |shared| CStr::to_owned(&shared.inner.engine.get()).into_raw())
     })
 }
 
@@ -364,7 +364,7 @@ pub extern "C" fn gocore_etcd_config_manager_last_error(
     manager: *const gocore_etcd_config_manager,
 ) -> *mut gocore_etcd_error {
     shared_getter(manager, ptr::null_mut(), |manager| {
-        let error = manager.0.get("config.last_error").ok().and_then(|shared| shared.managed.engine.last_error());
+        let error = manager.0.get("config.last_error").ok().and_then(|shared| shared.inner.engine.last_error());
         error.map_or(ptr::null_mut(), |error| out::into_raw(error.into()))
     })
 }
@@ -376,10 +376,10 @@ pub extern "C" fn gocore_etcd_config_manager_last_error(
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_manager_reset(manager: *mut gocore_etcd_config_manager) {
     let op = "config.reset";
-    let reset = shielded(op, || {
+    let reset = enter_without_status(op, || {
         if let Some(manager) = optional_handle(op, manager)? {
             manager.stop();
-            manager.managed.reset();
+            manager.inner.reset();
         }
         Ok(())
     });

@@ -25,7 +25,7 @@ use crate::common::background::Background;
 use crate::common::entry_point::{OK, enter, mark_timed_out_write};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::executor::CallbackExecutor;
-use crate::common::out::{self, Out, Plain};
+use crate::common::out::{self, Out, OutValue};
 
 /// Options for opening a configuration in etcd.
 #[derive(Clone, Copy)]
@@ -206,7 +206,7 @@ impl Save {
     }
 
     /// Saves `document` and returns the new revision.
-    pub(crate) async fn of(self, document: Document) -> Result<i64> {
+    pub(crate) async fn run(self, document: Document) -> Result<i64> {
         match self.if_revision {
             None => self.source.save(&document).await,
             Some(revision) => self.source.save_if(&document, revision).await,
@@ -317,7 +317,7 @@ pub extern "C" fn gocore_etcd_config_source_load(
 ) -> gocore_etcd_status {
     let op = "config.load";
     enter(op, err, || {
-        let (revision, out) = (Plain::new(revision), Out::new(op, "json", json)?);
+        let (revision, out) = (OutValue::new(revision), Out::new(op, "json", json)?);
         let document = handle(op, "source", source)?.load(op, timeout_ms)?;
         revision.put(document.revision());
         out.give_string(self::json(&document));
@@ -373,12 +373,12 @@ pub extern "C" fn gocore_etcd_config_source_save(
 ) -> gocore_etcd_status {
     let op = "config.save";
     enter(op, err, || {
-        let out = Plain::new(revision);
+        let out = OutValue::new(revision);
         let source = handle(op, "source", source)?;
         let document = document(op, "json", json)?;
         let (save, timeout) = Save::new(op, &source, options, timeout_ms)?;
         let key = save.key();
-        let saved = source.background.wait(op, timeout, save.of(document));
+        let saved = source.background.wait(op, timeout, save.run(document));
         out.put(saved.map_err(|error| mark_timed_out_write(error, timeout, &key))?);
         Ok(OK)
     })
@@ -402,12 +402,12 @@ pub extern "C" fn gocore_etcd_config_source_save_from(
 ) -> gocore_etcd_status {
     let op = "config.save";
     enter(op, err, || {
-        let out = Plain::new(revision);
+        let out = OutValue::new(revision);
         let (source, other) = (handle(op, "source", source)?, handle(op, "other", other)?);
         let (save, save_timeout) = Save::new(op, &source, options, timeout_ms)?;
         let document = other.load(op, timeout_ms)?;
         let key = save.key();
-        let saved = source.background.wait(op, save_timeout, save.of(document));
+        let saved = source.background.wait(op, save_timeout, save.run(document));
         out.put(saved.map_err(|error| mark_timed_out_write(error, save_timeout, &key))?);
         Ok(OK)
     })

@@ -10,7 +10,7 @@ use gocore_etcd_core::{Descriptor, Instances};
 
 use crate::common::args::getter;
 use crate::common::error::gocore_etcd_error;
-use crate::common::out::{self, BorrowedString, Plain};
+use crate::common::out::{self, BorrowedString, OutValue};
 use crate::descriptor::gocore_etcd_instance;
 
 /// The instances of a service, sorted by id.
@@ -105,9 +105,9 @@ pub extern "C" fn gocore_etcd_instance_listing_problem_key(
     index: usize,
     len: *mut usize,
 ) -> *const c_char {
-    let len = Plain::new(len);
+    let len = OutValue::new(len);
     getter(listing, ptr::null(), |listing| {
-        listing.0.problems.get(index).map_or(ptr::null(), |(key, _)| key.borrowed(&len))
+        listing.0.problems.get(index).map_or(ptr::null(), |(key, _)| key.as_ptr_and_len(&len))
     })
 }
 
@@ -160,8 +160,8 @@ pub extern "C" fn gocore_etcd_service_listing_name(
     index: usize,
     len: *mut usize,
 ) -> *const c_char {
-    let len = Plain::new(len);
-    getter(listing, ptr::null(), |listing| listing.0.get(index).map_or(ptr::null(), |name| name.borrowed(&len)))
+    let len = OutValue::new(len);
+    getter(listing, ptr::null(), |listing| listing.0.get(index).map_or(ptr::null(), |name| name.as_ptr_and_len(&len)))
 }
 
 /// Frees a listing and its names. NULL is allowed.

@@ -105,8 +105,8 @@ pub extern "C" fn gocore_etcd_discovery_view_with(
 }
 
 /// Reads from the view. Returns `zero` for NULL and in a forked child.
-pub(crate) fn read<R: Copy>(view: *const gocore_etcd_service_view, zero: R, of: impl FnOnce(&ServiceView) -> R) -> R {
-    shared_getter(view, zero, |view| view.0.get("service_view").map_or(zero, |shared| of(&shared.view)))
+pub(crate) fn read<R: Copy>(view: *const gocore_etcd_service_view, zero: R, select: impl FnOnce(&ServiceView) -> R) -> R {
+    shared_getter(view, zero, |view| view.0.get("service_view").map_or(zero, |shared| select(&shared.view)))
 }
 
 /// The last known instances. Empty before the first read.

@@ -11,7 +11,7 @@ use gocore_etcd_core::{Observation, Result};
 
 use crate::client::gocore_etcd_client;
 use crate::common::args::{handle, parse_timeout, string};
-use crate::common::callback::completion::{Ready, begin};
+use crate::common::callback::completion::{AsyncCall, begin};
 use crate::common::callback::stream::{listen, subscribe};
 use crate::common::callback::user_data::UserData;
 use crate::common::cancel::{cancel_token, gocore_etcd_cancel_token};
@@ -76,7 +76,7 @@ pub extern "C" fn gocore_etcd_election_campaign_async(
         let candidate = Candidate::read(op, key, identity, options)?;
         let wait = (parse_timeout(op, timeout_ms)?, cancel_token(op, cancel)?);
         let work = candidate.campaign(op, &client)?;
-        Ok(Ready { owner: client, wait, key: candidate.key, writes: false, work, make: gocore_etcd_leadership::new })
+        Ok(AsyncCall { owner: client, wait, key: candidate.key, writes: false, work, convert: gocore_etcd_leadership::new })
     })
 }
 
@@ -201,6 +201,6 @@ fn subscribe_to_leaders(
     let leaders = stream::unfold(observation, |mut observation| async {
         Some((observation.next().await.map(|leader| leader.map(gocore_etcd_leader::from)), observation))
     });
-    let give = |events| out.give(gocore_etcd_subscription::observing(events, is_current));
-    subscribe(op, client, leaders, user, call, give)
+    let on_subscribed = |events| out.give(gocore_etcd_subscription::with_is_current(events, is_current));
+    subscribe(op, client, leaders, user, call, on_subscribed)
 }

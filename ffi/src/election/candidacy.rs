@@ -115,11 +115,11 @@ pub extern "C" fn gocore_etcd_election_candidacy(
         let full = started.key().to_owned();
         // Cannot fail: the core refuses names with NUL.
         let key = CString::new(full.as_str()).unwrap_or_default();
-        let news = candidacy_states(&started);
+        let states = candidacy_states(&started);
         let mut state = CandidacyState::Waiting { place: None };
-        let call = move |user_data, news: Result<CandidacyState>| {
+        let call = move |user_data, update: Result<CandidacyState>| {
             let Some(callback) = callback else { return };
-            let (problem, now) = match news {
+            let (problem, now) = match update {
                 Ok(now) => (None, now),
                 Err(problem) => (Some(gocore_etcd_error::from(problem)), state),
             };
@@ -127,7 +127,7 @@ pub extern "C" fn gocore_etcd_election_candidacy(
             let problem = problem.as_ref().map_or(ptr::null(), ptr::from_ref);
             callback(user_data, number(state), place(state), token(state), problem);
         };
-        subscribe(op, &client, news, user, call, |events| {
+        subscribe(op, &client, states, user, call, |events| {
             events.make_urgent();
             let shared = CandidacyShared { key: full, candidacy: started, client: client.clone(), events };
             out.give(gocore_etcd_candidacy { shared: ForkGuarded::new(Arc::new(shared)), key });
@@ -161,9 +161,9 @@ fn token(state: CandidacyState) -> i64 {
 }
 
 /// Reads the current state. Returns `zero` for NULL and in a forked child.
-fn read<T: Copy>(candidacy: *const gocore_etcd_candidacy, zero: T, of: impl FnOnce(&Candidacy) -> T) -> T {
+fn read<T: Copy>(candidacy: *const gocore_etcd_candidacy, zero: T, select: impl FnOnce(&Candidacy) -> T) -> T {
     shared_getter(candidacy, zero, |candidacy| {
-        candidacy.shared.get("candidacy").map_or(zero, |shared| of(&shared.candidacy))
+        candidacy.shared.get("candidacy").map_or(zero, |shared| select(&shared.candidacy))
     })
 }
 

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use gocore_etcd_core::Leader;
 
 use crate::common::args::getter;
-use crate::common::out::{self, BorrowedString, Plain};
+use crate::common::out::{self, BorrowedString, OutValue};
 
 /// The leader of an election.
 ///
@@ -38,8 +38,8 @@ impl From<Leader> for gocore_etcd_leader {
 /// another program has written them. NULL and 0 if `leader` is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leader_identity(leader: *const gocore_etcd_leader, len: *mut usize) -> *const c_char {
-    let len = Plain::new(len);
-    getter(leader, ptr::null(), |leader| leader.0.identity.borrowed(&len))
+    let len = OutValue::new(len);
+    getter(leader, ptr::null(), |leader| leader.0.identity.as_ptr_and_len(&len))
 }
 
 /// The leader's fencing token. It is higher than that of every earlier leader, until the cluster is restored from a

@@ -13,7 +13,7 @@ use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::held::loss;
 use crate::common::held::owned::gocore_etcd_leadership;
 use crate::common::held::{self};
-use crate::common::out::{self, Out, Plain};
+use crate::common::out::{self, Out, OutValue};
 use crate::election::leader::gocore_etcd_leader;
 use crate::kv::{Put, gocore_etcd_put_options};
 
@@ -175,8 +175,8 @@ pub extern "C" fn gocore_etcd_leadership_leader(
         let out = Out::new(op, "leader", leader)?;
         let leadership = handle(op, "leadership", leadership)?;
         let timeout = parse_timeout(op, timeout_ms)?;
-        let asking = leadership.held.clone();
-        let found = leadership.client.wait(op, timeout, async move { asking.leader().await });
+        let requester = leadership.held.clone();
+        let found = leadership.client.wait(op, timeout, async move { requester.leader().await });
         if let Some(found) = found.map_err(|error| or_key(error, leadership.held.key()))? {
             out.give(found.into());
         }
@@ -206,10 +206,10 @@ pub extern "C" fn gocore_etcd_leadership_put(
 ) -> gocore_etcd_status {
     let op = "leadership.put";
     enter(op, err, || {
-        let out = Plain::new(revision);
+        let out = OutValue::new(revision);
         let leadership = handle(op, "leadership", leadership)?;
         let put = Put::read(op, (key, key_len), (value, value_len), options, timeout_ms)?;
-        put.guarded(op, &leadership, &out)
+        put.write_guarded(op, &leadership, &out)
     })
 }
 

@@ -12,7 +12,7 @@ use gocore_etcd_core::{Candidacy, ErrorKind, Leadership, Result};
 use self::state::{RunState, Turn};
 use crate::client::gocore_etcd_client;
 use crate::common::args::handle;
-use crate::common::background::Pending;
+use crate::common::background::PendingCallback;
 use crate::common::callback::user_data::UserData;
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, enter};
@@ -93,7 +93,7 @@ pub extern "C" fn gocore_etcd_election_run(
         let start = start.ok_or_else(|| invalid(op, "start", "must not be NULL"))?;
         let stop = stop.ok_or_else(|| invalid(op, "stop", "must not be NULL"))?;
         let runtime = client.runtime(op)?;
-        let pending = Pending::begin_work(&client, op)?;
+        let pending = PendingCallback::begin_work(&client, op)?;
         let thread = OwnThread::start(op, "gocore-etcd-run")?;
         let (state, work) = RunState::new(start, stop, user, pending);
         let run = Run { state, candidate, client: client.clone() };
@@ -161,9 +161,9 @@ impl Run {
         events.wake();
         let result = tokio::select! {
             biased;
-            result = turn.returned() => result,
-            () = lost => turn.stopped().await,
-            () = self.client.closing.cancelled() => turn.stopped().await,
+            result = turn.wait() => result,
+            () = lost => turn.stop_and_wait().await,
+            () = self.client.closing.cancelled() => turn.stop_and_wait().await,
         };
         if let Err(error) = leadership.resign().await {
             // It was lost, or etcd is unavailable. In that case it is released in the background.

@@ -8,7 +8,7 @@ use crate::client::gocore_etcd_client;
 use crate::common::args::handle;
 use crate::common::callback::completion::begin;
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::common::request::ready;
+use crate::common::request::async_call;
 use crate::common::subscription::gocore_etcd_user_free;
 use crate::kv::entry::{gocore_etcd_kv_entry, gocore_etcd_kv_listing};
 use crate::kv::range::gocore_etcd_range_options;
@@ -85,7 +85,7 @@ pub extern "C" fn gocore_etcd_kv_get_async(
     begin("kv.get_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let found = kv::get(op, &client, (key, key_len), options, timeout_ms)?;
-        ready(op, client, found)
+        async_call(op, client, found)
     })
 }
 
@@ -111,7 +111,7 @@ pub extern "C" fn gocore_etcd_kv_list_async(
     begin("kv.list_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let found = kv::list(op, &client, (key, key_len), options, timeout_ms)?;
-        ready(op, client, found)
+        async_call(op, client, found)
     })
 }
 
@@ -143,7 +143,7 @@ pub extern "C" fn gocore_etcd_kv_put_async(
         let client = handle(op, "client", client)?;
         let put = Put::read(op, (key, key_len), (value, value_len), options, timeout_ms)?;
         let written = kv::put(op, &client, put);
-        ready(op, client, written)
+        async_call(op, client, written)
     })
 }
 
@@ -170,7 +170,7 @@ pub extern "C" fn gocore_etcd_kv_delete_async(
     begin("kv.delete_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let gone = kv::delete(op, &client, (key, key_len), options, timeout_ms)?;
-        ready(op, client, gone)
+        async_call(op, client, gone)
     })
 }
 
@@ -194,6 +194,6 @@ pub extern "C" fn gocore_etcd_kv_txn_async(
     begin("kv.txn_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let done = txn::commit(op, &client, txn, timeout_ms)?;
-        ready(op, client, done)
+        async_call(op, client, done)
     })
 }

@@ -9,7 +9,7 @@ use gocore_etcd_core::{KeyValue, Listing, Range, Result};
 
 use crate::common::args::getter;
 use crate::common::out::borrowed_bytes;
-use crate::common::out::{self, Plain};
+use crate::common::out::{self, OutValue};
 
 /// A key with its value, revisions and lease.
 ///
@@ -24,7 +24,7 @@ impl From<KeyValue> for gocore_etcd_kv_entry {
 }
 
 /// The entry at `index`, borrowed. NULL beyond the last.
-pub(crate) fn borrowed(entries: &[gocore_etcd_kv_entry], index: usize) -> *const gocore_etcd_kv_entry {
+pub(crate) fn entry_at(entries: &[gocore_etcd_kv_entry], index: usize) -> *const gocore_etcd_kv_entry {
     entries.get(index).map_or(ptr::null(), ptr::from_ref)
 }
 
@@ -37,7 +37,7 @@ pub(crate) fn entries(kvs: Vec<KeyValue>) -> Vec<gocore_etcd_kv_entry> {
 /// Ownership: bytes that live as long as `entry`; NULL and 0 if `entry` is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_entry_key(entry: *const gocore_etcd_kv_entry, len: *mut usize) -> *const u8 {
-    Plain::new(len);
+    OutValue::new(len);
     getter(entry, ptr::null(), |entry| borrowed_bytes(&entry.0.key, len))
 }
 
@@ -46,7 +46,7 @@ pub extern "C" fn gocore_etcd_kv_entry_key(entry: *const gocore_etcd_kv_entry, l
 /// Ownership: bytes that live as long as `entry`; NULL and 0 if `entry` is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_entry_value(entry: *const gocore_etcd_kv_entry, len: *mut usize) -> *const u8 {
-    Plain::new(len);
+    OutValue::new(len);
     getter(entry, ptr::null(), |entry| borrowed_bytes(&entry.0.value, len))
 }
 
@@ -136,7 +136,7 @@ pub extern "C" fn gocore_etcd_kv_listing_entry(
     listing: *const gocore_etcd_kv_listing,
     index: usize,
 ) -> *const gocore_etcd_kv_entry {
-    getter(listing, ptr::null(), |listing| borrowed(&listing.entries, index))
+    getter(listing, ptr::null(), |listing| entry_at(&listing.entries, index))
 }
 
 /// The number of keys in the range, regardless of the limit.

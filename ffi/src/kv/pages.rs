@@ -4,7 +4,7 @@
 //! gocore_etcd_kv_next_page each of the others, until there is none.
 
 use std::ffi::c_void;
-use std::future::ready as at_once;
+use std::future::ready;
 
 use gocore_etcd_core::Result;
 use gocore_etcd_core::bridge::{Timeout, invalid, renamed};
@@ -16,7 +16,7 @@ use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, enter};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::out::Out;
-use crate::common::request::{Request, ready};
+use crate::common::request::{Request, async_call};
 use crate::common::subscription::gocore_etcd_user_free;
 use crate::kv::callbacks::gocore_etcd_kv_list_callback;
 use crate::kv::entry::gocore_etcd_kv_listing;
@@ -32,7 +32,7 @@ fn next_page(
     let next = getter(page, Err(invalid(op, "page", "must not be NULL")), gocore_etcd_kv_listing::next_page);
     let timeout = parse_timeout(op, timeout_ms)?;
     Ok(match next.map_err(|error| renamed(error, op))? {
-        None => Box::pin(at_once(Ok(None))),
+        None => Box::pin(ready(Ok(None))),
         Some(range) => {
             let request = list_range(op, client, range, timeout);
             Box::pin(async move { request.await.map(Some) })
@@ -90,6 +90,6 @@ pub extern "C" fn gocore_etcd_kv_next_page_async(
     begin("kv.next_page_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let found = next_page(op, &client, page, timeout_ms)?;
-        ready(op, client, found)
+        async_call(op, client, found)
     })
 }

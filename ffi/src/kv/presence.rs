@@ -10,13 +10,13 @@ use gocore_etcd_core::bridge::{Timeout, check_key};
 
 use crate::client::gocore_etcd_client;
 use crate::common::args::{bytes, handle, parse_timeout};
-use crate::common::callback::completion::{Ready, begin};
+use crate::common::callback::completion::{AsyncCall, begin};
 use crate::common::cancel::{cancel_token, gocore_etcd_cancel_token};
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, enter, wait};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::common::out::{Out, Plain};
-use crate::common::request::{Request, ready};
+use crate::common::out::{Out, OutValue};
+use crate::common::request::{Request, async_call};
 use crate::common::subscription::gocore_etcd_user_free;
 use crate::kv::callbacks::{gocore_etcd_kv_get_callback, gocore_etcd_kv_put_callback};
 use crate::kv::entry::gocore_etcd_kv_entry;
@@ -62,7 +62,7 @@ pub extern "C" fn gocore_etcd_kv_put_if_absent(
 ) -> gocore_etcd_status {
     let op = "kv.put_if_absent";
     enter(op, err, || {
-        let out = Plain::new(revision);
+        let out = OutValue::new(revision);
         let client = handle(op, "client", client)?;
         let put = Put::read(op, (key, key_len), (value, value_len), options, timeout_ms)?;
         out.put(client.wait(op, Timeout::Never, put_if_absent(op, &client, put))?);
@@ -96,7 +96,7 @@ pub extern "C" fn gocore_etcd_kv_put_if_absent_async(
     begin("kv.put_if_absent_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let work = put_if_absent(op, &client, Put::read(op, (key, key_len), (value, value_len), options, timeout_ms)?);
-        ready(op, client, work)
+        async_call(op, client, work)
     })
 }
 
@@ -150,6 +150,6 @@ pub extern "C" fn gocore_etcd_kv_wait_for_async(
     begin("kv.wait_for_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let work = wait_for(op, &client, (key, key_len), timeout_ms)?;
-        Ok(Ready { wait: (Timeout::Never, cancel_token(op, cancel)?), ..ready(op, client, work)? })
+        Ok(AsyncCall { wait: (Timeout::Never, cancel_token(op, cancel)?), ..async_call(op, client, work)? })
     })
 }

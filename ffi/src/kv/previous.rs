@@ -14,8 +14,8 @@ use crate::common::callback::completion::{Callback, begin};
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, enter};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::common::out::{self, Out, Plain};
-use crate::common::request::{Request, ready};
+use crate::common::out::{self, Out, OutValue};
+use crate::common::request::{Request, async_call};
 use crate::common::subscription::gocore_etcd_user_free;
 use crate::kv::callbacks::gocore_etcd_kv_list_callback;
 use crate::kv::entry::{gocore_etcd_kv_entry, gocore_etcd_kv_listing};
@@ -42,10 +42,10 @@ impl Callback<PutResult>
         self,
         user_data: *mut c_void,
         status: gocore_etcd_status,
-        made: Option<PutResult>,
+        output: Option<PutResult>,
         err: *mut gocore_etcd_error,
     ) {
-        let (revision, prev_kv) = made.map_or((0, None), |made| (made.revision, made.prev_kv));
+        let (revision, prev_kv) = output.map_or((0, None), |output| (output.revision, output.prev_kv));
         self(user_data, status, revision, prev_kv.map_or(ptr::null_mut(), |kv| out::into_raw(kv.into())), err);
     }
 }
@@ -89,7 +89,7 @@ pub extern "C" fn gocore_etcd_kv_put_with_prev(
 ) -> gocore_etcd_status {
     let op = "kv.put_with_prev";
     enter(op, err, || {
-        let (out, prev) = (Plain::new(revision), Out::new(op, "prev_kv", prev_kv)?);
+        let (out, prev) = (OutValue::new(revision), Out::new(op, "prev_kv", prev_kv)?);
         let client = handle(op, "client", client)?;
         let written = put(op, &client, Put::read(op, (key, key_len), (value, value_len), options, timeout_ms)?);
         let written = client.wait(op, Timeout::Never, written)?;
@@ -127,7 +127,7 @@ pub extern "C" fn gocore_etcd_kv_put_with_prev_async(
     begin("kv.put_with_prev_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let written = put(op, &client, Put::read(op, (key, key_len), (value, value_len), options, timeout_ms)?);
-        ready(op, client, written)
+        async_call(op, client, written)
     })
 }
 
@@ -183,6 +183,6 @@ pub extern "C" fn gocore_etcd_kv_delete_with_prev_async(
     begin("kv.delete_with_prev_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let gone = delete(op, &client, (key, key_len), options, timeout_ms)?;
-        ready(op, client, gone)
+        async_call(op, client, gone)
     })
 }

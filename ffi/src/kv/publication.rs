@@ -17,7 +17,7 @@ use crate::common::entry_point::enter;
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::held::state::{gocore_etcd_registration_state_callback, on_state};
 use crate::common::held::{self, HeldShared};
-use crate::common::out::{self, Plain, borrowed_bytes};
+use crate::common::out::{self, OutValue, borrowed_bytes};
 use crate::common::request::Request;
 use crate::common::subscription::{gocore_etcd_done_callback, gocore_etcd_subscription, gocore_etcd_user_free};
 
@@ -40,9 +40,9 @@ impl gocore_etcd_publication {
 }
 
 /// Reads from the publication. Returns 0 for NULL and in a forked child.
-fn read<R: Copy + Default>(publication: *const gocore_etcd_publication, of: impl FnOnce(&Publication) -> R) -> R {
+fn read<R: Copy + Default>(publication: *const gocore_etcd_publication, select: impl FnOnce(&Publication) -> R) -> R {
     shared_getter(publication, R::default(), |it| {
-        it.0.get("publication").map_or(R::default(), |shared| of(&shared.held))
+        it.0.get("publication").map_or(R::default(), |shared| select(&shared.held))
     })
 }
 
@@ -50,7 +50,7 @@ fn read<R: Copy + Default>(publication: *const gocore_etcd_publication, of: impl
 trait Change: FnOnce(&'static str, &Arc<Publication>) -> Result<Request<()>> {}
 impl<F: FnOnce(&'static str, &Arc<Publication>) -> Result<Request<()>>> Change for F {}
 
-fn updating(value: *const c_void, len: usize) -> impl Change {
+fn start_update(value: *const c_void, len: usize) -> impl Change {
     move |op, held: &Arc<Publication>| -> Result<Request<()>> {
         let (updated, kept) =
             (checked_publication_update(held, bytes(op, "value", value, len)?.to_vec())?, held.clone());
@@ -59,11 +59,11 @@ fn updating(value: *const c_void, len: usize) -> impl Change {
     }
 }
 
-fn pausing(is_paused: bool) -> impl Change {
+fn start_pause(is_paused: bool) -> impl Change {
     move |_, held: &Arc<Publication>| -> Result<Request<()>> { Ok(Box::pin(start_publication_pause(held, is_paused))) }
 }
 
-fn unpublishing(_: &'static str, held: &Arc<Publication>) -> Result<Request<()>> {
+fn start_unpublish(_: &'static str, held: &Arc<Publication>) -> Result<Request<()>> {
     let held = held.clone();
     Ok(Box::pin(async move { held.unpublish().await }))
 }
@@ -107,7 +107,7 @@ pub extern "C" fn gocore_etcd_publication_key(
     publication: *const gocore_etcd_publication,
     len: *mut usize,
 ) -> *const u8 {
-    Plain::new(len);
+    OutValue::new(len);
     getter(publication, ptr::null(), |publication| borrowed_bytes(publication.0.peek().held.key(), len))
 }
 
@@ -165,7 +165,7 @@ pub extern "C" fn gocore_etcd_publication_update(
     timeout_ms: i64,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    change("publication.update", publication, timeout_ms, err, updating(value, value_len))
+    change("publication.update", publication, timeout_ms, err, start_update(value, value_len))
 }
 
 /// As gocore_etcd_publication_update, without waiting: `callback` runs exactly once with the result, possibly
@@ -189,7 +189,7 @@ pub extern "C" fn gocore_etcd_publication_update_async(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let completion = (callback, user_data, user_free);
-    change_async("publication.update_async", publication, timeout_ms, completion, err, updating(value, value_len))
+    change_async("publication.update_async", publication, timeout_ms, completion, err, start_update(value, value_len))
 }
 
 /// Deletes the key until gocore_etcd_publication_resume, and keeps its lease.
@@ -204,7 +204,7 @@ pub extern "C" fn gocore_etcd_publication_pause(
     timeout_ms: i64,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    change("publication.pause", publication, timeout_ms, err, pausing(true))
+    change("publication.pause", publication, timeout_ms, err, start_pause(true))
 }
 
 /// As gocore_etcd_publication_pause, without waiting: `callback` runs exactly once with the result, possibly
@@ -226,7 +226,7 @@ pub extern "C" fn gocore_etcd_publication_pause_async(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let completion = (callback, user_data, user_free);
-    change_async("publication.pause_async", publication, timeout_ms, completion, err, pausing(true))
+    change_async("publication.pause_async", publication, timeout_ms, completion, err, start_pause(true))
 }
 
 /// Ends the effect of gocore_etcd_publication_pause. If another process has written the key meanwhile, it keeps it.
@@ -241,7 +241,7 @@ pub extern "C" fn gocore_etcd_publication_resume(
     timeout_ms: i64,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    change("publication.resume", publication, timeout_ms, err, pausing(false))
+    change("publication.resume", publication, timeout_ms, err, start_pause(false))
 }
 
 /// As gocore_etcd_publication_resume, without waiting: `callback` runs exactly once with the result, possibly
@@ -263,7 +263,7 @@ pub extern "C" fn gocore_etcd_publication_resume_async(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let completion = (callback, user_data, user_free);
-    change_async("publication.resume_async", publication, timeout_ms, completion, err, pausing(false))
+    change_async("publication.resume_async", publication, timeout_ms, completion, err, start_pause(false))
 }
 
 /// Removes the key by revoking its lease. A later call returns the result of the first. The handle must still be freed.
@@ -279,7 +279,7 @@ pub extern "C" fn gocore_etcd_publication_unpublish(
     timeout_ms: i64,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    change("publication.unpublish", publication, timeout_ms, err, unpublishing)
+    change("publication.unpublish", publication, timeout_ms, err, start_unpublish)
 }
 
 /// As gocore_etcd_publication_unpublish, without waiting: `callback` runs exactly once with the result, possibly
@@ -301,7 +301,7 @@ pub extern "C" fn gocore_etcd_publication_unpublish_async(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let completion = (callback, user_data, user_free);
-    change_async("publication.unpublish_async", publication, timeout_ms, completion, err, unpublishing)
+    change_async("publication.unpublish_async", publication, timeout_ms, completion, err, start_unpublish)
 }
 
 /// Frees a publication. If the key is still published, it is removed in the background; gocore_etcd_client_close waits

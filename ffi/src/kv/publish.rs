@@ -13,7 +13,7 @@ use gocore_etcd_core::{Publication, PublishOptions, Result};
 
 use crate::client::gocore_etcd_client;
 use crate::common::args::{Input, bytes, flag, handle, input, milliseconds, parse_timeout};
-use crate::common::callback::completion::{Ready, begin};
+use crate::common::callback::completion::{AsyncCall, begin};
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, enter};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
@@ -21,7 +21,7 @@ use crate::common::out::Out;
 use crate::common::request::Request;
 use crate::common::subscription::gocore_etcd_user_free;
 use crate::kv::publication::gocore_etcd_publication;
-use crate::kv::timed;
+use crate::kv::kv_with_timeout;
 
 /// Options for publishing a key.
 #[derive(Clone, Copy)]
@@ -58,7 +58,7 @@ fn publish(
         how = how.exclusive(flag(op, "options.exclusive", given.exclusive)?);
         how = how.background(flag(op, "options.background", given.background)?);
     }
-    Ok(Box::pin(checked_publish(&timed(client, parse_timeout(op, timeout_ms)?), key, value, ttl, how)?))
+    Ok(Box::pin(checked_publish(&kv_with_timeout(client, parse_timeout(op, timeout_ms)?), key, value, ttl, how)?))
 }
 
 /// Writes a key and keeps it in etcd until gocore_etcd_publication_unpublish. `*publication` is the publication, or
@@ -130,7 +130,7 @@ pub extern "C" fn gocore_etcd_kv_publish_async(
     begin("kv.publish_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let work = publish(op, &client, (key, key_len), (value, value_len), options, timeout_ms)?;
-        let (wait, make) = ((Timeout::Never, CancelToken::new()), gocore_etcd_publication::new);
-        Ok(Ready { owner: client, wait, key: String::new(), writes: false, work, make })
+        let (wait, convert) = ((Timeout::Never, CancelToken::new()), gocore_etcd_publication::new);
+        Ok(AsyncCall { owner: client, wait, key: String::new(), writes: false, work, convert })
     })
 }

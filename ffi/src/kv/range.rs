@@ -7,7 +7,7 @@ use std::ffi::c_void;
 use gocore_etcd_core::bridge::from_key;
 use gocore_etcd_core::{Order, Range, Result, WatchOptions};
 
-use crate::common::args::{Input, bytes, choice, flag, input, must_be_zero, refused};
+use crate::common::args::{Input, bytes, choice, flag, input, must_be_zero, invalid_argument};
 
 /// Only this key. This is the default.
 pub const GOCORE_ETCD_SCOPE_KEY: i32 = 0;
@@ -66,7 +66,7 @@ pub struct gocore_etcd_range_options {
     /// that the range has all keys from `key` on.
     pub prefix_len: i64,
     /// 1: any member may answer from its own data, without consulting the others (a serializable read). This also works
-    /// while the cluster has no quorum, and the answer may be older than the last write. For reading.
+    /// while the cluster has no quorum, and the response may be older than the last write. For reading.
     pub serializable: i32,
     /// Must be zero.
     pub reserved_2: i32,
@@ -119,7 +119,7 @@ pub(crate) fn read_in_txn(
 }
 
 /// Applies one option, such as the order, to a range.
-type Narrow = fn(Range) -> Range;
+type ApplyOption = fn(Range) -> Range;
 
 /// The keys that begin with the first `len` bytes of `key`, from `key` on.
 fn prefix(op: &'static str, key: &[u8], len: i64, name: &str) -> Result<Range> {
@@ -128,7 +128,7 @@ fn prefix(op: &'static str, key: &[u8], len: i64, name: &str) -> Result<Range> {
         -1 => Some(&[][..]),
         len => usize::try_from(len).ok().and_then(|len| key.get(..len)),
     };
-    let prefix = prefix.ok_or_else(|| refused(op, format_args!("{name}.prefix_len"), "is more than key_len"))?;
+    let prefix = prefix.ok_or_else(|| invalid_argument(op, format_args!("{name}.prefix_len"), "is more than key_len"))?;
     Ok(from_key(Range::prefix(prefix), key))
 }
 
@@ -153,36 +153,36 @@ fn read_named(
     ];
     let end = bytes(op, format_args!("{name}.end"), given.end, given.end_len)?;
     let mut range = match choice(op, format_args!("{name}.scope"), given.scope, &scopes)? {
-        Scope::Between if end.is_empty() => return Err(refused(op, format_args!("{name}.end"), "must not be empty")),
+        Scope::Between if end.is_empty() => return Err(invalid_argument(op, format_args!("{name}.end"), "must not be empty")),
         Scope::Between => Range::between(key, end),
         _ if !end.is_empty() => {
-            return Err(refused(op, format_args!("{name}.end"), "given without GOCORE_ETCD_SCOPE_BETWEEN"));
+            return Err(invalid_argument(op, format_args!("{name}.end"), "given without GOCORE_ETCD_SCOPE_BETWEEN"));
         }
         Scope::Key => Range::key(key),
         Scope::Prefix => prefix(op, key, given.prefix_len, name)?,
     };
     let orders = [
-        (GOCORE_ETCD_ORDER_KEY, (|range| range) as Narrow),
+        (GOCORE_ETCD_ORDER_KEY, (|range| range) as ApplyOption),
         (GOCORE_ETCD_ORDER_OLDEST_CREATED, |range| range.order(Order::OldestCreated)),
         (GOCORE_ETCD_ORDER_NEWEST_CREATED, |range| range.order(Order::NewestCreated)),
         (GOCORE_ETCD_ORDER_KEY_DESCENDING, Range::descending),
     ];
     let order = choice(op, format_args!("{name}.order"), given.order, &orders)?;
-    let contents: [(i32, Narrow); 3] = [
+    let contents: [(i32, ApplyOption); 3] = [
         (GOCORE_ETCD_CONTENT_ALL, |range| range),
         (GOCORE_ETCD_CONTENT_KEYS, Range::keys_only),
         (GOCORE_ETCD_CONTENT_COUNT, Range::count_only),
     ];
     let content = choice(op, format_args!("{name}.content"), given.content, &contents)?;
     if given.max_create_revision < 0 {
-        return Err(refused(op, format_args!("{name}.max_create_revision"), "must not be negative"));
+        return Err(invalid_argument(op, format_args!("{name}.max_create_revision"), "must not be negative"));
     }
     let with_previous = flag(op, format_args!("{name}.prev_kv"), given.prev_kv)?;
     let serializable = flag(op, format_args!("{name}.serializable"), given.serializable)?;
     must_be_zero(op, format_args!("{name}.reserved"), given.reserved)?;
     must_be_zero(op, format_args!("{name}.reserved_2"), given.reserved_2)?;
     if given.prefix_len != 0 && given.scope != GOCORE_ETCD_SCOPE_PREFIX {
-        return Err(refused(op, format_args!("{name}.prefix_len"), "given without GOCORE_ETCD_SCOPE_PREFIX"));
+        return Err(invalid_argument(op, format_args!("{name}.prefix_len"), "given without GOCORE_ETCD_SCOPE_PREFIX"));
     }
     let reads = [
         ("content", given.content != 0),
@@ -205,7 +205,7 @@ fn read_named(
     };
     for (other, options) in foreign {
         if let Some((field, _)) = options.iter().find(|(_, set)| *set) {
-            return Err(refused(op, format_args!("{name}.{field}"), format!("is for {other}, and this {this}")));
+            return Err(invalid_argument(op, format_args!("{name}.{field}"), format!("is for {other}, and this {this}")));
         }
     }
     if purpose != RangeUsage::Read {

@@ -249,16 +249,16 @@ fn condition(op: &'static str, given: &gocore_etcd_compare) -> Result<Compare> {
     let key = bytes(op, "txn.compares.key", given.key, given.key_len)?;
     let end = bytes(op, "txn.compares.end", given.end, given.end_len)?;
     let value = bytes(op, "txn.compares.value", given.value, given.value_len)?;
-    type Make = fn(&[u8], Cmp, i64, &[u8]) -> Compare;
-    let targets: [(i32, Make); 5] = [
+    type Constructor = fn(&[u8], Cmp, i64, &[u8]) -> Compare;
+    let targets: [(i32, Constructor); 5] = [
         (GOCORE_ETCD_TARGET_CREATE_REVISION, |key, cmp, number, _| Compare::create_revision(key, cmp, number)),
         (GOCORE_ETCD_TARGET_MOD_REVISION, |key, cmp, number, _| Compare::mod_revision(key, cmp, number)),
         (GOCORE_ETCD_TARGET_VERSION, |key, cmp, number, _| Compare::version(key, cmp, number)),
         (GOCORE_ETCD_TARGET_LEASE, |key, cmp, number, _| Compare::lease(key, cmp, number)),
         (GOCORE_ETCD_TARGET_VALUE, |key, cmp, _, value| Compare::value(key, cmp, value)),
     ];
-    let make = choice(op, "txn.compares.target", given.target, &targets)?;
-    let compare = make(key, cmp, given.number, value);
+    let constructor = choice(op, "txn.compares.target", given.target, &targets)?;
+    let compare = constructor(key, cmp, given.number, value);
     Ok(if end.is_empty() { compare } else { compare.until(end) })
 }
 

@@ -19,8 +19,8 @@ use crate::common::callback::completion::begin;
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, enter};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::common::out::{self, Out, Plain, borrowed_bytes};
-use crate::common::request::{Request, ready};
+use crate::common::out::{self, Out, OutValue, borrowed_bytes};
+use crate::common::request::{Request, async_call};
 use crate::common::subscription::{gocore_etcd_done_callback, gocore_etcd_user_free};
 
 /// What to read about a lease.
@@ -66,14 +66,14 @@ pub(crate) fn request<T, F: Future<Output = Result<T>> + Send>(
     op: &'static str,
     client: &ClientShared,
     timeout_ms: i64,
-    ask: impl FnOnce(Leases) -> F + Send + 'static,
+    send: impl FnOnce(Leases) -> F + Send + 'static,
 ) -> Result<Request<T>> {
     let leases = client.client.leases();
     let leases = match parse_timeout(op, timeout_ms)?.for_request() {
         Some(timeout) => leases.with_timeout(timeout),
         None => leases,
     };
-    Ok(Box::pin(async move { ask(leases).await.map_err(|error| renamed(error, op)) }))
+    Ok(Box::pin(async move { send(leases).await.map_err(|error| renamed(error, op)) }))
 }
 
 fn checked_id(op: &'static str, id: i64) -> Result<i64> {
@@ -141,7 +141,7 @@ pub extern "C" fn gocore_etcd_leases_grant(
 ) -> gocore_etcd_status {
     let op = "leases.grant";
     enter(op, err, || {
-        let out = Plain::new(id);
+        let out = OutValue::new(id);
         if id.is_null() {
             return Err(invalid(op, "id", "must not be NULL"));
         }
@@ -168,7 +168,7 @@ pub extern "C" fn gocore_etcd_leases_renew(
 ) -> gocore_etcd_status {
     let op = "leases.renew";
     enter(op, err, || {
-        let out = Plain::new(ttl_ms);
+        let out = OutValue::new(ttl_ms);
         let client = handle(op, "client", client)?;
         let renewed = renew(op, &client, id, timeout_ms)?;
         out.put(client.wait(op, Timeout::Never, renewed)?);
@@ -249,7 +249,7 @@ pub extern "C" fn gocore_etcd_leases_grant_async(
     begin("leases.grant_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let granted = grant(op, &client, ttl_ms, timeout_ms)?;
-        ready(op, client, granted)
+        async_call(op, client, granted)
     })
 }
 
@@ -274,7 +274,7 @@ pub extern "C" fn gocore_etcd_leases_renew_async(
     begin("leases.renew_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let renewed = renew(op, &client, id, timeout_ms)?;
-        ready(op, client, renewed)
+        async_call(op, client, renewed)
     })
 }
 
@@ -301,7 +301,7 @@ pub extern "C" fn gocore_etcd_leases_time_to_live_async(
     begin("leases.time_to_live_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let found = time_to_live(op, &client, id, options, timeout_ms)?;
-        ready(op, client, found)
+        async_call(op, client, found)
     })
 }
 
@@ -327,7 +327,7 @@ pub extern "C" fn gocore_etcd_leases_revoke_async(
     begin("leases.revoke_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let revoked = revoke(op, &client, id, timeout_ms)?;
-        ready(op, client, revoked)
+        async_call(op, client, revoked)
     })
 }
 
@@ -364,7 +364,7 @@ pub extern "C" fn gocore_etcd_lease_info_key(
     index: usize,
     len: *mut usize,
 ) -> *const u8 {
-    Plain::new(len);
+    OutValue::new(len);
     getter(info, ptr::null(), |info| info.0.keys.get(index).map_or(ptr::null(), |key| borrowed_bytes(key, len)))
 }
 

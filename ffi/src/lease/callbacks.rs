@@ -9,7 +9,7 @@ use gocore_etcd_core::bridge::{CancelToken, failed};
 
 use crate::client::gocore_etcd_client;
 use crate::common::args::{handle, parse_timeout};
-use crate::common::callback::completion::{Ready, begin};
+use crate::common::callback::completion::{AsyncCall, begin};
 use crate::common::callback::stream::listen;
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::held;
@@ -55,7 +55,7 @@ pub extern "C" fn gocore_etcd_lease_grant_async(
         if client.closing.is_cancelled() {
             return Err(failed(ErrorKind::Closed, op, "the client is closed"));
         }
-        Ok(Ready { owner: client, wait, key: String::new(), writes: false, work, make: gocore_etcd_lease::new })
+        Ok(AsyncCall { owner: client, wait, key: String::new(), writes: false, work, convert: gocore_etcd_lease::new })
     })
 }
 

@@ -14,7 +14,7 @@ use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, enter};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::out::{self, Out};
-use crate::common::request::{Request, ready};
+use crate::common::request::{Request, async_call};
 use crate::common::subscription::gocore_etcd_user_free;
 use crate::lease::by_id::request;
 
@@ -83,7 +83,7 @@ pub extern "C" fn gocore_etcd_leases_list_async(
     begin("leases.list_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let work = list(op, &client, timeout_ms)?;
-        ready(op, client, work)
+        async_call(op, client, work)
     })
 }
 

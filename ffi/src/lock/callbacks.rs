@@ -6,7 +6,7 @@ use std::ffi::{c_char, c_void};
 
 use crate::client::gocore_etcd_client;
 use crate::common::args::{handle, parse_timeout};
-use crate::common::callback::completion::{Ready, begin};
+use crate::common::callback::completion::{AsyncCall, begin};
 use crate::common::callback::stream::listen;
 use crate::common::cancel::{cancel_token, gocore_etcd_cancel_token};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
@@ -55,7 +55,7 @@ pub extern "C" fn gocore_etcd_lock_acquire_async(
         let request = LockRequest::read(op, key, options)?;
         let wait = (parse_timeout(op, timeout_ms)?, cancel_token(op, cancel)?);
         let work = request.acquire(op, &client)?;
-        Ok(Ready { owner: client, wait, key: request.key, writes: false, work, make: gocore_etcd_lock::new })
+        Ok(AsyncCall { owner: client, wait, key: request.key, writes: false, work, convert: gocore_etcd_lock::new })
     })
 }
 

@@ -12,10 +12,10 @@ use gocore_etcd_core::{Contender, ContenderKind};
 
 use crate::client::gocore_etcd_client;
 use crate::common::args::{getter, handle, parse_timeout, string};
-use crate::common::callback::completion::{Ready, begin};
+use crate::common::callback::completion::{AsyncCall, begin};
 use crate::common::entry_point::{OK, enter};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::common::out::{self, BorrowedString, Out, Plain};
+use crate::common::out::{self, BorrowedString, Out, OutValue};
 use crate::common::subscription::gocore_etcd_user_free;
 
 /// A holder of a lock or leadership, or a waiter for it.
@@ -64,8 +64,8 @@ pub extern "C" fn gocore_etcd_contenders_list(
     enter(op, err, || {
         let out = Out::new(op, "listing", listing)?;
         let client = handle(op, "client", client)?;
-        let (name, limit) = (string(op, "name", name)?, parse_timeout(op, timeout_ms)?);
-        out.give(client.wait(op, limit, checked_contenders(&client.client, name)?)?.into());
+        let (name, timeout) = (string(op, "name", name)?, parse_timeout(op, timeout_ms)?);
+        out.give(client.wait(op, timeout, checked_contenders(&client.client, name)?)?.into());
         Ok(OK)
     })
 }
@@ -104,8 +104,8 @@ pub extern "C" fn gocore_etcd_contenders_list_async(
         let client = handle(op, "client", client)?;
         let (name, wait) = (string(op, "name", name)?, (parse_timeout(op, timeout_ms)?, CancelToken::new()));
         let work = checked_contenders(&client.client, name)?;
-        let make = |contenders, _| gocore_etcd_contender_listing::from(contenders);
-        Ok(Ready { owner: client, wait, key: name.to_owned(), writes: false, work, make })
+        let convert = |contenders, _| gocore_etcd_contender_listing::from(contenders);
+        Ok(AsyncCall { owner: client, wait, key: name.to_owned(), writes: false, work, convert })
     })
 }
 
@@ -177,8 +177,8 @@ pub extern "C" fn gocore_etcd_contender_identity(
     contender: *const gocore_etcd_contender,
     len: *mut usize,
 ) -> *const c_char {
-    let len = Plain::new(len);
-    getter(contender, ptr::null(), |contender| contender.identity.borrowed(&len))
+    let len = OutValue::new(len);
+    getter(contender, ptr::null(), |contender| contender.identity.as_ptr_and_len(&len))
 }
 
 /// The fencing token that it has, or will have once it holds.
@@ -207,8 +207,8 @@ pub extern "C" fn gocore_etcd_contender_host(
     contender: *const gocore_etcd_contender,
     len: *mut usize,
 ) -> *const c_char {
-    let len = Plain::new(len);
-    getter(contender, ptr::null(), |contender| contender.host.borrowed(&len))
+    let len = OutValue::new(len);
+    getter(contender, ptr::null(), |contender| contender.host.as_ptr_and_len(&len))
 }
 
 /// The name of its program. Empty if it is unknown. `*len` (which may be NULL) is its length.
@@ -220,8 +220,8 @@ pub extern "C" fn gocore_etcd_contender_program(
     contender: *const gocore_etcd_contender,
     len: *mut usize,
 ) -> *const c_char {
-    let len = Plain::new(len);
-    getter(contender, ptr::null(), |contender| contender.program.borrowed(&len))
+    let len = OutValue::new(len);
+    getter(contender, ptr::null(), |contender| contender.program.as_ptr_and_len(&len))
 }
 
 /// The id of its process. 0 if it is unknown.

@@ -20,7 +20,7 @@ use crate::client::gocore_etcd_client;
 use crate::common::args::{
     Handle, Input, flag, getter, handle, input, milliseconds, must_be_zero, optional_string, parse_timeout, string,
 };
-use crate::common::callback::completion::{Callback, Ready, begin};
+use crate::common::callback::completion::{Callback, AsyncCall, begin};
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, enter, mark_timed_out_write};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
@@ -145,11 +145,11 @@ impl Callback<Option<gocore_etcd_run>> for OnceCallback {
         self,
         user_data: *mut c_void,
         status: gocore_etcd_status,
-        made: Option<Option<gocore_etcd_run>>,
+        output: Option<Option<gocore_etcd_run>>,
         err: *mut gocore_etcd_error,
     ) {
-        let status = if matches!(made, Some(None)) { ErrorKind::NotAcquired.into() } else { status };
-        self.0(user_data, status, made.flatten().map_or(ptr::null_mut(), out::into_raw), err);
+        let status = if matches!(output, Some(None)) { ErrorKind::NotAcquired.into() } else { status };
+        self.0(user_data, status, output.flatten().map_or(ptr::null_mut(), out::into_raw), err);
     }
 }
 
@@ -177,8 +177,8 @@ pub extern "C" fn gocore_etcd_job_once_async(
         let client = handle(op, "client", client)?;
         let (name, wait) = (string(op, "name", name)?, (parse_timeout(op, timeout_ms)?, CancelToken::new()));
         let work = checked_once(&client.client, name, read_options(op, options)?)?;
-        let make = |run: Option<Run>, client| run.map(|run| gocore_etcd_run::new(run, client));
-        Ok(Ready { owner: client, wait, key: name.to_owned(), writes: true, work, make })
+        let convert = |run: Option<Run>, client| run.map(|run| gocore_etcd_run::new(run, client));
+        Ok(AsyncCall { owner: client, wait, key: name.to_owned(), writes: true, work, convert })
     })
 }
 
@@ -205,13 +205,13 @@ pub extern "C" fn gocore_etcd_run_attempt(run: *const gocore_etcd_run) -> i64 {
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_run_lock(run: *const gocore_etcd_run) -> *mut gocore_etcd_lock {
     getter(run, ptr::null_mut(), |run| match run.0.get("job.lock") {
-        Ok(run) => out::into_raw(gocore_etcd_lock::sharing(lock_of_run(&run.held), run.client.clone())),
+        Ok(run) => out::into_raw(gocore_etcd_lock::from_shared(lock_of_run(&run.held), run.client.clone())),
         Err(_) => ptr::null_mut(),
     })
 }
 
 /// Records the result of a job's run, and releases its lock.
-fn finishing(
+fn finish(
     op: &'static str,
     run: &Arc<Run>,
     failure: *const c_char,
@@ -244,7 +244,7 @@ pub extern "C" fn gocore_etcd_run_finish(
     let op = "job.finish";
     enter(op, err, || {
         let run = handle(op, "run", run)?;
-        held::change(op, &run.client, run.held.key(), timeout_ms, finishing(op, &run.held, failure)?)
+        held::change(op, &run.client, run.held.key(), timeout_ms, finish(op, &run.held, failure)?)
     })
 }
 
@@ -269,8 +269,8 @@ pub extern "C" fn gocore_etcd_run_finish_async(
 ) -> gocore_etcd_status {
     begin("job.finish_async", callback, (user_data, user_free), err, |op| {
         let run = handle(op, "run", run)?;
-        let (finishing, timeout) = (finishing(op, &run.held, failure)?, parse_timeout(op, timeout_ms)?);
-        Ok(held::change_async(op, &run.client, run.held.key(), timeout, finishing))
+        let (finish, timeout) = (finish(op, &run.held, failure)?, parse_timeout(op, timeout_ms)?);
+        Ok(held::change_async(op, &run.client, run.held.key(), timeout, finish))
     })
 }
 

@@ -98,9 +98,9 @@ impl gocore_etcd_registration {
 }
 
 /// Reads from the registration. Returns `zero` for NULL and in a forked child.
-fn read<R: Copy>(registration: *const gocore_etcd_registration, zero: R, of: impl FnOnce(&Registration) -> R) -> R {
+fn read<R: Copy>(registration: *const gocore_etcd_registration, zero: R, select: impl FnOnce(&Registration) -> R) -> R {
     shared_getter(registration, zero, |registration| {
-        registration.shared.get("registration").map_or(zero, |shared| of(&shared.held))
+        registration.shared.get("registration").map_or(zero, |shared| select(&shared.held))
     })
 }
 

@@ -9,7 +9,7 @@ use gocore_etcd_core::{Change, Error, KeyValue, WatchUpdate};
 
 use crate::common::args::getter;
 use crate::common::error::gocore_etcd_error;
-use crate::common::out::{self, Plain, borrowed_bytes};
+use crate::common::out::{self, OutValue, borrowed_bytes};
 use crate::kv::entry::gocore_etcd_kv_entry;
 
 /// All keys of the range at one revision. They replace everything that was received before.
@@ -36,12 +36,12 @@ pub struct gocore_etcd_kv_update(Arc<Update>);
 /// The content, shared by all clones.
 enum Update {
     Snapshot { revision: i64, entries: Vec<gocore_etcd_kv_entry> },
-    Changes { revision: i64, changes: Vec<Changed>, coalesced: bool },
+    Changes { revision: i64, changes: Vec<KeyChange>, coalesced: bool },
     Connected(bool),
     Problem(gocore_etcd_error),
 }
 
-struct Changed {
+struct KeyChange {
     now: KeyState,
     /// The previous entry, if the watch requested it and etcd has not compacted it.
     before: Option<gocore_etcd_kv_entry>,
@@ -53,7 +53,7 @@ enum KeyState {
     Deleted(Vec<u8>),
 }
 
-impl Changed {
+impl KeyChange {
     fn new(now: KeyState, before: Option<KeyValue>) -> Self {
         Self { now, before: before.map(Into::into) }
     }
@@ -68,10 +68,10 @@ impl gocore_etcd_kv_update {
             }
             WatchUpdate::Changes { revision, changes, coalesced } => {
                 let changes = changes.into_iter().filter_map(|change| match change {
-                    Change::Put(kv) => Some(Changed::new(KeyState::Put(kv.into()), None)),
-                    Change::PutWithPrev { kv, prev_kv } => Some(Changed::new(KeyState::Put(kv.into()), prev_kv)),
-                    Change::Delete { key, .. } => Some(Changed::new(KeyState::Deleted(key), None)),
-                    Change::DeleteWithPrev { key, prev_kv, .. } => Some(Changed::new(KeyState::Deleted(key), prev_kv)),
+                    Change::Put(kv) => Some(KeyChange::new(KeyState::Put(kv.into()), None)),
+                    Change::PutWithPrev { kv, prev_kv } => Some(KeyChange::new(KeyState::Put(kv.into()), prev_kv)),
+                    Change::Delete { key, .. } => Some(KeyChange::new(KeyState::Deleted(key), None)),
+                    Change::DeleteWithPrev { key, prev_kv, .. } => Some(KeyChange::new(KeyState::Deleted(key), prev_kv)),
                     _ => None,
                 });
                 Update::Changes { revision, changes: changes.collect(), coalesced }
@@ -97,14 +97,14 @@ impl gocore_etcd_kv_update {
         }
     }
 
-    fn before(&self, index: usize) -> Option<&gocore_etcd_kv_entry> {
+    fn prev_kv(&self, index: usize) -> Option<&gocore_etcd_kv_entry> {
         match &*self.0 {
             Update::Changes { changes, .. } => changes.get(index)?.before.as_ref(),
             Update::Snapshot { .. } | Update::Connected(_) | Update::Problem(_) => None,
         }
     }
 
-    fn deleted(&self, index: usize) -> Option<&[u8]> {
+    fn deleted_key(&self, index: usize) -> Option<&[u8]> {
         match &*self.0 {
             Update::Changes { changes, .. } => match &changes.get(index)?.now {
                 KeyState::Deleted(key) => Some(key),
@@ -221,8 +221,8 @@ pub extern "C" fn gocore_etcd_kv_update_deleted(
     index: usize,
     len: *mut usize,
 ) -> *const u8 {
-    Plain::new(len);
-    getter(update, ptr::null(), |update| update.deleted(index).map_or(ptr::null(), |key| borrowed_bytes(key, len)))
+    OutValue::new(len);
+    getter(update, ptr::null(), |update| update.deleted_key(index).map_or(ptr::null(), |key| borrowed_bytes(key, len)))
 }
 
 /// The entry before the change at `index`, if the watch has `prev_kv` in its options. NULL if the key was created or
@@ -234,7 +234,7 @@ pub extern "C" fn gocore_etcd_kv_update_prev_kv(
     update: *const gocore_etcd_kv_update,
     index: usize,
 ) -> *const gocore_etcd_kv_entry {
-    getter(update, ptr::null(), |update| update.before(index).map_or(ptr::null(), ptr::from_ref))
+    getter(update, ptr::null(), |update| update.prev_kv(index).map_or(ptr::null(), ptr::from_ref))
 }
 
 /// A second handle of the same update, for a callback that wants to keep it. The content is shared, not copied. Returns

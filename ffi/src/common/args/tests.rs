@@ -24,7 +24,7 @@ fn a_struct_of_an_older_program_is_filled_up_with_defaults() {
 }
 
 #[test]
-fn a_struct_of_a_newer_program_is_taken_when_it_asks_for_nothing_we_do_not_know() {
+fn a_struct_of_a_newer_program_is_accepted_if_it_sets_no_unknown_field() {
     let known = Sample { struct_size: 40, first: 7, later: 8 };
     assert_eq!(read(&[40, 7, 8, 0, 0]).expect("valid"), Some(known));
     let error = read(&[40, 7, 8, 0, 1]).expect_err("unknown");
@@ -41,7 +41,7 @@ fn a_struct_that_was_never_initialised_is_refused() {
 }
 
 #[test]
-fn timeouts_have_a_default_no_limit_and_a_range() {
+fn a_timeout_is_the_default_or_none_or_within_the_range() {
     assert_eq!(parse_timeout("test", 0).expect("default"), Timeout::Default);
     assert_eq!(parse_timeout("test", -1).expect("none"), Timeout::Never);
     assert_eq!(parse_timeout("test", 5).expect("5 ms"), Timeout::After(Duration::from_millis(5)));

@@ -8,20 +8,20 @@ use gocore_etcd_core::Result;
 use gocore_etcd_core::bridge::{CancelToken, Operation, Timeout, allow_signals, guarded, invalid, or_key};
 
 use super::user_data::UserData;
-use crate::common::background::{Background, Pending};
+use crate::common::background::{Background, PendingCallback};
 use crate::common::entry_point::{OK, enter, mark_timed_out_write, panic_for_a_test};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::out;
 use crate::common::subscription::gocore_etcd_user_free;
 
-/// Calls the C function. `made` is None exactly when `err` is not NULL.
+/// Calls the C function. `output` is None exactly when `err` is not NULL.
 pub(crate) trait Callback<T>: Send + 'static {
-    fn call(self, user_data: *mut c_void, status: gocore_etcd_status, made: Option<T>, err: *mut gocore_etcd_error);
+    fn call(self, user_data: *mut c_void, status: gocore_etcd_status, output: Option<T>, err: *mut gocore_etcd_error);
 }
 
 impl<H: 'static> Callback<H> for extern "C" fn(*mut c_void, gocore_etcd_status, *mut H, *mut gocore_etcd_error) {
-    fn call(self, user_data: *mut c_void, status: gocore_etcd_status, made: Option<H>, err: *mut gocore_etcd_error) {
-        self(user_data, status, made.map_or(ptr::null_mut(), out::into_raw), err);
+    fn call(self, user_data: *mut c_void, status: gocore_etcd_status, output: Option<H>, err: *mut gocore_etcd_error) {
+        self(user_data, status, output.map_or(ptr::null_mut(), out::into_raw), err);
     }
 }
 
@@ -33,17 +33,17 @@ impl<H: 'static> Callback<Option<H>>
         self,
         user_data: *mut c_void,
         status: gocore_etcd_status,
-        made: Option<Option<H>>,
+        output: Option<Option<H>>,
         err: *mut gocore_etcd_error,
     ) {
-        self(user_data, status, made.flatten().map_or(ptr::null_mut(), out::into_raw), err);
+        self(user_data, status, output.flatten().map_or(ptr::null_mut(), out::into_raw), err);
     }
 }
 
 /// For calls that return a number. It is 0 after an error.
 impl<N: Default + 'static> Callback<N> for extern "C" fn(*mut c_void, gocore_etcd_status, N, *mut gocore_etcd_error) {
-    fn call(self, user_data: *mut c_void, status: gocore_etcd_status, made: Option<N>, err: *mut gocore_etcd_error) {
-        self(user_data, status, made.unwrap_or_default(), err);
+    fn call(self, user_data: *mut c_void, status: gocore_etcd_status, output: Option<N>, err: *mut gocore_etcd_error) {
+        self(user_data, status, output.unwrap_or_default(), err);
     }
 }
 
@@ -55,7 +55,7 @@ impl Callback<()> for extern "C" fn(*mut c_void, gocore_etcd_status, *mut gocore
 }
 
 /// What a call that does not block has prepared: its arguments are checked, and nothing has started yet.
-pub(crate) struct Ready<O, W, M> {
+pub(crate) struct AsyncCall<O, W, M> {
     /// The client, or another object whose `Background` runs the work.
     pub(crate) owner: Arc<O>,
     pub(crate) wait: (Timeout, CancelToken),
@@ -66,10 +66,10 @@ pub(crate) struct Ready<O, W, M> {
     /// The work. It is converted to a future only after every check that could fail the call.
     pub(crate) work: W,
     /// Converts the result of `work` to what the callback receives.
-    pub(crate) make: M,
+    pub(crate) convert: M,
 }
 
-/// Implements a function that does not block. `ready` checks the arguments and prepares the work; `callback` runs
+/// Implements a function that does not block. `prepare` checks the arguments and prepares the work; `callback` runs
 /// exactly once with the result. If anything fails before the work starts, `callback` never runs, and `user_free` has
 /// run before this returns.
 pub(crate) fn begin<C: Callback<H>, O: AsRef<Background> + Send + Sync + 'static, T: Send + 'static, H: 'static, W, M>(
@@ -77,7 +77,7 @@ pub(crate) fn begin<C: Callback<H>, O: AsRef<Background> + Send + Sync + 'static
     callback: Option<C>,
     (user_data, user_free): (*mut c_void, gocore_etcd_user_free),
     err: *mut *mut gocore_etcd_error,
-    ready: impl FnOnce(&'static str) -> Result<Ready<O, W, M>>,
+    prepare: impl FnOnce(&'static str) -> Result<AsyncCall<O, W, M>>,
 ) -> gocore_etcd_status
 where
     W: IntoFuture<Output = Result<T>, IntoFuture: Send + 'static>,
@@ -87,21 +87,21 @@ where
     let user = UserData::new(user_data, user_free);
     enter(op, err, move || {
         let callback = callback.ok_or_else(|| invalid(op, "callback", "must not be NULL"))?;
-        let Ready { owner, wait: (timeout, cancel), key, writes, work, make } = ready(op)?;
+        let AsyncCall { owner, wait: (timeout, cancel), key, writes, work, convert } = prepare(op)?;
         let background = (*owner).as_ref();
         let (runtime, executor) = (background.runtime(op)?, background.executor.clone());
-        let pending = Pending::begin(background, op)?;
+        let pending = PendingCallback::begin(background, op)?;
         let complete = move |result: Result<T>| {
             let job = move || {
                 // The callback must run whatever happens here, because the application waits for it.
-                let made = guarded(op, || {
+                let output = guarded(op, || {
                     panic_for_a_test(op, "callback");
-                    Ok(make(result?, owner))
+                    Ok(convert(result?, owner))
                 });
                 let described =
                     |failure| if writes { mark_timed_out_write(failure, timeout, &key) } else { or_key(failure, key) };
-                match made {
-                    Ok(made) => allow_signals(|| callback.call(user.data(), OK, Some(made), ptr::null_mut())),
+                match output {
+                    Ok(output) => allow_signals(|| callback.call(user.data(), OK, Some(output), ptr::null_mut())),
                     Err(failure) => {
                         let status = failure.kind().into();
                         allow_signals(|| {

@@ -6,13 +6,13 @@ use gocore_etcd_core::Result;
 use gocore_etcd_core::bridge::{CancelToken, Operation, Timeout, allow_signals};
 
 use super::user_data::UserData;
-use crate::common::background::{Background, Pending};
-use crate::common::executor::events::{After, Events, Handler};
+use crate::common::background::{Background, PendingCallback};
+use crate::common::executor::events::{NextStep, Events, Handler};
 use crate::common::out::Out;
 use crate::common::subscription::gocore_etcd_subscription;
 
 /// The callback for the loss.
-pub(crate) type Lost = extern "C" fn(user_data: *mut c_void);
+pub(crate) type LostCallback = extern "C" fn(user_data: *mut c_void);
 
 /// Starts the subscription. It keeps neither the client nor the lock, leadership or lease alive. `loss` completes with
 /// true if that was lost, and with false if it was released.
@@ -24,16 +24,16 @@ pub(crate) fn subscribe(
     background: &Background,
     out: Out<gocore_etcd_subscription>,
     loss: impl Future<Output = bool> + Send + 'static,
-    callback: Lost,
+    callback: LostCallback,
     user: UserData,
 ) -> Result<()> {
     let runtime = background.runtime(op)?;
-    let pending = Pending::begin(background, op)?;
+    let pending = PendingCallback::begin(background, op)?;
     let events = Events::new(background.executor.clone(), Loss { callback, user, _pending: pending });
     events.make_urgent();
     out.give(events.clone().into());
     let cancelled = events.cancelled().clone();
-    let work = background.unless_over(op, async move { Ok(loss.await) });
+    let work = background.unless_abandoned(op, async move { Ok(loss.await) });
     let complete = move |lost: Result<bool>| match lost {
         Ok(true) => events.wake(),
         // Released, or the subscription has ended: there is nothing to report.
@@ -44,15 +44,15 @@ pub(crate) fn subscribe(
 }
 
 struct Loss {
-    callback: Lost,
+    callback: LostCallback,
     user: UserData,
     /// Dropped after `user`, so that closing also waits for `user_free`.
-    _pending: Pending,
+    _pending: PendingCallback,
 }
 
 impl Handler for Loss {
-    fn call(&mut self, _: &CancelToken) -> After {
+    fn call(&mut self, _: &CancelToken) -> NextStep {
         allow_signals(|| (self.callback)(self.user.data()));
-        After::Over
+        NextStep::End
     }
 }

@@ -14,10 +14,10 @@ use gocore_etcd_core::bridge::{CancelToken, EventStream, Operation, Timeout, all
 use gocore_etcd_core::{ErrorKind, Result};
 
 use super::user_data::UserData;
-use crate::common::background::{Background, Pending};
+use crate::common::background::{Background, PendingCallback};
 use crate::common::entry_point::{OK, enter};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::common::executor::events::{After, Events, Handler};
+use crate::common::executor::events::{NextStep, Events, Handler};
 use crate::common::out::Out;
 use crate::common::subscription::{gocore_etcd_subscription, gocore_etcd_user_free};
 
@@ -41,8 +41,8 @@ pub(crate) fn listen<C>(
     })
 }
 
-/// Starts a subscription that runs `call` with the `user_data` and each event. `give` receives the subscription before
-/// the first callback.
+/// Starts a subscription that runs `call` with the `user_data` and each event. `on_subscribed` receives the
+/// subscription before the first callback.
 ///
 /// It ends when it is cancelled, when the client is closed (no further callback begins then), and when the source ends
 /// or fails with Closed. The client's handle may be freed earlier, because the source keeps alive what it needs of the
@@ -56,9 +56,9 @@ pub(crate) fn subscribe<E: Send + 'static>(
     source: impl Stream<Item = Result<E>> + Send + 'static,
     user: UserData,
     call: impl FnMut(*mut c_void, Result<E>) + Send + 'static,
-    give: impl FnOnce(Arc<Events>),
+    on_subscribed: impl FnOnce(Arc<Events>),
 ) -> Result<()> {
-    let pending = Pending::begin(background, op)?;
+    let pending = PendingCallback::begin(background, op)?;
     let source = source.take_while(|event| ready(!matches!(event, Err(error) if error.kind() == ErrorKind::Closed)));
     let runtime = background.runtime(op)?;
     let stream = Arc::new(EventStream::new(&runtime, op, source));
@@ -67,12 +67,12 @@ pub(crate) fn subscribe<E: Send + 'static>(
     let events = Events::new(background.executor.clone(), handler);
     let ended = events.cancelled().clone();
     let has_event = !stream.wait();
-    give(events.clone());
+    on_subscribed(events.clone());
     if has_event {
         events.wake();
     }
     let woken = events.clone();
-    let work = background.unless_over(op, async move {
+    let work = background.unless_abandoned(op, async move {
         stream.notify_loop(|| woken.wake()).await;
         Ok(())
     });
@@ -94,27 +94,27 @@ struct EventHandler<E, F> {
     call: F,
     user: UserData,
     /// Dropped after `user`, so that closing also waits for `user_free`.
-    _pending: Pending,
+    _pending: PendingCallback,
 }
 
 impl<E: Send, F: FnMut(*mut c_void, Result<E>) + Send> Handler for EventHandler<E, F> {
-    fn call(&mut self, cancelled: &CancelToken) -> After {
+    fn call(&mut self, cancelled: &CancelToken) -> NextStep {
         // One event at a time, so that cancelling and closing take effect between two callbacks.
-        let Some(stream) = self.stream.upgrade() else { return After::Over };
+        let Some(stream) = self.stream.upgrade() else { return NextStep::End };
         let mut taken = stream.take(1);
         if cancelled.is_cancelled() || self.closing.is_cancelled() {
-            return After::Over;
+            return NextStep::End;
         }
         match taken.events.pop() {
             Some(event) => {
                 // Dropped before the callback, so that cancelling during the callback ends the source.
                 drop(stream);
                 allow_signals(|| (self.call)(self.user.data(), event));
-                After::More
+                NextStep::More
             }
-            None if taken.is_over => After::Over,
-            None if stream.wait() => After::Idle,
-            None => After::More,
+            None if taken.is_over => NextStep::End,
+            None if stream.wait() => NextStep::Idle,
+            None => NextStep::More,
         }
     }
 }

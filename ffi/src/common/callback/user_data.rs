@@ -25,7 +25,7 @@ impl UserData {
     }
 
     /// Whether there is neither data to pass on nor a function to free it.
-    pub(crate) fn is_nothing(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.data.is_null() && self.free.is_none()
     }
 

@@ -19,18 +19,18 @@ use crate::common::entry_point::panic_for_a_test;
 pub(crate) trait Handler: Send {
     /// Takes the next event and calls back with it. Taking it may be slow, so the callback must not begin if
     /// `cancelled` has been cancelled by then.
-    fn call(&mut self, cancelled: &CancelToken) -> After;
+    fn call(&mut self, cancelled: &CancelToken) -> NextStep;
 }
 
 /// What follows after a callback.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum After {
+pub(crate) enum NextStep {
     /// Another call: there are more events.
     More,
     /// Nothing, until [`Events::wake`].
     Idle,
     /// The end of the subscription.
-    Over,
+    End,
 }
 
 pub(crate) struct Events {
@@ -56,7 +56,7 @@ struct State {
     /// Whether its callbacks run before others that are queued.
     is_urgent: bool,
     /// `user_free` has returned.
-    over: bool,
+    is_finished: bool,
 }
 
 thread_local! {
@@ -81,7 +81,7 @@ impl Events {
             woken: false,
             cancelled: false,
             is_urgent: false,
-            over: false,
+            is_finished: false,
         };
         let (ended, cancelled, created_in) = (Default::default(), CancelToken::new(), Generation::current());
         Arc::new(Self { executor, state: Mutex::new(state), ended, cancelled, created_in })
@@ -142,7 +142,7 @@ impl Events {
     }
 
     fn schedule(self: &Arc<Self>, mut state: MutexGuard<'_, State>) {
-        if state.scheduled || state.over {
+        if state.scheduled || state.is_finished {
             return;
         }
         state.scheduled = true;
@@ -174,7 +174,7 @@ impl Events {
         });
         happens_before(&*self);
         CURRENT.set(outer);
-        let after = called.unwrap_or(After::Over);
+        let after = called.unwrap_or(NextStep::End);
         if !self.created_in.is_current() {
             // The callback forked, and this is the child: everything here belongs to the parent.
             return std::mem::forget(handler);
@@ -182,12 +182,12 @@ impl Events {
 
         let mut state = self.lock();
         state.handler = Some(handler);
-        if state.cancelled || after == After::Over {
+        if state.cancelled || after == NextStep::End {
             state.cancelled = true;
             return self.end(state);
         }
         state.scheduled = false;
-        if after == After::More || state.woken {
+        if after == NextStep::More || state.woken {
             state.scheduled = true;
             let events = self.clone();
             let job = Box::new(move || events.run());
@@ -206,7 +206,7 @@ impl Events {
         drop(handler);
         happens_before(self);
         drop(freeing);
-        self.lock().over = true;
+        self.lock().is_finished = true;
         *self.ended.0.lock().unwrap_or_else(PoisonError::into_inner) = true;
         self.ended.1.notify_all();
     }

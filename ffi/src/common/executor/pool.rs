@@ -1,8 +1,8 @@
 //! Threads for callbacks, as many as are busy at once. They do no I/O and never wait for the library's other threads.
 //!
 //! Each job gets an idle thread or a new one, so that a slow callback delays no other. Beyond [`MAX_EAGER_THREADS`],
-//! a thread is only added while no callback returns, or for an urgent job: the report of a loss, or a health check. Idle
-//! threads end after a while.
+//! a thread is only added while no callback returns, or for an urgent job: the report of a loss, or a health check.
+//! Idle threads end after a while.
 //!
 //! As long as a callback may still come, one thread stays, so that the callback can run even if the system provides no
 //! more threads.
@@ -18,7 +18,7 @@ use gocore_etcd_core::{ErrorKind, Result};
 use super::{CallbackContext, Job, run};
 
 /// How long an idle thread stays: longer than the pauses within a burst of callbacks, short enough not to be noticed.
-const TIMEOUT: Duration = Duration::from_secs(5);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Up to this many threads are started at once. More would not speed up a burst of callbacks that need the processor or
 /// share a mutex, and each has a stack of 8 MiB.
@@ -44,41 +44,41 @@ struct State {
     jobs: VecDeque<Job>,
     threads: usize,
     idle: usize,
-    /// The number of `Member` values that exist.
-    members: usize,
+    /// The number of `ThreadReservation` values that exist.
+    reservations: usize,
     /// How many jobs have returned.
     returned: u64,
     /// Whether a thread runs [`Pool::monitor`].
     is_monitored: bool,
-    /// Whether idle threads end as soon as there is no member, because nobody uses the library any more.
+    /// Whether idle threads end as soon as there is no reservation, because nobody uses the library any more.
     ending: bool,
 }
 
 /// While one exists, there is a thread to run callbacks.
-pub(crate) struct Member(Generation);
+pub(crate) struct ThreadReservation(Generation);
 
-impl Member {
+impl ThreadReservation {
     /// # Errors
     /// ResourceExhausted if the system provides no thread.
-    pub(crate) fn join(op: &'static str) -> Result<Self> {
+    pub(crate) fn new(op: &'static str) -> Result<Self> {
         let pool = POOL.get();
         let mut state = pool.lock();
         if state.threads == 0 {
             pool.spawn(&mut state).map_err(|error| failed(ErrorKind::ResourceExhausted, op, error.to_string()))?;
         }
-        state.members += 1;
+        state.reservations += 1;
         state.ending = false;
         Ok(Self(Generation::current()))
     }
 }
 
-impl Drop for Member {
+impl Drop for ThreadReservation {
     fn drop(&mut self) {
         if self.0.is_current() {
             let pool = POOL.get();
             let mut state = pool.lock();
-            state.members -= 1;
-            if state.is_over() {
+            state.reservations -= 1;
+            if state.should_exit() {
                 drop(state);
                 pool.filled.notify_all();
             }
@@ -86,23 +86,23 @@ impl Drop for Member {
     }
 }
 
-/// Makes idle threads exit, now or when the last `Member` is dropped. Returns whether no `Member` is left, so that no
-/// callback can come any more.
+/// Makes idle threads exit, now or when the last `ThreadReservation` is dropped. Returns whether no `ThreadReservation`
+/// is left, so that no callback can come any more.
 pub(crate) fn end_unless_needed() -> bool {
     let pool = POOL.get();
     let mut state = pool.lock();
     let was_ending = std::mem::replace(&mut state.ending, true);
-    let is_over = state.is_over();
+    let should_exit = state.should_exit();
     drop(state);
-    if is_over && !was_ending {
+    if should_exit && !was_ending {
         pool.filled.notify_all();
     }
-    is_over
+    should_exit
 }
 
 impl State {
-    fn is_over(&self) -> bool {
-        self.ending && self.members == 0
+    fn should_exit(&self) -> bool {
+        self.ending && self.reservations == 0
     }
 
     fn has_backlog(&self) -> bool {
@@ -198,15 +198,15 @@ impl Pool {
                 state.returned += 1;
                 continue;
             }
-            if state.is_over() {
+            if state.should_exit() {
                 state.threads -= 1;
                 return;
             }
             state.idle += 1;
-            let (waited, timeout) = self.filled.wait_timeout(state, TIMEOUT).unwrap_or_else(PoisonError::into_inner);
+            let (waited, timeout) = self.filled.wait_timeout(state, IDLE_TIMEOUT).unwrap_or_else(PoisonError::into_inner);
             state = waited;
             state.idle -= 1;
-            let needed = state.threads == 1 && state.members > 0;
+            let needed = state.threads == 1 && state.reservations > 0;
             if timeout.timed_out() && state.jobs.is_empty() && !needed {
                 state.threads -= 1;
                 return;

@@ -54,11 +54,11 @@ impl Handle for gocore_etcd_lock {
 
 impl gocore_etcd_lock {
     pub(crate) fn new(lock: Lock, client: Arc<ClientShared>) -> Self {
-        Self::sharing(Arc::new(lock), client)
+        Self::from_shared(Arc::new(lock), client)
     }
 
     /// A handle of a lock that is shared with the run of a job.
-    pub(crate) fn sharing(lock: Arc<Lock>, client: Arc<ClientShared>) -> Self {
+    pub(crate) fn from_shared(lock: Arc<Lock>, client: Arc<ClientShared>) -> Self {
         Self(OwnedHandle::new(lock, client))
     }
 }

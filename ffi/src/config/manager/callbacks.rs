@@ -14,14 +14,14 @@ use gocore_etcd_core::{Error, Result};
 use tokio::sync::broadcast;
 
 use crate::common::args::{handle, lossy_string, parse_timeout};
-use crate::common::callback::completion::{Ready, begin};
+use crate::common::callback::completion::{AsyncCall, begin};
 use crate::common::callback::stream::listen;
 use crate::common::callback::user_data::UserData;
-use crate::common::entry_point::shielded;
+use crate::common::entry_point::enter_without_status;
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::subscription::{gocore_etcd_done_callback, gocore_etcd_subscription, gocore_etcd_user_free};
 use crate::config::manager::{
-    Done, Managed, ManagerShared, UpdateCallback, gocore_etcd_config_manager, gocore_etcd_config_update_callback,
+    CompletionCallback, ManagerInner, ManagerShared, UpdateCallback, gocore_etcd_config_manager, gocore_etcd_config_update_callback,
 };
 use crate::config::source::document;
 
@@ -54,26 +54,26 @@ pub extern "C" fn gocore_etcd_config_manager_on_change(
 ) -> gocore_etcd_status {
     listen("config.on_change", callback, (user_data, user_free), subscription, err, |op, callback, user, out| {
         let manager = handle(op, "manager", manager)?;
-        let changes = stream::unfold(manager.managed.engine.changes(), |mut changes| async {
+        let changes = stream::unfold(manager.inner.engine.changes(), |mut changes| async {
             Some((Ok(changes.next().await?), changes))
         });
-        let managed = Arc::downgrade(&manager.managed);
+        let inner = Arc::downgrade(&manager.inner);
         let call = move |user_data, change: Result<Change<Arc<CStr>>>| match change {
             Ok(change) => {
-                let outer = CHANGING.replace(Some(ForkGuarded::new(managed.clone())));
+                let outer = CHANGING.replace(Some(ForkGuarded::new(inner.clone())));
                 callback(user_data, change.old.as_ptr(), change.new.as_ptr());
                 CHANGING.set(outer);
             }
             // Only after a bug in the library. The subscription ends, and `user_free` runs.
             Err(error) => tracing::error!(%error, "changes of a configuration are no longer reported"),
         };
-        manager.managed.subscribe(op, changes, user, call, |events| out.give(events.into()))
+        manager.inner.subscribe(op, changes, user, call, |events| out.give(events.into()))
     })
 }
 
 thread_local! {
     /// The manager whose change callback runs on this thread.
-    static CHANGING: RefCell<Option<ForkGuarded<Weak<Managed>>>> = const { RefCell::new(None) };
+    static CHANGING: RefCell<Option<ForkGuarded<Weak<ManagerInner>>>> = const { RefCell::new(None) };
 }
 
 /// Inside a callback of gocore_etcd_config_manager_on_change: reports that it could not apply the change, and `why`.
@@ -86,10 +86,10 @@ thread_local! {
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_manager_fail_current_change(why: *const c_char) -> bool {
     let op = "config.on_change";
-    let reported = shielded(op, || {
+    let reported = enter_without_status(op, || {
         let why = lossy_string(op, "why", why)?;
-        let managed = CHANGING.with_borrow(|managed| managed.as_ref()?.get(op).ok()?.upgrade());
-        Ok(managed.inspect(|managed| managed.report(managed.engine.handler_failed(&why))).is_some())
+        let inner = CHANGING.with_borrow(|inner| inner.as_ref()?.get(op).ok()?.upgrade());
+        Ok(inner.inspect(|inner| inner.report(inner.engine.handler_failed(&why))).is_some())
     });
     reported.unwrap_or(false)
 }
@@ -119,8 +119,8 @@ pub extern "C" fn gocore_etcd_config_manager_on_error(
         let call = move |user_data, problem: Result<Error>| {
             callback(user_data, &problem.unwrap_or_else(|error| error).into());
         };
-        let errors = errors(manager.managed.errors());
-        manager.managed.subscribe(op, errors, user, call, |events| out.give(events.into()))
+        let errors = errors(manager.inner.errors());
+        manager.inner.subscribe(op, errors, user, call, |events| out.give(events.into()))
     })
 }
 
@@ -156,8 +156,8 @@ pub extern "C" fn gocore_etcd_config_manager_read_async(
 ) -> gocore_etcd_status {
     begin("config.read_async", callback, (user_data, user_free), err, |op| {
         let manager = handle(op, "manager", manager)?;
-        let read = manager.managed.clone().read_async();
-        Ok(ready(manager, parse_timeout(op, timeout_ms)?, false, read))
+        let read = manager.inner.clone().read_async();
+        Ok(async_call(manager, parse_timeout(op, timeout_ms)?, false, read))
     })
 }
 
@@ -183,8 +183,8 @@ pub extern "C" fn gocore_etcd_config_manager_write_async(
     begin("config.write_async", callback, (user_data, user_free), err, |op| {
         let manager = handle(op, "manager", manager)?;
         let document = document(op, "json", json)?;
-        let write = manager.managed.clone().write_async(document);
-        Ok(ready(manager, parse_timeout(op, timeout_ms)?, true, write))
+        let write = manager.inner.clone().write_async(document);
+        Ok(async_call(manager, parse_timeout(op, timeout_ms)?, true, write))
     })
 }
 
@@ -213,12 +213,12 @@ pub extern "C" fn gocore_etcd_config_manager_update_async(
     // `done` alone owns it: a clone that is dropped here could run `user_free` in this call, after the callback has
     // run.
     let shared = Arc::downgrade(&user);
-    let done = callback.map(|callback| Done { callback, user });
+    let done = callback.map(|callback| CompletionCallback { callback, user });
     begin("config.update_async", done, (ptr::null_mut(), None), err, |op| {
         let manager = handle(op, "manager", manager)?;
         let change = change.ok_or_else(|| invalid(op, "change", "must not be NULL"))?;
-        let update = manager.managed.clone().update_async(UpdateCallback { change, user: shared });
-        Ok(ready(manager, parse_timeout(op, timeout_ms)?, true, update))
+        let update = manager.inner.clone().update_async(UpdateCallback { change, user: shared });
+        Ok(async_call(manager, parse_timeout(op, timeout_ms)?, true, update))
     })
 }
 
@@ -244,17 +244,17 @@ pub extern "C" fn gocore_etcd_config_manager_start_watch_async(
         let manager = handle(op, "manager", manager)?;
         let timeout = parse_timeout(op, timeout_ms)?;
         let watch = manager.clone().start_watch_async("config.watch", timeout);
-        Ok(ready(manager, timeout, false, watch))
+        Ok(async_call(manager, timeout, false, watch))
     })
 }
 
 /// Prepares work on a manager that returns nothing but success.
-fn ready<W>(
+fn async_call<W>(
     manager: Arc<ManagerShared>,
     timeout: Timeout,
     writes: bool,
     work: W,
-) -> Ready<ManagerShared, W, fn((), Arc<ManagerShared>)> {
-    let key = manager.managed.name.clone();
-    Ready { owner: manager, wait: (timeout, CancelToken::new()), key, writes, work, make: |(), _| () }
+) -> AsyncCall<ManagerShared, W, fn((), Arc<ManagerShared>)> {
+    let key = manager.inner.name.clone();
+    AsyncCall { owner: manager, wait: (timeout, CancelToken::new()), key, writes, work, convert: |(), _| () }
 }

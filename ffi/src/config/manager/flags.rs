@@ -85,7 +85,7 @@ pub extern "C" fn gocore_etcd_config_manager_parse_args(
         }
         // SAFETY: by the conventions these are strings that end with NUL and stay valid during the call.
         let given: Vec<_> = given.iter().map(|arg| Argument(unsafe { CStr::from_ptr(*arg) })).collect();
-        let parsed = manager.managed.engine.parse_args(given, &options)?;
+        let parsed = manager.inner.engine.parse_args(given, &options)?;
         if parsed.rest.len() + 1 < count {
             let rest = parsed.rest.iter().map(|arg| arg.0.as_ptr().cast_mut()).chain([std::ptr::null_mut()]);
             for (index, arg) in (1..).zip(rest) {

@@ -18,7 +18,7 @@ use gocore_etcd_core::{Document, Error, ErrorKind, Result};
 use crate::common::args::{Handle, getter, shared_getter, string};
 use crate::common::entry_point::{OK, enter_without_signal_mask};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::common::out::{self, Out, Plain};
+use crate::common::out::{self, Out, OutValue};
 use crate::config::manager::gocore_etcd_config_manager;
 use crate::config::source::document;
 
@@ -39,7 +39,7 @@ pub extern "C" fn gocore_etcd_config_manager_snapshot(
     manager: *const gocore_etcd_config_manager,
 ) -> *mut gocore_etcd_config_snapshot {
     shared_getter(manager, ptr::null_mut(), |manager| match manager.shared().get(OP) {
-        Ok(shared) => out::into_raw(gocore_etcd_config_snapshot(shared.managed.engine.snapshot().document())),
+        Ok(shared) => out::into_raw(gocore_etcd_config_snapshot(shared.inner.engine.snapshot().document())),
         Err(_) => ptr::null_mut(),
     })
 }
@@ -83,7 +83,7 @@ fn get_plain<T: Default>(
     err: *mut *mut gocore_etcd_error,
     read: impl FnOnce(&Document, &str) -> Result<T>,
 ) -> gocore_etcd_status {
-    let out = Plain::new(value);
+    let out = OutValue::new(value);
     enter_without_signal_mask(OP, err, || {
         get(snapshot, path, |document, path| read(document, path).map(|value| out.put(value)))
     })

@@ -7,7 +7,7 @@ use gocore_etcd_core::{Document, Result};
 use tokio::sync::oneshot;
 
 use super::{Change, Json, draft_of};
-use crate::common::background::{Background, Pending};
+use crate::common::background::{Background, PendingCallback};
 use crate::common::callback::completion::Callback;
 use crate::common::callback::user_data::UserData;
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
@@ -24,7 +24,7 @@ impl UpdateCallback {
     /// Runs the function where callbacks run. Returns None if it has set nothing, or if the update has ended.
     pub(super) async fn change(&self, background: &Background, json: Json) -> Option<Result<Document>> {
         // Closing the client waits for the function, even if the update ends meanwhile.
-        let pending = match Pending::begin(background, "config.update_async") {
+        let pending = match PendingCallback::begin(background, "config.update_async") {
             Ok(pending) => pending,
             Err(error) => return Some(Err(error)),
         };
@@ -41,13 +41,13 @@ impl UpdateCallback {
 }
 
 /// The completion callback, with the `user_data` that it shares with the function.
-pub(crate) struct Done {
+pub(crate) struct CompletionCallback {
     pub(crate) callback: extern "C" fn(*mut c_void, gocore_etcd_status, *mut gocore_etcd_error),
     pub(crate) user: Arc<UserData>,
 }
 
-impl Callback<()> for Done {
-    fn call(self, _: *mut c_void, status: gocore_etcd_status, made: Option<()>, err: *mut gocore_etcd_error) {
-        self.callback.call(self.user.data(), status, made, err);
+impl Callback<()> for CompletionCallback {
+    fn call(self, _: *mut c_void, status: gocore_etcd_status, output: Option<()>, err: *mut gocore_etcd_error) {
+        self.callback.call(self.user.data(), status, output, err);
     }
 }

@@ -10,7 +10,7 @@ use gocore_etcd_core::bridge::{CancelToken, Timeout};
 use gocore_etcd_core::{Document, Result};
 
 use crate::common::args::{handle, parse_timeout};
-use crate::common::callback::completion::{Callback, Ready, begin};
+use crate::common::callback::completion::{Callback, AsyncCall, begin};
 use crate::common::callback::stream::{listen, subscribe};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::subscription::{gocore_etcd_subscription, gocore_etcd_user_free};
@@ -82,11 +82,11 @@ impl Callback<Document> for extern "C" fn(*mut c_void, gocore_etcd_status, *mut 
         self,
         user_data: *mut c_void,
         status: gocore_etcd_status,
-        made: Option<Document>,
+        output: Option<Document>,
         err: *mut gocore_etcd_error,
     ) {
-        let revision = made.as_ref().map_or(0, Document::revision);
-        self(user_data, status, made.as_ref().map(json).map_or(ptr::null_mut(), CString::into_raw), revision, err);
+        let revision = output.as_ref().map_or(0, Document::revision);
+        self(user_data, status, output.as_ref().map(json).map_or(ptr::null_mut(), CString::into_raw), revision, err);
     }
 }
 
@@ -121,7 +121,7 @@ pub extern "C" fn gocore_etcd_config_source_load_async(
         let (wait, key) = ((timeout, CancelToken::new()), limited.name().to_owned());
         let work = async move { limited.load().await };
         let owner = source.background.clone();
-        Ok(Ready { owner, wait, key, writes: false, work, make: |document, _| document })
+        Ok(AsyncCall { owner, wait, key, writes: false, work, convert: |document, _| document })
     })
 }
 
@@ -152,7 +152,7 @@ pub extern "C" fn gocore_etcd_config_source_save_async(
         let (save, timeout) = Save::new(op, &source, options, timeout_ms)?;
         let (wait, key) = ((timeout, CancelToken::new()), save.key());
         let owner = source.background.clone();
-        Ok(Ready { owner, wait, key, writes: true, work: save.of(document), make: |revision, _| revision })
+        Ok(AsyncCall { owner, wait, key, writes: true, work: save.run(document), convert: |revision, _| revision })
     })
 }
 
@@ -183,7 +183,7 @@ pub extern "C" fn gocore_etcd_config_source_save_from_async(
         let (from, load_timeout) = other.with_timeout(parse_timeout(op, timeout_ms)?);
         let timeout = if save_timeout == Timeout::Never { load_timeout } else { save_timeout };
         let (owner, wait, key) = (source.background.clone(), (timeout, CancelToken::new()), save.key());
-        let work = async move { save.of(from.load().await?).await };
-        Ok(Ready { owner, wait, key, writes: true, work, make: |revision, _| revision })
+        let work = async move { save.run(from.load().await?).await };
+        Ok(AsyncCall { owner, wait, key, writes: true, work, convert: |revision, _| revision })
     })
 }

@@ -9,17 +9,17 @@ use std::sync::Arc;
 use gocore_etcd_core::ConfigChange;
 
 use crate::common::args::getter;
-use crate::common::out::{self, BorrowedString, Plain};
+use crate::common::out::{self, BorrowedString, OutValue};
 use crate::config::source::json;
 
 /// One change of a watched document.
 ///
 /// Ownership: borrowed for the callback that receives it. The caller frees one from gocore_etcd_config_change_clone
 /// with gocore_etcd_config_change_free. Threads: any number may read it at once.
-pub struct gocore_etcd_config_change(Arc<Changed>);
+pub struct gocore_etcd_config_change(Arc<Content>);
 
 /// The content, shared by all clones.
-struct Changed {
+struct Content {
     json: Option<CString>,
     revision: i64,
     paths: Vec<BorrowedString>,
@@ -28,7 +28,7 @@ struct Changed {
 impl From<ConfigChange> for gocore_etcd_config_change {
     fn from(ConfigChange { document, revision, changed }: ConfigChange) -> Self {
         let paths = changed.into_iter().map(Into::into).collect();
-        Self(Arc::new(Changed { json: document.as_ref().map(json), revision, paths }))
+        Self(Arc::new(Content { json: document.as_ref().map(json), revision, paths }))
     }
 }
 
@@ -69,8 +69,8 @@ pub extern "C" fn gocore_etcd_config_change_path(
     index: usize,
     len: *mut usize,
 ) -> *const c_char {
-    let len = Plain::new(len);
-    getter(change, ptr::null(), |change| change.0.paths.get(index).map_or(ptr::null(), |path| path.borrowed(&len)))
+    let len = OutValue::new(len);
+    getter(change, ptr::null(), |change| change.0.paths.get(index).map_or(ptr::null(), |path| path.as_ptr_and_len(&len)))
 }
 
 /// A second handle of the same change, for a callback that wants to keep it. The content is shared, not copied. Returns

@@ -8,10 +8,10 @@ use gocore_etcd_core::bridge::{CancelToken, Generation};
 use tokio::sync::oneshot;
 
 use super::GOCORE_ETCD_RUN_AGAIN;
-use crate::common::background::Pending;
+use crate::common::background::PendingCallback;
 use crate::common::callback::user_data::UserData;
 use crate::common::executor::CallbackExecutor;
-use crate::common::executor::events::{After, Handler};
+use crate::common::executor::events::{NextStep, Handler};
 use crate::common::held::owned::gocore_etcd_leadership;
 use crate::election::leadership::gocore_etcd_leadership_token;
 
@@ -53,7 +53,7 @@ enum Phase {
 
 impl RunState {
     /// Creates the state. Also returns the work, which is the handler of the run's subscription.
-    pub(super) fn new(start: Start, stop: Stop, user: UserData, pending: Pending) -> (Arc<Self>, Work) {
+    pub(super) fn new(start: Start, stop: Stop, user: UserData, pending: PendingCallback) -> (Arc<Self>, Work) {
         let user = Arc::new(user);
         let (state, changed, created_in) = (Mutex::default(), Condvar::new(), Generation::current());
         let run = Arc::new(Self { stop, user: Arc::downgrade(&user), state, changed, created_in });
@@ -146,24 +146,24 @@ pub(super) struct Turn {
 impl Turn {
     /// Begins a turn. The work of the previous one must have returned.
     pub(super) fn begin(run: &Arc<RunState>, leadership: gocore_etcd_leadership) -> Self {
-        let (return_, returned) = oneshot::channel();
+        let (sender, returned) = oneshot::channel();
         let mut state = run.lock();
         state.turn += 1;
         state.token = gocore_etcd_leadership_token(&leadership);
-        state.phase = Phase::Ready(leadership, return_);
+        state.phase = Phase::Ready(leadership, sender);
         Self { run: run.clone(), number: state.turn, returned }
     }
 
     /// Waits for the work and returns its result.
-    pub(super) async fn returned(&mut self) -> i32 {
+    pub(super) async fn wait(&mut self) -> i32 {
         // The channel is closed if the work was never called, because the leadership ended first.
         (&mut self.returned).await.unwrap_or(GOCORE_ETCD_RUN_AGAIN)
     }
 
-    /// As [`returned`](Self::returned), after asking the work to stop.
-    pub(super) async fn stopped(&mut self) -> i32 {
+    /// As [`wait`](Self::wait), after asking the work to stop.
+    pub(super) async fn stop_and_wait(&mut self) -> i32 {
         self.run.end(self.number);
-        self.returned().await
+        self.wait().await
     }
 }
 
@@ -179,22 +179,22 @@ pub(super) struct Work {
     start: Start,
     user: Arc<UserData>,
     /// Dropped after `user`, so that closing also waits for `user_free`.
-    _pending: Pending,
+    _pending: PendingCallback,
 }
 
 impl Handler for Work {
-    fn call(&mut self, _: &CancelToken) -> After {
-        let Some((mut leadership, returned)) = self.run.enter() else { return After::Idle };
+    fn call(&mut self, _: &CancelToken) -> NextStep {
+        let Some((mut leadership, returned)) = self.run.enter() else { return NextStep::Idle };
         let result = (self.start)(self.user.data(), &mut leadership);
         if !self.run.created_in.is_current() {
             // The work forked, and this is the child: everything here belongs to the parent.
             mem::forget((leadership, returned));
-            return After::Over;
+            return NextStep::End;
         }
         self.run.leave();
         drop(leadership);
         // Fails if the run was cancelled: then nobody waits for the result.
         returned.send(result).ok();
-        After::Idle
+        NextStep::Idle
     }
 }

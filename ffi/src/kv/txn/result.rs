@@ -8,7 +8,7 @@ use gocore_etcd_core::{OpResult, TxnResult};
 
 use crate::common::args::getter;
 use crate::common::out;
-use crate::kv::entry::{borrowed, entries, gocore_etcd_kv_entry};
+use crate::kv::entry::{entry_at, entries, gocore_etcd_kv_entry};
 use crate::kv::txn::{GOCORE_ETCD_OP_DELETE, GOCORE_ETCD_OP_GET, GOCORE_ETCD_OP_PUT, GOCORE_ETCD_OP_TXN};
 
 /// The result of a transaction.
@@ -18,11 +18,11 @@ use crate::kv::txn::{GOCORE_ETCD_OP_DELETE, GOCORE_ETCD_OP_GET, GOCORE_ETCD_OP_P
 pub struct gocore_etcd_txn_result {
     succeeded: bool,
     revision: i64,
-    results: Vec<Done>,
+    results: Vec<OpOutcome>,
 }
 
 /// The result of one operation.
-enum Done {
+enum OpOutcome {
     Put,
     Get(Vec<gocore_etcd_kv_entry>),
     Delete(u64),
@@ -34,11 +34,11 @@ enum Done {
 impl From<TxnResult> for gocore_etcd_txn_result {
     fn from(TxnResult { succeeded, revision, results }: TxnResult) -> Self {
         let results = results.into_iter().map(|result| match result {
-            OpResult::Put => Done::Put,
-            OpResult::Get(kvs) => Done::Get(entries(kvs)),
-            OpResult::Delete(deleted) => Done::Delete(deleted),
-            OpResult::Txn(inner) => Done::Txn(inner.into()),
-            _ => Done::Other,
+            OpResult::Put => OpOutcome::Put,
+            OpResult::Get(kvs) => OpOutcome::Get(entries(kvs)),
+            OpResult::Delete(deleted) => OpOutcome::Delete(deleted),
+            OpResult::Txn(inner) => OpOutcome::Txn(inner.into()),
+            _ => OpOutcome::Other,
         });
         Self { succeeded, revision, results: results.collect() }
     }
@@ -74,11 +74,11 @@ pub extern "C" fn gocore_etcd_txn_result_len(result: *const gocore_etcd_txn_resu
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_txn_result_kind(result: *const gocore_etcd_txn_result, index: usize) -> i32 {
     getter(result, 0, |result| match result.results.get(index) {
-        Some(Done::Put) => GOCORE_ETCD_OP_PUT,
-        Some(Done::Get(_)) => GOCORE_ETCD_OP_GET,
-        Some(Done::Delete(_)) => GOCORE_ETCD_OP_DELETE,
-        Some(Done::Txn(_)) => GOCORE_ETCD_OP_TXN,
-        Some(Done::Other) | None => 0,
+        Some(OpOutcome::Put) => GOCORE_ETCD_OP_PUT,
+        Some(OpOutcome::Get(_)) => GOCORE_ETCD_OP_GET,
+        Some(OpOutcome::Delete(_)) => GOCORE_ETCD_OP_DELETE,
+        Some(OpOutcome::Txn(_)) => GOCORE_ETCD_OP_TXN,
+        Some(OpOutcome::Other) | None => 0,
     })
 }
 
@@ -99,7 +99,7 @@ pub extern "C" fn gocore_etcd_txn_result_entry(
     index: usize,
     entry: usize,
 ) -> *const gocore_etcd_kv_entry {
-    getter(result, ptr::null(), |result| borrowed(read_by(result, index), entry))
+    getter(result, ptr::null(), |result| entry_at(read_by(result, index), entry))
 }
 
 /// The number of keys that operation `index` deleted. 0 for any other kind of operation.
@@ -108,7 +108,7 @@ pub extern "C" fn gocore_etcd_txn_result_entry(
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_txn_result_deleted(result: *const gocore_etcd_txn_result, index: usize) -> u64 {
     getter(result, 0, |result| match result.results.get(index) {
-        Some(Done::Delete(deleted)) => *deleted,
+        Some(OpOutcome::Delete(deleted)) => *deleted,
         _ => 0,
     })
 }
@@ -122,7 +122,7 @@ pub extern "C" fn gocore_etcd_txn_result_txn(
     index: usize,
 ) -> *const gocore_etcd_txn_result {
     getter(result, ptr::null(), |result| match result.results.get(index) {
-        Some(Done::Txn(inner)) => inner,
+        Some(OpOutcome::Txn(inner)) => inner,
         _ => ptr::null(),
     })
 }
@@ -138,7 +138,7 @@ pub extern "C" fn gocore_etcd_txn_result_free(result: *mut gocore_etcd_txn_resul
 /// The entries that the operation at `index` has read. Empty unless it is a get.
 fn read_by(result: &gocore_etcd_txn_result, index: usize) -> &[gocore_etcd_kv_entry] {
     match result.results.get(index) {
-        Some(Done::Get(kvs)) => kvs,
+        Some(OpOutcome::Get(kvs)) => kvs,
         _ => &[],
     }
 }

@@ -11,10 +11,10 @@ use gocore_etcd_core::{Job, JobState};
 
 use crate::client::gocore_etcd_client;
 use crate::common::args::{getter, handle, parse_timeout};
-use crate::common::callback::completion::{Ready, begin};
+use crate::common::callback::completion::{AsyncCall, begin};
 use crate::common::entry_point::{OK, enter};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::common::out::{self, BorrowedString, Out, Plain};
+use crate::common::out::{self, BorrowedString, Out, OutValue};
 use crate::common::subscription::gocore_etcd_user_free;
 
 /// The run holds the lock and has no result yet.
@@ -118,7 +118,7 @@ pub extern "C" fn gocore_etcd_jobs_list_async(
         let client = handle(op, "client", client)?;
         let wait = (parse_timeout(op, timeout_ms)?, CancelToken::new());
         let (work, key) = (checked_jobs(&client.client)?, client.client.prefix().to_owned());
-        Ok(Ready { owner: client, wait, key, writes: false, work, make: |jobs, _| gocore_etcd_job_listing::from(jobs) })
+        Ok(AsyncCall { owner: client, wait, key, writes: false, work, convert: |jobs, _| gocore_etcd_job_listing::from(jobs) })
     })
 }
 
@@ -155,8 +155,8 @@ pub extern "C" fn gocore_etcd_job_listing_free(listing: *mut gocore_etcd_job_lis
 /// Errors: none. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_job_name(job: *const gocore_etcd_job, len: *mut usize) -> *const c_char {
-    let len = Plain::new(len);
-    getter(job, ptr::null(), |job| job.name.borrowed(&len))
+    let len = OutValue::new(len);
+    getter(job, ptr::null(), |job| job.name.as_ptr_and_len(&len))
 }
 
 /// The due time of the run, in milliseconds since 1970.
@@ -181,8 +181,8 @@ pub extern "C" fn gocore_etcd_job_state(job: *const gocore_etcd_job) -> i32 {
 /// Errors: none. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_job_reason(job: *const gocore_etcd_job, len: *mut usize) -> *const c_char {
-    let len = Plain::new(len);
-    getter(job, ptr::null(), |job| job.reason.borrowed(&len))
+    let len = OutValue::new(len);
+    getter(job, ptr::null(), |job| job.reason.as_ptr_and_len(&len))
 }
 
 /// 1 for the first run of this due time.
@@ -199,8 +199,8 @@ pub extern "C" fn gocore_etcd_job_attempt(job: *const gocore_etcd_job) -> i64 {
 /// Errors: none. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_job_host(job: *const gocore_etcd_job, len: *mut usize) -> *const c_char {
-    let len = Plain::new(len);
-    getter(job, ptr::null(), |job| job.host.borrowed(&len))
+    let len = OutValue::new(len);
+    getter(job, ptr::null(), |job| job.host.as_ptr_and_len(&len))
 }
 
 /// The id of the process that ran it.

@@ -24,10 +24,10 @@ fn no_callback_begins_after_cancelling_has_returned() {
         }
         Ok(event)
     });
-    let (receives, events) = mpsc::channel();
-    let call = move |_, event| receives.send(event).expect("waited for");
-    let give = |events| assert!(subscription.set(events).is_ok());
-    subscribe("test", &background, source, UserData::new(ptr::null_mut(), None), call, give).expect("a thread");
+    let (sender, events) = mpsc::channel();
+    let call = move |_, event| sender.send(event).expect("waited for");
+    let on_subscribed = |events| assert!(subscription.set(events).is_ok());
+    subscribe("test", &background, source, UserData::new(ptr::null_mut(), None), call, on_subscribed).expect("a thread");
     let mut received = Vec::new();
     loop {
         match events.try_recv() {
@@ -46,10 +46,10 @@ fn no_callback_begins_once_closing_has_started() {
     let queue = Arc::new(Queue::new("test").expect("a file descriptor"));
     let executor = CallbackExecutor::Dispatch(queue.clone());
     let background = Background::new(Runtime::shared("test").expect("a runtime"), executor);
-    let (closing, (receives, events)) = (background.closing.clone(), mpsc::channel());
+    let (closing, (sender, events)) = (background.closing.clone(), mpsc::channel());
     let call = move |_, event: Result<i32>| {
         closing.cancel();
-        receives.send(event.ok()).expect("waited for");
+        sender.send(event.ok()).expect("waited for");
     };
     let (source, user) = (stream::iter(1..=3).map(Ok), UserData::new(ptr::null_mut(), None));
     subscribe("test", &background, source, user, call, drop).expect("a thread");
@@ -64,15 +64,15 @@ fn no_callback_begins_once_closing_has_started() {
 fn cancelling_ends_the_source_at_once_also_while_nobody_dispatches() {
     let queue = Arc::new(Queue::new("test").expect("a file descriptor"));
     let background = Background::new(Runtime::shared("test").expect("a runtime"), CallbackExecutor::Dispatch(queue));
-    let (lives, ended) = mpsc::channel::<()>();
+    let (drop_guard, ended) = mpsc::channel::<()>();
     let source = stream::iter(1..).map(move |event| {
-        let _lives = &lives;
+        let _drop_guard = &drop_guard;
         Ok(event)
     });
     let subscription = OnceLock::<Arc<Events>>::new();
-    let give = |events| assert!(subscription.set(events).is_ok());
+    let on_subscribed = |events| assert!(subscription.set(events).is_ok());
     let user = UserData::new(ptr::null_mut(), None);
-    subscribe("test", &background, source, user, |_, _| unreachable!("nobody dispatches"), give).expect("a thread");
+    subscribe("test", &background, source, user, |_, _| unreachable!("nobody dispatches"), on_subscribed).expect("a thread");
     assert_eq!(ended.try_recv(), Err(TryRecvError::Empty));
     subscription.get().expect("given").cancel();
     assert_eq!(ended.recv_timeout(Duration::from_secs(60)), Err(RecvTimeoutError::Disconnected));

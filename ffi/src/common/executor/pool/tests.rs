@@ -16,7 +16,7 @@ fn burst(left: usize, ran: Sender<ThreadId>) -> Job {
 
 #[test]
 fn jobs_that_follow_each_other_need_one_thread() {
-    let _member = Member::join("test").expect("a thread");
+    let _reservation = ThreadReservation::new("test").expect("a thread");
     let idle = || {
         let state = POOL.get().lock();
         state.idle == state.threads

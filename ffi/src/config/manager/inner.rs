@@ -14,11 +14,11 @@ use tokio::sync::{broadcast, oneshot};
 
 use super::Json;
 use super::update_callback::UpdateCallback;
-use crate::common::background::{Background, Pending, Running};
+use crate::common::background::{Background, PendingCallback, RuntimeGuard};
 use crate::common::callback::stream::subscribe;
 use crate::common::callback::user_data::UserData;
 use crate::common::entry_point::mark_timed_out_write;
-use crate::common::executor::Member;
+use crate::common::executor::ThreadReservation;
 use crate::common::executor::events::Events;
 use crate::config::source::json;
 
@@ -34,8 +34,8 @@ pub(crate) type Validate =
 /// The program's validator. Dropping it runs `user_free`.
 pub(crate) struct Validator {
     validate: Option<Validate>,
-    /// The `Member` keeps a callback thread alive, so that there is a thread to run `user_free`.
-    user: Option<(UserData, Member)>,
+    /// The `ThreadReservation` keeps a callback thread alive, so that there is a thread to run `user_free`.
+    user: Option<(UserData, ThreadReservation)>,
     background: Arc<Background>,
 }
 
@@ -48,7 +48,7 @@ impl Validator {
         user: UserData,
         background: Arc<Background>,
     ) -> Result<Self> {
-        let user = if user.is_nothing() { None } else { Some((user, Member::join(op)?)) };
+        let user = if user.is_empty() { None } else { Some((user, ThreadReservation::new(op)?)) };
         Ok(Self { validate, user, background })
     }
 
@@ -78,41 +78,41 @@ impl Drop for Validator {
 
 /// Shared by the handle and the calls on it. When the last of them is dropped, the subscriptions end.
 pub(crate) struct ManagerShared {
-    pub(crate) managed: Arc<Managed>,
+    pub(crate) inner: Arc<ManagerInner>,
     watching: Mutex<Option<Arc<Events>>>,
 }
 
 impl Drop for ManagerShared {
     fn drop(&mut self) {
         self.stop();
-        self.managed.reset();
+        self.inner.reset();
     }
 }
 
 impl AsRef<Background> for ManagerShared {
     fn as_ref(&self) -> &Background {
-        &self.managed.background
+        &self.inner.background
     }
 }
 
 impl ManagerShared {
-    pub(super) fn new(managed: Arc<Managed>) -> Self {
-        Self { managed, watching: Mutex::default() }
+    pub(super) fn new(inner: Arc<ManagerInner>) -> Self {
+        Self { inner, watching: Mutex::default() }
     }
 
     /// The subscription that watches the sources, also if it was cancelled. None before the first watch.
     pub(super) fn watching(&self) -> Option<Arc<Events>> {
-        locked(&self.watching).clone()
+        lock(&self.watching).clone()
     }
 
     /// Reads the configuration and watches the sources. They are watched even if the base source cannot be reached yet.
     pub(crate) fn start_watch(&self, op: &'static str, timeout: Timeout) -> Result<()> {
-        self.watch_after(op, self.managed.read_to_watch(op, timeout))
+        self.watch_after(op, self.inner.read_to_watch(op, timeout))
     }
 
     /// As [`ManagerShared::start_watch`], without blocking.
     pub(crate) async fn start_watch_async(self: Arc<Self>, op: &'static str, timeout: Timeout) -> Result<()> {
-        let read = self.managed.clone().read_to_watch_async(timeout == Timeout::Never).await;
+        let read = self.inner.clone().read_to_watch_async(timeout == Timeout::Never).await;
         self.watch_after(op, read)
     }
 
@@ -125,8 +125,8 @@ impl ManagerShared {
 
     /// Starts to watch the sources. Ends the previous watch.
     fn watch(&self, op: &'static str) -> Result<()> {
-        let mut watching = locked(&self.watching);
-        self.managed.watch(op, |events| {
+        let mut watching = lock(&self.watching);
+        self.inner.watch(op, |events| {
             if let Some(before) = watching.replace(events) {
                 before.cancel();
             }
@@ -141,7 +141,7 @@ impl ManagerShared {
 }
 
 /// Shared by the calls on a manager and by its watch.
-pub(crate) struct Managed {
+pub(crate) struct ManagerInner {
     pub(crate) engine: Engine<Json>,
     pub(crate) validator: Validator,
     pub(crate) background: Arc<Background>,
@@ -150,29 +150,29 @@ pub(crate) struct Managed {
     errors: Mutex<broadcast::Sender<Error>>,
     created_in: Generation,
     /// Keeps the runtime alive, because a manager can watch a file after the client of its other sources was closed.
-    _running: Running,
+    _running: RuntimeGuard,
 }
 
-impl Managed {
-    pub(crate) fn new(engine: Engine<Json>, validator: Validator, name: String, running: Running) -> Self {
+impl ManagerInner {
+    pub(crate) fn new(engine: Engine<Json>, validator: Validator, name: String, running: RuntimeGuard) -> Self {
         let (background, errors) = (validator.background.clone(), Mutex::new(broadcast::Sender::new(MAX_ERRORS)));
         Self { engine, validator, background, name, errors, created_in: Generation::current(), _running: running }
     }
 
     /// The errors that occur while the sources are watched, from now on. The channel closes at the next reset.
     pub(crate) fn errors(&self) -> broadcast::Receiver<Error> {
-        locked(&self.errors).subscribe()
+        lock(&self.errors).subscribe()
     }
 
     /// Passes an error to the error callbacks.
     pub(crate) fn report(&self, error: Error) {
         // Fails if nobody has subscribed. The log has the error in any case.
-        drop(locked(&self.errors).send(error));
+        drop(lock(&self.errors).send(error));
     }
 
     /// Ends the subscriptions and applies the defaults.
     pub(crate) fn reset(&self) {
-        *locked(&self.errors) = broadcast::Sender::new(MAX_ERRORS);
+        *lock(&self.errors) = broadcast::Sender::new(MAX_ERRORS);
         self.engine.reset();
     }
 
@@ -180,15 +180,15 @@ impl Managed {
     pub(crate) fn read(&self, op: &'static str, timeout: Timeout) -> Result<()> {
         let engine = self.engine.clone();
         let candidate = self.background.wait(op, timeout, async move { engine.read().await })?;
-        self.decide(op, Timeout::Never, candidate)
+        self.validate_and_apply(op, Timeout::Never, candidate)
     }
 
-    /// As [`Managed::read`], before a watch. Without a timeout, it waits until the base can be reached.
+    /// As [`ManagerInner::read`], before a watch. Without a timeout, it waits until the base can be reached.
     fn read_to_watch(&self, op: &'static str, timeout: Timeout) -> Result<()> {
         let engine = self.engine.clone();
         let read = async move { engine.read_to_watch(timeout == Timeout::Never).await };
         let candidate = self.background.wait(op, timeout, read)?;
-        self.decide(op, Timeout::Never, candidate)
+        self.validate_and_apply(op, Timeout::Never, candidate)
     }
 
     /// Stores a document. The validator runs on this thread.
@@ -206,10 +206,10 @@ impl Managed {
     ) -> Result<()> {
         let started = Instant::now();
         loop {
-            self.read(op, left(timeout, started))?;
+            self.read(op, time_left(timeout, started))?;
             let snapshot = self.engine.snapshot();
             let Some(document) = change(snapshot.value()) else { return Ok(()) };
-            match self.write_to(op, left(timeout, started), snapshot, document?, true) {
+            match self.write_to(op, time_left(timeout, started), snapshot, document?, true) {
                 // Another client has written first. Read again and retry.
                 Err(error) if error.kind() == ErrorKind::Conflict => {}
                 written => return written,
@@ -229,46 +229,46 @@ impl Managed {
         let (engine, wanted) = (self.engine.clone(), document.clone());
         let write = async move { engine.write_to(&snapshot, wanted, is_strict).await };
         let candidate = self.background.wait(op, timeout, write)?;
-        if let Some(own) = own(&document, &candidate)
-            && let Err(why) = self.validator.check(&own)
+        if let Some(unmerged) = unmerged_json(&document, &candidate)
+            && let Err(why) = self.validator.check(&unmerged)
         {
             return Err(candidate.refuse(why));
         }
-        let left = left(timeout, started);
-        self.decide(op, left, candidate).map_err(|error| mark_timed_out_write(error, left, &self.name))
+        let left = time_left(timeout, started);
+        self.validate_and_apply(op, left, candidate).map_err(|error| mark_timed_out_write(error, left, &self.name))
     }
 
     /// Validates a candidate and applies it.
-    fn decide(&self, op: &'static str, timeout: Timeout, candidate: Candidate<Json>) -> Result<()> {
+    fn validate_and_apply(&self, op: &'static str, timeout: Timeout, candidate: Candidate<Json>) -> Result<()> {
         let merged = Json::from(json(candidate.document()));
         let checked = self.validator.check(&merged);
         // The validator may have forked. The child cannot continue.
         self.created_in.check(op)?;
         if let Err(why) = checked {
-            return self.decide(op, timeout, candidate.fall_back(why)?);
+            return self.validate_and_apply(op, timeout, candidate.fall_back(why)?);
         }
         let document = candidate.document().clone();
         self.background.wait(op, timeout, candidate.accept(document, merged))
     }
 
-    /// As [`Managed::read`], without blocking. The validator runs where callbacks run.
+    /// As [`ManagerInner::read`], without blocking. The validator runs where callbacks run.
     pub(crate) async fn read_async(self: Arc<Self>) -> Result<()> {
         let candidate = self.engine.read().await?;
-        self.decide_async(candidate).await
+        self.validate_and_apply_async(candidate).await
     }
 
-    /// As [`Managed::read_async`], before a watch. With `waits`, it waits until the base can be reached.
+    /// As [`ManagerInner::read_async`], before a watch. With `waits`, it waits until the base can be reached.
     async fn read_to_watch_async(self: Arc<Self>, waits: bool) -> Result<()> {
         let candidate = self.engine.read_to_watch(waits).await?;
-        self.decide_async(candidate).await
+        self.validate_and_apply_async(candidate).await
     }
 
-    /// As [`Managed::write`], without blocking. The validator runs where callbacks run.
+    /// As [`ManagerInner::write`], without blocking. The validator runs where callbacks run.
     pub(crate) async fn write_async(self: Arc<Self>, document: Document) -> Result<()> {
         self.write_to_async(&self.engine.snapshot(), document, false).await
     }
 
-    /// As [`Managed::update`], without blocking. `change` and the validator run where callbacks run.
+    /// As [`ManagerInner::update`], without blocking. `change` and the validator run where callbacks run.
     pub(crate) async fn update_async(self: Arc<Self>, change: UpdateCallback) -> Result<()> {
         loop {
             self.clone().read_async().await?;
@@ -290,15 +290,15 @@ impl Managed {
         is_strict: bool,
     ) -> Result<()> {
         let candidate = self.engine.write_to(snapshot, document.clone(), is_strict).await?;
-        if let Some(own) = own(&document, &candidate)
-            && let Err(why) = self.check_async(own).await
+        if let Some(unmerged) = unmerged_json(&document, &candidate)
+            && let Err(why) = self.check_async(unmerged).await
         {
             return Err(candidate.refuse(why));
         }
-        self.decide_async(candidate).await
+        self.validate_and_apply_async(candidate).await
     }
 
-    async fn decide_async(self: &Arc<Self>, mut candidate: Candidate<Json>) -> Result<()> {
+    async fn validate_and_apply_async(self: &Arc<Self>, mut candidate: Candidate<Json>) -> Result<()> {
         let merged = loop {
             let merged = Json::from(json(candidate.document()));
             match self.check_async(merged.clone()).await {
@@ -315,32 +315,32 @@ impl Managed {
             return Ok(());
         }
         // Closing the client waits for the validator, even if the call ends meanwhile.
-        let pending = Pending::begin(&self.background, "config.validate").map_err(|error| error.to_string())?;
+        let pending = PendingCallback::begin(&self.background, "config.validate").map_err(|error| error.to_string())?;
         let (sender, checked) = oneshot::channel();
-        let managed = self.clone();
+        let inner = self.clone();
         self.background.executor.push(Box::new(move || {
             // If the call was cancelled, nobody waits for the result.
             if !sender.is_closed() {
-                drop(sender.send(managed.validator.check(&json)));
+                drop(sender.send(inner.validator.check(&json)));
             }
             drop(pending);
         }));
         checked.await.unwrap_or_else(|_| Err("the validator did not return".to_owned()))
     }
 
-    /// Watches all sources until the subscription that `give` receives is cancelled. The validator runs as its
+    /// Watches all sources until the subscription that `on_subscribed` receives is cancelled. The validator runs as its
     /// callback.
-    pub(crate) fn watch(self: &Arc<Self>, op: &'static str, give: impl FnOnce(Arc<Events>)) -> Result<()> {
+    pub(crate) fn watch(self: &Arc<Self>, op: &'static str, on_subscribed: impl FnOnce(Arc<Events>)) -> Result<()> {
         let candidates = stream::unfold(self.engine.watch()?, |mut watch| async { Some((watch.next().await, watch)) });
-        let managed = self.clone();
+        let inner = self.clone();
         let user = UserData::new(ptr::null_mut(), None);
         let call = move |_, candidate: Result<Candidate<Json>>| {
             let _blocked = BlockedSignals::new();
-            if let Err(error) = candidate.and_then(|candidate| managed.decide(op, Timeout::Never, candidate)) {
-                managed.report(error);
+            if let Err(error) = candidate.and_then(|candidate| inner.validate_and_apply(op, Timeout::Never, candidate)) {
+                inner.report(error);
             }
         };
-        self.subscribe(op, candidates, user, call, give)
+        self.subscribe(op, candidates, user, call, on_subscribed)
     }
 
     /// Starts a subscription that also ends when the client is closed. Neither a file nor the engine notices that by
@@ -351,16 +351,16 @@ impl Managed {
         source: impl Stream<Item = Result<E>> + Send + 'static,
         user: UserData,
         call: impl FnMut(*mut c_void, Result<E>) + Send + 'static,
-        give: impl FnOnce(Arc<Events>),
+        on_subscribed: impl FnOnce(Arc<Events>),
     ) -> Result<()> {
         let closing = self.background.closing.clone();
         let source = source.take_until(Box::pin(async move { closing.cancelled().await }));
-        subscribe(op, &self.background, source, user, call, give)
+        subscribe(op, &self.background, source, user, call, on_subscribed)
     }
 }
 
 /// The remainder of a timeout that started at `started`.
-fn left(timeout: Timeout, started: Instant) -> Timeout {
+fn time_left(timeout: Timeout, started: Instant) -> Timeout {
     match timeout {
         Timeout::After(timeout) => Timeout::After(timeout.saturating_sub(started.elapsed())),
         other => other,
@@ -369,10 +369,10 @@ fn left(timeout: Timeout, started: Instant) -> Timeout {
 
 /// The JSON of the document being written, if it differs from the merged configuration of all sources. In that case
 /// both are validated.
-fn own(document: &Document, candidate: &Candidate<Json>) -> Option<Json> {
+fn unmerged_json(document: &Document, candidate: &Candidate<Json>) -> Option<Json> {
     (document != candidate.document()).then(|| json(document).into())
 }
 
-fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
