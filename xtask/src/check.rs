@@ -10,24 +10,24 @@ use gocore_etcd_release::paths::workspace;
 use gocore_etcd_release::platform::{MACOS, add_target};
 use gocore_etcd_release::zig::Zig;
 
-use crate::run::show;
+use crate::run::run_command;
 use crate::simulate;
 use crate::wheel;
 
 const ACTIONLINT: &str = "github.com/rhysd/actionlint/cmd/actionlint@v1.7.12";
 
 pub(crate) fn run() -> Result<()> {
-    show(cargo(&["fmt", "--all", "--check"]))?;
+    run_command(cargo(&["fmt", "--all", "--check"]))?;
     cycles::check()?;
-    show(cargo(&["clippy", "--workspace", "--all-targets", "--locked", "--", "-D", "warnings"]))?;
+    run_command(cargo(&["clippy", "--workspace", "--all-targets", "--locked", "--", "-D", "warnings"]))?;
     // The core must also build without TLS.
     let bare = ["clippy", "--package", "gocore-etcd-core", "--no-default-features", "--locked", "--", "-D", "warnings"];
-    show(cargo(&bare))?;
+    run_command(cargo(&bare))?;
     simulate::check()?;
     let mut doc = cargo(&["doc", "--workspace", "--no-deps", "--locked"]);
     doc.env("RUSTDOCFLAGS", "-D warnings");
-    show(doc)?;
-    show(cargo(&["run", "--locked", "--package", "gocore-etcd-header", "--", "--check"]))?;
+    run_command(doc)?;
+    run_command(cargo(&["run", "--locked", "--package", "gocore-etcd-header", "--", "--check"]))?;
     macos()?;
     go()?;
     workflows()?;
@@ -48,7 +48,7 @@ fn macos() -> Result<()> {
         "-D",
         "warnings",
     ]);
-    show(clippy)
+    run_command(clippy)
 }
 
 /// Checks the test program for the Go package, if Go is installed.
@@ -60,7 +60,7 @@ fn go() -> Result<()> {
     };
     let Ok(unformatted) = go("gofmt", &["-l", "."]).output() else { return Ok(()) };
     match String::from_utf8_lossy(&unformatted.stdout).trim() {
-        "" => show(go("go", &["vet", "."])),
+        "" => run_command(go("go", &["vet", "."])),
         files => bail!("`gofmt -w` these in tests/interop/go: {files}"),
     }
 }
@@ -72,5 +72,5 @@ fn workflows() -> Result<()> {
     }
     let mut actionlint = Command::new("go");
     actionlint.current_dir(workspace()).args(["run", ACTIONLINT]);
-    show(actionlint)
+    run_command(actionlint)
 }

@@ -20,17 +20,17 @@ use clap::{Args, Parser};
 #[command(bin_name = "cargo xtask")]
 enum Command {
     /// Show locks, elections, services and configuration in every language, on a private etcd or on yours
-    Demo(Forwarded),
+    Demo(ForwardedArgs),
     /// Install what the other commands need, and list what the machine has
     Setup,
     /// Check format, lints, types, documentation and the C header: for every commit
     Check,
     /// Write include/gocore_etcd.h and ffi/abi/symbols.txt from the sources
-    Header(Forwarded),
+    Header(ForwardedArgs),
     /// Run the tests against a real etcd. --all: also those that take long. Other arguments are those of `cargo test`
-    Test(Forwarded),
+    Test(ForwardedArgs),
     /// Run the library in simulated time, with faults: many schedules, or one seed
-    Simulate(Forwarded),
+    Simulate(ForwardedArgs),
     /// Repeat the random scenarios with new seeds
     Soak(soak::Options),
     /// Install the C library, its headers and the files for pkg-config and CMake
@@ -40,13 +40,13 @@ enum Command {
     /// Build a release: the C library and gocore-etcd as archives, .deb and .rpm, wheels, the sdist and the crate
     Dist(dist::Options),
     /// Measure how long operations take, also with plain etcd-client, other Python packages and the Go package
-    Bench(Forwarded),
+    Bench(ForwardedArgs),
 }
 
 // The arguments of another program.
 #[derive(Args)]
 #[command(disable_help_flag = true)]
-struct Forwarded {
+struct ForwardedArgs {
     #[arg(allow_hyphen_values = true, trailing_var_arg = true)]
     args: Vec<String>,
 }

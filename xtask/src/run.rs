@@ -5,11 +5,11 @@ use std::path::Path;
 use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
-use gocore_etcd_release::cargo::{built, cargo, shown};
+use gocore_etcd_release::cargo::{build_files, cargo, format_command};
 
 /// Prints the command and runs it with inherited output. Fails if its exit code is not 0.
-pub(crate) fn show(mut command: Command) -> Result<()> {
-    let shown = shown(&command);
+pub(crate) fn run_command(mut command: Command) -> Result<()> {
+    let shown = format_command(&command);
     eprintln!("$ {shown}");
     let status = command.status().with_context(|| format!("`{shown}`"))?;
     ensure!(status.success(), "`{shown}`: {status}");
@@ -21,7 +21,7 @@ pub(crate) fn show(mut command: Command) -> Result<()> {
 pub(crate) fn demo(args: &[String]) -> Result<()> {
     eprintln!("building the library, the command line and the demo ...");
     let build = cargo(&["build", "--locked", "--lib", "--bin", "demo", "--bin", "agent", "--bin", "gocore-etcd"]);
-    let [demo] = built(build, ["demo"])?;
+    let [demo] = build_files(build, ["demo"])?;
     exec(&demo, args)
 }
 
@@ -29,7 +29,7 @@ pub(crate) fn demo(args: &[String]) -> Result<()> {
 pub(crate) fn program(name: &str, profile: &str, args: &[String]) -> Result<()> {
     eprintln!("building xtask/{name} ...");
     let build = cargo(&["build", "--locked", "--profile", profile, "--package", &format!("gocore-etcd-{name}")]);
-    let [program] = built(build, [name])?;
+    let [program] = build_files(build, [name])?;
     exec(&program, args)
 }
 

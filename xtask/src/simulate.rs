@@ -1,7 +1,7 @@
 //! `cargo xtask simulate`: runs the whole library in simulated time, with faults that follow from a seed.
 //!
-//! The simulation replaces the clock, the random numbers and the network. This takes flags for the compiler, so it has a
-//! target directory of its own. It is built with a copy of the core in which mutations can be switched on.
+//! The simulation replaces the clock, the random numbers and the network. This takes flags for the compiler, so it has
+//! a target directory of its own. It is built with a copy of the core in which mutations can be switched on.
 
 mod mutated_core;
 
@@ -9,7 +9,7 @@ use anyhow::Result;
 use gocore_etcd_release::cargo::cargo;
 use gocore_etcd_release::paths::workspace;
 
-use crate::run::show;
+use crate::run::run_command;
 
 const PACKAGE: &str = "gocore-etcd-simulation";
 const TARGET: &str = "target/simulation";
@@ -20,28 +20,28 @@ const FLAGS: &str = "--cfg simulation --cfg tokio_unstable --cfg getrandom_backe
 /// Runs schedules for as long as asked, or one seed. With `--test` as the first argument, runs the simulation's tests.
 pub(crate) fn run(args: &[String]) -> Result<()> {
     match args {
-        [first, args @ ..] if first == "--test" => simulated("test", &["--"], args),
-        _ => simulated("run", &["--quiet", "--bin", "simulate", "--"], args),
+        [first, args @ ..] if first == "--test" => run_cargo("test", &["--"], args),
+        _ => run_cargo("run", &["--quiet", "--bin", "simulate", "--"], args),
     }
 }
 
 /// Runs the tests of the simulation.
 pub(crate) fn test() -> Result<()> {
-    simulated("test", &[], &[])
+    run_cargo("test", &[], &[])
 }
 
 /// Runs the lints. They need the simulation's compiler flags, without which the crate is empty.
 pub(crate) fn check() -> Result<()> {
-    simulated("clippy", &["--all-targets", "--", "-D", "warnings"], &[])
+    run_cargo("clippy", &["--all-targets", "--", "-D", "warnings"], &[])
 }
 
 /// Updates the copy of the core, and runs a command of cargo for the simulation.
-fn simulated(command: &str, options: &[&str], args: &[String]) -> Result<()> {
+fn run_cargo(command: &str, options: &[&str], args: &[String]) -> Result<()> {
     let copy = format!("{TARGET}/workspace");
     mutated_core::prepare(&workspace(), &workspace().join(&copy))?;
     let manifest = format!("{copy}/Cargo.toml");
     let mut cargo = cargo(&[command, "--manifest-path", &manifest, "--locked", "--profile", "simulation"]);
     cargo.args(["--package", PACKAGE]).args(options).args(args);
     cargo.env("RUSTFLAGS", FLAGS).env("CARGO_TARGET_DIR", TARGET);
-    show(cargo)
+    run_command(cargo)
 }

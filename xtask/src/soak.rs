@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result};
 use gocore_etcd_release::cargo::cargo;
 
-use crate::run::show;
+use crate::run::run_command;
 use crate::test::{Etcd, THREADS};
 
 /// How many rounds each random scenario runs per iteration. An ordinary test run has few.
@@ -40,7 +40,7 @@ pub(crate) fn run(options: &Options) -> Result<()> {
         test.env("ETCD_BIN", &path).env("RUST_TEST_THREADS", THREADS);
         test.env("GOCORE_ETCD_SEED", seed.to_string()).env("GOCORE_ETCD_ROUNDS", ROUNDS);
         test.env("GOCORE_ETCD_FAULTS", FAULTS).env("GOCORE_ETCD_EXITS", EXITS);
-        show(test).with_context(|| {
+        run_command(test).with_context(|| {
             format!("iteration {} (again: cargo xtask soak --minutes 0 --seed {seed})", iterations + 1)
         })?;
         iterations += 1;

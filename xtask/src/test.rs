@@ -9,9 +9,9 @@ use std::process::{Command, Stdio};
 use std::{env, fs};
 
 use anyhow::{Context, Result};
-use gocore_etcd_release::cargo::{built, cargo};
+use gocore_etcd_release::cargo::{build_files, cargo};
 
-use crate::run::show;
+use crate::run::run_command;
 use crate::simulate;
 
 /// Also runs the tests that take long and check special cases.
@@ -34,7 +34,7 @@ pub(crate) struct Etcd {
 impl Etcd {
     /// Asks the test harness, which installs one if necessary.
     pub(crate) fn find() -> Result<Self> {
-        let [find] = built(cargo(&["build", "--locked", "--bin", "find-etcd"]), ["find-etcd"])?;
+        let [find] = build_files(cargo(&["build", "--locked", "--bin", "find-etcd"]), ["find-etcd"])?;
         let output = String::from_utf8(Command::new(find).stderr(Stdio::inherit()).output()?.stdout)?;
         let (path, description) = output.trim_end().split_once('\n').context("there is no etcd")?;
         Ok(Self { path: path.to_owned(), description: description.to_owned() })
@@ -64,7 +64,7 @@ pub(crate) fn run(args: &[String]) -> Result<()> {
     println!("{etcd}; {}", summary(&args, failures.any_was_run(), &skipped));
     if (all || env::var_os("CI").is_some_and(|ci| ci == "true")) && args.is_empty() {
         // The simulation and the benchmark are built separately, so their tests run separately.
-        return tested.and(simulate::test()).and(show(cargo(&["test", "--locked", "--package", "gocore-etcd-bench"])));
+        return tested.and(simulate::test()).and(run_command(cargo(&["test", "--locked", "--package", "gocore-etcd-bench"])));
     }
     tested
 }
@@ -74,14 +74,14 @@ fn command(args: &[String]) -> Command {
     // With `--no-fail-fast`, the tests after a failure run too; the failures are listed at the end. With
     // `--all-features`, a package that is tested alone has the features that other packages enable in the workspace.
     // Without them, some of its tests would be left out silently.
-    let limit = format!("target.'cfg(target_os = \"linux\")'.runner = {TIMEOUT_COMMAND:?}");
-    let mut test = cargo(&["test", "--locked", "--no-fail-fast", "--all-features", "--config", &limit]);
+    let runner = format!("target.'cfg(target_os = \"linux\")'.runner = {TIMEOUT_COMMAND:?}");
+    let mut test = cargo(&["test", "--locked", "--no-fail-fast", "--all-features", "--config", &runner]);
     test.args(args.iter().filter(|arg| *arg != "--no-fail-fast"));
     test
 }
 
 /// How many skipped tests are named for each reason. The others are only counted.
-const NAMED: usize = 3;
+const MAX_NAMED_TESTS: usize = 3;
 
 /// The end of the output: what was not run, one line for each reason.
 fn summary(args: &[String], any_was_run: bool, skipped: &str) -> String {
@@ -102,9 +102,9 @@ fn summary(args: &[String], any_was_run: bool, skipped: &str) -> String {
         summary += " nothing";
     }
     for (why, what) in reasons {
-        let mut named: Vec<_> = what.iter().take(NAMED).map(ToString::to_string).collect();
-        if what.len() > NAMED {
-            named.push(format!("{} more", what.len() - NAMED));
+        let mut named: Vec<_> = what.iter().take(MAX_NAMED_TESTS).map(ToString::to_string).collect();
+        if what.len() > MAX_NAMED_TESTS {
+            named.push(format!("{} more", what.len() - MAX_NAMED_TESTS));
         }
         summary += &format!("\n  {} ({why})", named.join(", "));
     }

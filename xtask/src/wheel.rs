@@ -7,7 +7,7 @@ use gocore_etcd_release::paths::workspace;
 use gocore_etcd_release::platform::Platform;
 use gocore_etcd_release::python::{self, Python};
 
-use crate::run::show;
+use crate::run::run_command;
 
 #[derive(clap::Args)]
 #[group(skip)]
@@ -41,7 +41,7 @@ pub(crate) fn check() -> Result<()> {
     let tool = |args: &[&str]| {
         let mut command = tools.command();
         command.current_dir(workspace().join("python")).arg("-m").args(args);
-        show(command)
+        run_command(command)
     };
     let places = [".", "../examples/python", "../xtask/bench/clients"];
     tool(&[&["ruff", "format", "--check"], &places[..]].concat())?;
@@ -60,7 +60,7 @@ fn stubs() -> Result<()> {
     let installed = |args: &[&str], on: &Path| {
         let mut command = python.command();
         command.current_dir(dir.path()).arg("-m").args(args).arg(on);
-        show(command)
+        run_command(command)
     };
     let allowed = workspace().join("python/stubtest.txt").display().to_string();
     installed(&["mypy.stubtest", "--concise", "--allowlist", &allowed], Path::new("gocore_etcd"))?;

@@ -5,21 +5,21 @@
 #include "elect.h"
 #include "serve.h"
 
-static gocore_etcd_lock *held;
-static gocore_etcd_subscription *watching;
+static gocore_etcd_lock *held_lock;
+static gocore_etcd_subscription *lock_subscription;
 
-static int acquired(gocore_etcd_lock *lock)
+static int emit_acquired(gocore_etcd_lock *lock)
 {
     gocore_etcd_error *err;
     gocore_etcd_subscription *subscription;
     EMIT("{\"event\":\"acquired\",\"key\":\"%s\",\"token\":%lld,\"at_ns\":%lld}", gocore_etcd_lock_key(lock),
         (long long)gocore_etcd_lock_token(lock), now());
     gocore_etcd_lock_on_lost(lock, on_lost, NULL, NULL, &subscription, &err);
-    gocore_etcd_subscription_free(watching);
-    gocore_etcd_lock_free(held);
-    watching = subscription;
-    held = lock;
-    return err == NULL ? 0 : failed("on_lost", err);
+    gocore_etcd_subscription_free(lock_subscription);
+    gocore_etcd_lock_free(held_lock);
+    lock_subscription = subscription;
+    held_lock = lock;
+    return err == NULL ? 0 : emit_failure("on_lost", err);
 }
 
 static int lock(const char *key, int64_t ttl_ms, int64_t shared)
@@ -31,8 +31,8 @@ static int lock(const char *key, int64_t ttl_ms, int64_t shared)
     options.shared = shared == 1;
     EMIT("{\"event\":\"waiting\",\"key\":%s}", quoted(key));
     if (gocore_etcd_lock_acquire(client, key, &options, 0, NULL, &lock, &err) != GOCORE_ETCD_STATUS_OK)
-        return failed("lock", err);
-    return acquired(lock);
+        return emit_failure("lock", err);
+    return emit_acquired(lock);
 }
 
 /* Writes a key, guarded by the lock. gocore_etcd_lock_put would refuse locally after a loss. Here etcd must decide. */
@@ -50,9 +50,9 @@ static int put(const char *key, const char *value)
     op.value_len = strlen(value);
     txn.then_ops = &op;
     txn.then_ops_len = 1;
-    txn.guard = held;
+    txn.guard = held_lock;
     if (gocore_etcd_kv_txn(client, &txn, 0, &result, &err) != GOCORE_ETCD_STATUS_OK)
-        return failed("put", err);
+        return emit_failure("put", err);
     EMIT("{\"event\":\"written\",\"revision\":%lld}", (long long)gocore_etcd_txn_result_revision(result));
     gocore_etcd_txn_result_free(result);
     return 0;
@@ -60,21 +60,21 @@ static int put(const char *key, const char *value)
 
 static int unlock(void)
 {
-    gocore_etcd_lock *lock = held;
+    gocore_etcd_lock *lock = held_lock;
     gocore_etcd_error *err = NULL;
-    held = NULL;
+    held_lock = NULL;
     if (lock != NULL)
         gocore_etcd_lock_unlock(lock, 0, &err);
     gocore_etcd_lock_free(lock);
     if (err != NULL)
-        return failed("unlock", err);
+        return emit_failure("unlock", err);
     EMIT("{\"event\":\"unlocked\",\"at_ns\":%lld}", now());
     return 0;
 }
 
 /* Reads the counter, adds one and writes it back, without a guard. The sum is correct only if the lock excludes
  * others. */
-static int turn(const char *key, int64_t ttl_ms, const char *counter)
+static int increment_counter(const char *key, int64_t ttl_ms, const char *counter)
 {
     gocore_etcd_lock_options options = GOCORE_ETCD_LOCK_OPTIONS_INIT;
     gocore_etcd_lock *lock;
@@ -86,7 +86,7 @@ static int turn(const char *key, int64_t ttl_ms, const char *counter)
 
     options.ttl_ms = ttl_ms;
     if (gocore_etcd_lock_acquire(client, key, &options, 0, NULL, &lock, &err) != GOCORE_ETCD_STATUS_OK)
-        return failed("count", err);
+        return emit_failure("count", err);
     gocore_etcd_kv_get(client, counter, strlen(counter), NULL, 0, &entry, &err);
     if (err == NULL) {
         value = gocore_etcd_kv_entry_value(entry, &len);
@@ -105,7 +105,7 @@ static int turn(const char *key, int64_t ttl_ms, const char *counter)
         err = NULL;
     }
     gocore_etcd_lock_free(lock);
-    return err == NULL ? 0 : failed("count", err);
+    return err == NULL ? 0 : emit_failure("count", err);
 }
 
 static void execute(const char *what, const char *line)
@@ -116,7 +116,8 @@ static void execute(const char *what, const char *line)
     if (strcmp(what, "lock") == 0) {
         lock(key, number_of(line, "ttl_ms"), number_of(line, "shared"));
     } else if (strcmp(what, "is_held") == 0) {
-        EMIT("{\"event\":\"held\",\"held\":%s,\"at_ns\":%lld}", gocore_etcd_lock_is_held(held) ? "true" : "false", now());
+        EMIT("{\"event\":\"held\",\"held\":%s,\"at_ns\":%lld}",
+             gocore_etcd_lock_is_held(held_lock) ? "true" : "false", now());
     } else if (strcmp(what, "put") == 0) {
         text_of(line, "value", value, sizeof value);
         put(key, value);
@@ -126,17 +127,17 @@ static void execute(const char *what, const char *line)
         text_of(line, "counter", value, sizeof value);
         turns = number_of(line, "turns");
         for (n = 0; n < turns; n++)
-            if (turn(key, number_of(line, "ttl_ms"), value) != 0)
+            if (increment_counter(key, number_of(line, "ttl_ms"), value) != 0)
                 return;
         EMIT("{\"event\":\"counted\",\"turns\":%lld}", turns);
-    } else if (elect(what, key, line)) {
+    } else if (execute_election_command(what, key, line)) {
         /* It was about elections. */
-    } else if (serve(what, line)) {
+    } else if (execute_service_command(what, line)) {
         /* It was about services or configuration. */
     } else if (strcmp(what, "close") == 0) {
         gocore_etcd_error *err;
         if (gocore_etcd_client_close(client, 0, &err) != GOCORE_ETCD_STATUS_OK)
-            failed("close", err);
+            emit_failure("close", err);
         else
             EMIT("{\"event\":\"closed\"}");
     } else {
@@ -157,14 +158,14 @@ int main(int argc, char **argv)
     config.cache_dir = getenv("GOCORE_ETCD_AGENT_CACHE");
     config.lazy = config.cache_dir != NULL;
     if (gocore_etcd_client_connect(&config, &client, &err) != GOCORE_ETCD_STATUS_OK)
-        return failed("connect", err) != 0;
+        return emit_failure("connect", err) != 0;
     EMIT("{\"event\":\"connected\"}");
     while (strcmp(what, "close") != 0 && fgets(line, sizeof line, stdin) != NULL) {
         text_of(line, "do", what, sizeof what);
         execute(what, line);
     }
-    gocore_etcd_subscription_free(watching);
-    gocore_etcd_lock_free(held);
+    gocore_etcd_subscription_free(lock_subscription);
+    gocore_etcd_lock_free(held_lock);
     free_elections();
     free_services();
     gocore_etcd_client_close(client, 0, NULL);

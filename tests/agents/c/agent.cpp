@@ -19,7 +19,7 @@ public:
         options.shared = number_of(line.c_str(), "shared") == 1;
         if (what == "lock") {
             emit(R"({"event":"waiting","key":)", quoted(key.c_str()), "}");
-            acquired(client_.lock(key, options));
+            emit_acquired(client_.lock(key, options));
         } else if (what == "is_held") {
             emit(R"({"event":"held","held":)", lock_.is_held() ? "true" : "false", R"(,"at_ns":)", now(), "}");
         } else if (what == "put") {
@@ -31,7 +31,7 @@ public:
         } else if (what == "count") {
             const auto turns = number_of(line.c_str(), "turns");
             for (long long n = 0; n < turns; ++n)
-                turn(key, options, text(line, "counter"));
+                increment_counter(key, options, text(line, "counter"));
             emit(R"({"event":"counted","turns":)", turns, "}");
         } else if (what == "close") {
             client_.close();
@@ -51,7 +51,7 @@ private:
 
     /// Reads the counter, adds one and writes it back, without a guard. The sum is correct only if the lock excludes
     /// others.
-    void turn(const std::string &key, const etcd::SharedLockOptions &options, const std::string &counter)
+    void increment_counter(const std::string &key, const etcd::SharedLockOptions &options, const std::string &counter)
     {
         auto lock = client_.lock(key, options);
         const auto before = client_.kv().get(counter);
@@ -63,7 +63,7 @@ private:
             throw error;
     }
 
-    void acquired(etcd::Lock lock)
+    void emit_acquired(etcd::Lock lock)
     {
         emit(R"({"event":"acquired","key":")", lock.key(), R"(","token":)", lock.token(), R"(,"at_ns":)", now(), "}");
         lost_ = lock.on_lost([] { emit(R"({"event":"lost","at_ns":)", now(), "}"); });
@@ -94,11 +94,11 @@ int main(int argc, char **argv)
             try {
                 agent.execute(what, line);
             } catch (const etcd::Error &error) {
-                failed(what, error);
+                emit_failure(what, error);
             }
         }
     } catch (const etcd::Error &error) {
-        failed(what, error);
+        emit_failure(what, error);
         return 1;
     }
     return 0;

@@ -30,7 +30,7 @@ static inline int guarded_put(const gocore_etcd_leadership *leadership, const ch
 }
 
 /* A request on its own thread, so that the checks of the leadership do not wait for it. At most one runs at a time. */
-struct beside {
+struct async_call {
     pthread_t thread;
     int started, done;
     gocore_etcd_leadership *leadership;
@@ -40,34 +40,34 @@ struct beside {
 
 static inline void *write_journal(void *argument)
 {
-    struct beside *beside = argument;
+    struct async_call *async_call = argument;
     int64_t revision;
-    guarded_put(beside->leadership, beside->journal, beside->text, &revision, NULL);
-    __atomic_store_n(&beside->done, 1, __ATOMIC_SEQ_CST);
+    guarded_put(async_call->leadership, async_call->journal, async_call->text, &revision, NULL);
+    __atomic_store_n(&async_call->done, 1, __ATOMIC_SEQ_CST);
     return NULL;
 }
 
 static inline void *proclaim(void *argument)
 {
-    struct beside *beside = argument;
-    gocore_etcd_leadership_proclaim(beside->leadership, beside->text, 0, NULL);
-    __atomic_store_n(&beside->done, 1, __ATOMIC_SEQ_CST);
+    struct async_call *async_call = argument;
+    gocore_etcd_leadership_proclaim(async_call->leadership, async_call->text, 0, NULL);
+    __atomic_store_n(&async_call->done, 1, __ATOMIC_SEQ_CST);
     return NULL;
 }
 
-static inline int is_free(struct beside *beside)
+static inline int is_idle(struct async_call *async_call)
 {
-    if (beside->started && !__atomic_load_n(&beside->done, __ATOMIC_SEQ_CST))
+    if (async_call->started && !__atomic_load_n(&async_call->done, __ATOMIC_SEQ_CST))
         return 0;
-    if (beside->started)
-        pthread_join(beside->thread, NULL);
-    beside->started = beside->done = 0;
+    if (async_call->started)
+        pthread_join(async_call->thread, NULL);
+    async_call->started = async_call->done = 0;
     return 1;
 }
 
-static inline void begin(struct beside *beside, void *(*work)(void *))
+static inline void begin(struct async_call *async_call, void *(*work)(void *))
 {
-    beside->started = pthread_create(&beside->thread, NULL, work, beside) == 0;
+    async_call->started = pthread_create(&async_call->thread, NULL, work, async_call) == 0;
 }
 
 struct candidate {
@@ -81,7 +81,7 @@ struct candidate {
  * decide. */
 static inline void lead(const struct candidate *candidate, gocore_etcd_leadership *leadership)
 {
-    struct beside writing, proclaiming;
+    struct async_call writing, proclaiming;
     long long token = gocore_etcd_leadership_token(leadership), from = now(), until = from;
     struct timespec pause = {0, 1000000};
     int turn, late = 0;
@@ -103,10 +103,10 @@ static inline void lead(const struct candidate *candidate, gocore_etcd_leadershi
             late++;
         if (turn % 20 == 0 || late == 1) {
             EMIT("{\"event\":\"believes\",\"token\":%lld,\"from_ns\":%lld,\"until_ns\":%lld}", token, from, until);
-            if (is_free(&writing))
+            if (is_idle(&writing))
                 begin(&writing, write_journal);
         }
-        if (turn % 200 == 199 && is_free(&proclaiming)) {
+        if (turn % 200 == 199 && is_idle(&proclaiming)) {
             snprintf(proclaiming.text, sizeof proclaiming.text, "%s#%d", candidate->identity, turn);
             begin(&proclaiming, proclaim);
         }
@@ -119,15 +119,15 @@ static inline void lead(const struct candidate *candidate, gocore_etcd_leadershi
 }
 
 /* Leads inside the callback, because a slow callback delays only its own subscription. */
-static inline void on_standing(void *user_data, int32_t state, uint64_t place, int64_t token,
-                               const gocore_etcd_error *problem)
+static inline void on_candidacy_state(void *user_data, int32_t state, uint64_t place, int64_t token,
+                                      const gocore_etcd_error *problem)
 {
     struct candidate *candidate = user_data;
     gocore_etcd_leadership *leadership;
     (void)place;
     (void)token;
     if (problem != NULL)
-        failed("candidacy", gocore_etcd_error_clone(problem));
+        emit_failure("candidacy", gocore_etcd_error_clone(problem));
     if (problem != NULL || state != GOCORE_ETCD_CANDIDACY_LEADING)
         return;
     leadership = gocore_etcd_candidacy_leadership(candidate->candidacy);

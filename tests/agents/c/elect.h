@@ -5,24 +5,25 @@
 #include "emit.h"
 #include "candidacy.h"
 
-static gocore_etcd_leadership *led;
-static gocore_etcd_subscription *led_watching, *observing;
+static gocore_etcd_leadership *own_leadership;
+static gocore_etcd_subscription *leadership_subscription, *observation;
 static struct candidate the_candidate;
 
-static inline void leads(gocore_etcd_leadership *leadership, const char *identity)
+static inline void emit_leading(gocore_etcd_leadership *leadership, const char *identity)
 {
     gocore_etcd_error *err;
     EMIT("{\"event\":\"leading\",\"key\":\"%s\",\"identity\":%s,\"token\":%lld,\"at_ns\":%lld}",
         gocore_etcd_leadership_key(leadership), quoted(identity), (long long)gocore_etcd_leadership_token(leadership),
         now());
-    gocore_etcd_subscription_free(led_watching);
-    gocore_etcd_leadership_free(led);
-    led = leadership;
-    if (gocore_etcd_leadership_on_lost(led, on_lost, NULL, NULL, &led_watching, &err) != GOCORE_ETCD_STATUS_OK)
-        failed("on_lost", err);
+    gocore_etcd_subscription_free(leadership_subscription);
+    gocore_etcd_leadership_free(own_leadership);
+    own_leadership = leadership;
+    if (gocore_etcd_leadership_on_lost(own_leadership, on_lost, NULL, NULL, &leadership_subscription, &err) !=
+        GOCORE_ETCD_STATUS_OK)
+        emit_failure("on_lost", err);
 }
 
-static inline void observed(const gocore_etcd_leader *leader)
+static inline void emit_leader(const gocore_etcd_leader *leader)
 {
     if (leader == NULL)
         EMIT("{\"event\":\"observed\",\"identity\":null,\"token\":null,\"revision\":null,\"at_ns\":%lld}", now());
@@ -36,9 +37,9 @@ static inline void on_leader(void *user_data, const gocore_etcd_leader *leader, 
 {
     (void)user_data;
     if (problem != NULL)
-        failed("observe", gocore_etcd_error_clone(problem));
+        emit_failure("observe", gocore_etcd_error_clone(problem));
     else
-        observed(leader);
+        emit_leader(leader);
 }
 
 static inline void no_leadership(const char *what)
@@ -47,7 +48,7 @@ static inline void no_leadership(const char *what)
 }
 
 /* Executes a command about elections. Returns 0 if `what` is another command. */
-static inline int elect(const char *what, const char *key, const char *line)
+static inline int execute_election_command(const char *what, const char *key, const char *line)
 {
     gocore_etcd_election_options options = GOCORE_ETCD_ELECTION_OPTIONS_INIT;
     gocore_etcd_leadership *won = NULL;
@@ -60,46 +61,46 @@ static inline int elect(const char *what, const char *key, const char *line)
         EMIT("{\"event\":\"campaigning\",\"key\":%s}", quoted(key));
         gocore_etcd_election_campaign(client, key, identity, &options, 0, NULL, &won, &err);
         if (won != NULL)
-            leads(won, identity);
+            emit_leading(won, identity);
     } else if (strcmp(what, "is_leader") == 0) {
         EMIT("{\"event\":\"leads\",\"leads\":%s,\"at_ns\":%lld}",
-            gocore_etcd_leadership_is_leader(led) ? "true" : "false", now());
+            gocore_etcd_leadership_is_leader(own_leadership) ? "true" : "false", now());
     } else if (strcmp(what, "lead_put") == 0) {
         int64_t revision;
         text_of(line, "value", text, sizeof text);
-        if (guarded_put(led, key, text, &revision, &err))
+        if (guarded_put(own_leadership, key, text, &revision, &err))
             EMIT("{\"event\":\"written\",\"revision\":%lld}", (long long)revision);
     } else if (strcmp(what, "proclaim") == 0) {
-        if (led == NULL)
+        if (own_leadership == NULL)
             no_leadership(what);
-        else if (gocore_etcd_leadership_proclaim(led, identity, 0, &err) == GOCORE_ETCD_STATUS_OK)
+        else if (gocore_etcd_leadership_proclaim(own_leadership, identity, 0, &err) == GOCORE_ETCD_STATUS_OK)
             EMIT("{\"event\":\"proclaimed\",\"at_ns\":%lld}", now());
     } else if (strcmp(what, "resign") == 0) {
-        if (led == NULL)
+        if (own_leadership == NULL)
             no_leadership(what);
-        else if (gocore_etcd_leadership_resign(led, 0, &err) == GOCORE_ETCD_STATUS_OK)
+        else if (gocore_etcd_leadership_resign(own_leadership, 0, &err) == GOCORE_ETCD_STATUS_OK)
             EMIT("{\"event\":\"resigned\",\"at_ns\":%lld}", now());
     } else if (strcmp(what, "observe") == 0) {
-        gocore_etcd_subscription_free(observing);
-        gocore_etcd_election_observe(client, key, on_leader, NULL, NULL, &observing, &err);
+        gocore_etcd_subscription_free(observation);
+        gocore_etcd_election_observe(client, key, on_leader, NULL, NULL, &observation, &err);
     } else if (strcmp(what, "candidacy") == 0) {
         text_of(line, "journal", the_candidate.journal, sizeof the_candidate.journal);
         strcpy(the_candidate.identity, identity);
-        gocore_etcd_election_candidacy(client, key, identity, &options, on_standing, &the_candidate, NULL,
+        gocore_etcd_election_candidacy(client, key, identity, &options, on_candidacy_state, &the_candidate, NULL,
                                        &the_candidate.candidacy, &err);
     } else {
         return 0;
     }
     if (err != NULL)
-        failed(what, err);
+        emit_failure(what, err);
     return 1;
 }
 
 static inline void free_elections(void)
 {
-    gocore_etcd_subscription_free(observing);
-    gocore_etcd_subscription_free(led_watching);
-    gocore_etcd_leadership_free(led);
+    gocore_etcd_subscription_free(observation);
+    gocore_etcd_subscription_free(leadership_subscription);
+    gocore_etcd_leadership_free(own_leadership);
     gocore_etcd_candidacy_free(the_candidate.candidacy);
 }
 

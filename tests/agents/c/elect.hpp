@@ -20,27 +20,27 @@ public:
         options.ttl = etcd::Milliseconds(number_of(line.c_str(), "ttl_ms"));
         if (what == "campaign") {
             emit(R"({"event":"campaigning","key":)", json(key), "}");
-            leads(client_.campaign(key, identity, options));
+            emit_leading(client_.campaign(key, identity, options));
         } else if (what == "is_leader") {
-            emit(R"({"event":"leads","leads":)", led_.is_leader() ? "true" : "false", R"(,"at_ns":)", now(), "}");
+            emit(R"({"event":"leads","leads":)", leadership_.is_leader() ? "true" : "false", R"(,"at_ns":)", now(), "}");
         } else if (what == "lead_put") {
             // Leadership::put would refuse locally after a loss. Here etcd must decide.
-            const auto plan = etcd::Txn().guarded_by(led_).then(etcd::Op::put(key, text(line, "value")));
+            const auto plan = etcd::Txn().guarded_by(leadership_).then(etcd::Op::put(key, text(line, "value")));
             emit(R"({"event":"written","revision":)", client_.kv().commit(plan).revision, "}");
-        } else if ((what == "proclaim" || what == "resign") && led_.get() == nullptr) {
+        } else if ((what == "proclaim" || what == "resign") && leadership_.get() == nullptr) {
             emit(R"({"event":"failed","do":")", what, R"(","kind":"Unknown","message":"no leadership"})");
         } else if (what == "proclaim") {
-            led_.proclaim(identity);
+            leadership_.proclaim(identity);
             emit(R"({"event":"proclaimed","at_ns":)", now(), "}");
         } else if (what == "resign") {
-            led_.resign();
+            leadership_.resign();
             emit(R"({"event":"resigned","at_ns":)", now(), "}");
         } else if (what == "observe") {
-            observing_ = client_.observe(key, [](const std::optional<etcd::Leader> &leader, const etcd::Error &problem) {
+            observation_ = client_.observe(key, [](const std::optional<etcd::Leader> &leader, const etcd::Error &problem) {
                 if (problem)
-                    failed("observe", problem);
+                    emit_failure("observe", problem);
                 else
-                    observed(leader);
+                    emit_leader(leader);
             });
         } else if (what == "candidacy") {
             start_candidacy(key, identity, options, text(line, "journal"));
@@ -51,15 +51,15 @@ public:
     }
 
 private:
-    void leads(etcd::Leadership leadership)
+    void emit_leading(etcd::Leadership leadership)
     {
         emit(R"({"event":"leading","key":")", leadership.key(), R"(","identity":)", json(leadership.identity()),
             R"(,"token":)", leadership.token(), R"(,"at_ns":)", now(), "}");
         lost_ = leadership.on_lost([] { emit(R"({"event":"lost","at_ns":)", now(), "}"); });
-        led_ = std::move(leadership);
+        leadership_ = std::move(leadership);
     }
 
-    static void observed(const std::optional<etcd::Leader> &leader)
+    static void emit_leader(const std::optional<etcd::Leader> &leader)
     {
         if (leader)
             emit(R"({"event":"observed","identity":)", json(leader->identity()), R"(,"token":)", leader->token(),
@@ -72,16 +72,16 @@ private:
     void start_candidacy(const std::string &key, const std::string &identity, const etcd::ElectionOptions &options,
                const std::string &journal)
     {
-        // The handler may be called before `standing_` is set, so it waits for this.
+        // The handler may be called before `candidacy_` is set, so it waits for this.
         auto known = std::make_shared<std::promise<void>>();
         const auto is_known = known->get_future().share();
-        standing_ = client_.candidacy(
+        candidacy_ = client_.candidacy(
             key, identity, options,
             [this, identity, journal, is_known](const etcd::CandidacyState &state, const etcd::Error &problem) {
                 if (problem)
-                    return failed("candidacy", problem);
+                    return emit_failure("candidacy", problem);
                 is_known.wait();
-                const auto leadership = standing_.leadership();
+                const auto leadership = candidacy_.leadership();
                 if (state.standing == etcd::Standing::leading && leadership)
                     lead(*leadership, identity, journal);
             });
@@ -102,7 +102,7 @@ private:
         // These requests run on other threads, so that the checks of the leadership do not wait for them. etcd may
         // refuse them.
         std::future<void> writing, proclaiming;
-        const auto is_free = [](const std::future<void> &work) {
+        const auto is_idle = [](const std::future<void> &work) {
             return !work.valid() || work.wait_for(std::chrono::seconds(0)) == std::future_status::ready;
         };
         for (int turn = 0, late = 0; late < 100; ++turn) {
@@ -113,14 +113,14 @@ private:
                 ++late;
             if (turn % 20 == 0 || late == 1) {
                 emit(R"({"event":"believes","token":)", token, R"(,"from_ns":)", from, R"(,"until_ns":)", until, "}");
-                if (is_free(writing))
+                if (is_idle(writing))
                     writing = std::async(std::launch::async, [&] {
                         etcd::Error error;
                         const auto put = etcd::Op::put(journal, std::to_string(token));
                         client_.kv().commit(etcd::Txn().guarded_by(leadership).then(put), {}, error);
                     });
             }
-            if (turn % 200 == 199 && is_free(proclaiming))
+            if (turn % 200 == 199 && is_idle(proclaiming))
                 proclaiming = std::async(std::launch::async, [&, turn] {
                     etcd::Error error;
                     leadership.proclaim(identity + "#" + std::to_string(turn), {}, error);
@@ -130,9 +130,9 @@ private:
     }
 
     etcd::Client &client_;
-    etcd::Leadership led_;
-    etcd::Candidacy standing_;
-    etcd::Subscription lost_, observing_;
+    etcd::Leadership leadership_;
+    etcd::Candidacy candidacy_;
+    etcd::Subscription lost_, observation_;
 };
 
 #endif

@@ -11,18 +11,18 @@
 static gocore_etcd_client *client;
 
 /* Held while a line is written, because several threads report events. */
-static pthread_mutex_t saying = PTHREAD_MUTEX_INITIALIZER;
+static pthread_mutex_t output_mutex = PTHREAD_MUTEX_INITIALIZER;
 
-#define EMIT(...)                                                                                                       \
+#define EMIT(...)                                                                                                      \
     do {                                                                                                               \
-        pthread_mutex_lock(&saying);                                                                                   \
+        pthread_mutex_lock(&output_mutex);                                                                             \
         printf(__VA_ARGS__);                                                                                           \
         putchar('\n');                                                                                                 \
         fflush(stdout);                                                                                                \
-        pthread_mutex_unlock(&saying);                                                                                 \
+        pthread_mutex_unlock(&output_mutex);                                                                           \
     } while (0)
 
-static inline int failed(const char *what, gocore_etcd_error *err)
+static inline int emit_failure(const char *what, gocore_etcd_error *err)
 {
     EMIT("{\"event\":\"failed\",\"do\":\"%s\",\"kind\":\"%s\",\"message\":%s}", what,
         kind_of(gocore_etcd_error_status(err)), quoted(gocore_etcd_error_message(err)));

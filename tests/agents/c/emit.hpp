@@ -13,12 +13,12 @@
 namespace etcd = gocore::etcd;
 
 /// Held while a line is written, because several threads report events.
-inline std::mutex saying;
+inline std::mutex output_mutex;
 
 /// Writes an event as one line. It can be called on any thread.
 template <typename... Parts> void emit(const Parts &...parts)
 {
-    const std::lock_guard<std::mutex> one(saying);
+    const std::lock_guard<std::mutex> one(output_mutex);
     (std::cout << ... << parts) << std::endl;
 }
 
@@ -45,7 +45,7 @@ inline std::string json(std::string_view text)
     return out + '"';
 }
 
-inline void failed(const std::string &what, const etcd::Error &error)
+inline void emit_failure(const std::string &what, const etcd::Error &error)
 {
     emit(R"({"event":"failed","do":")", what, R"(","kind":")", kind_of(error.status()), R"(","message":)",
         json(error.what()), "}");

@@ -18,7 +18,7 @@ static inline void on_registration_state(void *user_data, int32_t state)
 }
 
 /* Writes an instance's metadata in the format of the protocol, and returns its length. */
-static inline size_t tags(const gocore_etcd_instance *instance, char *text, size_t size)
+static inline size_t format_metadata(const gocore_etcd_instance *instance, char *text, size_t size)
 {
     size_t n, used = 0, key_len, value_len;
     text[0] = 0;
@@ -42,7 +42,7 @@ static inline void on_service(void *user_data, const gocore_etcd_service_event *
     (void)user_data;
     if (kind < 1 || kind > 3)
         return;
-    tags(instance, metadata, sizeof metadata);
+    format_metadata(instance, metadata, sizeof metadata);
     EMIT("{\"event\":\"service\",\"type\":\"%s\",\"id\":\"%.*s\",\"address\":\"%.*s\",\"metadata\":%s,\"revision\":%lld,"
         "\"at_ns\":%lld}",
         kinds[kind], (int)id_len, id, (int)address_len, address, quoted(metadata),
@@ -94,7 +94,7 @@ static inline void discover_instances(const char *name, gocore_etcd_error **err)
         used += (size_t)snprintf(text + used, sizeof text - used, "%s%.*s=%.*s", n == 0 ? "" : " ", (int)id_len, id,
                                  (int)address_len, address);
         if (used < sizeof text)
-            used += tags(instance, text + used, sizeof text - used);
+            used += format_metadata(instance, text + used, sizeof text - used);
     }
     EMIT("{\"event\":\"instances\",\"instances\":%s,\"revision\":%lld}", quoted(text),
         (long long)gocore_etcd_instance_listing_revision(found));
@@ -212,7 +212,7 @@ static inline void configure(const char *line, gocore_etcd_error **err)
 }
 
 /* Executes a command about services or configuration. Returns 0 if `what` is another command. */
-static inline int serve(const char *what, const char *line)
+static inline int execute_service_command(const char *what, const char *line)
 {
     gocore_etcd_error *err = NULL;
     char text[256];
@@ -244,7 +244,7 @@ static inline int serve(const char *what, const char *line)
         return 0;
     }
     if (err != NULL)
-        failed(what, err);
+        emit_failure(what, err);
     return 1;
 }
 

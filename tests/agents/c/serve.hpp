@@ -5,7 +5,7 @@
 #include "emit.hpp"
 
 /// Returns an instance's metadata in the format of the protocol.
-inline std::string tags(const etcd::Descriptor &instance)
+inline std::string format_metadata(const etcd::Descriptor &instance)
 {
     std::string text;
     for (const auto &[key, value] : instance.metadata)
@@ -56,7 +56,7 @@ public:
             const auto found = client_.discover(text(line, "name"));
             std::string instances;
             for (const auto &instance : found.instances)
-                instances += (instances.empty() ? "" : " ") + instance.id + "=" + instance.address + tags(instance);
+                instances += (instances.empty() ? "" : " ") + instance.id + "=" + instance.address + format_metadata(instance);
             emit(R"({"event":"instances","instances":)", json(instances), R"(,"revision":)", found.revision, "}");
         } else if (what == "pick") {
             const auto view = client_.service_view(text(line, "name"));
@@ -68,10 +68,10 @@ public:
             events_ = client_.watch_service(text(line, "name"), [](const etcd::ServiceEvent &event) {
                 static const char *const kinds[] = {"", "added", "modified", "removed"};
                 if (event.kind == etcd::ServiceEventKind::problem)
-                    return failed("watch_service", event.problem);
+                    return emit_failure("watch_service", event.problem);
                 emit(R"({"event":"service","type":")", kinds[static_cast<int>(event.kind)], R"(","id":)",
                     json(event.info.id), R"(,"address":)", json(event.info.address), R"(,"metadata":)",
-                    json(tags(event.info)), R"(,"revision":)", event.revision, R"(,"at_ns":)", now(), "}");
+                    json(format_metadata(event.info)), R"(,"revision":)", event.revision, R"(,"at_ns":)", now(), "}");
             });
         } else if (what == "configure") {
             configure(text(line, "name"), text(line, "path"));

@@ -29,7 +29,7 @@ static inline const char *value_of(const char *line, const char *field)
 
 /* Returns the character for an escape sequence, whose backslash was already read. The harness writes only control
  * characters as \u with their number. */
-static inline char escaped(const char **at)
+static inline char unescape(const char **at)
 {
     static const char letters[] = "n\nt\tr\rb\bf\f";
     const char *letter = letters;
@@ -52,7 +52,7 @@ static inline const char *read_text(const char *at, char *text, size_t size)
         for (at++; *at != 0 && *at != '"' && n + 1 < size; at++) {
             if (*at == '\\' && at[1] != 0) {
                 at++;
-                text[n++] = escaped(&at);
+                text[n++] = unescape(&at);
             } else {
                 text[n++] = *at;
             }

@@ -52,15 +52,15 @@ func (b *bench) measure(ctx context.Context, operation string, count int) []int6
 	get := func() { result(client.Raw().Get(ctx, key)) }
 	switch operation {
 	case "get":
-		return times(count, get)
+		return timeCalls(count, get)
 	case "put":
-		return times(count, func() { result(client.Raw().Put(ctx, key, benchValue)) })
+		return timeCalls(count, func() { result(client.Raw().Put(ctx, key, benchValue)) })
 	case "gets":
-		return together(concurrent, func(int) []int64 { return times(count/concurrent, get) })
+		return inParallel(concurrent, func(int) []int64 { return timeCalls(count/concurrent, get) })
 	case "lock":
-		return times(count, func() { must(result(client.Lock(ctx, "free", benchTTL)).Unlock(ctx)) })
+		return timeCalls(count, func() { must(result(client.Lock(ctx, "free", benchTTL)).Unlock(ctx)) })
 	case "try_lock":
-		return times(count, func() {
+		return timeCalls(count, func() {
 			if result(client.TryLock(ctx, "held", benchTTL)) != nil {
 				panic("a held lock was acquired")
 			}
@@ -68,11 +68,11 @@ func (b *bench) measure(ctx context.Context, operation string, count int) []int6
 	case "hand_over":
 		return b.handOver(ctx, count)
 	case "campaign":
-		return times(count, func() { must(result(client.Campaign(ctx, "free", benchValue, benchTTL)).Resign(ctx)) })
+		return timeCalls(count, func() { must(result(client.Campaign(ctx, "free", benchValue, benchTTL)).Resign(ctx)) })
 	case "register":
-		return times(count, func() { must(b.register(ctx, "one", 0).Deregister(ctx)) })
+		return timeCalls(count, func() { must(b.register(ctx, "one", 0).Deregister(ctx)) })
 	case "discover":
-		return times(count, func() {
+		return timeCalls(count, func() {
 			if found := len(result(client.Discover(ctx, "many"))); found != 10_000 {
 				panic(fmt.Sprintf("%d instances", found))
 			}
@@ -80,17 +80,17 @@ func (b *bench) measure(ctx context.Context, operation string, count int) []int6
 	case "watch":
 		b.watch(ctx)
 	case "events":
-		return times(1, func() { b.events.wait(count) })
+		return timeCalls(1, func() { b.events.wait(count) })
 	case "save_10", "save_100", "save_one", "save_recorded":
 		return b.save(ctx, operation, count)
 	case "load_10", "load_100":
 		source := client.ConfigSource(strings.Replace(operation, "load", "save", 1))
-		return times(count, func() { result(source.Load(ctx)) })
+		return timeCalls(count, func() { result(source.Load(ctx)) })
 	case "register_all":
-		return times(1, func() { b.registerAll(ctx, count) })
+		return timeCalls(1, func() { b.registerAll(ctx, count) })
 	case "deregister_all":
 		each := len(b.registered) / registrars
-		together(registrars, func(place int) []int64 {
+		inParallel(registrars, func(place int) []int64 {
 			for _, registration := range b.registered[place*each : (place+1)*each] {
 				must(registration.Deregister(ctx))
 			}
@@ -114,7 +114,7 @@ func (b *bench) handOver(ctx context.Context, count int) []int64 {
 		last = time.Now()
 		return before
 	}
-	return together(contenders, func(int) []int64 {
+	return inParallel(contenders, func(int) []int64 {
 		var took []int64
 		for range count / contenders {
 			lock := result(b.client.Lock(ctx, "shared", benchTTL))
@@ -138,7 +138,7 @@ func (b *bench) register(ctx context.Context, name string, n int) *etcd.Registra
 func (b *bench) registerAll(ctx context.Context, count int) {
 	b.registered = make([]*etcd.Registration, count)
 	each := count / registrars
-	together(registrars, func(place int) []int64 {
+	inParallel(registrars, func(place int) []int64 {
 		for n := place * each; n < (place+1)*each; n++ {
 			b.registered[n] = b.register(ctx, "all", n)
 		}
@@ -199,7 +199,7 @@ func (b *bench) save(ctx context.Context, operation string, count int) []int64 {
 	if operation == "save_10" {
 		leaves = 10
 	}
-	return times(count, func() {
+	return timeCalls(count, func() {
 		b.saves++
 		must(source.Save(ctx, settingsOf(leaves, b.saves, operation == "save_one")))
 	})
@@ -227,7 +227,7 @@ func settingsOf(leaves, version int, changeOne bool) config.Config {
 	return sections
 }
 
-func times(count int, operation func()) []int64 {
+func timeCalls(count int, operation func()) []int64 {
 	took := make([]int64, count)
 	for n := range took {
 		began := time.Now()
@@ -237,7 +237,7 @@ func times(count int, operation func()) []int64 {
 	return took
 }
 
-func together(count int, one func(n int) []int64) []int64 {
+func inParallel(count int, one func(n int) []int64) []int64 {
 	var all []int64
 	var adding sync.Mutex
 	var running sync.WaitGroup

@@ -25,29 +25,29 @@ func (a *agent) configuration(ctx context.Context, c command) error {
 		if err := decoder.Decode(&parsed); err != nil {
 			return err
 		}
-		saved, _ := read(parsed).(map[string]any)
+		saved, _ := fromJSON(parsed).(map[string]any)
 		if err := source.Save(ctx, document(saved)); err != nil {
 			return err
 		}
-		say("saved", event{"at_ns": now()})
+		emit("saved", event{"at_ns": now()})
 	case "load_config":
 		loaded, err := source.Load(ctx)
 		if err != nil {
 			return err
 		}
-		say("config", event{"document": written(loaded), "at_ns": now()})
+		emit("config", event{"document": formatJSON(loaded), "at_ns": now()})
 	case "watch_config":
 		_, err := source.Watch(ctx, func(values map[string]any) {
-			say("config", event{"document": written(values), "at_ns": now()})
+			emit("config", event{"document": formatJSON(values), "at_ns": now()})
 		})
 		return err
 	}
 	return nil
 }
 
-// read converts a value of a JSON document to the type that it has in Go. A map `{"$float": "inf"}` is a float that
+// fromJSON converts a value of a JSON document to the type that it has in Go. A map `{"$float": "inf"}` is a float that
 // JSON cannot represent, as in the C interface.
-func read(value any) any {
+func fromJSON(value any) any {
 	switch value := value.(type) {
 	case json.Number:
 		if whole, err := strconv.ParseInt(value.String(), 10, 64); err == nil {
@@ -63,7 +63,7 @@ func read(value any) any {
 		return float
 	case []any:
 		for n := range value {
-			value[n] = read(value[n])
+			value[n] = fromJSON(value[n])
 		}
 	case map[string]any:
 		if word, ok := value["$float"].(string); ok && len(value) == 1 {
@@ -74,15 +74,15 @@ func read(value any) any {
 			return float
 		}
 		for key := range value {
-			value[key] = read(value[key])
+			value[key] = fromJSON(value[key])
 		}
 	}
 	return value
 }
 
-// written returns a value as JSON text that read accepts. Floats have a point or an exponent, which distinguishes them
-// from whole numbers.
-func written(value any) string {
+// formatJSON returns a value as JSON that fromJSON accepts. Floats have a point or an exponent, which distinguishes
+// them from integers.
+func formatJSON(value any) string {
 	switch value := value.(type) {
 	case float64:
 		switch {
@@ -95,13 +95,13 @@ func written(value any) string {
 	case []any:
 		items := make([]string, len(value))
 		for n := range value {
-			items[n] = written(value[n])
+			items[n] = formatJSON(value[n])
 		}
 		return "[" + strings.Join(items, ",") + "]"
 	case map[string]any:
 		entries := make([]string, 0, len(value))
 		for key, value := range value {
-			entries = append(entries, written(key)+":"+written(value))
+			entries = append(entries, formatJSON(key)+":"+formatJSON(value))
 		}
 		return "{" + strings.Join(entries, ",") + "}"
 	case map[any]any:
@@ -109,7 +109,7 @@ func written(value any) string {
 		for key, value := range value {
 			entries[fmt.Sprint(key)] = value
 		}
-		return written(entries)
+		return formatJSON(entries)
 	}
 	text, err := json.Marshal(value)
 	if err != nil {

@@ -10,17 +10,17 @@ var errNoElection = errors.New("no leadership")
 
 func (a *agent) elections(ctx context.Context, c command) error {
 	if c.Do == "campaign" {
-		say("campaigning", event{"key": c.Key})
+		emit("campaigning", event{"key": c.Key})
 		election, err := a.client.Campaign(ctx, c.Key, c.Identity, c.ttl())
 		if err != nil {
 			return err
 		}
-		say("leading", event{"key": election.Key(), "identity": election.Identity(), "at_ns": now()})
-		a.election, a.led = election, hold(election.Done())
+		emit("leading", event{"key": election.Key(), "identity": election.Identity(), "at_ns": now()})
+		a.election, a.led = election, watchOwnership(election.Done())
 		return nil
 	}
 	if c.Do == "is_leader" {
-		say("leads", event{"leads": a.led.is(), "at_ns": now()})
+		emit("leads", event{"leads": a.led.isHeld(), "at_ns": now()})
 		return nil
 	}
 	if a.election == nil {
@@ -34,18 +34,18 @@ func (a *agent) elections(ctx context.Context, c command) error {
 		if err != nil {
 			return err
 		}
-		say("resigned", event{"at_ns": now()})
+		emit("resigned", event{"at_ns": now()})
 	case "leader":
 		identity, err := a.election.Leader(ctx)
 		if err != nil {
 			return err
 		}
-		say("leader", leader(identity))
+		emit("leader", leader(identity))
 	case "observe":
 		identities := a.election.Observe(ctx)
 		go func() {
 			for identity := range identities {
-				say("observed", leader(identity))
+				emit("observed", leader(identity))
 			}
 		}()
 	}

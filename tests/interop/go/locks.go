@@ -10,7 +10,7 @@ func (a *agent) locks(ctx context.Context, c command) error {
 	case "lock", "try_lock":
 		take := a.client.TryLock
 		if c.Do == "lock" {
-			say("waiting", event{"key": c.Key})
+			emit("waiting", event{"key": c.Key})
 			take = a.client.Lock
 		}
 		lock, err := take(ctx, c.Key, c.ttl())
@@ -18,13 +18,13 @@ func (a *agent) locks(ctx context.Context, c command) error {
 			return err
 		}
 		if lock == nil {
-			say("not_acquired", event{"key": c.Key})
+			emit("not_acquired", event{"key": c.Key})
 			return nil
 		}
-		say("acquired", event{"key": lock.Key(), "at_ns": now()})
-		a.lock, a.held = lock, hold(lock.Done())
+		emit("acquired", event{"key": lock.Key(), "at_ns": now()})
+		a.lock, a.held = lock, watchOwnership(lock.Done())
 	case "is_held":
-		say("held", event{"held": a.held.is(), "at_ns": now()})
+		emit("held", event{"held": a.held.isHeld(), "at_ns": now()})
 	case "unlock":
 		if a.lock != nil {
 			close(a.held.released)
@@ -34,21 +34,21 @@ func (a *agent) locks(ctx context.Context, c command) error {
 				return err
 			}
 		}
-		say("unlocked", event{"at_ns": now()})
+		emit("unlocked", event{"at_ns": now()})
 	case "count":
 		for range c.Turns {
-			if err := a.turn(ctx, c); err != nil {
+			if err := a.increment(ctx, c); err != nil {
 				return err
 			}
 		}
-		say("counted", event{"turns": c.Turns})
+		emit("counted", event{"turns": c.Turns})
 	}
 	return nil
 }
 
-// turn reads the counter, adds one and writes it back, without a guard. The sum is correct only if the lock excludes
-// others.
-func (a *agent) turn(ctx context.Context, c command) error {
+// increment reads the counter, adds one and writes it back, without a guard. The sum is correct only if the lock
+// excludes others.
+func (a *agent) increment(ctx context.Context, c command) error {
 	lock, err := a.client.Lock(ctx, c.Key, c.ttl())
 	if err != nil {
 		return err

@@ -40,9 +40,9 @@ type event map[string]any
 type agent struct {
 	client       *etcd.Client
 	lock         *etcd.Lock
-	held         *held
+	held         *ownership
 	election     *etcd.Election
-	led          *held
+	led          *ownership
 	registration *etcd.Registration
 }
 
@@ -61,7 +61,7 @@ func main() {
 		failed("connect", err)
 		os.Exit(1)
 	}
-	say("connected", event{})
+	emit("connected", event{})
 	a := agent{client: client}
 	lines := bufio.NewScanner(os.Stdin)
 	lines.Buffer(nil, 1<<20)
@@ -96,32 +96,32 @@ func (a *agent) execute(ctx context.Context, c command) error {
 		if err := a.client.Close(); err != nil {
 			return err
 		}
-		say("closed", event{})
+		emit("closed", event{})
 	default:
-		say("failed", event{"do": c.Do, "kind": "Unknown", "message": "no such command"})
+		emit("failed", event{"do": c.Do, "kind": "Unknown", "message": "no such command"})
 	}
 	return nil
 }
 
-// held reports the loss of a lock or a leadership, but not its release.
-type held struct {
-	done      <-chan struct{}
+// ownership reports the loss of a lock or a leadership, but not its release.
+type ownership struct {
+	done     <-chan struct{}
 	released chan struct{}
 }
 
-func hold(done <-chan struct{}) *held {
-	h := &held{done: done, released: make(chan struct{})}
+func watchOwnership(done <-chan struct{}) *ownership {
+	h := &ownership{done: done, released: make(chan struct{})}
 	go func() {
 		select {
 		case <-h.released:
 		case <-h.done:
-			say("lost", event{"at_ns": now()})
+			emit("lost", event{"at_ns": now()})
 		}
 	}()
 	return h
 }
 
-func (h *held) is() bool {
+func (h *ownership) isHeld() bool {
 	if h == nil {
 		return false
 	}
@@ -133,12 +133,12 @@ func (h *held) is() bool {
 	}
 }
 
-var saying sync.Mutex
+var outputMutex sync.Mutex
 
-// say writes an event as one line. It can be called from any goroutine.
-func say(name string, fields event) {
-	saying.Lock()
-	defer saying.Unlock()
+// emit writes an event as one line. It can be called from any goroutine.
+func emit(name string, fields event) {
+	outputMutex.Lock()
+	defer outputMutex.Unlock()
 	fields["event"] = name
 	if err := json.NewEncoder(os.Stdout).Encode(fields); err != nil {
 		panic(err)
@@ -146,7 +146,7 @@ func say(name string, fields event) {
 }
 
 func failed(do string, err error) {
-	say("failed", event{"do": do, "kind": "Unknown", "message": err.Error()})
+	emit("failed", event{"do": do, "kind": "Unknown", "message": err.Error()})
 }
 
 // now is CLOCK_BOOTTIME in nanoseconds, the clock that all agents share.

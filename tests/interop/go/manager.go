@@ -23,7 +23,7 @@ func (s *settings) Validate() error {
 	return nil
 }
 
-func shown(c config.Config) string {
+func formatSettings(c config.Config) string {
 	s, ok := c.(*settings)
 	if !ok {
 		return ""
@@ -38,7 +38,7 @@ func (a *agent) configure(ctx context.Context, c command) error {
 		return err
 	}
 	config.OnChange(func(before, after config.Config) error {
-		say("changed", event{"old": shown(before), "new": shown(after), "at_ns": now()})
+		emit("changed", event{"old": formatSettings(before), "new": formatSettings(after), "at_ns": now()})
 		return nil
 	})
 	if err := config.Read(); err != nil {
@@ -48,6 +48,6 @@ func (a *agent) configure(ctx context.Context, c command) error {
 		return err
 	}
 	now, _ := config.Get().(*settings)
-	say("configured", event{"settings": shown(now), "labels": now.Labels})
+	emit("configured", event{"settings": formatSettings(now), "labels": now.Labels})
 	return nil
 }

@@ -18,7 +18,7 @@ func (a *agent) services(ctx context.Context, c command) error {
 			return err
 		}
 		a.registration = registration
-		say("registered", event{"lease": registration.LeaseID(), "at_ns": now()})
+		emit("registered", event{"lease": registration.LeaseID(), "at_ns": now()})
 	case "update":
 		// The package has no update. Register the instance again, then end the previous registration.
 		before, instance := a.registration, a.registration.Info()
@@ -31,12 +31,12 @@ func (a *agent) services(ctx context.Context, c command) error {
 		if err := before.Deregister(ctx); err != nil {
 			return err
 		}
-		say("updated", event{"at_ns": now()})
+		emit("updated", event{"at_ns": now()})
 	case "deregister":
 		if err := a.registration.Deregister(ctx); err != nil {
 			return err
 		}
-		say("deregistered", event{"at_ns": now()})
+		emit("deregistered", event{"at_ns": now()})
 	case "discover":
 		found, err := a.client.Discover(ctx, c.Name)
 		if err != nil {
@@ -44,13 +44,13 @@ func (a *agent) services(ctx context.Context, c command) error {
 		}
 		shown := make([]string, len(found))
 		for n, instance := range found {
-			shown[n] = instance.ID + "=" + instance.Address + tags(instance)
+			shown[n] = instance.ID + "=" + instance.Address + formatMetadata(instance)
 		}
-		say("instances", event{"instances": strings.Join(shown, " ")})
+		emit("instances", event{"instances": strings.Join(shown, " ")})
 	case "watch_service":
 		_, err := a.client.WatchService(ctx, c.Name, func(e etcd.ServiceEvent) {
-			say("service", event{
-				"type": e.Type.String(), "id": e.Info.ID, "address": e.Info.Address, "metadata": tags(e.Info), "at_ns": now(),
+			emit("service", event{
+				"type": e.Type.String(), "id": e.Info.ID, "address": e.Info.Address, "metadata": formatMetadata(e.Info), "at_ns": now(),
 			})
 		})
 		return err
@@ -58,8 +58,8 @@ func (a *agent) services(ctx context.Context, c command) error {
 	return nil
 }
 
-// tags returns an instance's metadata in the format of the protocol.
-func tags(instance etcd.Descriptor) string {
+// formatMetadata returns an instance's metadata in the format of the protocol.
+func formatMetadata(instance etcd.Descriptor) string {
 	var text strings.Builder
 	for _, key := range slices.Sorted(maps.Keys(instance.Metadata)) {
 		text.WriteString("?" + key + "=" + instance.Metadata[key])

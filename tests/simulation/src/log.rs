@@ -73,7 +73,7 @@ pub(crate) fn message(member: usize, what: &str, bytes: &[u8]) {
     }
 }
 
-/// Records an event. Use [`trace!`](crate::say).
+/// Records an event. Use [`trace!`](crate::trace).
 pub fn event(arguments: Arguments<'_>) {
     LINES.with_borrow_mut(|lines| {
         if let Some(lines) = lines {

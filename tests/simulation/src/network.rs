@@ -20,6 +20,7 @@ const MAX_IN_TRANSIT: usize = 1 << 20;
 /// How long a server needs to start processing a request.
 const DISPATCH_TIME: Duration = Duration::from_millis(1);
 
+/// Locks the mutex, even if it is poisoned.
 pub(crate) fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
@@ -106,12 +107,13 @@ impl Paths {
 /// One connection: what is in transit in both directions.
 #[derive(Debug, Default)]
 struct Wire {
-    lanes: [Lane; 2],
+    pipes: [Pipe; 2],
     is_reset: bool,
 }
 
+/// One direction of a connection.
 #[derive(Debug, Default)]
-struct Lane {
+struct Pipe {
     /// The chunks in transit, each with its arrival time. The last chunk is empty if the sender has closed the stream.
     in_transit: VecDeque<(Instant, Vec<u8>)>,
     bytes: usize,
@@ -123,7 +125,7 @@ struct Lane {
     writer: Option<Waker>,
 }
 
-impl Lane {
+impl Pipe {
     fn close(&mut self) {
         let at = self.latest.unwrap_or_else(Instant::now);
         self.in_transit.push_back((at, Vec::new()));
@@ -135,8 +137,8 @@ impl Wire {
     fn reset(wire: &Mutex<Wire>) {
         let mut wire = locked(wire);
         wire.is_reset = true;
-        for lane in &mut wire.lanes {
-            lane.reader.take().into_iter().chain(lane.writer.take()).for_each(Waker::wake);
+        for pipe in &mut wire.pipes {
+            pipe.reader.take().into_iter().chain(pipe.writer.take()).for_each(Waker::wake);
         }
     }
 }
@@ -183,32 +185,32 @@ impl AsyncRead for End {
                 if wire.is_reset {
                     return Poll::Ready(Err(reset()));
                 }
-                let lane = &mut wire.lanes[self.receives as usize];
-                let Some((at, _)) = lane.in_transit.front() else {
-                    lane.reader = Some(cx.waker().clone());
+                let pipe = &mut wire.pipes[self.receives as usize];
+                let Some((at, _)) = pipe.in_transit.front() else {
+                    pipe.reader = Some(cx.waker().clone());
                     return Poll::Pending;
                 };
                 // What was held back arrives in the order in which it was sent. So a server starts processing a request
                 // before it learns that the client has cancelled it.
-                let started = lane
+                let started = pipe
                     .read
                     .filter(|(_, earlier)| *earlier + DISPATCH_TIME < *at)
                     .map(|(read, _)| read + DISPATCH_TIME);
                 let at = self.path.silent_until(self.receives).max(started).unwrap_or(*at).max(*at);
                 if at <= Instant::now()
-                    && let Some((at, mut bytes)) = lane.in_transit.pop_front()
+                    && let Some((at, mut bytes)) = pipe.in_transit.pop_front()
                 {
-                    lane.read = Some((Instant::now(), at));
+                    pipe.read = Some((Instant::now(), at));
                     let taken = bytes.len().min(buffer.remaining());
                     buffer.put_slice(&bytes[..taken]);
-                    lane.bytes -= taken;
+                    pipe.bytes -= taken;
                     if taken < bytes.len() || bytes.is_empty() {
-                        lane.in_transit.push_front((at, bytes.split_off(taken)));
+                        pipe.in_transit.push_front((at, bytes.split_off(taken)));
                     }
-                    lane.writer.take().into_iter().for_each(Waker::wake);
+                    pipe.writer.take().into_iter().for_each(Waker::wake);
                     return Poll::Ready(Ok(()));
                 }
-                lane.reader = Some(cx.waker().clone());
+                pipe.reader = Some(cx.waker().clone());
                 at
             };
             if self.poll_until(at, cx).is_pending() {
@@ -225,17 +227,17 @@ impl AsyncWrite for End {
         if wire.is_reset {
             return Poll::Ready(Err(reset()));
         }
-        let lane = &mut wire.lanes[self.sends() as usize];
-        if lane.bytes > MAX_IN_TRANSIT {
-            lane.writer = Some(cx.waker().clone());
+        let pipe = &mut wire.pipes[self.sends() as usize];
+        if pipe.bytes > MAX_IN_TRANSIT {
+            pipe.writer = Some(cx.waker().clone());
             return Poll::Pending;
         }
         let at = Instant::now() + delay + random::millis(1..4) / 8;
-        let at = lane.latest.map_or(at, |latest| latest.max(at));
-        lane.latest = Some(at);
-        lane.bytes += bytes.len();
-        lane.in_transit.push_back((at, bytes.to_vec()));
-        lane.reader.take().into_iter().for_each(Waker::wake);
+        let at = pipe.latest.map_or(at, |latest| latest.max(at));
+        pipe.latest = Some(at);
+        pipe.bytes += bytes.len();
+        pipe.in_transit.push_back((at, bytes.to_vec()));
+        pipe.reader.take().into_iter().for_each(Waker::wake);
         Poll::Ready(Ok(bytes.len()))
     }
 
@@ -244,13 +246,13 @@ impl AsyncWrite for End {
     }
 
     fn poll_shutdown(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
-        locked(&self.wire).lanes[self.sends() as usize].close();
+        locked(&self.wire).pipes[self.sends() as usize].close();
         Poll::Ready(Ok(()))
     }
 }
 
 impl Drop for End {
     fn drop(&mut self) {
-        locked(&self.wire).lanes.iter_mut().for_each(Lane::close);
+        locked(&self.wire).pipes.iter_mut().for_each(Pipe::close);
     }
 }

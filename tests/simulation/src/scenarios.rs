@@ -60,7 +60,7 @@ pub const ALL: &[Scenario] = &[
 
 /// Schedules that once failed: the scenario, its seed, and what was wrong. Each test run repeats them. A change of a
 /// scenario or of the faults changes what a seed means, so only the last few are worth keeping.
-pub const FAILED: &[(&str, u64, &str)] = &[
+pub const REGRESSIONS: &[(&str, u64, &str)] = &[
     ("addresses", 7710, "the token expired while a load balancer kept choosing a member without a quorum"),
     ("watch", 145_900, "the age did not include changes that were discarded before the consumer took them"),
 ];

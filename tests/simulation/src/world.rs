@@ -20,7 +20,7 @@ use crate::log::{self, Detail, Log};
 use crate::network::locked;
 use crate::{machine, random, server, trace, users};
 
-/// The limit of a scenario in simulated time. One that takes longer is considered to hang.
+/// The timeout of a scenario in simulated time. One that takes longer is considered to hang.
 const MAX_DURATION: Duration = Duration::from_secs(3600);
 
 /// What a run depends on.
@@ -50,7 +50,7 @@ thread_local! {
 }
 
 /// Ends the run: the library has violated a guarantee.
-pub fn violated(violation: String) {
+pub fn report_violation(violation: String) {
     trace!("VIOLATION: {violation}");
     VIOLATION.with_borrow(|sender| {
         sender.send_if_modified(|first| first.is_none() && first.replace(violation).is_none());
@@ -150,7 +150,7 @@ fn run_on_this_thread<F: Future<Output = ()> + Send + 'static>(
             _ = violation.wait_for(Option::is_some) => {}
             ended = timeout(MAX_DURATION, scenario) => {
                 if ended.is_err() {
-                    violated(format!("the scenario has not ended after {MAX_DURATION:?}"));
+                    report_violation(format!("the scenario has not ended after {MAX_DURATION:?}"));
                 }
             }
         }
@@ -170,7 +170,7 @@ fn catch_panics() {
     ONCE.call_once(|| {
         let default_hook = panic::take_hook();
         panic::set_hook(Box::new(move |info| match machine::simulates() {
-            true => violated(format!("panic: {info}")),
+            true => report_violation(format!("panic: {info}")),
             false => default_hook(info),
         }));
     });

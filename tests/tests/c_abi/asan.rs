@@ -1,5 +1,5 @@
 //! Runs the C and C++ programs with AddressSanitizer and an instrumented library. It finds errors that memcheck cannot
-//! find (stack, globals, use after scope). It also checks `walk`, which takes too long with memcheck.
+//! find (stack, globals, use after scope). It also checks `misuse`, which takes too long with memcheck.
 
 use std::ffi::OsStr;
 use std::os::unix::fs::symlink;
@@ -10,37 +10,37 @@ use gocore_etcd_tests::cargo::as_from_a_shell;
 use gocore_etcd_tests::skip::is_omitted;
 use gocore_etcd_tests::{Server, not_run};
 
-use crate::fixtures::{compile_with, root, run, succeeded};
-use crate::programs::handling_memory;
-use crate::walk;
+use crate::fixtures::{compile_with, root, run, run_successfully};
+use crate::programs::memory_checked_programs;
+use crate::misuse;
 
 const HOST: &str = "x86_64-unknown-linux-gnu";
 
 /// Why this machine cannot run the test. None if it can.
-fn missing() -> Option<&'static str> {
-    let says = |program: &str, args: &[&str], needle: &str| {
+fn skip_reason() -> Option<&'static str> {
+    let prints = |program: &str, args: &[&str], needle: &str| {
         let output = Command::new(program).args(args).output();
         output.is_ok_and(|output| String::from_utf8_lossy(&output.stdout).contains(needle))
     };
     if !cfg!(all(target_arch = "x86_64", target_os = "linux", target_env = "gnu")) {
         return Some("this machine's kind is not one that this test knows");
     }
-    if !says("rustup", &["toolchain", "list"], "nightly") {
+    if !prints("rustup", &["toolchain", "list"], "nightly") {
         return Some("there is no nightly toolchain of Rust");
     }
     // Without the library, gcc prints the name without a path.
-    (!says("gcc", &["-print-file-name=libasan.so"], "/")).then_some("gcc has no libasan")
+    (!prints("gcc", &["-print-file-name=libasan.so"], "/")).then_some("gcc has no libasan")
 }
 
 /// A directory with the instrumented library, built beside the ordinary one.
-fn sanitized() -> PathBuf {
+fn build_instrumented_library() -> PathBuf {
     let program = std::env::current_exe().expect("our own path");
     let target = program.ancestors().nth(3).expect("it is in target/debug/deps").join("asan");
     let mut build = Command::new("rustup");
     build.current_dir(root()).args(["run", "nightly", "cargo", "build", "--quiet", "--locked"]);
     build.args(["--package", "gocore-etcd-ffi", "--target", HOST, "--target-dir"]).arg(&target);
     as_from_a_shell(&mut build).env("RUSTFLAGS", "-Zsanitizer=address");
-    succeeded(build);
+    run_successfully(build);
     let dir = target.join("lib");
     std::fs::create_dir_all(&dir).expect("a directory");
     for name in ["libgocore_etcd.so", "libgocore_etcd.so.0"] {
@@ -49,7 +49,7 @@ fn sanitized() -> PathBuf {
     }
     let mut nm = Command::new("nm");
     nm.args([OsStr::new("-D"), dir.join("libgocore_etcd.so").as_os_str()]);
-    assert!(String::from_utf8_lossy(&succeeded(nm).stdout).contains("__asan_report_load"), "it is instrumented");
+    assert!(String::from_utf8_lossy(&run_successfully(nm).stdout).contains("__asan_report_load"), "it is instrumented");
     dir
 }
 
@@ -58,13 +58,13 @@ async fn address_sanitizer_finds_nothing_in_the_programs_and_in_the_library() {
     if is_omitted("AddressSanitizer over the C programs") {
         return;
     }
-    if let Some(why) = missing() {
+    if let Some(why) = skip_reason() {
         return not_run("AddressSanitizer over the C programs", why);
     }
-    let dir = tokio::task::spawn_blocking(sanitized).await.expect("builds");
-    let walk = walk::source();
+    let dir = tokio::task::spawn_blocking(build_instrumented_library).await.expect("builds");
+    let misuse = misuse::source();
     let (search, rpath) = (format!("-L{}", dir.display()), format!("-Wl,-rpath,{}", dir.display()));
-    for program in handling_memory().into_iter().chain([walk.to_str().expect("text")]) {
+    for program in memory_checked_programs().into_iter().chain([misuse.to_str().expect("text")]) {
         // Each program gets an empty etcd, as in its own test.
         let server = Server::plain().await;
         // These flags come first, so that the instrumented library is found before the ordinary one.

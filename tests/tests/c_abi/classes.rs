@@ -7,7 +7,7 @@ use gocore_etcd_tests::c::has;
 use gocore_etcd_tests::skip::is_omitted;
 
 use crate::fixtures::{compiler, has_cplusplus, root, unless_passed};
-use crate::header::{compiles, declarations, header};
+use crate::header::{assert_compiles, declarations, header};
 
 /// The parts of `gocore_etcd.hpp`, by the names with which a program may include them.
 fn parts() -> Vec<String> {
@@ -38,7 +38,7 @@ fn each_header_compiles_alone_with_and_without_exceptions() {
             for exceptions in ["-fexceptions", "-fno-exceptions"] {
                 let mut compiler = compiler("g++", standard);
                 compiler.args([exceptions, "-Wshadow", "-fsyntax-only"]);
-                compiles(compiler, dir.path(), "cpp", &alone);
+                assert_compiles(compiler, dir.path(), "cpp", &alone);
             }
         }
     });
@@ -164,7 +164,7 @@ fn calls_work_on_const_objects_and_with_an_error_after_the_required_arguments() 
         for exceptions in ["-fexceptions", "-fno-exceptions"] {
             let mut compiler = compiler("g++", "c++17");
             compiler.args([exceptions, "-fsyntax-only"]);
-            compiles(compiler, dir.path(), "cpp", SHORT_CALLS);
+            assert_compiles(compiler, dir.path(), "cpp", SHORT_CALLS);
         }
     });
 }

@@ -10,7 +10,7 @@ fn section<'a>(function: &'a Function, heading: &str) -> Option<&'a str> {
     Some(rest[..end.unwrap_or(rest.len())].trim())
 }
 
-fn under<'a>(function: &'a Function, heading: &str) -> &'a str {
+fn required_section<'a>(function: &'a Function, heading: &str) -> &'a str {
     section(function, heading).unwrap_or_else(|| panic!("{}: no section {heading}", function.name))
 }
 
@@ -29,22 +29,22 @@ fn each_function_says_who_owns_what_and_frees_what_it_gives() {
     let header = Header::new(header());
     for function in &header.functions {
         if function.returns.ends_with('*') || function.parameters.iter().any(|one| one.of.ends_with('*')) {
-            under(function, "Ownership");
+            required_section(function, "Ownership");
         }
-        let given = function.parameters.iter().filter(|one| one.place_for().is_some_and(|of| of.ends_with('*')));
+        let given = function.parameters.iter().filter(|one| one.output_type().is_some_and(|of| of.ends_with('*')));
         // The arguments of `main` remain owned by the caller.
         let given = given.filter(|one| one.name != "argv");
         for Item { name, .. } in given {
             // The parser removes the `*` of an output parameter together with the asterisks of the C comment.
-            let owned = under(function, "Ownership");
+            let owned = required_section(function, "Ownership");
             let of_the_caller = owned.split("the caller frees").nth(1).unwrap_or_default();
             assert!(of_the_caller.contains(&format!("` {name}`")), "{}: who frees {name}: {owned}", function.name);
         }
         if function.parameters.iter().any(|one| one.name == "user_free") {
-            assert!(under(function, "Ownership").contains("`user_data` is freed by `user_free`"), "{}", function.name);
+            assert!(required_section(function, "Ownership").contains("`user_data` is freed by `user_free`"), "{}", function.name);
         }
         if function.name.ends_with("_free") {
-            assert!(under(function, "Ownership").starts_with("takes `"), "{}", function.name);
+            assert!(required_section(function, "Ownership").starts_with("takes `"), "{}", function.name);
             assert!(function.doc.contains("NULL is allowed"), "{}", function.name);
         }
     }
@@ -56,14 +56,14 @@ fn exactly_the_functions_block_that_say_so() {
     let header = Header::new(header());
     let mut blocking = 0;
     for function in &header.functions {
-        let threads = under(function, "Threads");
+        let threads = required_section(function, "Threads");
         let has = |name: &str| function.parameters.iter().any(|one| one.name == name);
         let blocks = (has("timeout_ms") && !has("callback")) || function.name == "gocore_etcd_client_connect";
         assert_eq!(threads.contains("blocks"), blocks, "{}: {threads}", function.name);
         assert!(!(blocks && threads.contains("never waits")), "{}: {threads}", function.name);
         assert!(blocks || !has("err") || threads.contains("never waits"), "{}: {threads}", function.name);
         let documented = function.doc.contains("`timeout_ms`") || function.doc.contains("parameters are those of");
-        assert!(documented || !has("timeout_ms"), "{}: what its limit means", function.name);
+        assert!(documented || !has("timeout_ms"), "{}: what its timeout means", function.name);
         blocking += usize::from(blocks);
     }
     assert!(blocking > 15, "{blocking} functions block");
@@ -73,7 +73,7 @@ fn exactly_the_functions_block_that_say_so() {
 fn each_function_says_with_which_status_it_fails_and_since_when_it_is_there() {
     let header = Header::new(header());
     for function in &header.functions {
-        let errors = under(function, "Errors");
+        let errors = required_section(function, "Errors");
         let fails = function.parameters.last().is_some_and(|last| last.name == "err");
         assert_eq!(errors.starts_with("none"), !fails, "{}: {errors}", function.name);
         for status in words(errors).filter(|word| looks_like_a_status(word)) {

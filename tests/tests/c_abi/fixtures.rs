@@ -6,9 +6,9 @@ use std::process::{Command, Output};
 use std::sync::LazyLock;
 use std::{env, fs};
 
+use gocore_etcd_tests::build_cache::build_if_changed;
 use gocore_etcd_tests::c::{self, Library};
 pub(crate) use gocore_etcd_tests::c::{built_for_tests as library, compiler};
-use gocore_etcd_tests::made::made;
 use gocore_etcd_tests::not_run;
 
 /// The workspace's root.
@@ -27,7 +27,7 @@ pub(crate) fn library_dir() -> &'static Path {
 }
 
 /// Writes a generated source file, and returns its path.
-pub(crate) fn generated(name: &str, text: &str) -> PathBuf {
+pub(crate) fn write_source(name: &str, text: &str) -> PathBuf {
     let source = library_dir().join(name);
     // Another test may compile it at this moment.
     if fs::read_to_string(&source).is_ok_and(|there| there == text) {
@@ -38,8 +38,8 @@ pub(crate) fn generated(name: &str, text: &str) -> PathBuf {
     source
 }
 
-/// Runs `check`, which only compiles, unless it has passed before with the same headers, compilers and test. `test` is its
-/// `file!()`.
+/// Runs `check`, which only compiles, unless it has passed before with the same headers, compilers and test. `test` is
+/// its `file!()`.
 pub(crate) fn unless_passed(name: &str, test: &str, check: impl FnOnce()) {
     let versions = ["gcc", "g++", "clang", "clang++"].map(|compiler| {
         let output = Command::new(compiler).arg("--version").output();
@@ -47,11 +47,11 @@ pub(crate) fn unless_passed(name: &str, test: &str, check: impl FnOnce()) {
     });
     let settings = format!("{versions:?} {:?}", env::var_os(gocore_etcd_tests::skip::ALL));
     let (passed, shared) = (library_dir().join(name), "tests/tests/c_abi/header.rs");
-    let made = made(&passed, &["include", "tests/src/c.rs", shared, test], &settings, || {
+    let result = build_if_changed(&passed, &["include", "tests/src/c.rs", shared, test], &settings, || {
         check();
         Ok(fs::write(&passed, "")?)
     });
-    made.unwrap_or_else(|why| panic!("{why:#}"));
+    result.unwrap_or_else(|why| panic!("{why:#}"));
 }
 
 /// Whether C++ programs can be compiled here. If not, this reports it each time.
@@ -89,7 +89,7 @@ pub(crate) fn program(source: &Path, way: &impl Hash) -> PathBuf {
 }
 
 /// Runs a command to its end. Its output is shown if it fails.
-pub(crate) fn succeeded(mut command: Command) -> Output {
+pub(crate) fn run_successfully(mut command: Command) -> Output {
     let output = command.output().unwrap_or_else(|error| panic!("{command:?}: {error}"));
     assert!(
         output.status.success(),
@@ -106,7 +106,7 @@ pub(crate) async fn run(program: PathBuf, endpoints: Vec<String>) -> Output {
     let run = move || {
         let mut command = Command::new("timeout");
         command.arg("300").arg(program).args(endpoints);
-        succeeded(command)
+        run_successfully(command)
     };
     tokio::task::spawn_blocking(run).await.expect("the program does what it should")
 }
@@ -123,7 +123,7 @@ pub(crate) async fn run_under_memcheck(program: PathBuf, endpoints: Vec<String>,
         // valgrind must not replace an `operator new` that the program defines.
         command.arg("--soname-synonyms=somalloc=nouserintercepts");
         command.arg(program).args(endpoints);
-        succeeded(command)
+        run_successfully(command)
     };
     tokio::task::spawn_blocking(run).await.expect("memcheck finds nothing");
     true

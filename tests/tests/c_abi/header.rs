@@ -7,7 +7,7 @@ use gocore_etcd_tests::not_run;
 use gocore_etcd_tests::python::Python;
 use gocore_etcd_tests::skip::is_left_to_ci;
 
-use crate::fixtures::{compiler, has_cplusplus, library, root, succeeded, unless_passed};
+use crate::fixtures::{compiler, has_cplusplus, library, root, run_successfully, unless_passed};
 
 const STANDARDS: [(&str, &str, &str); 6] = [
     ("gcc", "c99", "c"),
@@ -94,12 +94,12 @@ fn uses_everything(header: &str) -> String {
 }
 
 /// Compiles `text` with this compiler.
-pub(crate) fn compiles(mut compiler: Command, dir: &Path, extension: &str, text: &str) {
+pub(crate) fn assert_compiles(mut compiler: Command, dir: &Path, extension: &str, text: &str) {
     let source = dir.join(format!("source.{extension}"));
     std::fs::write(&source, text).expect("written");
     // The program tests the functions' addresses, which are never null.
     compiler.current_dir(dir).args(["-Wno-address", "-c", "-o", "source.o"]).arg(source);
-    succeeded(compiler);
+    run_successfully(compiler);
 }
 
 #[test]
@@ -114,8 +114,8 @@ fn it_compiles_alone_and_wholly_used_under_every_standard() {
             let alone = "#include <gocore_etcd.h>\nint main(void);\n";
             let mut strictest = compiler(program, standard);
             strictest.arg("-Wshadow");
-            compiles(strictest, dir.path(), extension, alone);
-            compiles(compiler(program, standard), dir.path(), extension, &uses_everything(&header));
+            assert_compiles(strictest, dir.path(), extension, alone);
+            assert_compiles(compiler(program, standard), dir.path(), extension, &uses_everything(&header));
         }
     });
 }
@@ -153,14 +153,14 @@ fn it_compiles_as_c23() {
         compiler = Command::new(&program[0]);
         compiler.args(args).args(strict);
     }
-    compiles(compiler, dir.path(), "c", &uses_everything(&header));
+    assert_compiles(compiler, dir.path(), "c", &uses_everything(&header));
 }
 
 #[test]
 fn the_library_exports_what_the_header_declares_and_needs_only_the_system() {
     let mut nm = Command::new("nm");
     nm.args(["-D", "--defined-only", "--format=posix"]).arg(library("libgocore_etcd.so"));
-    let symbols = String::from_utf8(succeeded(nm).stdout).expect("text");
+    let symbols = String::from_utf8(run_successfully(nm).stdout).expect("text");
     let mut exported: Vec<_> = symbols.lines().filter_map(|line| line.split(' ').next()).collect();
     exported.sort_unstable();
     let header = header();
@@ -172,7 +172,7 @@ fn the_library_exports_what_the_header_declares_and_needs_only_the_system() {
 
     let mut readelf = Command::new("readelf");
     readelf.args(["-d", "--wide"]).arg(library("libgocore_etcd.so")).env("LC_ALL", "C");
-    let dynamic = String::from_utf8(succeeded(readelf).stdout).expect("text");
+    let dynamic = String::from_utf8(run_successfully(readelf).stdout).expect("text");
     let needed = dynamic.lines().filter(|line| line.contains("(NEEDED)"));
     for line in needed {
         let allowed = ["[libc.so", "[libm.so", "[libgcc_s.so", "[ld-linux"];

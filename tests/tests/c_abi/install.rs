@@ -5,26 +5,26 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use gocore_etcd_release::build_cache::build_if_changed;
 use gocore_etcd_release::install::{Binutils, STATIC_LIBS, install};
 use gocore_etcd_release::library::Library;
-use gocore_etcd_release::made::made;
 use gocore_etcd_release::platform::host;
 use gocore_etcd_tests::c::made_by;
 use gocore_etcd_tests::skip::is_omitted;
 use gocore_etcd_tests::{Server, not_run};
 
-use crate::fixtures::{compiler, generated, library, library_dir, program, root, run, run_under_memcheck, succeeded};
+use crate::fixtures::{compiler, write_source, library, library_dir, program, root, run, run_under_memcheck, run_successfully};
 
 /// The inputs of an installation other than the libraries: the installed files, and the code that installs them.
 const PARTS: [&str; 7] =
     ["include", "examples/c", "examples/cpp", "ffi/install", "xtask/release/src", "Cargo.lock", "LICENSE"];
 
 /// An installation that was staged in one directory and moved to another one, as a package is.
-struct Installed {
+struct Installation {
     prefix: PathBuf,
 }
 
-impl Installed {
+impl Installation {
     /// The installation that all tests use. It stays for the next run, until something that is installed has changed.
     fn new() -> Self {
         let prefix = library_dir().join("moved here");
@@ -32,14 +32,14 @@ impl Installed {
         // The libraries are compared by modification time, because reading them takes seconds.
         let versions =
             format!("{:?}", [&shared, &archive].map(|file| file.metadata().and_then(|file| file.modified())));
-        let made = made(&prefix, &PARTS.map(|part| root().join(part)), &versions, || {
+        let result = build_if_changed(&prefix, &PARTS.map(|part| root().join(part)), &versions, || {
             drop(fs::remove_dir_all(&prefix));
             let staged = library_dir().join("staged");
             let built = Library { shared, archive, target: host()? }.stripped(&Binutils::of_machine())?;
             install(&built, &staged, "lib")?;
             Ok(fs::rename(&staged, &prefix)?)
         });
-        made.unwrap_or_else(|why| panic!("{why:#}"));
+        result.unwrap_or_else(|why| panic!("{why:#}"));
         Self { prefix }
     }
 
@@ -70,7 +70,7 @@ impl Installed {
     }
 
     /// Compiles a program in C with these flags.
-    fn compiled(&self, source: &str, flags: &[String]) -> PathBuf {
+    fn compile(&self, source: &str, flags: &[String]) -> PathBuf {
         // Omit the workspace's include directory, so that the installed header is used.
         let ours = compiler("gcc", "gnu11");
         let args = ours.get_args().take_while(|arg| *arg != "-I");
@@ -85,8 +85,8 @@ impl Installed {
 }
 
 #[test]
-fn everything_lies_where_the_tools_look_for_it() {
-    let installed = Installed::new().prefix.join("lib");
+fn everything_is_installed_where_the_tools_look_for_it() {
+    let installed = Installation::new().prefix.join("lib");
     let [shared, archive] = ["libgocore_etcd.so", "libgocore_etcd.a"].map(|name| installed.join(name));
     let built = Library { shared, archive, target: host().expect("a target") };
     let dir = tempfile::tempdir().expect("a directory");
@@ -121,7 +121,7 @@ fn everything_lies_where_the_tools_look_for_it() {
 fn cmake_refuses_the_library_only_to_programs_that_need_a_newer_one() {
     let dir = tempfile::tempdir().expect("a directory");
     let script = dir.path().join("asks.cmake");
-    let version = Installed::new().prefix.join("lib/cmake/gocore_etcd/gocore_etcd-config-version.cmake");
+    let version = Installation::new().prefix.join("lib/cmake/gocore_etcd/gocore_etcd-config-version.cmake");
     let text = format!("include(\"{}\")\nmessage(${{PACKAGE_VERSION_COMPATIBLE}})\n", version.display());
     fs::write(&script, text).expect("written");
     for (needed, compatible) in [("0.1", "TRUE\n"), ("99.0", "FALSE\n")] {
@@ -135,7 +135,7 @@ fn cmake_refuses_the_library_only_to_programs_that_need_a_newer_one() {
 
 #[test]
 fn the_licence_of_everything_that_is_linked_in_is_installed() {
-    let installed = Installed::new();
+    let installed = Installation::new();
     let documents = installed.prefix().join("share/doc/gocore_etcd");
     let read = |name: &str| fs::read_to_string(documents.join(name)).expect("a string");
     assert!(read("LICENSE").contains("Redistribution and use"));
@@ -167,10 +167,10 @@ pub extern "C" fn neighbour(at: usize) -> bool {
 
 #[tokio::test]
 async fn the_static_library_defines_only_its_own_functions_beside_another_library_in_rust() {
-    let installed = Installed::new();
+    let installed = Installation::new();
     let mut nm = Command::new("nm");
     nm.args(["-g", "--defined-only", "--format=posix"]).arg(installed.prefix().join("lib/libgocore_etcd.a"));
-    let symbols = String::from_utf8(succeeded(nm).stdout).expect("text");
+    let symbols = String::from_utf8(run_successfully(nm).stdout).expect("text");
     let mut defined: Vec<_> = symbols.lines().filter_map(|line| line.split_once(' ')).map(|(name, _)| name).collect();
     // Removes the lines that are file names.
     defined.retain(|name| !name.starts_with('/'));
@@ -178,7 +178,7 @@ async fn the_static_library_defines_only_its_own_functions_beside_another_librar
     let listed = fs::read_to_string(root().join("ffi/abi/symbols.txt")).expect("it is committed");
     assert_eq!(defined, listed.lines().collect::<Vec<_>>());
 
-    let source = generated("neighbour.rs", NEIGHBOUR);
+    let source = write_source("neighbour.rs", NEIGHBOUR);
     let neighbour = library_dir().join("libneighbour.a");
     let mut rustc = Command::new("rustc");
     rustc.args(["--edition=2024", "--crate-type=staticlib"]).arg(&source);
@@ -188,7 +188,7 @@ async fn the_static_library_defines_only_its_own_functions_beside_another_librar
         assert!(flags.contains(&format!("-l{name}")), "{flags:?}");
     }
     flags.insert(0, neighbour.display().to_string());
-    let program = installed.compiled("tests/tests/c_abi/programs/neighbour.c", &flags);
+    let program = installed.compile("tests/tests/c_abi/programs/neighbour.c", &flags);
     run(program, vec![Server::plain().await.endpoint()]).await;
 }
 
@@ -197,11 +197,11 @@ async fn memcheck_finds_nothing_in_the_library_with_its_suppressions() {
     if is_omitted("memcheck with the installed suppressions") {
         return;
     }
-    let installed = Installed::new();
+    let installed = Installation::new();
     let flags = ["-I", "-L"].into_iter().zip(["include", "lib"]);
     let flags = flags.map(|(flag, directory)| format!("{flag}{}/{directory}", installed.prefix().display()));
     let flags: Vec<_> = flags.chain(["-lgocore_etcd".to_owned()]).collect();
-    let program = installed.compiled("tests/tests/c_abi/programs/kv.c", &flags);
+    let program = installed.compile("tests/tests/c_abi/programs/kv.c", &flags);
     let suppressions = installed.prefix().join("lib/gocore_etcd/gocore_etcd.supp");
     let args = vec![format!("--suppressions={}", suppressions.display())];
     let server = Server::plain().await;
@@ -215,12 +215,12 @@ async fn a_program_may_need_no_shared_library_at_all() {
     if is_omitted("a program in C without any shared library") {
         return;
     }
-    let installed = Installed::new();
+    let installed = Installation::new();
     let Some(flags) = installed.static_flags() else { return };
-    let program = installed.compiled("examples/c/lock.c", &[vec!["-static".to_owned()], flags].concat());
+    let program = installed.compile("examples/c/lock.c", &[vec!["-static".to_owned()], flags].concat());
     let mut readelf = Command::new("readelf");
     readelf.args(["-d", "--wide"]).arg(&program).env("LC_ALL", "C");
-    let dynamic = String::from_utf8_lossy(&succeeded(readelf).stdout).into_owned();
+    let dynamic = String::from_utf8_lossy(&run_successfully(readelf).stdout).into_owned();
     assert!(!dynamic.contains("(NEEDED)"), "{dynamic}");
     run(program, vec![Server::plain().await.endpoint()]).await;
 }

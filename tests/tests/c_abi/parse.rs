@@ -27,7 +27,7 @@ impl Item {
     }
 
     /// The type of the value that an output parameter receives: `gocore_etcd_x *`, `char *` or `int64_t`.
-    pub(crate) fn place_for(&self) -> Option<&str> {
+    pub(crate) fn output_type(&self) -> Option<&str> {
         let of = self.of.strip_suffix('*')?.trim();
         let pointer = of.ends_with('*') && !of.contains("const");
         (pointer || matches!(of, "int64_t" | "uint64_t" | "size_t" | "double" | "bool")).then_some(of)

@@ -11,56 +11,56 @@ use gocore_etcd_tests::{Agent, Pki, Proxy, Server, ServerOptions, not_run};
 use serde_json::json;
 
 use crate::fixtures::{
-    compile, compile_with, compiler, has_cplusplus, program, root, run, run_under_memcheck, succeeded,
+    compile, compile_with, compiler, has_cplusplus, program, root, run, run_under_memcheck, run_successfully,
 };
 
 /// Runs these programs one after the other against one etcd, in which each has keys of its own.
-async fn hold(programs: &[&str]) {
+async fn run_programs(programs: &[&str]) {
     let server = Server::plain().await;
     for program in programs {
         run(compile(program), vec![server.endpoint()]).await;
     }
 }
 
-async fn holds(program: &str) {
-    hold(&[program]).await;
+async fn run_program(program: &str) {
+    run_programs(&[program]).await;
 }
 
 #[tokio::test]
 async fn c_programs_read_write_and_watch_keys_and_keep_leases() {
-    hold(&["connect.c", "kv.c", "ranges.c", "watch.c", "lease.c"]).await;
+    run_programs(&["connect.c", "kv.c", "ranges.c", "watch.c", "lease.c"]).await;
 }
 
 #[tokio::test]
 async fn c_programs_hold_locks_and_lead() {
-    hold(&["lock.c", "election.c", "candidacy.c"]).await;
+    run_programs(&["lock.c", "election.c", "candidacy.c"]).await;
 }
 
 #[tokio::test]
 async fn the_work_of_a_c_program_runs_only_as_leader_and_one_at_a_time() {
-    holds("election_run.c").await;
+    run_program("election_run.c").await;
 }
 
 #[tokio::test]
 async fn cplusplus_programs_publish_view_create_and_await_keys() {
     if has_cplusplus() {
-        holds("own_layout.cpp").await;
+        run_program("own_layout.cpp").await;
     }
 }
 
 #[tokio::test]
 async fn c_programs_register_and_find_services() {
-    hold(&["registry.c", "discovery.c"]).await;
+    run_programs(&["registry.c", "discovery.c"]).await;
 }
 
 #[tokio::test]
 async fn c_programs_load_save_follow_and_manage_their_configuration() {
-    hold(&["config_source.c", "config_manager.c"]).await;
+    run_programs(&["config_source.c", "config_manager.c"]).await;
 }
 
 #[tokio::test]
 async fn callbacks_keep_every_rule_and_free_user_data_exactly_once() {
-    hold(&["callbacks.c", "dispatch.c"]).await;
+    run_programs(&["callbacks.c", "dispatch.c"]).await;
 }
 
 #[tokio::test]
@@ -72,17 +72,17 @@ async fn every_callback_of_a_user_who_may_not_read_receives_the_error() {
 
 #[tokio::test]
 async fn a_thread_that_is_cancelled_in_a_call_ends_after_it_and_one_with_a_small_stack_waits_as_any_other() {
-    holds("threads.c").await;
+    run_program("threads.c").await;
 }
 
 #[tokio::test]
 async fn closing_the_last_client_ends_the_threads_of_the_library() {
-    holds("threads_end.c").await;
+    run_program("threads_end.c").await;
 }
 
 #[tokio::test]
 async fn a_forked_child_gets_errors_and_can_connect_again_and_the_parent_continues() {
-    holds("fork.c").await;
+    run_program("fork.c").await;
 }
 
 #[tokio::test]
@@ -108,7 +108,7 @@ async fn a_panic_inside_is_a_status_and_the_process_continues() {
         let mut command = Command::new("timeout");
         command.args(["60".as_ref(), program.as_os_str(), server.endpoint().as_ref(), place.as_ref()]);
         command.env("GOCORE_ETCD_TEST_PANIC", place);
-        tokio::task::spawn_blocking(|| succeeded(command)).await.expect("the process lives on");
+        tokio::task::spawn_blocking(|| run_successfully(command)).await.expect("the process lives on");
     }
 }
 
@@ -116,7 +116,7 @@ async fn a_panic_inside_is_a_status_and_the_process_continues() {
 ///
 /// Programs that fork or cancel a thread are not checked: the tools report the handles of a forked child's parent as
 /// leaks, or fail on the stack of a cancelled thread.
-pub(crate) fn handling_memory() -> Vec<&'static str> {
+pub(crate) fn memory_checked_programs() -> Vec<&'static str> {
     let mut programs =
         vec!["connect.c", "kv.c", "ranges.c", "watch.c", "lease.c", "lock.c", "election.c", "candidacy.c"];
     programs.extend(["election_run.c", "registry.c", "discovery.c", "config_source.c", "config_manager.c"]);
@@ -137,75 +137,75 @@ pub(crate) fn handling_memory() -> Vec<&'static str> {
     programs
 }
 
-async fn holds_in_cplusplus(program: &str) {
+async fn run_cplusplus_program(program: &str) {
     if has_cplusplus() {
-        holds(program).await;
+        run_program(program).await;
     }
 }
 
 #[tokio::test]
 async fn the_classes_of_cplusplus_own_move_wait_and_throw() {
-    holds_in_cplusplus("raii.cpp").await;
+    run_cplusplus_program("raii.cpp").await;
 }
 
 #[tokio::test]
 async fn signal_handlers_forks_edge_triggered_loops_and_bursts_lose_nothing() {
-    holds_in_cplusplus("process.cpp").await;
+    run_cplusplus_program("process.cpp").await;
 }
 
 #[tokio::test]
 async fn cplusplus_reads_the_members_compacts_and_sends_raw_calls() {
-    holds_in_cplusplus("cluster.cpp").await;
+    run_cplusplus_program("cluster.cpp").await;
 }
 
 #[tokio::test]
 async fn settings_of_cplusplus_have_types_flags_and_sources_of_their_own() {
-    holds_in_cplusplus("settings.cpp").await;
+    run_cplusplus_program("settings.cpp").await;
 }
 
 #[tokio::test]
 async fn leases_of_cplusplus_are_owned_and_their_keys_go_with_them() {
-    holds_in_cplusplus("lease.cpp").await;
+    run_cplusplus_program("lease.cpp").await;
 }
 
 #[tokio::test]
 async fn cplusplus_programs_share_locks_and_start_jobs_once() {
-    holds_in_cplusplus("jobs.cpp").await;
+    run_cplusplus_program("jobs.cpp").await;
 }
 
 #[tokio::test]
 async fn a_cplusplus_program_reads_in_pages_writes_and_commits() {
-    holds_in_cplusplus("kv.cpp").await;
+    run_cplusplus_program("kv.cpp").await;
 }
 
 #[tokio::test]
 async fn leaders_candidates_observers_and_work_in_cplusplus_are_owned_and_reported() {
-    holds_in_cplusplus("election.cpp").await;
+    run_cplusplus_program("election.cpp").await;
 }
 
 #[tokio::test]
 async fn registrations_of_cplusplus_are_owned_changed_and_reported() {
-    holds_in_cplusplus("registry.cpp").await;
+    run_cplusplus_program("registry.cpp").await;
 }
 
 #[tokio::test]
 async fn services_are_found_followed_and_viewed_in_cplusplus() {
-    holds_in_cplusplus("discovery.cpp").await;
+    run_cplusplus_program("discovery.cpp").await;
 }
 
 #[tokio::test]
 async fn configurations_of_cplusplus_are_loaded_saved_under_conditions_and_reported() {
-    holds_in_cplusplus("config_source.cpp").await;
+    run_cplusplus_program("config_source.cpp").await;
 }
 
 #[tokio::test]
 async fn a_cplusplus_program_records_versions_and_rolls_back() {
-    holds_in_cplusplus("config_history.cpp").await;
+    run_cplusplus_program("config_history.cpp").await;
 }
 
 #[tokio::test]
 async fn a_cplusplus_program_manages_its_configuration_and_waits_for_its_validator() {
-    holds_in_cplusplus("config_manager.cpp").await;
+    run_cplusplus_program("config_manager.cpp").await;
 }
 
 #[tokio::test]
@@ -224,17 +224,17 @@ async fn a_handler_of_cplusplus_gets_the_result_or_the_error_exactly_once() {
 
 #[tokio::test]
 async fn a_timeout_of_cplusplus_that_has_passed_is_a_single_try_and_never_waits_for_ever() {
-    holds_in_cplusplus("limits.cpp").await;
+    run_cplusplus_program("timeouts.cpp").await;
 }
 
 #[tokio::test]
 async fn watches_of_cplusplus_report_all_in_order_and_end_also_inside_their_handlers() {
-    holds_in_cplusplus("watch.cpp").await;
+    run_cplusplus_program("watch.cpp").await;
 }
 
 #[tokio::test]
 async fn out_of_memory_is_an_error_at_every_place_where_cplusplus_asks_for_some() {
-    holds_in_cplusplus("memory.cpp").await;
+    run_cplusplus_program("memory.cpp").await;
 }
 
 #[tokio::test]
@@ -279,7 +279,7 @@ async fn memcheck_finds_no_error_and_nothing_lost_in_the_c_programs() {
     }
     // Only definite leaks count: memcheck reports the memory of threads that still run at the end as possibly lost.
     let kinds = ["--show-leak-kinds=definite", "--errors-for-leak-kinds=definite"].map(str::to_owned);
-    for program in handling_memory() {
+    for program in memory_checked_programs() {
         // Each program gets an empty etcd, as in its own test.
         let server = Server::plain().await;
         if !run_under_memcheck(compile(program), vec![server.endpoint()], kinds.to_vec()).await {
@@ -288,7 +288,7 @@ async fn memcheck_finds_no_error_and_nothing_lost_in_the_c_programs() {
     }
 }
 
-/// This also holds while etcd is frozen: a limit of 500 ms must not be followed by the default limit of 5 s.
+/// This also holds while etcd is frozen: a timeout of 500 ms must not be followed by the default timeout of 5 s.
 #[tokio::test]
 async fn the_end_of_a_client_has_one_timeout_and_no_dispatched_handler_runs_after_it() {
     if !has_cplusplus() {

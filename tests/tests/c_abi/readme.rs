@@ -2,7 +2,7 @@
 
 use gocore_etcd_tests::{Server, debian, documents, not_run};
 
-use crate::fixtures::{compile, compile_with, generated, has_cplusplus, run};
+use crate::fixtures::{compile, compile_with, write_source, has_cplusplus, run};
 
 /// The keys that the programs leave in etcd, by language.
 const WRITTEN: [(&str, &str); 2] = [("c", "/go-core/config/billing/port"), ("cpp", "/apps/billing/cleanup/last")];
@@ -28,7 +28,7 @@ async fn the_documents_programs_compile_without_a_warning_and_do_what_they_say()
             // The endpoint comes from the environment, so that the compiled program can be used again.
             let code = program.code.replace("\"127.0.0.1:2379\"", "getenv(\"ENDPOINT\")");
             let code = format!("#include <stdlib.h>\n#line {line} \"{document}\"\n{code}");
-            let source = generated(&format!("document{number}.{language}"), &code);
+            let source = write_source(&format!("document{number}.{language}"), &code);
             let compiled = compile_with(source.to_str().expect("text"), include.as_deref().as_slice());
             let compiled = compiled.display().to_string();
             let output = run("env".into(), vec![format!("ENDPOINT={}", server.endpoint()), compiled]).await;
@@ -45,7 +45,7 @@ async fn the_documents_programs_compile_without_a_warning_and_do_what_they_say()
             all += &format!("#line {line} \"{document}\"\n{}", part.code);
         }
         let source =
-            generated(&format!("parts.{language}"), &(all + "#line 1 \"end\"\nint main(void) { return 0; }\n"));
+            write_source(&format!("parts.{language}"), &(all + "#line 1 \"end\"\nint main(void) { return 0; }\n"));
         compile(source.to_str().expect("text"));
     }
 }

@@ -16,7 +16,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Result, anyhow, bail};
-use etcd_client::{Client as Plain, Txn, TxnOp};
+use etcd_client::{Client as PlainClient, Txn, TxnOp};
 use gocore_etcd_tests::{Etcd, Server, ServerOptions, go};
 use tokio::task::JoinSet;
 
@@ -28,9 +28,9 @@ use table::{Line, Table};
 const REGISTRATIONS: usize = 10_000;
 /// How long to wait after the registrations before measuring. A renewal is due at a third of the TTL of 15 s; the Go
 /// package sends the first one at once.
-const SETTLED: Duration = Duration::from_secs(5);
+const SETTLE_TIME: Duration = Duration::from_secs(5);
 /// How long to measure. It covers two renewals of each registration.
-const STEADY: Duration = Duration::from_secs(10);
+const MEASURE_TIME: Duration = Duration::from_secs(10);
 
 #[derive(clap::Args)]
 #[group(id = "go_options", requires = "go", multiple = true)]
@@ -66,7 +66,7 @@ pub(crate) async fn run(options: &Options) -> Result<()> {
     // With fsync and etcd's default timing, as users run it.
     let server = Server::start(ServerOptions::new().etcd_timing().flag("--unsafe-no-fsync=false")).await;
     let endpoint = server.endpoint();
-    let plain = Plain::connect([endpoint.as_str()], None).await?;
+    let plain = PlainClient::connect([endpoint.as_str()], None).await?;
 
     for prefix in ["/ours", "/go"] {
         prepare(&plain, prefix).await?;
@@ -115,12 +115,12 @@ async fn measure(
     rounds: usize,
     programs: &Programs,
     workers: &mut [Worker; 2],
-    plain: &Plain,
+    plain: &PlainClient,
 ) -> Result<(Vec<Line>, Vec<String>)> {
     let mut lines: Vec<_> = row.lines.iter().map(Line::new).collect();
     let mut remarks = Vec::new();
     if let Some(before) = row.before {
-        workers.iter_mut().try_for_each(|worker| worker.ask(before, 1).map(drop))?;
+        workers.iter_mut().try_for_each(|worker| worker.request(before, 1).map(drop))?;
     }
     let rounds = if row.kind == Kind::Registrations { registration_rounds(rounds) } else { rounds };
     for round in 0..=rounds {
@@ -141,10 +141,10 @@ async fn measure(
 }
 
 /// The measurements of one side in one round: the samples for each line of the table, in seconds or bytes.
-type Measured = Vec<Vec<f64>>;
+type RoundSamples = Vec<Vec<f64>>;
 
 /// Measures both sides one after the other. Each round starts with the other side.
-async fn in_turn(row: &Row, workers: &mut [Worker; 2], plain: &Plain, round: usize) -> Result<[Measured; 2]> {
+async fn in_turn(row: &Row, workers: &mut [Worker; 2], plain: &PlainClient, round: usize) -> Result<[RoundSamples; 2]> {
     let mut measured = [Vec::new(), Vec::new()];
     for place in 0..2 {
         let side = (round + place) % 2;
@@ -154,11 +154,11 @@ async fn in_turn(row: &Row, workers: &mut [Worker; 2], plain: &Plain, round: usi
                 let cpu = process::cpu(worker.id())?;
                 worker.send(row.operation, row.count)?;
                 write_events(plain, ["/ours", "/go"][side], row.count, round).await?;
-                let took = worker.answer()?[0];
+                let took = worker.read_response()?[0];
                 let each = |time: Duration| vec![time.as_secs_f64() / row.count as f64];
                 vec![each(took), each(process::cpu(worker.id())? - cpu)]
             }
-            _ => vec![worker.ask(row.operation, row.count)?.iter().map(Duration::as_secs_f64).collect()],
+            _ => vec![worker.request(row.operation, row.count)?.iter().map(Duration::as_secs_f64).collect()],
         };
     }
     Ok(measured)
@@ -169,16 +169,16 @@ async fn in_turn(row: &Row, workers: &mut [Worker; 2], plain: &Plain, round: usi
 ///
 /// If one of them then fails to deregister its instances, for example because their leases have expired on a busy
 /// machine, that is only reported as a remark, because the measurement is complete.
-async fn registrations(mut workers: [Worker; 2], round: usize, remarks: &mut Vec<String>) -> Result<[Measured; 2]> {
+async fn registrations(mut workers: [Worker; 2], round: usize, remarks: &mut Vec<String>) -> Result<[RoundSamples; 2]> {
     let mut took = [Duration::ZERO; 2];
     for place in 0..2 {
         let side = (round + place) % 2;
-        took[side] = workers[side].ask("register_all", REGISTRATIONS)?[0];
+        took[side] = workers[side].request("register_all", REGISTRATIONS)?[0];
     }
-    tokio::time::sleep(SETTLED).await;
+    tokio::time::sleep(SETTLE_TIME).await;
     let ids = workers.each_ref().map(Worker::id);
     let before = [process::cpu(ids[0])?, process::cpu(ids[1])?];
-    tokio::time::sleep(STEADY).await;
+    tokio::time::sleep(MEASURE_TIME).await;
     let mut measured = [Vec::new(), Vec::new()];
     for side in 0..2 {
         let cpu = process::cpu(ids[side])? - before[side];
@@ -186,7 +186,7 @@ async fn registrations(mut workers: [Worker; 2], round: usize, remarks: &mut Vec
         measured[side] = vec![vec![took[side].as_secs_f64()], vec![memory as f64], vec![cpu.as_secs_f64()]];
     }
     for worker in &mut workers {
-        if let Err(why) = worker.ask("deregister_all", REGISTRATIONS) {
+        if let Err(why) = worker.request("deregister_all", REGISTRATIONS) {
             remarks.push(format!("round {round}: not all instances were deregistered: {why:#}"));
         }
     }
@@ -195,7 +195,7 @@ async fn registrations(mut workers: [Worker; 2], round: usize, remarks: &mut Vec
 
 /// Writes what the workers need: a key, a held lock, a service with 10,000 instances, and another one with one
 /// instance.
-async fn prepare(plain: &Plain, prefix: &str) -> Result<()> {
+async fn prepare(plain: &PlainClient, prefix: &str) -> Result<()> {
     let put = |key: &str, value: String| TxnOp::put(format!("{prefix}/{key}"), value, None);
     let mut puts = vec![
         put("key", VALUE.to_owned()),
@@ -214,7 +214,7 @@ fn instance(name: &str, id: &str, port: usize) -> String {
 }
 
 /// Writes the events as fast as etcd accepts them, each with its own request.
-async fn write_events(plain: &Plain, prefix: &str, count: usize, round: usize) -> Result<()> {
+async fn write_events(plain: &PlainClient, prefix: &str, count: usize, round: usize) -> Result<()> {
     const WRITERS: usize = 50;
     let mut writers = JoinSet::new();
     for writer in 0..WRITERS {

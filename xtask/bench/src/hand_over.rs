@@ -5,16 +5,16 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
-use etcd_client::{Client as Plain, GetOptions, LockOptions};
+use etcd_client::{Client as PlainClient, GetOptions, LockOptions};
 use gocore_etcd_core::Client;
 
 use super::measure::Work;
-use super::work::{TTL, VALUE, lease, together};
+use super::work::{TTL, VALUE, lease, in_parallel};
 
 const WAITERS: usize = 16;
 
 /// One lease for each waiter. With a shared lease, etcd's lock service would treat them as one owner.
-pub(crate) async fn leases(plain: &Plain) -> Result<Vec<i64>> {
+pub(crate) async fn leases(plain: &PlainClient) -> Result<Vec<i64>> {
     let mut leases = Vec::new();
     for _ in 0..WAITERS {
         leases.push(lease(plain).await?);
@@ -24,7 +24,7 @@ pub(crate) async fn leases(plain: &Plain) -> Result<Vec<i64>> {
 
 /// All waiters are in the queue before the first release. Measures from the start of a release until the next owner has
 /// the lock.
-pub(crate) fn ours_queued(ours: &Client, plain: &Plain) -> impl Work {
+pub(crate) fn ours_queued(ours: &Client, plain: &PlainClient) -> impl Work {
     async move |until| {
         let mut all = Vec::new();
         while Instant::now() < until {
@@ -44,7 +44,7 @@ pub(crate) fn ours_queued(ours: &Client, plain: &Plain) -> impl Work {
                 last_release.record();
                 Ok(head.unlock().await?)
             };
-            let (took, ()) = tokio::try_join!(together(WAITERS, waiter), begin)?;
+            let (took, ()) = tokio::try_join!(in_parallel(WAITERS, waiter), begin)?;
             all.extend(took);
         }
         Ok(all)
@@ -52,7 +52,7 @@ pub(crate) fn ours_queued(ours: &Client, plain: &Plain) -> impl Work {
 }
 
 /// The same with etcd's own lock service.
-pub(crate) fn plain_queued(plain: &Plain, leases: Vec<i64>, head: i64) -> impl Work {
+pub(crate) fn plain_queued(plain: &PlainClient, leases: Vec<i64>, head: i64) -> impl Work {
     async move |until| {
         let mut locks = plain.lock_client();
         let options = |lease| Some(LockOptions::new().with_lease(lease));
@@ -74,7 +74,7 @@ pub(crate) fn plain_queued(plain: &Plain, leases: Vec<i64>, head: i64) -> impl W
                 last_release.record();
                 Ok(plain.lock_client().unlock(head.key()).await?)
             };
-            let (took, _) = tokio::try_join!(together(WAITERS, waiter), begin)?;
+            let (took, _) = tokio::try_join!(in_parallel(WAITERS, waiter), begin)?;
             all.extend(took);
         }
         Ok(all)
@@ -82,7 +82,7 @@ pub(crate) fn plain_queued(plain: &Plain, leases: Vec<i64>, head: i64) -> impl W
 }
 
 /// Waits until the owner and all waiters have their keys in etcd.
-async fn all_queued(plain: &Plain, queue: &str) -> Result<()> {
+async fn all_queued(plain: &PlainClient, queue: &str) -> Result<()> {
     let mut kv = plain.kv_client();
     let count = || Some(GetOptions::new().with_prefix().with_count_only());
     while kv.get(queue, count()).await?.count() <= WAITERS as i64 {}
@@ -107,12 +107,12 @@ pub(crate) fn ours(ours: &Client) -> impl Work {
                 Ok(took)
             }
         };
-        together(WAITERS, contender).await
+        in_parallel(WAITERS, contender).await
     }
 }
 
 /// The same with etcd's own lock service.
-pub(crate) fn plain(plain: &Plain, leases: Vec<i64>) -> impl Work {
+pub(crate) fn plain(plain: &PlainClient, leases: Vec<i64>) -> impl Work {
     async move |until| {
         let last_release = LastRelease::default();
         let contender = |place: usize| {
@@ -128,12 +128,12 @@ pub(crate) fn plain(plain: &Plain, leases: Vec<i64>) -> impl Work {
                 Ok(took)
             }
         };
-        together(WAITERS, contender).await
+        in_parallel(WAITERS, contender).await
     }
 }
 
 /// The minimum that a hand-over needs: a write, its event, and a read that confirms it.
-pub(crate) async fn lower_bound(plain: &Plain) -> Result<impl Work> {
+pub(crate) async fn lower_bound(plain: &PlainClient) -> Result<impl Work> {
     const KEY: &str = "/bench/event";
     let mut events = plain.watch_client().watch(KEY, None).await?;
     // The first message confirms that the watch was created.
@@ -159,7 +159,7 @@ pub(crate) async fn lower_bound(plain: &Plain) -> Result<impl Work> {
 pub(crate) struct LastRelease(Arc<Mutex<Option<Instant>>>);
 
 impl LastRelease {
-    /// To be called by the new owner, right before its own release. Returns the time since the previous release started.
+    /// The new owner calls this right before its own release. Returns the time since the previous release started.
     pub(crate) fn record(&self) -> Option<Duration> {
         let previous = self.0.lock().unwrap_or_else(PoisonError::into_inner).replace(Instant::now());
         previous.map(|release| release.elapsed())

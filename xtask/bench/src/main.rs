@@ -1,10 +1,11 @@
 //! `cargo xtask bench`: measures how long operations take, compared with the plain etcd-client in the same run.
+//! Each client in a comparison is called a side.
 //!
 //! - [`measure`]: measures the compared clients in turns, so that disturbances of the machine affect all alike
 //! - [`work`]: the measured operations, for this library and for the plain client
 //! - [`hand_over`]: the same for a lock that goes from one owner to the next
 //! - [`scaling`]: operations whose time must not grow with the amount of data
-//! - [`surfaces`]: the same operations through C and Python, and through other Python packages
+//! - [`surfaces`]: the same operations through the C and Python interfaces, and through other Python packages
 //! - [`worker`], [`build`]: the processes that run these operations
 //! - [`go`]: the comparison with the Go package, for `--go`
 //! - [`report`]: the tables with their targets, and the JSON output
@@ -26,7 +27,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use clap::Parser;
-use etcd_client::Client as Plain;
+use etcd_client::Client as PlainClient;
 use gocore_etcd_core::{Client, ClientConfig};
 use gocore_etcd_tests::{Etcd, Server, ServerOptions};
 use tokio::runtime::{Builder, Runtime};
@@ -99,7 +100,7 @@ async fn measure_all(etcd: &Etcd, options: &Options) -> Result<Report> {
     let endpoint = server.endpoint();
     let ours = Client::connect(ClientConfig::new([endpoint.as_str()])).await?;
     let other = Client::connect(ClientConfig::new([endpoint.as_str()])).await?;
-    let plain = Plain::connect([endpoint.as_str()], None).await?;
+    let plain = PlainClient::connect([endpoint.as_str()], None).await?;
     work::prepare(&plain).await?;
 
     let rows = match options.surfaces_only {
@@ -122,7 +123,7 @@ async fn measure_all(etcd: &Etcd, options: &Options) -> Result<Report> {
 }
 
 /// The measurements in Rust, compared with the plain client.
-async fn measure_core(ours: &Client, other: &Client, plain: &Plain, time: Duration) -> Result<Vec<Row>> {
+async fn measure_core(ours: &Client, other: &Client, plain: &PlainClient, time: Duration) -> Result<Vec<Row>> {
     let [mine, its] = alternate("get", time, [&mut work::get(ours), &mut work::plain_get(plain)]).await?;
     let mut rows = vec![Row::new("get", mine, its).target(Target::OfPlain(1.05))];
 

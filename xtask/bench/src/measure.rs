@@ -5,7 +5,8 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow};
 
-/// The length of one round of one side: short compared with disturbances of the machine, long compared with an operation.
+/// The length of one round of one side: short compared with disturbances of the machine, long compared with an
+/// operation.
 const ROUND: Duration = Duration::from_millis(100);
 
 /// How long each operation of a round took.

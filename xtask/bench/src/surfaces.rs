@@ -5,7 +5,7 @@ use std::pin::Pin;
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, anyhow};
-use etcd_client::Client as Plain;
+use etcd_client::Client as PlainClient;
 use gocore_etcd_core::{Client, ClientConfig};
 use serde_json::{Value, json};
 use tokio::runtime::Runtime;
@@ -31,21 +31,21 @@ struct Target {
 
 /// Rust on tokio's default runtime, as `#[tokio::main]` creates it. The caller and the I/O are on different threads, as
 /// in the other languages.
-struct Threads {
+struct MultiThreadClient {
     runtime: Option<Runtime>,
     client: Client,
 }
 
-impl Threads {
-    fn connect(endpoint: &str) -> Result<Threads> {
+impl MultiThreadClient {
+    fn connect(endpoint: &str) -> Result<MultiThreadClient> {
         let runtime = Runtime::new()?;
         let connecting = Client::connect(ClientConfig::new([endpoint]));
         let client = outside_runtime(|| runtime.block_on(connecting))?;
-        Ok(Threads { runtime: Some(runtime), client })
+        Ok(MultiThreadClient { runtime: Some(runtime), client })
     }
 }
 
-impl Work for &Threads {
+impl Work for &MultiThreadClient {
     fn round(&mut self, until: Instant) -> Pin<Box<dyn Future<Output = Round> + '_>> {
         let Some(runtime) = &self.runtime else { return Box::pin(async { Err(anyhow!("the runtime has shut down")) }) };
         let mut get = work::get(&self.client);
@@ -54,7 +54,7 @@ impl Work for &Threads {
     }
 }
 
-impl Drop for Threads {
+impl Drop for MultiThreadClient {
     fn drop(&mut self) {
         if let Some(runtime) = self.runtime.take() {
             runtime.shutdown_background();
@@ -104,9 +104,9 @@ impl Workers {
 const WORKS: [(&str, &[&str]); 3] =
     [("get", &["etcetra", "etcd-client-py", "etcd3"]), ("gets", &["etcetra", "aetcd"]), ("lock", &[])];
 
-pub(crate) async fn measure(endpoint: &str, ours: &Client, plain: &Plain, time: Duration) -> Result<Vec<Table>> {
+pub(crate) async fn measure(endpoint: &str, ours: &Client, plain: &PlainClient, time: Duration) -> Result<Vec<Table>> {
     let mut workers = Workers::start(endpoint)?;
-    let threads = Threads::connect(endpoint)?;
+    let threads = MultiThreadClient::connect(endpoint)?;
     let mut tables = Vec::new();
     for (what, peers) in WORKS {
         let mut sides = vec![("Rust", rust(what, ours))];
@@ -132,7 +132,7 @@ pub(crate) async fn measure(endpoint: &str, ours: &Client, plain: &Plain, time: 
     Ok(tables)
 }
 
-/// The name of [`Threads`] in the table.
+/// The name of [`MultiThreadClient`] in the table.
 const TOKIO_MAIN: &str = "Rust, #[tokio::main]";
 
 type Side<'a> = (&'static str, Box<dyn Work + 'a>);
@@ -146,7 +146,7 @@ fn rust<'a>(what: &str, ours: &'a Client) -> Box<dyn Work + 'a> {
 }
 
 /// The target for C compared with Rust. C may take a little longer, because its I/O can be on another thread.
-fn above(other: &str, c: f64, rust: f64) -> Target {
+fn overhead_target(other: &str, c: f64, rust: f64) -> Target {
     let met = c <= (rust * 1.05).max(rust + 5e-6);
     Target { what: format!("C at most 5 % or 5 µs above {other} ({:+.1} µs)", (c - rust) * 1e6), met }
 }
@@ -170,8 +170,8 @@ impl Table {
                 let best = median("etcetra").min(median("etcd-client-py")).min(median("etcd3"));
                 let (rust, c) = (median("Rust"), median("C"));
                 vec![
-                    above("Rust", c, rust),
-                    above(TOKIO_MAIN, c, median(TOKIO_MAIN)),
+                    overhead_target("Rust", c, rust),
+                    overhead_target(TOKIO_MAIN, c, median(TOKIO_MAIN)),
                     target("Python at most 0.6 of the best of the others", 0.6, median("Python") / best),
                 ]
             }

@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, anyhow};
-use etcd_client::{Client as Plain, LockOptions, ResignOptions};
+use etcd_client::{Client as PlainClient, LockOptions, ResignOptions};
 use gocore_etcd_core::{Client, Descriptor, Op, ServiceView, Txn};
 use tokio::task::JoinSet;
 
@@ -20,13 +20,13 @@ pub(crate) const VALUE: &str = "a value of thirty-two characters";
 const GETS: usize = 32;
 
 /// Writes the key that the gets read.
-pub(crate) async fn prepare(plain: &Plain) -> Result<()> {
+pub(crate) async fn prepare(plain: &PlainClient) -> Result<()> {
     plain.kv_client().put(KEY, VALUE, None).await?;
     Ok(())
 }
 
 /// A lease for the plain client's locks. Its TTL of 24 hours is longer than the server runs.
-pub(crate) async fn lease(plain: &Plain) -> Result<i64> {
+pub(crate) async fn lease(plain: &PlainClient) -> Result<i64> {
     Ok(plain.lease_client().grant(24 * 3600, None).await.map(|lease| lease.id())?)
 }
 
@@ -35,7 +35,7 @@ pub(crate) fn get(ours: &Client) -> impl Work {
     async move |until| repeat(until, async || kv.get(KEY).await.map(drop)).await
 }
 
-pub(crate) fn plain_get(plain: &Plain) -> impl Work {
+pub(crate) fn plain_get(plain: &PlainClient) -> impl Work {
     let mut kv = plain.kv_client();
     async move |until| repeat(until, async || kv.get(KEY, None).await.map(drop)).await
 }
@@ -45,13 +45,13 @@ pub(crate) fn put(ours: &Client) -> impl Work {
     async move |until| repeat(until, async || kv.put(KEY, VALUE).await.map(drop)).await
 }
 
-pub(crate) fn plain_put(plain: &Plain) -> impl Work {
+pub(crate) fn plain_put(plain: &PlainClient) -> impl Work {
     let mut kv = plain.kv_client();
     async move |until| repeat(until, async || kv.put(KEY, VALUE, None).await.map(drop)).await
 }
 
 /// The minimum that a lock and its unlock need: two writes.
-pub(crate) fn two_puts(plain: &Plain) -> impl Work {
+pub(crate) fn two_puts(plain: &PlainClient) -> impl Work {
     let mut kv = plain.kv_client();
     async move |until| {
         let twice = async || {
@@ -78,11 +78,11 @@ pub(crate) fn gets(ours: &Client) -> impl Work {
                 Ok(took)
             }
         };
-        together(GETS, reader).await
+        in_parallel(GETS, reader).await
     }
 }
 
-pub(crate) fn plain_gets(plain: &Plain) -> impl Work {
+pub(crate) fn plain_gets(plain: &PlainClient) -> impl Work {
     let kv = plain.kv_client();
     async move |until| {
         let reader = |_| {
@@ -97,7 +97,7 @@ pub(crate) fn plain_gets(plain: &Plain) -> impl Work {
                 Ok(took)
             }
         };
-        together(GETS, reader).await
+        in_parallel(GETS, reader).await
     }
 }
 
@@ -111,7 +111,7 @@ pub(crate) fn shared_lock(ours: &Client, options: gocore_etcd_core::LockOptions)
 }
 
 /// Locks and unlocks with etcd's own lock service.
-pub(crate) fn plain_lock(plain: &Plain, lease: i64) -> impl Work {
+pub(crate) fn plain_lock(plain: &PlainClient, lease: i64) -> impl Work {
     let mut locks = plain.lock_client();
     async move |until| {
         let turn = async || {
@@ -127,7 +127,7 @@ pub(crate) fn campaign(ours: &Client) -> impl Work {
 }
 
 /// Campaigns and resigns with etcd's own election service.
-pub(crate) fn plain_campaign(plain: &Plain, lease: i64) -> impl Work {
+pub(crate) fn plain_campaign(plain: &PlainClient, lease: i64) -> impl Work {
     let mut elections = plain.election_client();
     async move |until| {
         let turn = async || {
@@ -192,7 +192,7 @@ pub(crate) fn picks(pick: impl Fn() -> Option<Descriptor>) -> impl Work {
 }
 
 /// Runs `count` tasks at the same time and returns the results of all.
-pub(crate) async fn together<F>(count: usize, one: impl Fn(usize) -> F) -> Round
+pub(crate) async fn in_parallel<F>(count: usize, one: impl Fn(usize) -> F) -> Round
 where
     F: Future<Output = Round> + Send + 'static,
 {

@@ -10,7 +10,7 @@ use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
-use etcd_client::{Client as Plain, Txn, TxnOp};
+use etcd_client::{Client as PlainClient, Txn, TxnOp};
 use tokio::task::JoinSet;
 
 use super::measure::{Round, Work};
@@ -25,7 +25,7 @@ pub(crate) struct Worker {
     name: &'static str,
     child: Child,
     commands: Option<ChildStdin>,
-    answers: BufReader<ChildStdout>,
+    responses: BufReader<ChildStdout>,
     /// Forwards the standard error, and returns the line that explains a failure.
     errors: Option<JoinHandle<String>>,
 }
@@ -34,11 +34,11 @@ impl Worker {
     pub(crate) fn start(name: &'static str, mut command: Command) -> Result<Worker> {
         let spawned = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn();
         let mut child = spawned.with_context(|| name.to_string())?;
-        let (commands, answers) = (child.stdin.take(), child.stdout.take());
-        let answers = BufReader::new(answers.context("no pipe")?);
+        let (commands, responses) = (child.stdin.take(), child.stdout.take());
+        let responses = BufReader::new(responses.context("no pipe")?);
         let errors = BufReader::new(child.stderr.take().context("no pipe")?);
         let errors = Some(thread::spawn(move || forward(errors)));
-        Ok(Worker { name, child, commands, answers, errors })
+        Ok(Worker { name, child, commands, responses, errors })
     }
 
     pub(crate) fn name(&self) -> &'static str {
@@ -50,9 +50,9 @@ impl Worker {
     }
 
     /// Sends a command and waits for the answer.
-    pub(crate) fn ask(&mut self, what: &str, number: usize) -> Round {
+    pub(crate) fn request(&mut self, what: &str, number: usize) -> Round {
         self.send(what, number)?;
-        self.answer()
+        self.read_response()
     }
 
     pub(crate) fn send(&mut self, what: &str, number: impl Display) -> Result<()> {
@@ -60,9 +60,9 @@ impl Worker {
         writeln!(commands, "{what} {number}").with_context(|| format!("{}: {what}", self.name))
     }
 
-    pub(crate) fn answer(&mut self) -> Round {
+    pub(crate) fn read_response(&mut self) -> Round {
         let mut line = String::new();
-        if self.answers.read_line(&mut line).context(self.name)? == 0 {
+        if self.responses.read_line(&mut line).context(self.name)? == 0 {
             let why = self.exit_reason();
             bail!("{}: {why}", self.name);
         }
@@ -82,20 +82,20 @@ impl Worker {
     pub(crate) fn work(&mut self, what: &'static str) -> impl Work + '_ {
         async move |until: Instant| {
             self.send(what, until.saturating_duration_since(Instant::now()).as_millis())?;
-            self.answer()
+            self.read_response()
         }
     }
 
     /// Measures the processor time per event, in a burst of events that `writer` writes. Each worker watches its own
     /// prefix, so that it is idle while others are measured.
-    pub(crate) fn events<'a>(&'a mut self, writer: &'a Plain) -> Result<impl Work + 'a> {
+    pub(crate) fn events<'a>(&'a mut self, writer: &'a PlainClient) -> Result<impl Work + 'a> {
         let pid = self.child.id();
         self.send("watch", pid)?;
-        self.answer()?;
+        self.read_response()?;
         Ok(async move |_| {
             self.send("events", EVENTS)?;
             burst(writer, pid).await?;
-            let took = self.answer()?;
+            let took = self.read_response()?;
             Ok(took.into_iter().map(|took| took / EVENTS as u32).collect())
         })
     }
@@ -122,7 +122,7 @@ impl Drop for Worker {
 }
 
 /// Writes the events of one round, as fast as etcd accepts them.
-async fn burst(writer: &Plain, pid: u32) -> Result<()> {
+async fn burst(writer: &PlainClient, pid: u32) -> Result<()> {
     let mut writes = JoinSet::new();
     for number in 0..EVENTS / EVENTS_AT_ONCE {
         let mut kv = writer.kv_client();

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use super::environment::Environment;
-use super::output::{Output, PendingLine, Who, print_in_order};
+use super::output::{Output, PendingLine, Actor, print_in_order};
 use super::verdict::Verdict;
 use super::workers::{Workers, number, text, time};
 
@@ -54,7 +54,7 @@ impl Configuration<'_> {
             // The first change is the one from the defaults to the values that were read.
             self.workers.worker(worker).expect_event("changed").await?;
             let message = format!("has: {}", text(&configured, "settings"));
-            self.output.at(time(&configured), Who::Worker(worker)).print(message);
+            self.output.at(time(&configured), Actor::Worker(worker)).print(message);
         }
         Ok(())
     }
@@ -71,10 +71,10 @@ impl Configuration<'_> {
         self.save(SAVERS[0], json!({"greeting": "never seen", "port": 70000})).await?;
         for worker in WATCHERS {
             let refused = self.workers.worker(worker).expect_event("refused").await?;
-            self.output.at(time(&refused), Who::Worker(worker)).print("rejects it and keeps its configuration");
+            self.output.at(time(&refused), Actor::Worker(worker)).print("rejects it and keeps its configuration");
         }
         self.write_file("greeting: good evening\nport: 8081\n")?;
-        self.output.now(Who::Person).print("changes the file to: good evening, port 8081");
+        self.output.now(Actor::Person).print("changes the file to: good evening, port 8081");
         self.save(SAVERS[1], json!({"port": 9091})).await?;
         let kept = self.both_see("greeting good evening, port 9091").await?;
         let seen = "the next change that both saw was a later one".to_owned();
@@ -93,7 +93,7 @@ impl Configuration<'_> {
         document["name"] = NAME.into();
         self.workers.worker(worker).send(document)?;
         let saved = self.workers.worker(worker).expect_event("saved").await?;
-        let line = self.output.at(time(&saved), Who::Worker(worker)).revision(number(&saved, "revision"));
+        let line = self.output.at(time(&saved), Actor::Worker(worker)).revision(number(&saved, "revision"));
         line.print(format!("saves {shown}"));
         Ok(())
     }
@@ -106,7 +106,7 @@ impl Configuration<'_> {
                 let event = self.workers.worker(worker).expect_event("changed").await?;
                 let (old, new) = (text(&event, "old"), text(&event, "new"));
                 lines
-                    .push(self.output.at(time(&event), Who::Worker(worker)).message(format!("had: {old}; has: {new}")));
+                    .push(self.output.at(time(&event), Actor::Worker(worker)).message(format!("had: {old}; has: {new}")));
                 if new.contains("never seen") {
                     return Ok(false);
                 }

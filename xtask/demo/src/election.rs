@@ -91,7 +91,7 @@ impl Election<'_> {
         self.observer_sees(leader.clone(), proclaims).await?;
         let (leads, _) = self.scenario.holds(LAST).await?;
         let kept = leads && self.seen.last() == Some(&leader);
-        let seen = shown(&self.seen[self.seen.len() - 1..]);
+        let seen = format_leaders(&self.seen[self.seen.len() - 1..]);
         self.scenario.verdict.add("a new identity is seen, and the token stays", kept, seen);
 
         let resigns = self.scenario.release(LAST)?;
@@ -107,7 +107,7 @@ impl Election<'_> {
 
     /// The token of the current or last leader.
     fn token(&self) -> i64 {
-        self.scenario.turns.last().map_or(0, |turn| turn.token)
+        self.scenario.acquisitions.last().map_or(0, |turn| turn.token)
     }
 
     /// Expects the observer to see a change, and prints it together with the change itself.
@@ -142,7 +142,7 @@ impl Election<'_> {
             let tokens = self.seen.iter().map(|leader| leader.as_ref().map_or("none".to_owned(), tokens));
             tokens.collect::<Vec<_>>().join(", ")
         } else {
-            format!("{}; they were {}", shown(&self.seen), shown(&self.leaders))
+            format!("{}; they were {}", format_leaders(&self.seen), format_leaders(&self.leaders))
         };
         self.scenario.verdict.add("the observer sees each change of the leader", held, seen);
         Ok(self.scenario.verdict)
@@ -154,7 +154,7 @@ fn leader(event: &Event) -> Leader {
     event.body["identity"].as_str().map(|identity| (identity.to_owned(), number(event, "token")))
 }
 
-fn shown(leaders: &[Leader]) -> String {
+fn format_leaders(leaders: &[Leader]) -> String {
     let shown = |(identity, token): &(String, i64)| format!("{token} \"{identity}\"");
     leaders.iter().map(|leader| leader.as_ref().map_or("none".to_owned(), shown)).collect::<Vec<_>>().join(", ")
 }

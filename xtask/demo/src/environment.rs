@@ -15,7 +15,7 @@ use tokio::time::timeout;
 
 use super::Options;
 use super::contest::Contest;
-use super::output::Who;
+use super::output::Actor;
 use super::verdict::Verdict;
 use super::workers::Workers;
 
@@ -68,10 +68,10 @@ impl Environment {
         let version = client.maintenance_client().status().await.with_context(unreachable)?.version().to_owned();
         let (etcd, parent) = match &private {
             Some(server) => (format!("{}, private, on {}", server.etcd(), endpoints[0]), "/go-core".to_owned()),
-            None => (format!("etcd {version}, yours, on {}", endpoints.join(", ")), unique()),
+            None => (format!("etcd {version}, yours, on {}", endpoints.join(", ")), unique_prefix()),
         };
         let prefix = format!("{}{parent}", options.prefix);
-        let proxy = Proxy::start(reachable(&endpoints[0]).await?);
+        let proxy = Proxy::start(reachable_address(&endpoints[0]).await?);
         let cache = tempfile::tempdir()?;
         Ok(Environment { etcd, endpoints, proxy, prefix, cache, client, private })
     }
@@ -94,7 +94,7 @@ impl Environment {
     }
 
     /// The TTL that etcd has granted to a lease.
-    pub(crate) async fn granted(&self, lease: i64) -> Result<Duration> {
+    pub(crate) async fn granted_ttl(&self, lease: i64) -> Result<Duration> {
         let response = self.client.lease_client().time_to_live(lease, None).await.context("etcd")?;
         Ok(Duration::from_secs(response.granted_ttl().try_into().unwrap_or(0)))
     }
@@ -152,34 +152,34 @@ impl Environment {
 
     /// Restarts a private etcd. With the user's etcd, breaks all connections through the proxy. Returns who did it and
     /// a description.
-    pub(crate) async fn interrupt(&mut self) -> Result<(Who, &'static str)> {
+    pub(crate) async fn interrupt(&mut self) -> Result<(Actor, &'static str)> {
         if self.private.is_none() {
             self.proxy.drop_connections();
-            return Ok((Who::Network, "breaks every connection through the proxy"));
+            return Ok((Actor::Network, "breaks every connection through the proxy"));
         }
         self.restart().await?;
-        Ok((Who::Etcd, "is killed and started again"))
+        Ok((Actor::Etcd, "is killed and started again"))
     }
 
     /// Stops a private etcd. With the user's etcd, cuts off the programs behind the proxy. Returns who did it and a
     /// description.
-    pub(crate) fn stop(&mut self) -> (Who, &'static str) {
+    pub(crate) fn stop(&mut self) -> (Actor, &'static str) {
         if let Some(server) = &mut self.private {
             server.kill();
-            return (Who::Etcd, "is killed");
+            return (Actor::Etcd, "is killed");
         }
         self.proxy.black_hole();
-        (Who::Network, "drops every packet between the callers and etcd")
+        (Actor::Network, "drops every packet between the callers and etcd")
     }
 
     /// Reverts [`stop`](Self::stop).
-    pub(crate) async fn resume(&mut self) -> Result<(Who, &'static str)> {
+    pub(crate) async fn resume(&mut self) -> Result<(Actor, &'static str)> {
         if self.private.is_some() {
             self.restart().await?;
-            return Ok((Who::Etcd, "is started again"));
+            return Ok((Actor::Etcd, "is started again"));
         }
         self.proxy.pass();
-        Ok((Who::Network, "lets all packets through again"))
+        Ok((Actor::Network, "lets all packets through again"))
     }
 
     /// Waits until the programs have written this many cache files.
@@ -265,18 +265,18 @@ impl Deletions {
             }
             Err(anyhow!("the watch that waits for the deletion of {key} failed"))
         };
-        let limit = 4 * TIMEOUT;
-        timeout(limit, gone).await.unwrap_or_else(|_| Err(anyhow!("{key} is still there after {limit:?}")))
+        let max_wait = 4 * TIMEOUT;
+        timeout(max_wait, gone).await.unwrap_or_else(|_| Err(anyhow!("{key} is still there after {max_wait:?}")))
     }
 }
 
 /// A prefix that no other program and no other demo uses.
-fn unique() -> String {
+fn unique_prefix() -> String {
     format!("/gocore-etcd-demo-{:08x}", fastrand::u32(..))
 }
 
 /// Returns the address that accepts connections, because a name such as `localhost` may have two.
-async fn reachable(endpoint: &str) -> Result<SocketAddr> {
+async fn reachable_address(endpoint: &str) -> Result<SocketAddr> {
     let addresses = lookup_host(endpoint).await.with_context(|| endpoint.to_string())?;
     for address in addresses {
         if let Ok(Ok(_)) = timeout(TIMEOUT, TcpStream::connect(address)).await {

@@ -5,31 +5,31 @@ use std::time::Duration;
 use anyhow::Result;
 use gocore_etcd_tests::clock::boottime;
 
-use super::output::{PendingLine, Who, millis};
+use super::output::{PendingLine, Actor, millis};
 use super::scenario::Scenario;
 use super::workers::{text, time};
 
 /// How long after its TTL a lease may still exist. etcd looks for expired leases twice a second, and revoking one takes
 /// a proposal; the rest is a margin for busy machines.
-const EXPIRY: Duration = Duration::from_secs(2);
+const EXPIRY_MARGIN: Duration = Duration::from_secs(2);
 
 impl Scenario<'_> {
     /// Kills the worker that owns the lock or leads, and waits until the next one does.
     pub(crate) async fn kill_owner(&mut self, worker: usize, next: usize) -> Result<PendingLine> {
         let owner = self.owner().await?;
-        let granted = self.environment.granted(owner.lease).await?;
+        let granted = self.environment.granted_ttl(owner.lease).await?;
         let killed = boottime();
         self.workers.worker(worker).kill();
         self.at(killed, worker).print("killed by SIGKILL");
         let gone = self.deletions.of(&owner.key).await?;
-        let expired = format!("its lease of {} s expired: {} is deleted", granted.as_secs(), self.short(&owner.key));
-        self.output.at(gone.at, Who::Etcd).revision(gone.revision).print(expired);
+        let expired = format!("its lease of {} s expired: {} is deleted", granted.as_secs(), self.shorten_key(&owner.key));
+        self.output.at(gone.at, Actor::Etcd).revision(gone.revision).print(expired);
         let won = self.workers.worker(next).expect_event(self.contest.agent.won).await?;
         let took = time(&won).saturating_sub(killed);
         let seen = format!("after {:.2} s, with a granted TTL of {} s", took.as_secs_f64(), granted.as_secs());
-        self.verdict.add(self.contest.promises.expiry, took <= granted + EXPIRY, seen);
+        self.verdict.add(self.contest.promises.expiry, took <= granted + EXPIRY_MARGIN, seen);
         let message = format!("{}, {:.2} s after the kill", self.contest.phrases.holds, took.as_secs_f64());
-        Ok(self.record_turn(next, &won, &message))
+        Ok(self.record_acquisition(next, &won, &message))
     }
 
     /// Cuts off a worker that is connected through the proxy, and waits until the next one owns the lock or leads.
@@ -38,30 +38,30 @@ impl Scenario<'_> {
         let owner = self.owner().await?;
         self.environment.proxy.black_hole();
         let drops = format!("drops every packet between {name} and etcd; no connection breaks");
-        self.output.now(Who::Network).print(drops);
+        self.output.now(Actor::Network).print(drops);
         let lost = time(&self.workers.worker(worker).expect_event("lost").await?);
         self.at(lost, worker).print(format!("reports that {} is lost", phrases.its));
         let (believes, asked) = self.holds(worker).await?;
         self.at(asked, worker).print(format!("{} returns {believes}", self.contest.agent.query));
         let gone = self.deletions.of(&owner.key).await?;
         let expired =
-            format!("its lease expired: {} is deleted, {} later", self.short(&owner.key), ahead(lost, gone.at));
-        self.output.at(gone.at, Who::Etcd).revision(gone.revision).print(expired);
+            format!("its lease expired: {} is deleted, {} later", self.shorten_key(&owner.key), format_difference(lost, gone.at));
+        self.output.at(gone.at, Actor::Etcd).revision(gone.revision).print(expired);
         let won = self.workers.worker(next).expect_event(self.contest.agent.won).await?;
-        let (first, then) = (ahead(lost, gone.at), ahead(lost, time(&won)));
+        let (first, then) = (format_difference(lost, gone.at), format_difference(lost, time(&won)));
         let still = if believes { "; but it still claims it" } else { "" };
         let seen = format!("{first} before etcd deleted its key, {then} before the next one{still}");
         let in_time = lost < gone.at.min(time(&won)) && !believes;
         self.verdict.add(self.contest.promises.loss, in_time, seen);
-        Ok(self.record_turn(next, &won, &format!("{}, {then} after {name} reported the loss", phrases.holds)))
+        Ok(self.record_acquisition(next, &won, &format!("{}, {then} after {name} reported the loss", phrases.holds)))
     }
 
     /// Restores the network. The worker then tries a write with its old token, which etcd must refuse.
     pub(crate) async fn reconnect(&mut self, worker: usize) -> Result<()> {
         self.environment.proxy.pass();
-        self.output.now(Who::Network).print("lets all packets through again");
+        self.output.now(Actor::Network).print("lets all packets through again");
         let before = self.environment.read(&self.result).await?;
-        let token = self.turns.iter().find(|turn| turn.worker == worker).map_or(0, |turn| turn.token);
+        let token = self.acquisitions.iter().find(|turn| turn.worker == worker).map_or(0, |turn| turn.token);
         let write = self.put(&format!("by {}, too late", self.name(worker)));
         self.workers.worker(worker).send(write)?;
         let answer = self.workers.worker(worker).outcome_of_write().await?;
@@ -71,7 +71,7 @@ impl Scenario<'_> {
         self.at(answer.at, worker).token(token).print(message);
         let after = self.environment.read(&self.result).await?;
         let (value, revision) = &after;
-        self.output.now(Who::Etcd).revision(*revision).print(format!("still has {} = \"{value}\"", self.result));
+        self.output.now(Actor::Etcd).revision(*revision).print(format!("still has {} = \"{value}\"", self.result));
         let seen = format!("{kind}; the value is still \"{value}\"");
         self.verdict.add("a write with an old token is refused", refused && kind == "Lost" && before == after, seen);
         Ok(())
@@ -79,7 +79,7 @@ impl Scenario<'_> {
 }
 
 /// Formats how many milliseconds `first` is before `second`; negative if it is later.
-fn ahead(first: Duration, second: Duration) -> String {
+fn format_difference(first: Duration, second: Duration) -> String {
     match second.checked_sub(first) {
         Some(ahead) => format!("{:.0} ms", millis(ahead)),
         None => format!("-{:.0} ms", millis(first - second)),

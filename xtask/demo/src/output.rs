@@ -17,7 +17,7 @@ const COLOURS: [&str; 5] = ["36", "33", "35", "32", "96"];
 
 /// Who causes the event in a line.
 #[derive(Clone, Copy)]
-pub(crate) enum Who {
+pub(crate) enum Actor {
     /// The worker with this number, from 0.
     Worker(usize),
     Etcd,
@@ -59,12 +59,12 @@ impl Output {
     }
 
     /// Starts a line about an event at this time; [`Line::print`] prints it.
-    pub(crate) fn at(&self, at: Duration, who: Who) -> Line<'_> {
+    pub(crate) fn at(&self, at: Duration, who: Actor) -> Line<'_> {
         Line { output: self, at, who, token: None, revision: None }
     }
 
     /// Starts a line about an event that happens now.
-    pub(crate) fn now(&self, who: Who) -> Line<'_> {
+    pub(crate) fn now(&self, who: Actor) -> Line<'_> {
         self.at(boottime(), who)
     }
 
@@ -81,12 +81,12 @@ impl Output {
         print(&format!("\n  {}", self.paint(DIM, "interrupted: cleaning up")));
     }
 
-    fn label(&self, who: Who) -> String {
+    fn label(&self, who: Actor) -> String {
         let (name, colour) = match who {
-            Who::Worker(index) => (self.name(index), COLOURS[index % COLOURS.len()]),
-            Who::Etcd => ("etcd", "34"),
-            Who::Network => ("network", RED),
-            Who::Person => ("a person", BOLD),
+            Actor::Worker(index) => (self.name(index), COLOURS[index % COLOURS.len()]),
+            Actor::Etcd => ("etcd", "34"),
+            Actor::Network => ("network", RED),
+            Actor::Person => ("a person", BOLD),
         };
         self.paint(colour, &format!("{name:<8}"))
     }
@@ -101,7 +101,7 @@ impl Output {
 pub(crate) struct Line<'a> {
     output: &'a Output,
     at: Duration,
-    who: Who,
+    who: Actor,
     token: Option<i64>,
     revision: Option<i64>,
 }

@@ -11,7 +11,7 @@ use tokio::time::sleep;
 
 use super::contest::Contest;
 use super::environment::{Contender, Deletions, Environment};
-use super::output::{Line, Output, PendingLine, Who, millis};
+use super::output::{Line, Output, PendingLine, Actor, millis};
 use super::verdict::Verdict;
 use super::workers::{Workers, number, time};
 
@@ -32,12 +32,12 @@ pub(crate) struct Scenario<'a> {
     /// The workers in order of arrival, with the create revision of their keys.
     pub(crate) arrivals: Vec<(usize, i64)>,
     /// The successful acquisitions, as the workers reported them.
-    pub(crate) turns: Vec<Turn>,
+    pub(crate) acquisitions: Vec<Acquisition>,
     pub(crate) verdict: Verdict,
 }
 
 /// A successful acquisition.
-pub(crate) struct Turn {
+pub(crate) struct Acquisition {
     pub(crate) worker: usize,
     pub(crate) token: i64,
     pub(crate) since: Duration,
@@ -54,8 +54,8 @@ impl<'a> Scenario<'a> {
         let key = environment.key(contest);
         let deletions = environment.deletions(&key).await?;
         let result = format!("{}/{}", environment.prefix, contest.result);
-        let (arrivals, turns, verdict) = (Vec::new(), Vec::new(), Verdict::default());
-        Ok(Scenario { environment, workers, output, contest, key, result, deletions, arrivals, turns, verdict })
+        let (arrivals, acquisitions, verdict) = (Vec::new(), Vec::new(), Verdict::default());
+        Ok(Scenario { environment, workers, output, contest, key, result, deletions, arrivals, acquisitions, verdict })
     }
 
     /// The name of a worker.
@@ -65,7 +65,7 @@ impl<'a> Scenario<'a> {
 
     /// Starts a line about what the worker did at this time.
     pub(crate) fn at(&self, at: Duration, worker: usize) -> Line<'a> {
-        self.output.at(at, Who::Worker(worker))
+        self.output.at(at, Actor::Worker(worker))
     }
 
     /// Starts all workers. The worker `proxied` connects through the proxy.
@@ -83,7 +83,7 @@ impl<'a> Scenario<'a> {
         process.expect_event("connected").await?;
         let by = if endpoints == self.environment.endpoints { "" } else { "the proxy on " };
         let message = format!("is process {pid}, connected to {by}{}", endpoints.join(", "));
-        self.output.now(Who::Worker(worker)).print(message);
+        self.output.now(Actor::Worker(worker)).print(message);
         Ok(())
     }
 
@@ -93,8 +93,8 @@ impl<'a> Scenario<'a> {
         let won = self.workers.worker(worker).expect_event(self.contest.agent.won).await?;
         let own = self.owner().await?;
         self.arrivals.push((worker, own.revision));
-        let message = format!("{}; its key is {}", self.contest.phrases.holds, self.short(&own.key));
-        Ok(self.record_turn(worker, &won, &message))
+        let message = format!("{}; its key is {}", self.contest.phrases.holds, self.shorten_key(&own.key));
+        Ok(self.record_acquisition(worker, &won, &message))
     }
 
     /// Another worker contends and waits. Checks in etcd that it is the last in the queue.
@@ -107,9 +107,9 @@ impl<'a> Scenario<'a> {
         if queue.len() > self.arrivals.len() + 1 {
             bail!("another program is in the queue");
         }
-        let (own, watched) = (self.short(&mine.key), self.short(&before.key));
+        let (own, watched) = (self.shorten_key(&mine.key), self.shorten_key(&before.key));
         let message = format!("waits as {own}; watches one key, that of {} before it: {watched}", self.name(last));
-        self.output.now(Who::Worker(worker)).revision(mine.revision).print(message);
+        self.output.now(Actor::Worker(worker)).revision(mine.revision).print(message);
         self.arrivals.push((worker, mine.revision));
         Ok(())
     }
@@ -129,9 +129,9 @@ impl<'a> Scenario<'a> {
     }
 
     /// Records an acquisition that a worker has reported.
-    pub(crate) fn record_turn(&mut self, worker: usize, won: &Event, message: &str) -> PendingLine {
+    pub(crate) fn record_acquisition(&mut self, worker: usize, won: &Event, message: &str) -> PendingLine {
         let (token, since) = (number(won, "token"), time(won));
-        self.turns.push(Turn { worker, token, since });
+        self.acquisitions.push(Acquisition { worker, token, since });
         self.at(since, worker).token(token).message(message)
     }
 
@@ -165,7 +165,7 @@ impl<'a> Scenario<'a> {
         let Contest { agent, phrases, .. } = self.contest;
         let won = self.workers.worker(next).expect_event(agent.won).await?;
         let after = millis(time(&won).saturating_sub(released));
-        let line = self.record_turn(next, &won, &format!("{}, {after:.1} ms later", phrases.holds));
+        let line = self.record_acquisition(next, &won, &format!("{}, {after:.1} ms later", phrases.holds));
         self.workers.worker(worker).expect_event(agent.released).await?;
         Ok(line)
     }
@@ -173,7 +173,7 @@ impl<'a> Scenario<'a> {
     /// Asks the worker to release.
     pub(crate) fn release(&mut self, worker: usize) -> Result<PendingLine> {
         let Contest { agent, phrases, .. } = self.contest;
-        let line = self.output.now(Who::Worker(worker)).message(phrases.releases);
+        let line = self.output.now(Actor::Worker(worker)).message(phrases.releases);
         self.workers.worker(worker).send(json!({"do": agent.release}))?;
         Ok(line)
     }
@@ -199,21 +199,21 @@ impl<'a> Scenario<'a> {
     }
 
     /// Shortens a contender's key to `…/` and its last part.
-    pub(crate) fn short(&self, key: &str) -> String {
+    pub(crate) fn shorten_key(&self, key: &str) -> String {
         format!("…{}", key.strip_prefix(&self.key).unwrap_or(key))
     }
 
     /// Finishes the part: closes all workers and adds the promises about the whole part to the verdict. Returns the
     /// workers' remaining events.
     pub(crate) async fn finish(&mut self) -> Result<Vec<Vec<Event>>> {
-        self.turns.sort_by_key(|turn| turn.since);
-        let turns: Vec<_> = self.turns.iter().map(|Turn { worker, token, .. }| (*worker, *token)).collect();
-        let names: Vec<_> = turns.iter().map(|(worker, _)| self.name(*worker)).collect();
+        self.acquisitions.sort_by_key(|turn| turn.since);
+        let acquisitions: Vec<_> = self.acquisitions.iter().map(|Acquisition { worker, token, .. }| (*worker, *token)).collect();
+        let names: Vec<_> = acquisitions.iter().map(|(worker, _)| self.name(*worker)).collect();
         let promises = &self.contest.promises;
         // The token is the create revision of the worker's key.
-        self.verdict.add(promises.order, turns == self.arrivals, names.join(", then "));
-        let rising = turns.is_sorted_by(|(_, earlier), (_, later)| earlier < later);
-        let tokens: Vec<_> = turns.iter().map(|(_, token)| token.to_string()).collect();
+        self.verdict.add(promises.order, acquisitions == self.arrivals, names.join(", then "));
+        let rising = acquisitions.is_sorted_by(|(_, earlier), (_, later)| earlier < later);
+        let tokens: Vec<_> = acquisitions.iter().map(|(_, token)| token.to_string()).collect();
         self.verdict.add(promises.tokens, rising, tokens.join(" < "));
 
         let remaining_events = self.workers.close_all().await?;

@@ -10,7 +10,7 @@ use gocore_etcd_tests::process::Event;
 use serde_json::json;
 
 use super::environment::Environment;
-use super::output::{Output, Who, millis};
+use super::output::{Output, Actor, millis};
 use super::verdict::Verdict;
 use super::workers::{Workers, number, text, time};
 
@@ -28,7 +28,7 @@ const SHORT_TTL: Duration = Duration::from_secs(2);
 const TTL: Duration = Duration::from_secs(15);
 /// How long after its TTL a lease may still exist. etcd looks for expired leases twice a second, and revoking one takes
 /// a proposal; the rest is a margin for busy machines.
-const EXPIRY: Duration = Duration::from_secs(2);
+const EXPIRY_MARGIN: Duration = Duration::from_secs(2);
 
 /// Runs this part of the demo. Fails if it could not finish.
 pub(crate) async fn run(environment: &mut Environment, workers: &mut Workers, output: &Output) -> Result<Verdict> {
@@ -73,7 +73,7 @@ impl Services<'_> {
             self.workers.worker(worker).send(register)?;
             let registered = self.workers.worker(worker).expect_event("registered").await?;
             let message = format!("registers {id} at {address}, with a TTL of {} s", ttl.as_secs());
-            self.output.at(time(&registered), Who::Worker(worker)).print(message);
+            self.output.at(time(&registered), Actor::Worker(worker)).print(message);
             self.watcher_sees("added", worker).await?;
         }
         Ok(())
@@ -83,19 +83,19 @@ impl Services<'_> {
         self.output.heading("2. One is killed, one deregisters");
         let killed = boottime();
         self.workers.worker(KILLED).kill();
-        self.output.at(killed, Who::Worker(KILLED)).print("killed by SIGKILL");
+        self.output.at(killed, Actor::Worker(KILLED)).print("killed by SIGKILL");
         let took = self.watcher_sees("removed", KILLED).await?.saturating_sub(killed);
         let seen = format!("after {:.2} s, with a TTL of {} s", took.as_secs_f64(), SHORT_TTL.as_secs());
-        self.verdict.add("a killed instance is gone after its TTL", took <= SHORT_TTL + EXPIRY, seen);
+        self.verdict.add("a killed instance is gone after its TTL", took <= SHORT_TTL + EXPIRY_MARGIN, seen);
 
         let asked = boottime();
         self.workers.worker(DEREGISTERS).send(json!({"do": "deregister"}))?;
-        self.output.at(asked, Who::Worker(DEREGISTERS)).print("deregisters");
+        self.output.at(asked, Actor::Worker(DEREGISTERS)).print("deregisters");
         let took = self.watcher_sees("removed", DEREGISTERS).await?.saturating_sub(asked);
         self.workers.worker(DEREGISTERS).expect_event("deregistered").await?;
         self.verdict.add(
             "a deregistered instance is gone at once",
-            took < EXPIRY,
+            took < EXPIRY_MARGIN,
             format!("after {:.1} ms", millis(took)),
         );
         Ok(())
@@ -108,7 +108,7 @@ impl Services<'_> {
         let id = self.id(MOVES);
         self.workers.worker(MOVES).send(json!({"do": "update", "address": "10.0.1.3:8080"}))?;
         let updated = self.workers.worker(MOVES).expect_event("updated").await?;
-        self.output.at(time(&updated), Who::Worker(MOVES)).print(format!("changes {id} to 10.0.1.3:8080"));
+        self.output.at(time(&updated), Actor::Worker(MOVES)).print(format!("changes {id} to 10.0.1.3:8080"));
         // The next event must be this change. So nothing was removed in the meantime, and no event was repeated.
         self.watcher_sees("modified", MOVES).await?;
         self.verdict.add(
@@ -124,7 +124,7 @@ impl Services<'_> {
         let event = self.workers.worker(WATCHER).expect_event("service").await?;
         let (seen, id) = (text(&event, "type").to_owned(), text(&event, "id").to_owned());
         let address = text(&event, "address").to_owned();
-        let line = self.output.at(time(&event), Who::Worker(WATCHER)).revision(number(&event, "revision"));
+        let line = self.output.at(time(&event), Actor::Worker(WATCHER)).revision(number(&event, "revision"));
         line.print(format!("sees: {seen} {id} at {address}"));
         if seen == "removed" {
             self.instances.remove(&id);

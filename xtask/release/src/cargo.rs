@@ -45,17 +45,17 @@ pub fn output_of(command: &mut Command) -> Result<String> {
 ///
 /// # Errors
 /// Why the build failed. The compiler's messages go to stderr.
-pub fn built<const N: usize>(build: Command, names: [&str; N]) -> Result<[PathBuf; N]> {
-    built_with(build, &[], names)
+pub fn build_files<const N: usize>(build: Command, names: [&str; N]) -> Result<[PathBuf; N]> {
+    build_files_with(build, &[], names)
 }
 
-/// Like [`built`], for `cargo rustc`, with these arguments for rustc alone.
-pub(crate) fn built_with<const N: usize>(
+/// Like [`build_files`], for `cargo rustc`, with these arguments for rustc alone.
+pub(crate) fn build_files_with<const N: usize>(
     mut build: Command,
     for_rustc: &[&str],
     names: [&str; N],
 ) -> Result<[PathBuf; N]> {
-    let shown = shown(&build);
+    let shown = format_command(&build);
     let mut files = HashMap::new();
     for message in messages(&mut build, for_rustc)? {
         let paths = message["filenames"].as_array().into_iter().flatten().filter_map(Value::as_str).map(PathBuf::from);
@@ -72,7 +72,7 @@ pub(crate) fn built_with<const N: usize>(
 /// # Errors
 /// Why the build failed. The compiler's messages go to stderr.
 pub fn messages(build: &mut Command, for_rustc: &[&str]) -> Result<Vec<Value>> {
-    let shown = shown(build);
+    let shown = format_command(build);
     build.arg("--message-format=json-render-diagnostics");
     if !for_rustc.is_empty() {
         build.arg("--").args(for_rustc);
@@ -85,7 +85,7 @@ pub fn messages(build: &mut Command, for_rustc: &[&str]) -> Result<Vec<Value>> {
 }
 
 /// The command as a user would type it.
-pub fn shown(command: &Command) -> String {
+pub fn format_command(command: &Command) -> String {
     let program = Path::new(command.get_program()).file_name().unwrap_or_default().to_string_lossy();
     let args: Vec<_> = command.get_args().map(|arg| arg.to_string_lossy()).collect();
     format!("{program} {}", args.join(" "))

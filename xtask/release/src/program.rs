@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use anyhow::Result;
 
-use crate::cargo::{as_from_a_shell, built_with};
+use crate::cargo::{as_from_a_shell, build_files_with};
 use crate::paths::workspace;
 use crate::platform::Platform;
 use crate::zig::Zig;
@@ -23,5 +23,5 @@ pub fn build_for(platform: Platform, profile: &str) -> Result<PathBuf> {
     as_from_a_shell(cargo.args(["--profile", profile]));
     // The dependencies are built with the flags of the library. Only the program itself decides how musl is linked.
     let linked = ["-C", "target-feature=+crt-static", "-C", "strip=symbols"];
-    built_with(cargo, &linked, [NAME]).map(|[program]| program)
+    build_files_with(cargo, &linked, [NAME]).map(|[program]| program)
 }

@@ -3,8 +3,8 @@
 //! The modules of one folder must have an order in which each uses only earlier ones. A module may also use what the
 //! module around it defines, as a file with methods of that module's type does.
 //!
-//! Reads the text of the sources: their imports, and the paths that begin with `crate`, `super` or `self`. An import with
-//! another name (`as`) or of everything (`*`) counts only where it stands.
+//! Reads the text of the sources: their imports, and the paths that begin with `crate`, `super` or `self`. An import
+//! with another name (`as`) or of everything (`*`) counts only where it stands.
 
 use std::collections::{BTreeMap, HashMap};
 use std::fs;

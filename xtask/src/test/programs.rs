@@ -8,7 +8,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-use gocore_etcd_release::cargo::{messages, shown};
+use gocore_etcd_release::cargo::{messages, format_command};
 use serde_json::Value;
 
 use super::failures::Failures;
@@ -26,7 +26,7 @@ const DOC: &str = "--doc";
 
 /// Runs what the command tests, and prints its output immediately.
 pub(super) fn selected(test: Command) -> (Result<()>, Failures) {
-    let shown = shown(&test);
+    let shown = format_command(&test);
     eprintln!("$ {shown}");
     let mut failures = Failures::default();
     let outcome = run(test, |line| println!("{line}"));
@@ -88,8 +88,8 @@ fn program(message: &Value) -> Option<(String, Command)> {
         kind @ ("test" | "bin") => format!("--{kind} {}", target["name"].as_str()?),
         _ => "--lib".to_owned(),
     };
-    let limit = if cfg!(target_os = "linux") { TIMEOUT_COMMAND.as_slice() } else { &[] };
-    let words = [limit, &[path]].concat();
+    let wrapper = if cfg!(target_os = "linux") { TIMEOUT_COMMAND.as_slice() } else { &[] };
+    let words = [wrapper, &[path]].concat();
     let mut program = Command::new(words[0]);
     program.args(&words[1..]).current_dir(dir);
     Some((format!("--package {package} {target}"), program))

@@ -7,10 +7,10 @@ use gocore_etcd_core::{Leadership, Lock, Run};
 
 use crate::network::locked;
 use crate::store::DELETE;
-use crate::world::{World, violated};
+use crate::world::{World, report_violation};
 
 /// A lock, a leadership or a run of a job.
-pub trait Owned: Send + Sync {
+pub trait Ownership: Send + Sync {
     /// The key of the lock or election.
     fn key(&self) -> &str;
     /// The fencing token.
@@ -19,7 +19,7 @@ pub trait Owned: Send + Sync {
     fn is_owned(&self) -> bool;
 }
 
-impl Owned for Lock {
+impl Ownership for Lock {
     fn key(&self) -> &str {
         self.key()
     }
@@ -33,7 +33,7 @@ impl Owned for Lock {
     }
 }
 
-impl Owned for Leadership {
+impl Ownership for Leadership {
     fn key(&self) -> &str {
         self.key()
     }
@@ -47,7 +47,7 @@ impl Owned for Leadership {
     }
 }
 
-impl Owned for Run {
+impl Ownership for Run {
     fn key(&self) -> &str {
         Lock::key(self)
     }
@@ -77,7 +77,7 @@ struct Owner {
     name: String,
     key: String,
     token: i64,
-    owned: Weak<dyn Owned>,
+    owned: Weak<dyn Ownership>,
     /// Whether etcd has deleted this owner's key, so that another client may own the lock.
     is_key_deleted: bool,
 }
@@ -104,7 +104,7 @@ impl Exclusion {
                 owner.is_key_deleted = true;
                 if deleted.key.starts_with(owner.key.as_bytes()) && owner.is_still_held() {
                     let Owner { name, key, token, .. } = owner;
-                    violated(format!("{name} still believes that it owns {key} ({token}) when etcd deletes its key"));
+                    report_violation(format!("{name} still believes that it owns {key} ({token}) when etcd deletes its key"));
                 }
             }
         }));
@@ -112,16 +112,16 @@ impl Exclusion {
     }
 
     /// Forgets an owner whose key an operator deletes: no owner can know that in advance.
-    pub fn forget(&self, owned: &impl Owned) {
+    pub fn forget(&self, owned: &impl Ownership) {
         locked(&self.0).retain(|owner| owner.token != owned.token());
     }
 
     /// Call this before the owner does something that only an owner may do. Reports a violation if it still believes
     /// that it is the owner after etcd has deleted its key.
-    pub fn acts(&self, owned: &impl Owned) {
+    pub fn check_action(&self, owned: &impl Ownership) {
         for owner in locked(&self.0).iter().filter(|owner| owner.is_key_deleted && owner.token == owned.token()) {
             if owned.is_owned() {
-                violated(format!(
+                report_violation(format!(
                     "{} acts as the owner of {}, although etcd has deleted its key",
                     owner.name, owner.key
                 ));
@@ -130,36 +130,36 @@ impl Exclusion {
     }
 
     /// Records a new exclusive owner. All earlier owners must know that they have lost the lock.
-    pub fn owns(&self, name: &str, owned: &Arc<impl Owned + 'static>) {
-        self.shares(name, owned, Sharing::Exclusive);
+    pub fn record_owner(&self, name: &str, owned: &Arc<impl Ownership + 'static>) {
+        self.record_holder(name, owned, Sharing::Exclusive);
     }
 
     /// Records a new holder. All earlier holders that may not share the lock with it must know that they have lost the
     /// lock.
-    pub fn shares(&self, name: &str, owned: &Arc<impl Owned + 'static>, sharing: Sharing) {
+    pub fn record_holder(&self, name: &str, owned: &Arc<impl Ownership + 'static>, sharing: Sharing) {
         let (key, token) = (owned.key().to_owned(), owned.token());
         if !owned.is_owned() {
-            violated(format!("{name} got {key} ({token}), but does not own it"));
+            report_violation(format!("{name} got {key} ({token}), but does not own it"));
         }
         let mut owners = locked(&self.0);
         let holders = owners.iter().filter(|other| other.key == key && other.is_still_held()).count() + 1;
         if matches!(sharing, Sharing::AtMost(limit) if holders > limit) {
-            violated(format!("{name} ({token}) is one of {holders} holders of {key}, which is more than the limit"));
+            report_violation(format!("{name} ({token}) is one of {holders} holders of {key}, which is more than the limit"));
         }
         let excludes = |other: &&Owner| other.key == key && [sharing, other.sharing].contains(&Sharing::Exclusive);
         for other in owners.iter().filter(excludes) {
             if owned.is_owned() && other.is_still_held() {
                 let Owner { name: first, token: its_token, sharing: its_sharing, .. } = other;
-                violated(format!(
+                report_violation(format!(
                     "{name} ({token}, {sharing:?}) and {first} ({its_token}, {its_sharing:?}) both own {key}"
                 ));
             }
             if other.token >= token {
-                violated(format!("{name} owns {key} after {}, but its token {token} is not higher", other.name));
+                report_violation(format!("{name} owns {key} after {}, but its token {token} is not higher", other.name));
             }
         }
         owners.retain(|owner| owner.owned.strong_count() > 0 || owner.key == key);
-        let weak: Weak<dyn Owned> = Arc::downgrade(owned) as Weak<dyn Owned>;
+        let weak: Weak<dyn Ownership> = Arc::downgrade(owned) as Weak<dyn Ownership>;
         owners.push(Owner { sharing, name: name.to_owned(), key, token, owned: weak, is_key_deleted: false });
     }
 }

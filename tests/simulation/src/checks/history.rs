@@ -8,16 +8,16 @@ use tokio::time::Instant;
 
 use crate::network::locked;
 use crate::store::PUT;
-use crate::world::{World, violated};
+use crate::world::{World, report_violation};
 
 type State = BTreeMap<Vec<u8>, Vec<u8>>;
 
 /// A revision, the key that it changed, and the value unless it was deleted.
-type Recorded = (i64, Vec<u8>, Option<Vec<u8>>);
+type RecordedChange = (i64, Vec<u8>, Option<Vec<u8>>);
 
 /// Every change since the start of the simulation.
 #[derive(Clone, Default)]
-pub struct History(Arc<Mutex<Vec<(Recorded, Instant)>>>);
+pub struct History(Arc<Mutex<Vec<(RecordedChange, Instant)>>>);
 
 impl History {
     /// Records what happens in this world from now on.
@@ -55,7 +55,7 @@ impl History {
     }
 
     /// The changes below `prefix` after the revision `after`, up to `until`.
-    fn changes(&self, prefix: &str, after: i64, until: i64) -> Vec<Recorded> {
+    fn changes(&self, prefix: &str, after: i64, until: i64) -> Vec<RecordedChange> {
         let all = locked(&self.0);
         let changes = all
             .iter()
@@ -65,8 +65,8 @@ impl History {
     }
 }
 
-/// One watch of the keys below a prefix, which must report every change once and in order.
-pub struct Watched {
+/// Checks one watch of the keys below a prefix, which must report every change once and in order.
+pub struct WatchCheck {
     name: String,
     prefix: String,
     history: History,
@@ -75,7 +75,7 @@ pub struct Watched {
     state: State,
 }
 
-impl Watched {
+impl WatchCheck {
     /// A watch that has reported nothing yet.
     pub fn new(name: &str, prefix: &str, history: &History) -> Self {
         let (name, prefix, state) = (name.to_owned(), prefix.to_owned(), State::new());
@@ -94,7 +94,7 @@ impl Watched {
                 self.state = kvs.into_iter().map(|KeyValue { key, value, .. }| (key, value)).collect();
                 self.seen = revision;
                 if self.state != self.history.state(&self.prefix, revision) {
-                    violated(format!("{} got a snapshot that etcd never had, at {revision}", self.name));
+                    report_violation(format!("{} got a snapshot that etcd never had, at {revision}", self.name));
                 }
             }
             WatchUpdate::Changes { revision, changes, coalesced } => self.changes(revision, changes, coalesced),
@@ -104,7 +104,7 @@ impl Watched {
 
     fn changes(&mut self, revision: i64, changes: Vec<Change>, coalesced: bool) {
         if revision <= self.seen {
-            return violated(format!("{} reported revision {revision} again, after {}", self.name, self.seen));
+            return report_violation(format!("{} reported revision {revision} again, after {}", self.name, self.seen));
         }
         let mut reported: Vec<_> = changes
             .into_iter()
@@ -120,9 +120,9 @@ impl Watched {
         let mut actual = self.history.changes(&self.prefix, self.seen, revision);
         actual.sort();
         if !coalesced && reported != actual {
-            let revisions = |changes: &[Recorded]| changes.iter().map(|(at, ..)| *at).collect::<Vec<_>>();
+            let revisions = |changes: &[RecordedChange]| changes.iter().map(|(at, ..)| *at).collect::<Vec<_>>();
             let (reported, actual) = (revisions(&reported), revisions(&actual));
-            return violated(format!(
+            return report_violation(format!(
                 "{} reported the revisions {reported:?} after {}, instead of {actual:?}",
                 self.name, self.seen
             ));
@@ -143,7 +143,7 @@ impl Watched {
             let differ = |(key, value): &(&Vec<u8>, &Vec<u8>)| self.state.get(*key) != Some(*value);
             let differing =
                 now.iter().filter(differ).count() + self.state.keys().filter(|key| !now.contains_key(*key)).count();
-            violated(format!(
+            report_violation(format!(
                 "{} missed the newest change of {differing} keys; it saw revision {}",
                 self.name, self.seen
             ));

@@ -6,20 +6,20 @@ use etcd_client::proto::PbRangeRequest;
 
 use crate::log;
 use crate::store::Store;
-use crate::world::{World, violated};
+use crate::world::{World, report_violation};
 
 /// How long to wait for leases to expire, and then again for messages of clients that have closed.
-const SILENCE: Duration = Duration::from_secs(40);
+const QUIET_PERIOD: Duration = Duration::from_secs(40);
 
 /// Checks that etcd has no key and no lease of a client, and that no client sends anything any more.
 pub async fn assert_none_after_ttl(world: &World) {
     // A lease that could not be revoked because etcd was unavailable expires after its TTL of at most 15 s, or later if
     // the leader has changed.
-    tokio::time::sleep(SILENCE).await;
+    tokio::time::sleep(QUIET_PERIOD).await;
     let messages = log::messages();
-    tokio::time::sleep(SILENCE).await;
+    tokio::time::sleep(QUIET_PERIOD).await;
     if log::messages() > messages {
-        violated(format!("all clients have closed, but there were {} messages", log::messages() - messages));
+        report_violation(format!("all clients have closed, but there were {} messages", log::messages() - messages));
     }
     assert_none(world);
 }
@@ -33,6 +33,6 @@ pub fn assert_none(world: &World) {
     });
     let keys: Vec<_> = kvs.iter().map(|kv| String::from_utf8_lossy(&kv.key)).collect();
     if !keys.is_empty() || leases > 0 {
-        violated(format!("all clients have closed, but {leases} leases and these keys are left: {keys:?}"));
+        report_violation(format!("all clients have closed, but {leases} leases and these keys are left: {keys:?}"));
     }
 }

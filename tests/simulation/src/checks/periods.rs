@@ -7,7 +7,7 @@ use std::time::SystemTime;
 use gocore_etcd_core::Run;
 
 use crate::network::locked;
-use crate::world::violated;
+use crate::world::report_violation;
 
 struct LastRun {
     due: SystemTime,
@@ -21,23 +21,23 @@ pub struct Periods(Arc<Mutex<HashMap<String, LastRun>>>);
 
 impl Periods {
     /// Records the start of a run of a job.
-    pub fn starts(&self, name: &str, run: &Run, is_retried: bool) {
+    pub fn record_start(&self, name: &str, run: &Run, is_retried: bool) {
         let started = LastRun { due: run.due(), token: run.token(), has_succeeded: false };
         let Some(last) = locked(&self.0).insert(run.key().to_owned(), started) else { return };
         if run.due() < last.due {
-            violated(format!("{name} starts a period of {} after a later one", run.key()));
+            report_violation(format!("{name} starts a period of {} after a later one", run.key()));
         }
         if run.due() == last.due && (!is_retried || last.has_succeeded) {
-            violated(format!("{name} starts a period of {} a second time", run.key()));
+            report_violation(format!("{name} starts a period of {} a second time", run.key()));
         }
     }
 
     /// Records that `finish` has returned without an error.
-    pub fn succeeded(&self, name: &str, run: &Run) {
+    pub fn record_success(&self, name: &str, run: &Run) {
         match locked(&self.0).get_mut(run.key()) {
             Some(last) if last.token == run.token() => last.has_succeeded = true,
             Some(last) if last.due == run.due() => {
-                violated(format!("a period of {} was started again, although {name} has finished it", run.key()));
+                report_violation(format!("a period of {} was started again, although {name} has finished it", run.key()));
             }
             _ => {}
         }

@@ -7,14 +7,14 @@ use tokio::time::Instant;
 
 use super::history::History;
 use crate::faults::was_suspended;
-use crate::world::violated;
+use crate::world::report_violation;
 
 /// How long a watch may stay `current` after etcd has stopped responding, according to `docs/monitoring.md`.
-pub const SILENCE: Duration = Duration::from_secs(6);
+pub const MAX_SILENCE: Duration = Duration::from_secs(6);
 
 /// The longest delay of a change that a client cannot notice. It is the sum of three: the member is cut off from the
 /// leader and has not ended the stream yet (6 s), it applies changes late (0.5 s), and its messages are delayed (3 s).
-pub const UNNOTICED: Duration = Duration::from_millis(9500);
+pub const MAX_UNNOTICED_DELAY: Duration = Duration::from_millis(9500);
 
 /// How long a change is in transit without faults.
 pub const TRANSIT_TIME: Duration = Duration::from_millis(100);
@@ -42,21 +42,21 @@ impl Staleness {
         let (name, is_current) = (&self.name, status.state == "current");
         let age = Duration::from_secs_f64(status.age_seconds.unwrap_or_default());
         if is_current && (seen == 0 || !age.is_zero()) {
-            return violated(format!("{name} is current at revision {seen}, with an age of {age:.1?}"));
+            return report_violation(format!("{name} is current at revision {seen}, with an age of {age:.1?}"));
         }
         let missed = self.history.next_change(&self.prefix, seen).filter(|at| seen > 0 && !was_suspended(*at));
         self.wrong = self.wrong.filter(|(revision, _)| is_current && missed.is_some() && *revision == seen);
         let Some(missed) = missed.map(|at| at.elapsed()) else { return };
         if is_current {
             let (_, since) = *self.wrong.get_or_insert((seen, Instant::now()));
-            if since.elapsed() > SILENCE + self.unnoticed {
-                violated(format!(
+            if since.elapsed() > MAX_SILENCE + self.unnoticed {
+                report_violation(format!(
                     "{name} has been current for {:.1?} without the change after {seen}",
                     since.elapsed()
                 ));
             }
         } else if missed > age + self.unnoticed {
-            violated(format!("{name} has an age of {age:.1?}, but lacks a change that is {missed:.1?} old"));
+            report_violation(format!("{name} has an age of {age:.1?}, but lacks a change that is {missed:.1?} old"));
         }
     }
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use crate::world::violated;
+use crate::world::report_violation;
 
 /// How much later than its timeout a call may return: timers have a resolution of 1 ms.
 const TOLERANCE: Duration = Duration::from_millis(20);
@@ -16,7 +16,7 @@ pub async fn within<T>(timeout: Duration, what: &str, call: impl Future<Output =
     let result = call.await;
     let took = start_time.elapsed();
     if took > timeout + TOLERANCE && !crate::faults::was_suspended(start_time) {
-        violated(format!("{what} took {took:.1?}, which is longer than {timeout:?}"));
+        report_violation(format!("{what} took {took:.1?}, which is longer than {timeout:?}"));
     }
     result
 }

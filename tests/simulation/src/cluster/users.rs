@@ -34,7 +34,7 @@ impl Cluster {
         };
         let (revision, number) = self.propose(member, issue).await?;
         // The member responds only after it has stored the new token itself.
-        self.learned(member, number, ttl);
+        self.store_token(member, number, ttl);
         Ok((revision, users::token(number)))
     }
 
@@ -45,10 +45,10 @@ impl Cluster {
         while let Some(end) = self.isolated_until(member) {
             sleep_until(end).await;
         }
-        self.learned(member, token, ttl);
+        self.store_token(member, token, ttl);
     }
 
-    fn learned(&self, member: usize, token: u64, ttl: Duration) {
+    fn store_token(&self, member: usize, token: u64, ttl: Duration) {
         let Member { state, learned, .. } = &self.0.members[member];
         locked(state).tokens.learn(token, Instant::now() + ttl);
         learned.send_modify(|newest| *newest = token.max(*newest));

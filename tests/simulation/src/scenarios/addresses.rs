@@ -1,5 +1,6 @@
 //! Addresses that do not always reach a working member of our cluster: a load balancer with a member that fails, a
-//! learner or a stray cluster behind it, and a named member that comes back as its own cluster.
+//! learner or a stray cluster behind it, and a named member that comes back as its own cluster. A stray cluster is a
+//! working etcd with another cluster id.
 
 use std::time::Duration;
 
@@ -11,7 +12,7 @@ use crate::balancer::Backend;
 use crate::checks::leftovers;
 use crate::cluster::{Cluster, Settings};
 use crate::store::Store;
-use crate::world::{World, violated};
+use crate::world::{World, report_violation};
 use crate::{random, trace};
 
 const CLIENTS: [&str; 2] = ["balanced", "named"];
@@ -69,13 +70,13 @@ pub(super) async fn run(world: World) {
         sleep(duration).await;
         for (name, lease, instance, lock, _) in &held {
             if !lock.is_held() || instance.lease_id() != *lease {
-                violated(format!(
+                report_violation(format!(
                     "the client {name} has lost its lock or its instance, although two members were healthy"
                 ));
             }
         }
         if stray.store(|store| store.revision() > STRAY_REVISIONS || Store::lease_ids(store).count() > 0) {
-            violated("a client has written to the stray cluster".to_owned());
+            report_violation("a client has written to the stray cluster".to_owned());
         }
     }
     running.shutdown().await;
@@ -126,7 +127,7 @@ async fn follow(world: World, client: Client, name: &'static str) {
             }
         };
         if timeout(MAX_WATCH_DELAY, reported).await.is_err() {
-            violated(format!(
+            report_violation(format!(
                 "the watch of {name} reports no change for {MAX_WATCH_DELAY:?}, although two members are healthy"
             ));
         }
@@ -135,6 +136,6 @@ async fn follow(world: World, client: Client, name: &'static str) {
 
 fn check_revision(name: &str, revision: i64) {
     if revision >= STRAY_REVISIONS {
-        violated(format!("the client {name} has returned an answer of the stray cluster"));
+        report_violation(format!("the client {name} has returned an answer of the stray cluster"));
     }
 }

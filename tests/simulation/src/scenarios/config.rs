@@ -9,7 +9,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use crate::checks::leftovers;
 use crate::checks::timeouts::within;
-use crate::world::{World, violated};
+use crate::world::{World, report_violation};
 use crate::{faults, random, trace};
 
 const NAME: &str = "app";
@@ -20,14 +20,14 @@ pub(super) async fn run(world: World) {
     let clients: Vec<_> = (0..random::number(2..4)).map(|number| format!("client{number}")).collect();
     // Some documents need several pages, or more conditions than a transaction may have.
     let values = if random::happens(0.03) { 1100 } else { random::millis(1..130).as_millis() as usize };
-    let faulty = random::millis(5_000..40_000);
+    let fault_duration = random::millis(5_000..40_000);
     let mut running = JoinSet::new();
     for name in &clients {
-        let end = Instant::now() + faulty;
+        let end = Instant::now() + fault_duration;
         running.spawn(world.process(name).run(save(world.clone(), name.clone(), values, end)));
         running.spawn(world.process(name).run(read(world.clone(), name.clone(), values, end)));
     }
-    faults::inject(&world, &clients, faulty).await;
+    faults::inject(&world, &clients, fault_duration).await;
     running.join_all().await;
     sleep(Duration::from_secs(13)).await;
     world.cluster.delete_all();
@@ -44,7 +44,7 @@ fn number_of(name: &str, document: &Document, values: usize) -> i64 {
     let found: Vec<_> = document.nested().values().collect();
     let Some(Value::Int(number)) = found.first() else { return 0 };
     if found.len() != values || found.iter().any(|value| **value != Value::Int(*number)) {
-        violated(format!("{name} got {} of {values} values, not all of one document", found.len()));
+        report_violation(format!("{name} got {} of {values} values, not all of one document", found.len()));
     }
     *number
 }
@@ -68,7 +68,7 @@ async fn save(world: World, name: String, values: usize, end: Instant) {
             Ok(saved) => {
                 trace!("{name} saves {} at {saved}, after {revision}", number + 1);
                 if world.cluster.changed_between("/go-core/config/", revision, saved) {
-                    violated(format!("{name} saved at {saved} over a document that was newer than {revision}"));
+                    report_violation(format!("{name} saved at {saved} over a document that was newer than {revision}"));
                 }
             }
             Err(error) => trace!("{name}: {error}"),
@@ -86,7 +86,7 @@ async fn read(world: World, name: String, values: usize, end: Instant) {
             Ok(change) => {
                 let number = change.document.map_or(newest, |document| number_of(&name, &document, values));
                 if number < newest {
-                    violated(format!("{name} received the document {number} after {newest}"));
+                    report_violation(format!("{name} received the document {number} after {newest}"));
                 }
                 newest = number;
             }

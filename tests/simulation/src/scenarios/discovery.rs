@@ -10,9 +10,9 @@ use tokio::time::{Instant, sleep};
 
 use crate::checks::history::History;
 use crate::checks::leftovers;
-use crate::checks::staleness::{Staleness, UNNOTICED};
+use crate::checks::staleness::{Staleness, MAX_UNNOTICED_DELAY};
 use crate::network::Direction;
-use crate::world::{World, violated};
+use crate::world::{World, report_violation};
 use crate::{faults, random, trace};
 
 const NAME: &str = "billing";
@@ -20,7 +20,7 @@ const PREFIX: &str = "/go-core/services/billing/";
 const TTL: Duration = Duration::from_secs(10);
 /// How long clients may need to catch up after the faults: the longest fault, the longest backoff, and time to read and
 /// write everything.
-const SETTLED: Duration = Duration::from_secs(60);
+const SETTLE_TIME: Duration = Duration::from_secs(60);
 
 /// The address of each instance, by its id.
 type Addresses = BTreeMap<String, String>;
@@ -28,8 +28,8 @@ type Addresses = BTreeMap<String, String>;
 pub(super) async fn run(world: World) {
     let history = History::new(&world);
     let clients = ["server", "caller0", "caller1"].map(str::to_owned);
-    let faulty = random::millis(10_000..60_000);
-    let (faults_end, end) = (Instant::now() + faulty, Instant::now() + faulty + SETTLED);
+    let fault_duration = random::millis(10_000..60_000);
+    let (faults_end, end) = (Instant::now() + fault_duration, Instant::now() + fault_duration + SETTLE_TIME);
     let server = world.client("server").await;
     let mut calling = JoinSet::new();
     for name in &clients[1..] {
@@ -42,15 +42,15 @@ pub(super) async fn run(world: World) {
             world.cluster.compact().await;
         }
     };
-    let (registrations, (), ()) = tokio::join!(serving, compacting, faults::inject(&world, &clients, faulty));
+    let (registrations, (), ()) = tokio::join!(serving, compacting, faults::inject(&world, &clients, fault_duration));
     let lists = calling.join_all().await;
     let wanted = addresses(registrations.values().map(Registration::info));
     let stored = stored(&history, i64::MAX);
     if stored != wanted {
-        violated(format!("the instances {wanted:?} are registered, but etcd has {stored:?}"));
+        report_violation(format!("the instances {wanted:?} are registered, but etcd has {stored:?}"));
     }
     if let Some(list) = lists.iter().flatten().find(|list| **list != stored) {
-        violated(format!("a caller ends with the instances {list:?}, but etcd has {stored:?}"));
+        report_violation(format!("a caller ends with the instances {list:?}, but etcd has {stored:?}"));
     }
     drop(registrations);
     take_over(&world, &server, &history).await;
@@ -116,7 +116,7 @@ async fn take_over(world: &World, server: &Client, history: &History) {
     sleep(TTL).await;
     let stored = stored(history, i64::MAX).remove("shared");
     if stored.as_deref() != Some("second") {
-        violated(format!("the newer registration of an id has the address \"second\", but etcd has {stored:?}"));
+        report_violation(format!("the newer registration of an id has the address \"second\", but etcd has {stored:?}"));
     }
     successor.close().await.expect("etcd is healthy");
 }
@@ -126,7 +126,7 @@ async fn call(world: World, name: String, history: History, end: Instant) -> [Ad
     let client = world.client(&name).await;
     let view = client.service_view(NAME).expect("the client is open");
     let mut watch = client.watch_service(NAME).expect("the client is open");
-    let (mut staleness, mut watched) = (Staleness::new(&name, PREFIX, &history, UNNOTICED), Addresses::new());
+    let (mut staleness, mut watched) = (Staleness::new(&name, PREFIX, &history, MAX_UNNOTICED_DELAY), Addresses::new());
     let mut checked = 0;
     while Instant::now() < end {
         tokio::select! {
@@ -142,7 +142,7 @@ async fn call(world: World, name: String, history: History, end: Instant) -> [Ad
         if std::mem::replace(&mut checked, revision) != revision {
             let (shown, stored) = (addresses(view.instances()), stored(&history, revision));
             if shown != stored {
-                violated(format!("the view of {name} shows {shown:?} at revision {revision}, but etcd had {stored:?}"));
+                report_violation(format!("the view of {name} shows {shown:?} at revision {revision}, but etcd had {stored:?}"));
             }
         }
     }

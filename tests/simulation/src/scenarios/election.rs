@@ -9,7 +9,7 @@ use tokio::time::{Instant, sleep, sleep_until, timeout};
 use crate::checks::exclusion::Exclusion;
 use crate::checks::leftovers;
 use crate::checks::timeouts::within;
-use crate::world::{World, violated};
+use crate::world::{World, report_violation};
 use crate::{faults, random, trace};
 
 const KEY: &str = "chair";
@@ -20,8 +20,8 @@ pub(super) async fn run(world: World) {
     let exclusion = Exclusion::new(&world);
     let clients: Vec<_> = (0..random::number(2..4)).map(|number| format!("client{number}")).collect();
     let ttl = Duration::from_secs(random::number(2..11) as u64);
-    let faulty = random::millis(5_000..60_000);
-    let end = Instant::now() + faulty;
+    let fault_duration = random::millis(5_000..60_000);
+    let end = Instant::now() + fault_duration;
     let mut running = JoinSet::new();
     for name in &clients {
         let campaigning = campaign(world.clone(), name.clone(), exclusion.clone(), ttl, end);
@@ -29,7 +29,7 @@ pub(super) async fn run(world: World) {
     }
     let observing = observe(world.clone(), clients[0].clone(), end + Duration::from_secs(60));
     let observer = tokio::spawn(world.process(&clients[0]).run(observing));
-    faults::inject(&world, &clients, faulty).await;
+    faults::inject(&world, &clients, fault_duration).await;
     running.join_all().await;
     observer.await.expect("a panic ends the run");
     leftovers::assert_none_after_ttl(&world).await;
@@ -49,13 +49,13 @@ async fn campaign(world: World, name: String, exclusion: Exclusion, ttl: Duratio
             Err(_) => continue,
         };
         trace!("{name} leads ({})", leadership.token());
-        exclusion.owns(&name, &leadership);
+        exclusion.record_owner(&name, &leadership);
         for number in 0..random::number(1..4) {
             tokio::select! {
                 () = leadership.lost() => break,
                 () = sleep(random::millis(1..5000)) => {}
             }
-            exclusion.acts(&*leadership);
+            exclusion.check_action(&*leadership);
             let proclaimed =
                 within(REQUEST_TIMEOUT, "proclaim", leadership.proclaim(&format!("{name} {number}"))).await;
             trace!("{name} proclaims: {proclaimed:?}");
@@ -86,7 +86,7 @@ async fn observe(world: World, name: String, end: Instant) {
                     (leader.token, number)
                 });
                 if seen < newest {
-                    violated(format!("the observer saw the leader {seen:?} after {newest:?}"));
+                    report_violation(format!("the observer saw the leader {seen:?} after {newest:?}"));
                 }
                 newest = newest.max(seen);
             }
@@ -94,7 +94,7 @@ async fn observe(world: World, name: String, end: Instant) {
         }
     }
     if leads {
-        violated(format!("all candidates have gone, but the observer still sees the leader {newest:?}"));
+        report_violation(format!("all candidates have gone, but the observer still sees the leader {newest:?}"));
     }
     client.close().await.ok();
 }

@@ -9,7 +9,7 @@ use tokio::time::{Instant, sleep, timeout};
 use crate::checks::exclusion::Exclusion;
 use crate::checks::leftovers;
 use crate::checks::timeouts::within;
-use crate::world::{World, violated};
+use crate::world::{World, report_violation};
 use crate::{machine, random, trace};
 
 const TTL: Duration = Duration::from_secs(3);
@@ -33,14 +33,14 @@ pub(super) async fn run(world: World) {
 
     trace!("alice owns x, bob and carol wait, and bob gives up");
     let owned = Arc::new(lock(alice, "x").await);
-    exclusion.owns("alice", &owned);
+    exclusion.record_owner("alice", &owned);
     let second = tokio::spawn(timeout(MAX_DELAY, wait(bob, "x")));
     sleep(MAX_DELAY / 4).await;
     let third = tokio::spawn(wait(carol, "x"));
     second.await.expect("no panic").expect_err("alice owns it");
     sleep(MAX_DELAY).await;
     if third.is_finished() {
-        violated("carol owns x, because bob, who was before her, has given up".to_owned());
+        report_violation("carol owns x, because bob, who was before her, has given up".to_owned());
     }
     trace!("alice releases it");
     let since = Instant::now();
@@ -49,9 +49,9 @@ pub(super) async fn run(world: World) {
     }
     drop(owned);
     let owned = Arc::new(third.await.expect("no panic"));
-    exclusion.owns("carol", &owned);
+    exclusion.record_owner("carol", &owned);
     if since.elapsed() > MAX_DELAY {
-        violated(format!("carol waits for {:.1?} after the release", since.elapsed()));
+        report_violation(format!("carol waits for {:.1?} after the release", since.elapsed()));
     }
 
     trace!("bob takes over from alice while he enters the queue");
@@ -61,7 +61,7 @@ pub(super) async fn run(world: World) {
         sleep(random::millis(1..8)).await;
         drop(owned);
         if next.await.expect("no panic").is_err() {
-            violated("alice has released w, but bob does not get it".to_owned());
+            report_violation("alice has released w, but bob does not get it".to_owned());
         }
     }
 
@@ -72,19 +72,19 @@ pub(super) async fn run(world: World) {
     delete_as_operator(&world, &owned);
     let put = owned.put("y", "must not be written").await;
     if !put.as_ref().is_err_and(|error| error.kind() == ErrorKind::Lost) {
-        violated(format!("carol writes as the owner, although she has lost the lock: {put:?}"));
+        report_violation(format!("carol writes as the owner, although she has lost the lock: {put:?}"));
     }
     let other = Arc::new(lock(alice, "z").await);
     sleep(MAX_DELAY).await;
     delete_as_operator(&world, &other);
     if timeout(2 * MAX_DELAY, other.lost()).await.is_err() {
-        violated("the key of a lock was deleted by an operator, and its owner does not know".to_owned());
+        report_violation("the key of a lock was deleted by an operator, and its owner does not know".to_owned());
     }
     trace!("it took {:.1?}", since.elapsed());
 
     sleep(4 * TTL).await;
     if !of_alice.is_held() {
-        violated(format!("a lock was lost, but nothing was wrong: {:?}", of_alice.loss_reason()));
+        report_violation(format!("a lock was lost, but nothing was wrong: {:?}", of_alice.loss_reason()));
     }
     for (client, _) in &clients {
         within(MAX_DELAY, "close", client.close()).await.expect("etcd is healthy");

@@ -12,7 +12,7 @@ use tokio::time::{Instant, sleep};
 
 use crate::checks::leftovers;
 use crate::checks::timeouts::within;
-use crate::world::{World, violated};
+use crate::world::{World, report_violation};
 use crate::{faults, random, trace};
 
 const CONFIG: &str = "/go-core/config/app/";
@@ -41,13 +41,13 @@ pub(super) async fn run(world: World) {
     // Some documents are so large that their copy for the history is written in a separate request before the save.
     let (values, padding) =
         if random::happens(0.05) { (2, 140_000) } else { (random::millis(1..120).as_millis() as usize, 0) };
-    let faulty = random::millis(5_000..if padding > 0 { 12_000 } else { 40_000 });
+    let fault_duration = random::millis(5_000..if padding > 0 { 12_000 } else { 40_000 });
     let mut running = JoinSet::new();
     for name in &clients {
-        let saving = save(world.clone(), name.clone(), (values, padding), Instant::now() + faulty);
+        let saving = save(world.clone(), name.clone(), (values, padding), Instant::now() + fault_duration);
         running.spawn(world.process(name).run(saving));
     }
-    faults::inject(&world, &clients, faulty).await;
+    faults::inject(&world, &clients, fault_duration).await;
     let confirmed = running.join_all().await.concat();
     sleep(Duration::from_secs(13)).await;
     let changes = changes.lock().expect("no panic").clone();
@@ -87,14 +87,14 @@ async fn save(world: World, name: String, (values, padding): (usize, usize), end
 /// which may have changed nothing.
 async fn record(source: &EtcdSource, document: &Document) -> Result<Option<i64>> {
     // A pause between two attempts may end after the timeout.
-    let limit = TIMEOUT + Duration::from_secs(1);
+    let call_timeout = TIMEOUT + Duration::from_secs(1);
     if random::happens(0.2) {
-        within(limit, "rollback", source.rollback(None)).await.map(|_| None)
+        within(call_timeout, "rollback", source.rollback(None)).await.map(|_| None)
     } else if random::happens(0.5) {
-        within(limit, "save", source.save(document)).await.map(Some)
+        within(call_timeout, "save", source.save(document)).await.map(Some)
     } else {
         let revision = source.load().await?.revision();
-        within(limit, "save_if", source.save_if(document, revision)).await.map(Some)
+        within(call_timeout, "save_if", source.save_if(document, revision)).await.map(Some)
     }
 }
 
@@ -119,35 +119,35 @@ fn check(changes: &Changes, confirmed: &[(i64, String)]) {
             let entry: serde_json::Value = serde_json::from_str(entry).expect("JSON");
             newest += 1;
             if version.parse() != Ok(newest) {
-                violated(format!("revision {revision} records version {version} in place of {newest}"));
+                report_violation(format!("revision {revision} records version {version} in place of {newest}"));
             }
             let is_own = entry.get("others_revision").is_none();
             if is_own && (has_own || recorded != before || !messages.insert(entry["message"].to_string())) {
-                violated(format!("version {newest} repeats a save, or the state before it was not recorded"));
+                report_violation(format!("version {newest} repeats a save, or the state before it was not recorded"));
             }
             let parts = format!("{HISTORY}doc/{version}/{}/", entry["digest"].as_str().unwrap_or_default());
             let copy: String = below(&keys, &parts).map(|(_, part)| part).collect();
             if copy == recorded || copy != *if is_own { &after } else { &before } {
-                violated(format!("the copy of version {newest} is not the new state of revision {revision}"));
+                report_violation(format!("the copy of version {newest} is not the new state of revision {revision}"));
             }
             (recorded, has_own) = (copy, is_own);
             saves.extend(entry["message"].as_str().map(|message| (*revision, message.to_owned())));
         }
         if after != before && !has_own && !after.contains(PLAIN) {
-            violated(format!("the recording save at revision {revision} has no entry"));
+            report_violation(format!("the recording save at revision {revision} has no entry"));
         }
         let kept: Vec<i64> = below(&keys, &log).filter_map(|(version, _)| version.parse().ok()).collect();
         if !kept.iter().copied().eq((newest - MAX_VERSIONS as i64).max(0) + 1..=newest) {
-            violated(format!("at revision {revision} the versions are {kept:?}, and the newest is {newest}"));
+            report_violation(format!("at revision {revision} the versions are {kept:?}, and the newest is {newest}"));
         }
         let copies = format!("{HISTORY}doc/");
         let copies: BTreeSet<_> = below(&keys, &copies).filter_map(|(key, _)| Some(key.rsplit_once('/')?.0)).collect();
         if !entries.is_empty() && copies.len() != kept.len() {
-            violated(format!("at revision {revision} the versions {kept:?} have the copies {copies:?}"));
+            report_violation(format!("at revision {revision} the versions {kept:?} have the copies {copies:?}"));
         }
     }
     if let Some((revision, message)) = confirmed.iter().find(|save| !saves.contains(save)) {
-        violated(format!("{message} was saved at revision {revision}, which has no such entry"));
+        report_violation(format!("{message} was saved at revision {revision}, which has no such entry"));
     }
 }
 

@@ -41,13 +41,13 @@ async fn work(worker: Worker, periods: Periods) {
 async fn perform(run: Arc<Run>, is_retried: bool, worker: &Worker, periods: &Periods) {
     let Worker { name, exclusion, .. } = worker;
     trace!("{name} starts {} for {:?}", run.key(), run.due());
-    exclusion.owns(name, &run);
-    periods.starts(name, &run, is_retried);
+    exclusion.record_owner(name, &run);
+    periods.record_start(name, &run, is_retried);
     tokio::select! {
         () = run.lost() => {}
         () = sleep(random::millis(1..2 * PERIOD)) => {}
     }
-    exclusion.acts(&*run);
+    exclusion.check_action(&*run);
     match random::number(0..5) {
         0 => trace!("{name} drops its run"),
         1 => {
@@ -55,7 +55,7 @@ async fn perform(run: Arc<Run>, is_retried: bool, worker: &Worker, periods: &Per
             trace!("{name} fails: {failed:?}");
         }
         _ => match within(2 * REQUEST_TIMEOUT, "finish", run.finish()).await {
-            Ok(()) => periods.succeeded(name, &run),
+            Ok(()) => periods.record_success(name, &run),
             Err(error) => trace!("{name}: {error}"),
         },
     }

@@ -9,7 +9,7 @@ use tokio::time::{Instant, sleep, sleep_until, timeout};
 use crate::checks::exclusion::Exclusion;
 use crate::checks::leftovers;
 use crate::network::Direction;
-use crate::world::{World, violated};
+use crate::world::{World, report_violation};
 use crate::{random, trace};
 
 const TTL: Duration = Duration::from_secs(10);
@@ -43,7 +43,7 @@ pub(super) async fn run(world: World) {
             Ok(Ok(lock)) => {
                 trace!("alice owns x ({})", lock.token());
                 let lock = Arc::new(lock);
-                exclusion.owns("alice", &lock);
+                exclusion.record_owner("alice", &lock);
                 sleep(std::mem::replace(&mut hold, random::millis(500..8000))).await;
             }
             failed => trace!("alice does not get x: {failed:?}"),
@@ -54,7 +54,7 @@ pub(super) async fn run(world: World) {
     sleep(TTL / 2).await;
     let locked = timeout(Duration::from_secs(1), bob.lock("x", TTL)).await;
     if other.is_held() && !locked.as_ref().is_ok_and(Result::is_ok) {
-        violated(format!("only bob wants x, but he does not get it: {locked:?}"));
+        report_violation(format!("only bob wants x, but he does not get it: {locked:?}"));
     }
     drop((other, locked));
     let _ = tokio::join!(alice.close(), bob.close());
@@ -72,6 +72,6 @@ async fn proclaim(leadership: Leadership, end: Instant) {
     if let Ok(Some(leader)) = leadership.leader().await
         && leader.identity != LAST.to_string()
     {
-        violated(format!("alice has proclaimed {LAST}, but later she is {} again", leader.identity));
+        report_violation(format!("alice has proclaimed {LAST}, but later she is {} again", leader.identity));
     }
 }

@@ -10,7 +10,7 @@ use tokio::time::{Instant, sleep, timeout};
 use crate::checks::exclusion::{Exclusion, Sharing};
 use crate::checks::leftovers;
 use crate::checks::timeouts::within;
-use crate::world::{World, violated};
+use crate::world::{World, report_violation};
 use crate::{faults, random, trace};
 
 /// How long a request may take, by default.
@@ -46,15 +46,15 @@ where
     let exclusion = Exclusion::new(world);
     let clients: Vec<_> = (0..random::number(1..4)).map(|number| format!("client{number}")).collect();
     let ttl = Duration::from_secs(random::number(2..11) as u64);
-    let faulty = random::millis(5_000..60_000);
+    let fault_duration = random::millis(5_000..60_000);
     trace!("{} clients want locks with a TTL of {ttl:?}", clients.len());
     let mut running = JoinSet::new();
     for name in &clients {
         let competing =
-            compete(world.clone(), name.clone(), exclusion.clone(), ttl, Instant::now() + faulty, work.clone());
+            compete(world.clone(), name.clone(), exclusion.clone(), ttl, Instant::now() + fault_duration, work.clone());
         running.spawn(world.process(name).run(competing));
     }
-    faults::inject(world, &clients, faulty).await;
+    faults::inject(world, &clients, fault_duration).await;
     while let Some(ended) = running.join_next().await {
         ended.expect("a panic ends the run");
     }
@@ -63,7 +63,7 @@ where
     let last = world.client("last").await;
     for key in ["a", "b"] {
         if timeout(2 * ttl + REQUEST_TIMEOUT, last.lock(key, ttl)).await.is_err() {
-            violated(format!("the lock {key} has no owner, but cannot be acquired"));
+            report_violation(format!("the lock {key} has no owner, but cannot be acquired"));
         }
     }
     last.kv().delete(Range::prefix(last.key([".gocore", "jobs"]))).await.expect("etcd is healthy");
@@ -142,12 +142,12 @@ pub(super) async fn acquire(worker: &Worker, key: &str, options: LockOptions) ->
 pub(super) async fn hold(lock: Arc<Lock>, sharing: Sharing, worker: &Worker) {
     let Worker { name, exclusion, ttl, .. } = worker;
     trace!("{name} owns {} ({})", lock.key(), lock.token());
-    exclusion.shares(name, &lock, sharing);
+    exclusion.record_holder(name, &lock, sharing);
     tokio::select! {
         () = lock.lost() => trace!("{name} has lost {}: {:?}", lock.key(), lock.loss_reason()),
         () = sleep(random::millis(1..2 * ttl.as_millis() as u64)) => {}
     }
-    exclusion.acts(&*lock);
+    exclusion.check_action(&*lock);
     if random::happens(0.2) {
         trace!("{name} drops {}", lock.key());
         return;

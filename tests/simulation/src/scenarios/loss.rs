@@ -9,7 +9,7 @@ use tokio::time::sleep;
 use crate::checks::exclusion::Exclusion;
 use crate::checks::leftovers;
 use crate::faults::suspend;
-use crate::world::{World, violated};
+use crate::world::{World, report_violation};
 use crate::{random, trace};
 
 /// The lock must be lost before etcd gives it to the other client, however late the last renewals were answered.
@@ -18,7 +18,7 @@ pub(super) async fn run(world: World) {
     let ttl = Duration::from_secs(random::number(2..11) as u64);
     let (alice, bob) = (world.client("alice").await, world.client("bob").await);
     let owned = Arc::new(alice.lock("x", ttl).await.expect("etcd is healthy"));
-    exclusion.owns("alice", &owned);
+    exclusion.record_owner("alice", &owned);
     let waits = tokio::spawn(async move {
         loop {
             // The call fails if bob was suspended too and has lost his place in the queue.
@@ -51,13 +51,13 @@ pub(super) async fn run(world: World) {
         }
         // No other task has run since the outage, so `is_held` must detect the loss from the clock alone.
         if owned.is_held() {
-            violated("alice did not run for longer than the TTL, and still believes that she owns x".to_owned());
+            report_violation("alice did not run for longer than the TTL, and still believes that she owns x".to_owned());
         }
         sleep(Duration::from_millis(50)).await;
         busy.abort();
     }
     let (next, bob) = waits.await.expect("no panic");
-    exclusion.owns("bob", &Arc::new(next));
+    exclusion.record_owner("bob", &Arc::new(next));
     drop(owned);
     sleep(ttl).await;
     // Errors only say that etcd was unavailable.
@@ -69,7 +69,7 @@ pub(super) async fn run(world: World) {
 async fn acquire(client: Client, exclusion: Exclusion, ttl: Duration) {
     loop {
         if let Ok(lock) = client.lock("y", ttl).await {
-            exclusion.owns("alice", &Arc::new(lock));
+            exclusion.record_owner("alice", &Arc::new(lock));
         }
     }
 }

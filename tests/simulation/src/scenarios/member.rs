@@ -9,7 +9,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use crate::checks::leftovers;
 use crate::network::Direction;
-use crate::world::{World, violated};
+use crate::world::{World, report_violation};
 use crate::{random, trace};
 
 /// How soon a client leaves a member that does not answer its requests.
@@ -60,7 +60,7 @@ pub(super) async fn run(world: World) {
         sleep(duration).await;
     }
     if !lock.is_held() {
-        violated(format!("a lock was lost, although two members were healthy: {:?}", lock.loss_reason()));
+        report_violation(format!("a lock was lost, although two members were healthy: {:?}", lock.loss_reason()));
     }
     running.shutdown().await;
     drop(lock);
@@ -79,7 +79,7 @@ async fn call(client: Client, settled: watch::Receiver<Instant>) {
         calls.spawn(async move {
             let start_time = Instant::now();
             if let Err(error) = kv.get("k").await {
-                violated(format!("a read failed, although two members were healthy: {error}"));
+                report_violation(format!("a read failed, although two members were healthy: {error}"));
             }
             let read = start_time.elapsed();
             let written = kv.put("k", "v").await;
@@ -88,10 +88,10 @@ async fn call(client: Client, settled: watch::Receiver<Instant>) {
                 return;
             }
             if let Err(error) = written {
-                violated(format!("a write failed, long after the member: {error}"));
+                report_violation(format!("a write failed, long after the member: {error}"));
             }
             if all > MAX_LATENCY {
-                violated(format!(
+                report_violation(format!(
                     "a read took {read:.1?} and a write {:.1?}, long after the member failed",
                     all - read
                 ));
@@ -102,8 +102,8 @@ async fn call(client: Client, settled: watch::Receiver<Instant>) {
     }
 }
 
-/// Changes a key again and again. The client's watch must report each change within `limit`.
-async fn follow(world: World, client: Client, name: &'static str, limit: Duration) {
+/// Changes a key again and again. The client's watch must report each change within `max_delay`.
+async fn follow(world: World, client: Client, name: &'static str, max_delay: Duration) {
     let prefix = format!("{name}/");
     let mut watch = client.kv().watch(Range::prefix(prefix.as_str())).expect("the client is open");
     loop {
@@ -122,9 +122,9 @@ async fn follow(world: World, client: Client, name: &'static str, limit: Duratio
                 }
             }
         };
-        if timeout(limit, reported).await.is_err() {
-            violated(format!(
-                "the client that {name} receives no change for {limit:.1?}, although two members are healthy"
+        if timeout(max_delay, reported).await.is_err() {
+            report_violation(format!(
+                "the client that {name} receives no change for {max_delay:.1?}, although two members are healthy"
             ));
         }
         trace!("{name}: received after {:.1?}", since.elapsed());

@@ -5,9 +5,9 @@ use std::time::Duration;
 use gocore_etcd_core::{ErrorKind, Range, WatchUpdate};
 use tokio::time::sleep;
 
-use crate::checks::history::{History, Watched};
+use crate::checks::history::{History, WatchCheck};
 use crate::checks::leftovers;
-use crate::world::{World, violated};
+use crate::world::{World, report_violation};
 use crate::{random, trace};
 
 const PREFIX: &str = "/go-core/config/app/";
@@ -36,7 +36,7 @@ pub(super) async fn run(world: World) {
         let mut watch = client.kv().watch(Range::prefix(PREFIX)).expect("the client is open");
         let snapshot = watch.next().await.expect("etcd is healthy");
         assert!(matches!(snapshot, WatchUpdate::Snapshot { .. }), "{snapshot:?}");
-        Watched::new("the watch", PREFIX, &history).update(snapshot);
+        WatchCheck::new("the watch", PREFIX, &history).update(snapshot);
         drop(watch);
         match client.config_source("app").expect("the client is open").load().await {
             Ok(document) => {
@@ -47,11 +47,11 @@ pub(super) async fn run(world: World) {
                     )
                 });
                 if history.state(PREFIX, document.revision()) != read.collect() {
-                    violated(format!("a document was loaded that etcd never had, at {}", document.revision()));
+                    report_violation(format!("a document was loaded that etcd never had, at {}", document.revision()));
                 }
             }
             Err(error) if error.kind() == ErrorKind::Compacted => trace!("{error}"),
-            Err(error) => violated(format!("etcd is healthy, but a load fails: {error}")),
+            Err(error) => report_violation(format!("etcd is healthy, but a load fails: {error}")),
         }
     };
     tokio::select! {

@@ -7,7 +7,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::checks::leftovers;
-use crate::world::{World, violated};
+use crate::world::{World, report_violation};
 use crate::{log, random, trace};
 
 const NAME: &str = "billing";
@@ -52,8 +52,8 @@ pub(super) async fn run(world: World) {
     sleep(outage).await;
     world.cluster.slow(random::millis(1..20), Duration::from_secs(30));
     let (before, since) = (log::requests(), Instant::now());
-    // The limit allows for the election of a new leader, the client's longest backoff, and the writes themselves.
-    let limit = Duration::from_secs(20) + Duration::from_millis(20) * 4 * instances as u32;
+    // This allows for the election of a new leader, the client's longest backoff, and the writes themselves.
+    let max_delay = Duration::from_secs(20) + Duration::from_millis(20) * 4 * instances as u32;
     let all_back = async {
         while world.cluster.count("/go-core/services/") < instances || view.instances().len() < instances {
             sleep(Duration::from_millis(50)).await;
@@ -61,17 +61,17 @@ pub(super) async fn run(world: World) {
     };
     // Leases that outlive the outage expire later if they are not renewed.
     sleep(2 * ttl).await;
-    if timeout(limit, all_back).await.is_err() {
+    if timeout(max_delay, all_back).await.is_err() {
         let registered = world.cluster.count("/go-core/services/");
-        violated(format!(
-            "{registered} of {instances} instances are back {limit:.1?} after an outage, the view has {}",
+        report_violation(format!(
+            "{registered} of {instances} instances are back {max_delay:.1?} after an outage, the view has {}",
             view.instances().len()
         ));
     }
     let requests = log::requests() - before;
     trace!("all are back after {:.1?} and {requests} requests", since.elapsed());
     if requests > REQUESTS_TO_REGISTER * instances as u64 + OTHER_REQUESTS {
-        violated(format!("{instances} instances needed {requests} requests to register again"));
+        report_violation(format!("{instances} instances needed {requests} requests to register again"));
     }
     let before = log::requests();
     drop(registrations);
@@ -79,7 +79,7 @@ pub(super) async fn run(world: World) {
     sleep(Duration::from_secs(30)).await;
     let requests = log::requests() - before;
     if requests > REQUESTS_TO_DEREGISTER * instances as u64 + OTHER_REQUESTS {
-        violated(format!("{instances} instances needed {requests} requests to deregister"));
+        report_violation(format!("{instances} instances needed {requests} requests to deregister"));
     }
     take_locks(&world, &client, instances).await;
     client.close().await.expect("etcd is healthy");
@@ -98,10 +98,10 @@ async fn take_locks(world: &World, client: &Client, count: usize) {
     let locks = locking.join_all().await;
     let requests = log::requests() - before;
     if let Some(error) = locks.iter().find_map(|lock| lock.as_ref().err()) {
-        violated(format!("one of {count} locks was not taken in a slow etcd: {error}"));
+        report_violation(format!("one of {count} locks was not taken in a slow etcd: {error}"));
     }
     if requests > REQUESTS_TO_LOCK * count as u64 + OTHER_REQUESTS {
-        violated(format!("{count} locks needed {requests} requests"));
+        report_violation(format!("{count} locks needed {requests} requests"));
     }
     for lock in locks.into_iter().flatten() {
         lock.unlock().await.expect("etcd is slow, but healthy");

@@ -5,20 +5,20 @@ use std::time::Duration;
 use gocore_etcd_core::{Client, Range};
 use tokio::time::{Instant, sleep};
 
-use crate::checks::history::{History, Watched};
+use crate::checks::history::{History, WatchCheck};
 use crate::checks::leftovers;
 use crate::checks::staleness::{Staleness, TRANSIT_TIME};
 use crate::network::Direction;
-use crate::world::{World, violated};
+use crate::world::{World, report_violation};
 use crate::{random, trace};
 
 const PREFIX: &str = "watched/";
 const NO_PINGS: Duration = Duration::from_secs(24 * 3600);
 /// How soon a client that sends nothing is no longer `connected`: `docs/monitoring.md`.
-const DISCONNECTED: Duration = Duration::from_secs(15);
+const MAX_DISCONNECT_DELAY: Duration = Duration::from_secs(15);
 /// How long a client may need to recover: the longest backoff and the timeout of a probe, and the same for a watch
 /// stream.
-const RECOVERED: Duration = Duration::from_secs(20);
+const MAX_RECOVERY_TIME: Duration = Duration::from_secs(20);
 
 /// One client has only a watch, and another one has nothing.
 pub(super) async fn run(world: World) {
@@ -27,7 +27,7 @@ pub(super) async fn run(world: World) {
     let (watcher, idle) =
         (connect("watcher").await.expect("etcd is healthy"), connect("idle").await.expect("etcd is healthy"));
     let mut watch = watcher.kv().watch(Range::prefix(PREFIX)).expect("the client is open");
-    let mut watched = Watched::new("the watch", PREFIX, &history);
+    let mut watched = WatchCheck::new("the watch", PREFIX, &history);
     let mut staleness = Staleness::new("the watch", PREFIX, &history, TRANSIT_TIME);
     let watching = async {
         loop {
@@ -45,13 +45,13 @@ pub(super) async fn run(world: World) {
             let is_total = silence(&world, duration);
             sleep(random::millis(1..2000)).await;
             world.cluster.change(PREFIX, random::number(0..3), false);
-            if is_total && duration > DISCONNECTED {
-                sleep(DISCONNECTED - since.elapsed()).await;
+            if is_total && duration > MAX_DISCONNECT_DELAY {
+                sleep(MAX_DISCONNECT_DELAY - since.elapsed()).await;
                 if idle.status().connected || watcher.status().connected {
-                    violated(format!("a client is connected, but etcd has been silent for {DISCONNECTED:?}"));
+                    report_violation(format!("a client is connected, but etcd has been silent for {MAX_DISCONNECT_DELAY:?}"));
                 }
             }
-            sleep(duration + RECOVERED - since.elapsed()).await;
+            sleep(duration + MAX_RECOVERY_TIME - since.elapsed()).await;
         }
         assert_no_failure(&[&watcher, &idle], Duration::from_secs(1)).await;
     };
@@ -64,7 +64,7 @@ pub(super) async fn run(world: World) {
     for client in [watcher, idle] {
         client.close().await.expect("etcd is healthy");
         if client.status().connected {
-            violated("a client is connected after it was closed".to_owned());
+            report_violation("a client is connected after it was closed".to_owned());
         }
     }
     world.cluster.delete_all();
@@ -92,7 +92,7 @@ async fn assert_no_failure(clients: &[&Client], duration: Duration) {
         sleep(TRANSIT_TIME).await;
         for status in clients.iter().map(|client| client.status()) {
             if !status.connected || status.watches.iter().any(|watch| watch.state != "current") {
-                return violated(format!("etcd is healthy, but the status is {status:?}"));
+                return report_violation(format!("etcd is healthy, but the status is {status:?}"));
             }
         }
     }

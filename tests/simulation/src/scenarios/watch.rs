@@ -6,9 +6,9 @@ use gocore_etcd_core::Range;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until};
 
-use crate::checks::history::{History, Watched};
+use crate::checks::history::{History, WatchCheck};
 use crate::checks::leftovers;
-use crate::checks::staleness::{Staleness, UNNOTICED};
+use crate::checks::staleness::{Staleness, MAX_UNNOTICED_DELAY};
 use crate::world::World;
 use crate::{faults, random, trace};
 
@@ -18,9 +18,9 @@ const PREFIX: &str = "watched/";
 pub(super) async fn run(world: World) {
     let history = History::new(&world);
     let clients: Vec<_> = (0..random::number(1..4)).map(|number| format!("client{number}")).collect();
-    let faulty = random::millis(5_000..60_000);
+    let fault_duration = random::millis(5_000..60_000);
     // The 60 s allow for the longest fault, the longest backoff, and time to read everything.
-    let end = Instant::now() + faulty + Duration::from_secs(60);
+    let end = Instant::now() + fault_duration + Duration::from_secs(60);
     let mut running = JoinSet::new();
     for name in &clients {
         for number in 0..random::number(1..4) {
@@ -30,7 +30,7 @@ pub(super) async fn run(world: World) {
     }
     let writer = world.clone();
     let writing = async {
-        let until = Instant::now() + faulty;
+        let until = Instant::now() + fault_duration;
         while Instant::now() < until {
             sleep(random::millis(1..3000)).await;
             for _ in 0..random::number(1..5) {
@@ -38,7 +38,7 @@ pub(super) async fn run(world: World) {
             }
         }
     };
-    tokio::join!(writing, faults::inject(&world, &clients, faulty));
+    tokio::join!(writing, faults::inject(&world, &clients, fault_duration));
     running.join_all().await;
     world.cluster.delete_all();
     leftovers::assert_none_after_ttl(&world).await;
@@ -48,8 +48,8 @@ async fn observe(world: World, client: String, name: String, history: History, e
     let client = world.client(&client).await;
     sleep(random::millis(1..5000)).await;
     let mut watch = client.kv().watch(Range::prefix(PREFIX)).expect("the client is open");
-    let mut watched = Watched::new(&name, PREFIX, &history);
-    let mut staleness = Staleness::new(&name, PREFIX, &history, UNNOTICED);
+    let mut watched = WatchCheck::new(&name, PREFIX, &history);
+    let mut staleness = Staleness::new(&name, PREFIX, &history, MAX_UNNOTICED_DELAY);
     loop {
         tokio::select! {
             biased;

@@ -82,15 +82,15 @@ impl Store {
         let kvs: Vec<_> = self.within(&compare.key, &compare.range_end, revision).collect();
         match kvs.is_empty() {
             true => {
-                !matches!(compare.target_union, Some(PbTargetUnion::Value(_))) && is(compare, &PbKeyValue::default())
+                !matches!(compare.target_union, Some(PbTargetUnion::Value(_))) && satisfies(compare, &PbKeyValue::default())
             }
-            false => kvs.into_iter().all(|kv| is(compare, kv)),
+            false => kvs.into_iter().all(|kv| satisfies(compare, kv)),
         }
     }
 }
 
 /// Whether one key satisfies the comparison.
-fn is(compare: &PbCompare, kv: &PbKeyValue) -> bool {
+fn satisfies(compare: &PbCompare, kv: &PbKeyValue) -> bool {
     let ordering = match &compare.target_union {
         Some(PbTargetUnion::Version(version)) => kv.version.cmp(version),
         Some(PbTargetUnion::CreateRevision(revision)) => kv.create_revision.cmp(revision),
@@ -119,15 +119,15 @@ fn check_size(request: &PbTxnRequest, limit: usize) -> Result<(), RpcError> {
 }
 
 /// The keys that a branch puts, and the ranges that it deletes.
-type Touched = (BTreeSet<Vec<u8>>, Vec<(Vec<u8>, Vec<u8>)>);
+type WrittenKeys = (BTreeSet<Vec<u8>>, Vec<(Vec<u8>, Vec<u8>)>);
 
 /// Refuses a branch that changes a key twice. The two branches of a nested transaction may change the same key, because
 /// only one of them runs. As in etcd, the puts of a nested transaction are compared with the deletes of the enclosing
 /// branch and of earlier nested transactions.
-fn check_keys(branch: &[PbTxnRequestOp]) -> Result<Touched, RpcError> {
+fn check_keys(branch: &[PbTxnRequestOp]) -> Result<WrittenKeys, RpcError> {
     let is_deleted =
         |deletes: &[(Vec<u8>, Vec<u8>)], key: &[u8]| deletes.iter().any(|(start, end)| contains(start, end, key));
-    let (mut puts, mut deletes): Touched = Default::default();
+    let (mut puts, mut deletes): WrittenKeys = Default::default();
     for operation in branch {
         if let Some(PbTxnOpRequest::RequestDeleteRange(delete)) = &operation.request {
             deletes.push((delete.key.clone(), delete.range_end.clone()));

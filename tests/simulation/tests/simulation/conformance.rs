@@ -9,7 +9,7 @@ use gocore_etcd_simulation::{Settings, conformance};
 
 #[test]
 fn the_model_responds_like_etcd() {
-    let responses = asked(Settings::default(), |world| async move {
+    let responses = collect_responses(Settings::default(), |world| async move {
         let client = world.client("alice").await;
         Box::pin(conformance::responses(client.raw())).await
     });
@@ -20,7 +20,7 @@ fn the_model_responds_like_etcd() {
 fn the_model_responds_like_etcd_with_authentication() {
     let settings =
         Settings { token: Some(Duration::from_secs(1)), permitted_prefix: "/go-core/", ..Settings::default() };
-    let responses = asked(settings, |world| async move {
+    let responses = collect_responses(settings, |world| async move {
         let worker = world.client("alice").await;
         let anonymous = Client::connect(world.config_without_user("nobody").lazy(true)).await.expect("it is lazy");
         Box::pin(conformance::responses_with_auth(worker.raw(), anonymous.raw())).await
@@ -32,11 +32,11 @@ fn the_model_responds_like_etcd_with_authentication() {
     );
 }
 
-/// Runs `ask` in a simulated world, and returns the responses that it has collected.
-fn asked<F: Future<Output = String> + Send + 'static>(settings: Settings, ask: fn(World) -> F) -> String {
+/// Runs `send_requests` in a simulated world, and returns the responses that it has collected.
+fn collect_responses<F: Future<Output = String> + Send + 'static>(settings: Settings, send_requests: fn(World) -> F) -> String {
     let (sender, responses) = mpsc::channel();
     let report = run(&Options::default(), settings, move |world| async move {
-        sender.send(ask(world).await).expect("the test waits");
+        sender.send(send_requests(world).await).expect("the test waits");
     });
     assert_eq!(report.violation, None);
     responses.recv().expect("answers")

@@ -4,7 +4,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use gocore_etcd_simulation::scenarios::{self, FAILED, Scenario};
+use gocore_etcd_simulation::scenarios::{self, REGRESSIONS, Scenario};
 use gocore_etcd_simulation::world::Options;
 
 /// The seed of the first schedule. The same ones run every time, so that a failure belongs to a change of the code.
@@ -35,7 +35,7 @@ fn every_guarantee_holds_in_random_schedules() {
 
 #[test]
 fn every_guarantee_holds_in_schedules_that_once_failed() {
-    for (scenario, seed, why) in FAILED {
+    for (scenario, seed, why) in REGRESSIONS {
         println!("{scenario}, seed {seed}: {why}");
         assert_passes(Scenario::named(scenario).expect("its scenario exists"), *seed);
     }

@@ -7,22 +7,23 @@
 #include <stdexcept>
 #include <thread>
 
-/// Owned by a handler. Counts in `gone` when the handler is destroyed.
-struct Outcome {
-    explicit Outcome(Counter &gone) : gone(gone) {}
-    ~Outcome() { gone.add(); }
-    Counter &gone;
+/// Owned by a handler. Counts in `destroyed` when the handler is destroyed.
+struct DestructionCounter {
+    explicit DestructionCounter(Counter &destroyed) : destroyed(destroyed) {}
+    ~DestructionCounter() { destroyed.add(); }
+    Counter &destroyed;
 };
 
-struct Seen {
-    Counter calls, gone;
+struct LockResult {
+    Counter calls, destroyed;
     std::optional<etcd::Lock> lock;
     etcd::Error error;
 
     /// Returns a handler that can only be moved and that reports its destruction.
     auto handler()
     {
-        return [this, held = std::make_unique<Outcome>(gone)](std::optional<etcd::Lock> taken, etcd::Error why) {
+        return [this, held = std::make_unique<DestructionCounter>(destroyed)](std::optional<etcd::Lock> taken,
+                                                                              etcd::Error why) {
             lock = std::move(taken);
             error = why;
             calls.add();
@@ -31,14 +32,14 @@ struct Seen {
     void until_over()
     {
         calls.until(1);
-        gone.until(1);
+        destroyed.until(1);
         CHECK(lock.has_value() != static_cast<bool>(error));
     }
 };
 
-static void each_end(etcd::Client &client)
+static void test_each_outcome(etcd::Client &client)
 {
-    Seen first, expired, cancelled, late;
+    LockResult first, expired, cancelled, late;
     etcd::LockOptions options;
     client.lock_async("async", options, first.handler());
     first.until_over();
@@ -75,14 +76,14 @@ static void each_end(etcd::Client &client)
 }
 
 /// A refused call has destroyed the handler when it returns, and never calls it.
-static void refused(etcd::Client &client)
+static void test_refused(etcd::Client &client)
 {
-    Seen seen;
+    LockResult seen;
     etcd::LockOptions options;
     etcd::Error error;
     options.ttl = -1s;
     CHECK(!client.lock_async("k", options, seen.handler(), error));
-    CHECK(error.status() == GOCORE_ETCD_STATUS_INVALID_ARGUMENT && seen.gone.count() == 1);
+    CHECK(error.status() == GOCORE_ETCD_STATUS_INVALID_ARGUMENT && seen.destroyed.count() == 1);
     options = {};
     options.timeout = std::chrono::hours(24 * 366);
     CHECK(thrown_by([&] { client.lock_async("k", options, seen.handler()); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
@@ -91,7 +92,7 @@ static void refused(etcd::Client &client)
     CHECK(thrown_by([&] { client.lock_async(" / ", {}, seen.handler()); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
     etcd::Client empty;
     CHECK(thrown_by([&] { empty.lock_async("k", {}, seen.handler()); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
-    CHECK(seen.gone.count() == 5 && seen.calls.count() == 0);
+    CHECK(seen.destroyed.count() == 5 && seen.calls.count() == 0);
 }
 
 static void throw_in_handler(etcd::Client &client, const char *what)
@@ -110,7 +111,7 @@ static void throw_in_handler(etcd::Client &client, const char *what)
 
 /// An exception of a handler is logged. If the log has no subscriber, it is printed on stderr, which programs.rs
 /// checks. The lock that the handler was given is released.
-static void throws(etcd::Client &client)
+static void test_throws(etcd::Client &client)
 {
     throw_in_handler(client, "thrown unlogged");
     Counter logged, thrown;
@@ -200,7 +201,7 @@ static void keys_and_values(etcd::Client &client)
 }
 
 /// Acquires and releases a lock and a leadership, then closes the client, without ever blocking the loop.
-static void held_things(etcd::Client &client)
+static void test_lock_and_leadership(etcd::Client &client)
 {
     Loop loop{client};
     const auto ended = [&](const etcd::Error &error) { CHECK(!error && ++loop.ended); };
@@ -229,15 +230,15 @@ static void held_things(etcd::Client &client)
 int main(int, char **argv)
 {
     auto client = etcd::Client::connect(config_of(argv));
-    each_end(client);
-    refused(client);
-    throws(client);
+    test_each_outcome(client);
+    test_refused(client);
+    test_throws(client);
     client.close();
 
     auto config = config_of(argv);
     config.dispatch = true;
     auto loop = etcd::Client::connect(config);
     keys_and_values(loop);
-    held_things(loop);
+    test_lock_and_leadership(loop);
     return 0;
 }

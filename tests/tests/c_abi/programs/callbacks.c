@@ -54,11 +54,11 @@ static gocore_etcd_subscription *take_subscription(struct watcher *watcher)
 }
 
 /* Uses 4 MiB of stack, in frames that valgrind does not take for another stack. */
-static int deep(int frames)
+static int use_stack(int frames)
 {
     volatile char frame[64 * 1024];
     frame[0] = (char)frames;
-    return frames == 0 ? 0 : frame[0] - (char)frames + deep(frames - 1);
+    return frames == 0 ? 0 : frame[0] - (char)frames + use_stack(frames - 1);
 }
 
 static void frees_its_own(struct watcher *watcher)
@@ -85,14 +85,14 @@ static void frees_the_other(struct watcher *watcher)
 static void uses_everything(struct watcher *watcher)
 {
     gocore_etcd_lock *lock;
-    CHECK(deep(64) == 0);
+    CHECK(use_stack(64) == 0);
     EXPECT(OK, gocore_etcd_lock_acquire(watcher->client, "cb/inside", NULL, 20000, NULL, &lock, &err));
     EXPECT(OK, gocore_etcd_lock_unlock(lock, 0, &err));
     gocore_etcd_lock_free(lock);
     EXPECT(WRONG_CONTEXT, gocore_etcd_subscription_cancel_wait(watcher->subscription, 1000, &err));
 }
 
-static void inside(gocore_etcd_client *client)
+static void test_inside_a_callback(gocore_etcd_client *client)
 {
     watch(&one, client, "/cb/own", frees_its_own);
     CHECK(until_freed(&one.record) == 1);
@@ -142,17 +142,17 @@ static void inside_user_free(gocore_etcd_client *client)
     }
 }
 
-static int let_go;
+static int unblocked;
 
 static void blocks(struct watcher *watcher)
 {
     (void)watcher;
-    while (!__atomic_load_n(&let_go, __ATOMIC_SEQ_CST))
+    while (!__atomic_load_n(&unblocked, __ATOMIC_SEQ_CST))
         usleep(1000);
 }
 
 /* A slow callback delays its own subscription only. `cancel` does not wait for it, and `cancel_wait` does. */
-static void slow(gocore_etcd_client *client)
+static void test_slow_callback(gocore_etcd_client *client)
 {
     watch(&one, client, "/cb/slow", blocks);
     until_inside(&one);
@@ -164,7 +164,7 @@ static void slow(gocore_etcd_client *client)
     gocore_etcd_subscription_cancel(one.subscription);
     EXPECT(DEADLINE_EXCEEDED, gocore_etcd_subscription_cancel_wait(one.subscription, 1, &err));
     CHECK(one.record.called == 0 && one.record.freed == 0);
-    __atomic_store_n(&let_go, 1, __ATOMIC_SEQ_CST);
+    __atomic_store_n(&unblocked, 1, __ATOMIC_SEQ_CST);
     end_subscription(one.subscription, &one.record);
     CHECK(one.record.called == 1);
 }
@@ -188,7 +188,7 @@ static void on_event(void *user_data, const gocore_etcd_kv_update *update)
 }
 
 /* When `cancel_wait` has returned, no callback runs any more, although events arrive all the time. */
-static void cancelled_under_way(gocore_etcd_client *client)
+static void test_cancel_in_flight(gocore_etcd_client *client)
 {
     gocore_etcd_subscription *subscription;
     static struct record record;
@@ -232,7 +232,7 @@ static void without_blocking(char **argv, gocore_etcd_client *client)
 
     record_init(&answer);
     EXPECT(OK, ACQUIRE(client, "cb/a", 0, NULL));
-    lock = result_of(&answer, GOCORE_ETCD_STATUS_OK).made;
+    lock = result_of(&answer, GOCORE_ETCD_STATUS_OK).object;
     CHECK(gocore_etcd_lock_is_held(lock));
     EXPECT(OK, ACQUIRE(client, "cb/a", 100, NULL));
     CHECK(strstr(result_of(&answer, GOCORE_ETCD_STATUS_DEADLINE_EXCEEDED).text, "cb/a") != NULL);
@@ -277,7 +277,7 @@ static void closes(struct watcher *watcher)
 
 /* Closing the client ends its subscriptions and waits for the running callbacks. No callback begins once it has
  * started, although changes are waiting. */
-static void closed(char **argv, gocore_etcd_client *other)
+static void test_close(char **argv, gocore_etcd_client *other)
 {
     gocore_etcd_client *client = connect_to(argv);
     int n;
@@ -365,7 +365,7 @@ static void client_freed_first(char **argv, gocore_etcd_client *other)
     watch(&one, client, "/cb/alone", NULL);
     EXPECT(OK, ACQUIRE(client, "cb/alone", 0, NULL));
     gocore_etcd_client_free(client);
-    gocore_etcd_lock_free(result_of(&answer, GOCORE_ETCD_STATUS_OK).made);
+    gocore_etcd_lock_free(result_of(&answer, GOCORE_ETCD_STATUS_OK).object);
     until_called(&one.record, 1);
     put(other, "/cb/alone", "");
     until_called(&one.record, 2);
@@ -383,7 +383,7 @@ static void on_log(void *user_data, const gocore_etcd_log_record *log)
         record_call(record, 0, 0, NULL, NULL);
 }
 
-static void logged(char **argv)
+static void test_log(char **argv)
 {
     static struct record record;
     gocore_etcd_subscription *subscription;
@@ -398,14 +398,14 @@ int main(int argc, char **argv)
 {
     gocore_etcd_client *client;
     CHECK(argc > 1);
-    logged(argv);
+    test_log(argv);
     client = connect_to(argv);
-    inside(client);
+    test_inside_a_callback(client);
     inside_user_free(client);
-    slow(client);
-    cancelled_under_way(client);
+    test_slow_callback(client);
+    test_cancel_in_flight(client);
     without_blocking(argv, client);
-    closed(argv, client);
+    test_close(argv, client);
     closed_with_a_registration(argv);
     closed_without_blocking(argv, client);
     client_freed_first(argv, client);

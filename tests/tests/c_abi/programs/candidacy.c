@@ -74,17 +74,17 @@ static void waits_leads_loses_and_resigns(gocore_etcd_client *client)
     until_keys_below(client, QUEUE("c/candidacy"), 0);
 }
 
-static int let_go;
+static int unblocked;
 
 static void on_state_slowly(void *user_data, int32_t state, uint64_t place, int64_t token, const gocore_etcd_error *problem)
 {
-    while (!__atomic_load_n(&let_go, __ATOMIC_SEQ_CST))
+    while (!__atomic_load_n(&unblocked, __ATOMIC_SEQ_CST))
         usleep(1000);
     on_state(user_data, state, place, token, problem);
 }
 
 /* A slow callback does not delay its candidacy. After the candidacy was freed, its further states are not reported. */
-static void slow(gocore_etcd_client *client)
+static void test_slow_callback(gocore_etcd_client *client)
 {
     gocore_etcd_candidacy *candidacy;
     record_init(&one);
@@ -95,7 +95,7 @@ static void slow(gocore_etcd_client *client)
     EXPECT(DEADLINE_EXCEEDED, gocore_etcd_candidacy_cancel_wait(candidacy, 100, &err));
     CHECK(gocore_etcd_candidacy_is_leader(candidacy) && one.freed == 0);
     gocore_etcd_candidacy_free(candidacy);
-    __atomic_store_n(&let_go, 1, __ATOMIC_SEQ_CST);
+    __atomic_store_n(&unblocked, 1, __ATOMIC_SEQ_CST);
     CHECK(until_freed(&one) == 1);
 
     /* Without a callback, the state can still be read, and user_data is freed too. */
@@ -112,7 +112,7 @@ static void slow(gocore_etcd_client *client)
 
 /* Closing the client resigns its candidacies and frees their user_data. Their handles may be freed after the
  * client's. */
-static void closed(char **argv, gocore_etcd_client *other)
+static void test_close(char **argv, gocore_etcd_client *other)
 {
     gocore_etcd_client *client = connect_to(argv);
     gocore_etcd_candidacy *candidacy = start_candidacy(client, "c/closed", &one), *late;
@@ -131,8 +131,8 @@ int main(int argc, char **argv)
     CHECK(argc > 1);
     client = connect_to(argv);
     waits_leads_loses_and_resigns(client);
-    slow(client);
-    closed(argv, client);
+    test_slow_callback(client);
+    test_close(argv, client);
     close_and_free(client);
     return 0;
 }

@@ -62,7 +62,7 @@ private:
 };
 
 /// The values that a handler received, in order.
-template <typename T> class Received {
+template <typename T> class Recorder {
 public:
     void add(T value)
     {

@@ -23,7 +23,7 @@ static void history(const etcd::Client &client)
         options.start_revision = first + (no_put ? 0 : 1);
         options.no_put = no_put;
         options.no_delete = !no_put;
-        Received<std::string> keys;
+        Recorder<std::string> keys;
         const auto watch = client.kv().watch(etcd::Range::prefix("/c/"), options, [&](const etcd::WatchUpdate &update) {
             for (size_t n = 0; n < update.size(); ++n)
                 keys.add(std::string(update.key(n)) + (update.change(n) == etcd::ChangeKind::remove ? "-" : "+"));
@@ -52,7 +52,7 @@ static void without_blocking(const etcd::Client &client)
 {
     const int64_t lease = client.leases().grant(60s);
     CHECK(client.leases().list() == std::vector<int64_t>{lease});
-    Received<bool> results;
+    Recorder<bool> results;
     const auto has_one = [&](const auto &all, const etcd::Error &error) { results.add(!error && all.size() == 1); };
     client.leases().list_async({}, has_one);
     client.cluster().members_async({}, has_one);

@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 /// Waits for the result of a call that does not block.
-template <typename T, typename Start> static T awaited(Start start)
+template <typename T, typename Start> static T await_result(Start start)
 {
     auto result = std::make_shared<std::promise<T>>();
     start([result](T value, const etcd::Error &error) {
@@ -58,7 +58,7 @@ int main(int argc, char **argv)
     options.if_revision = first;
     CHECK(thrown_by([&] { source.rollback(1, options); }) == GOCORE_ETCD_STATUS_CONFLICT);
     {
-        Received<std::string> applied;
+        Recorder<std::string> applied;
         etcd::ConfigManagerSettings settings;
         settings.source = &source;
         settings.defaults = R"({"zip": ""})";
@@ -71,13 +71,13 @@ int main(int argc, char **argv)
     }
 
     const auto previous = etcd::ConfigVersion::previous;
-    CHECK(awaited<etcd::ConfigDocument>([&](auto done) { source.load_version_async(previous, {}, done); }).json ==
+    CHECK(await_result<etcd::ConfigDocument>([&](auto done) { source.load_version_async(previous, {}, done); }).json ==
           R"({"zip":2})");
-    CHECK(awaited<int64_t>([&](auto done) { source.rollback_async(previous, {}, done); }) > first && zip() == "2");
-    CHECK(awaited<int64_t>([&](auto done) { source.save_from_async(file, {}, done); }) > first && zip() == "01234");
-    const auto kept = awaited<std::vector<etcd::ConfigVersion>>([&](auto done) { source.history_async({}, done); });
+    CHECK(await_result<int64_t>([&](auto done) { source.rollback_async(previous, {}, done); }) > first && zip() == "2");
+    CHECK(await_result<int64_t>([&](auto done) { source.save_from_async(file, {}, done); }) > first && zip() == "01234");
+    const auto kept = await_result<std::vector<etcd::ConfigVersion>>([&](auto done) { source.history_async({}, done); });
     CHECK(kept.size() == 4 && kept[0].version == 3);
-    CHECK(awaited<bool>([&](auto done) {
+    CHECK(await_result<bool>([&](auto done) {
         source.forget_history_async({}, [done](const etcd::Error &error) { done(true, error); });
     }));
     CHECK(source.history().empty() && zip() == "01234");

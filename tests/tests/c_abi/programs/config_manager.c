@@ -92,10 +92,10 @@ static void read_and_written(void)
 
     check_active(manager, "{\"host\":\"a\",\"port\":80}");
     EXPECT(OK, gocore_etcd_config_manager_read(manager, 0, &err));
-    holds(file, "{\"host\":\"a\",\"port\":80}");
+    check_document(file, "{\"host\":\"a\",\"port\":80}");
     CHECK(validated.called == 1 && validated_here());
     EXPECT(OK, gocore_etcd_config_manager_write(manager, "{\"host\":\"b\",\"port\":81}", 20000, &err));
-    holds(file, "{\"host\":\"b\",\"port\":81}");
+    check_document(file, "{\"host\":\"b\",\"port\":81}");
     EXPECT(INVALID_ARGUMENT, gocore_etcd_config_manager_write(manager, "{\"host\":\"b\",\"port\":0}", 0, &err));
     /* A value that is left out would come back from the defaults, so this is refused. */
     EXPECT(INVALID_ARGUMENT, gocore_etcd_config_manager_write(manager, "{\"host\":\"b\"}", 0, &err));
@@ -128,7 +128,7 @@ static void sets_nothing(void *user_data, const char *json, gocore_etcd_config_d
     CHECK(user_data == NULL && json != NULL && draft != NULL);
 }
 
-static void updated(void)
+static void test_update(void)
 {
     char directory[200];
     gocore_etcd_config_manager_settings settings = settings_of(fresh_directory(directory));
@@ -161,7 +161,7 @@ static void updated(void)
 }
 
 /* A file with an overlay in etcd. Changes of both are validated on another thread and reported. */
-static void watched(gocore_etcd_client *client)
+static void test_watch(gocore_etcd_client *client)
 {
     char directory[200];
     gocore_etcd_config_manager_settings settings = settings_of(fresh_directory(directory));
@@ -279,7 +279,7 @@ static void is_slow(void *user_data, const char *json, gocore_etcd_config_draft 
 
 /* Closing the client of a manager's source ends its subscriptions. It also waits for a function that changes the
  * configuration, although its update has ended. */
-static void closed(char **argv)
+static void test_close(char **argv)
 {
     gocore_etcd_client *client = connect_to(argv);
     gocore_etcd_config_manager_settings settings = settings_of(NULL);
@@ -305,7 +305,7 @@ static void closed(char **argv)
 }
 
 /* If the client dispatches its callbacks, the watch's validator runs in the dispatch call too. */
-static void dispatched(char **argv, gocore_etcd_client *other)
+static void test_dispatch(char **argv, gocore_etcd_client *other)
 {
     gocore_etcd_client *client = connect_with(argv, GOCORE_ETCD_CALLBACKS_DISPATCH);
     gocore_etcd_config_manager_settings settings = settings_of(NULL);
@@ -342,13 +342,13 @@ int main(int argc, char **argv)
     CHECK(argc > 1);
     record_init(&done);
     read_and_written();
-    updated();
+    test_update();
     without_blocking();
     freed_inside_a_callback();
     client = connect_to(argv);
-    watched(client);
-    closed(argv);
-    dispatched(argv, client);
+    test_watch(client);
+    test_close(argv);
+    test_dispatch(argv, client);
     close_and_free(client);
     return 0;
 }

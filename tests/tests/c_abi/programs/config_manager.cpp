@@ -79,10 +79,10 @@ static void read_and_written()
     CHECK(thrown_by([&] { return etcd::ConfigManager::create(wrong); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
 }
 
-static void watched(etcd::Client &client)
+static void test_watch(etcd::Client &client)
 {
     const Directory directory;
-    Received<std::string> old_one, new_one, problem;
+    Recorder<std::string> old_one, new_one, problem;
     const auto has = [](std::string_view part) {
         return [=](const std::string &text) { return text.find(part) != std::string::npos; };
     };
@@ -125,7 +125,7 @@ static void started_with_the_last_accepted(char **argv)
     }
 }
 
-static void updated()
+static void test_update()
 {
     const Directory directory;
     auto settings = settings_of(directory);
@@ -163,7 +163,7 @@ static void an_update_fails_with_its_function()
     }
     etcd::Error error;
     CHECK(!manager.update(throwing_update, error) && is_update_error(error));
-    Received<etcd::Error> results;
+    Recorder<etcd::Error> results;
     manager.update_async(throwing_update, 0s, [&](const etcd::Error &result) { results.add(result); });
     CHECK(is_update_error(results.nth(0)));
     const auto with_nul = [](std::string_view) { return R"({"host": "b", "port": 80})" + std::string(1, '\0'); };
@@ -247,13 +247,13 @@ int main(int argc, char **argv)
     CHECK(argc > 1);
     read_and_written();
     started_with_the_last_accepted(argv);
-    updated();
+    test_update();
     an_update_fails_with_its_function();
     without_blocking();
     destroyed_while_it_validates();
     destroyed_before_it_validates(argv);
     auto client = etcd::Client::connect(config_of(argv));
-    watched(client);
+    test_watch(client);
     client.close();
     return 0;
 }

@@ -4,7 +4,7 @@
 static struct record record;
 
 /* Checks that a refused document is refused with this string in the message. */
-static void refused(gocore_etcd_config_source *source, const char *json, const char *why)
+static void check_refused(gocore_etcd_config_source *source, const char *json, const char *why)
 {
     gocore_etcd_error *err;
     CHECK(gocore_etcd_config_source_save(source, json, NULL, 0, NULL, &err) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
@@ -28,17 +28,17 @@ static void loaded_and_saved(gocore_etcd_client *client)
     EXPECT(OK, gocore_etcd_config_source_open(client, "a/b", &nested, &source, &err));
     EXPECT(NOT_FOUND, gocore_etcd_config_source_load(source, 0, &json, &first, &err));
     CHECK(json == NULL && first == 0);
-    refused(source, "[1]", "json: ");
-    refused(source, "{\"a\":\n   }", "json: expected value at line 2 column 4");
+    check_refused(source, "[1]", "json: ");
+    check_refused(source, "{\"a\":\n   }", "json: expected value at line 2 column 4");
 
     options.if_revision = -1;
     EXPECT(OK, gocore_etcd_config_source_save(source, types, &options, 0, &first, &err));
-    CHECK(first > 0 && holds(source, types) >= first);
+    CHECK(first > 0 && check_document(source, types) >= first);
     EXPECT(CONFLICT, gocore_etcd_config_source_save(source, "{\"a\":2}", &options, 0, &second, &err));
     CHECK(second == 0);
     options.if_revision = first;
     EXPECT(OK, gocore_etcd_config_source_save(source, "{\"a\":2}", &options, 20000, &second, &err));
-    CHECK(second > first && holds(source, "{\"a\":2}") >= second);
+    CHECK(second > first && check_document(source, "{\"a\":2}") >= second);
     gocore_etcd_config_source_free(source);
 }
 
@@ -72,7 +72,7 @@ static gocore_etcd_subscription *follow(gocore_etcd_config_source *source)
 
 /* A watch reports the current document, each change with the changed paths, an invalid value, and the deletion of all
  * keys. */
-static void watched(gocore_etcd_client *client)
+static void test_watch(gocore_etcd_client *client)
 {
     gocore_etcd_config_source *source = open_source(client, "watched");
     gocore_etcd_subscription *subscription;
@@ -118,8 +118,8 @@ static void without_blocking(gocore_etcd_client *client)
     EXPECT(OK, gocore_etcd_config_source_load_async(source, 0, on_loaded, &record, on_free, &err));
     gocore_etcd_config_source_free(source);
     loaded = result_of(&record, GOCORE_ETCD_STATUS_OK);
-    CHECK(revision > 0 && loaded.number >= revision && strcmp(loaded.made, "{\"a\":1}") == 0);
-    gocore_etcd_string_free(loaded.made);
+    CHECK(revision > 0 && loaded.number >= revision && strcmp(loaded.object, "{\"a\":1}") == 0);
+    gocore_etcd_string_free(loaded.object);
 }
 
 /* A YAML file, without any client. */
@@ -132,7 +132,7 @@ static void in_a_file(void)
 
     options.if_revision = 7;
     EXPECT(UNSUPPORTED, gocore_etcd_config_source_save(source, "{}", &options, 0, NULL, &err));
-    CHECK(save(source, "{\"Server\":{\"port\":80}}") == 0 && holds(source, "{\"Server\":{\"port\":80}}") == 0);
+    CHECK(save(source, "{\"Server\":{\"port\":80}}") == 0 && check_document(source, "{\"Server\":{\"port\":80}}") == 0);
     subscription = follow(source);
     until_text(&record, "{\"Server\":{\"port\":80}} server.port");
     write_file(directory, "app", "server:\n  port: 81 # by hand\n");
@@ -149,7 +149,7 @@ int main(int argc, char **argv)
     in_a_file();
     client = connect_to(argv);
     loaded_and_saved(client);
-    watched(client);
+    test_watch(client);
     without_blocking(client);
     close_and_free(client);
     return 0;

@@ -9,9 +9,9 @@
 #include <unistd.h>
 
 /// The changes and problems that a watch has reported.
-struct Seen {
-    Received<etcd::ConfigChange> changes;
-    Received<std::string> problems;
+struct WatchRecorder {
+    Recorder<etcd::ConfigChange> changes;
+    Recorder<std::string> problems;
 
     auto handler()
     {
@@ -57,9 +57,9 @@ static void loaded_and_saved(etcd::Client &client)
     CHECK(thrown_by([&] { etcd::ConfigSource().load(); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
 }
 
-static void watched(etcd::Client &client)
+static void test_watch(etcd::Client &client)
 {
-    Seen seen;
+    WatchRecorder seen;
     auto source = client.config_source("cpp-watched");
     source.save(R"({"a": {"b": 1, "c": 2}})");
     const auto subscription = source.watch(seen.handler());
@@ -102,7 +102,7 @@ static void without_blocking(etcd::Client &client)
 static void in_a_file()
 {
     const auto directory = std::filesystem::temp_directory_path() / ("gocore-etcd-" + std::to_string(getpid()));
-    Seen seen;
+    WatchRecorder seen;
     auto source = etcd::ConfigSource::file(directory.string(), "app");
     CHECK(source.save(R"({"port": 80})") == 0);
     {
@@ -122,7 +122,7 @@ static void in_a_file()
 }
 
 /// With `lazy`, connecting does not wait for etcd. The requests report that etcd is unavailable.
-static void lazy()
+static void test_lazy_connect()
 {
     etcd::Config config;
     config.endpoints = {unreachable_endpoint("")};
@@ -141,10 +141,10 @@ int main(int argc, char **argv)
 {
     CHECK(argc > 1);
     in_a_file();
-    lazy();
+    test_lazy_connect();
     auto client = etcd::Client::connect(config_of(argv));
     loaded_and_saved(client);
-    watched(client);
+    test_watch(client);
     without_blocking(client);
     client.close();
     return 0;

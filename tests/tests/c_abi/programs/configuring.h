@@ -28,7 +28,7 @@ static inline int64_t save(gocore_etcd_config_source *source, const char *json)
 }
 
 /* Checks that the source contains exactly this document, and returns its revision. */
-static inline int64_t holds(gocore_etcd_config_source *source, const char *json)
+static inline int64_t check_document(gocore_etcd_config_source *source, const char *json)
 {
     int64_t revision;
     char *found;

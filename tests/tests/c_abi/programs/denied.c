@@ -2,7 +2,7 @@
  * `denied ENDPOINT USER PASSWORD` */
 #include "record.h"
 
-static int32_t denied(const gocore_etcd_error *problem)
+static int32_t status_of(const gocore_etcd_error *problem)
 {
     return gocore_etcd_error_status(problem);
 }
@@ -10,38 +10,38 @@ static int32_t denied(const gocore_etcd_error *problem)
 static void on_update(void *user_data, const gocore_etcd_kv_update *update)
 {
     CHECK(gocore_etcd_kv_update_kind(update) == GOCORE_ETCD_UPDATE_PROBLEM);
-    record_call(user_data, denied(gocore_etcd_kv_update_problem(update)), 0, NULL, NULL);
+    record_call(user_data, status_of(gocore_etcd_kv_update_problem(update)), 0, NULL, NULL);
 }
 
 static void on_leader(void *user_data, const gocore_etcd_leader *leader, const gocore_etcd_error *problem)
 {
     CHECK(leader == NULL);
-    record_call(user_data, denied(problem), 0, NULL, NULL);
+    record_call(user_data, status_of(problem), 0, NULL, NULL);
 }
 
 static void on_state(void *user_data, int32_t state, uint64_t place, int64_t token, const gocore_etcd_error *problem)
 {
     CHECK(state == GOCORE_ETCD_CANDIDACY_WAITING && place == 0 && token == 0);
-    record_call(user_data, denied(problem), 0, NULL, NULL);
+    record_call(user_data, status_of(problem), 0, NULL, NULL);
 }
 
 static void on_event(void *user_data, const gocore_etcd_service_event *event)
 {
     CHECK(gocore_etcd_service_event_kind(event) == GOCORE_ETCD_SERVICE_PROBLEM);
     CHECK(gocore_etcd_service_event_instance(event) == NULL && gocore_etcd_service_event_revision(event) == 0);
-    record_call(user_data, denied(gocore_etcd_service_event_problem(event)), 0, NULL, NULL);
+    record_call(user_data, status_of(gocore_etcd_service_event_problem(event)), 0, NULL, NULL);
 }
 
 static void on_instances(void *user_data, const gocore_etcd_instance_listing *instances, const gocore_etcd_error *problem)
 {
     CHECK(instances == NULL);
-    record_call(user_data, denied(problem), 0, NULL, NULL);
+    record_call(user_data, status_of(problem), 0, NULL, NULL);
 }
 
 static void on_config(void *user_data, const gocore_etcd_config_change *change, const gocore_etcd_error *problem)
 {
     CHECK(change == NULL);
-    record_call(user_data, denied(problem), 0, NULL, NULL);
+    record_call(user_data, status_of(problem), 0, NULL, NULL);
 }
 
 int main(int argc, char **argv)

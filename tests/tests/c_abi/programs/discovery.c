@@ -1,7 +1,7 @@
 /* Discovery over the C interface: lists of instances, watches for changes, and views that stay up to date. */
 #include "record.h"
 
-static gocore_etcd_registration *registered(gocore_etcd_client *client, const char *name, const char *id)
+static gocore_etcd_registration *register_instance(gocore_etcd_client *client, const char *name, const char *id)
 {
     gocore_etcd_descriptor descriptor = GOCORE_ETCD_DESCRIPTOR_INIT;
     gocore_etcd_registration *registration;
@@ -12,7 +12,7 @@ static gocore_etcd_registration *registered(gocore_etcd_client *client, const ch
     return registration;
 }
 
-static void deregistered(gocore_etcd_registration *registration)
+static void deregister(gocore_etcd_registration *registration)
 {
     EXPECT(OK, gocore_etcd_registration_deregister(registration, 0, &err));
     gocore_etcd_registration_free(registration);
@@ -31,10 +31,11 @@ static void on_services(void *user_data, gocore_etcd_status status, gocore_etcd_
 }
 
 /* Lists the instances of a service, with an entry that cannot be parsed. */
-static void listed(gocore_etcd_client *client)
+static void test_list(gocore_etcd_client *client)
 {
     const char *unreadable = "/go-core/services/c/shop/broken";
-    gocore_etcd_registration *two = registered(client, "c/shop", "two"), *one = registered(client, "/c/shop/", "one");
+    gocore_etcd_registration *two = register_instance(client, "c/shop", "two"),
+                             *one = register_instance(client, "/c/shop/", "one");
     gocore_etcd_instance_listing *listing, *clone;
     gocore_etcd_service_listing *names;
     gocore_etcd_instance *instance;
@@ -67,15 +68,15 @@ static void listed(gocore_etcd_client *client)
 
     record_init(&record);
     EXPECT(OK, gocore_etcd_discovery_discover_async(client, "c/shop", 0, on_instances, &record, on_free, &err));
-    listing = result_of(&record, GOCORE_ETCD_STATUS_OK).made;
+    listing = result_of(&record, GOCORE_ETCD_STATUS_OK).object;
     CHECK(gocore_etcd_instance_listing_len(listing) == 2);
     gocore_etcd_instance_listing_free(listing);
     EXPECT(OK, gocore_etcd_discovery_services_async(client, 0, on_services, &record, on_free, &err));
-    names = result_of(&record, GOCORE_ETCD_STATUS_OK).made;
+    names = result_of(&record, GOCORE_ETCD_STATUS_OK).object;
     CHECK(gocore_etcd_service_listing_len(names) == 1);
     gocore_etcd_service_listing_free(names);
-    deregistered(one);
-    deregistered(two);
+    deregister(one);
+    deregister(two);
 }
 
 /* Records the kind, the revision and "id address", for a modification with the previous address behind it. */
@@ -91,7 +92,7 @@ static void on_event(void *user_data, const gocore_etcd_service_event *event)
     record_call(user_data, gocore_etcd_service_event_kind(event), gocore_etcd_service_event_revision(event), NULL, text);
 }
 
-static void watched(gocore_etcd_client *client)
+static void test_watch(gocore_etcd_client *client)
 {
     static const struct {
         int32_t kind;
@@ -100,7 +101,7 @@ static void watched(gocore_etcd_client *client)
                 {GOCORE_ETCD_SERVICE_MODIFIED, "one new 10.0.0.5:8080"},
                 {GOCORE_ETCD_SERVICE_REMOVED, "one new"}};
     gocore_etcd_descriptor_update update = GOCORE_ETCD_DESCRIPTOR_UPDATE_INIT;
-    gocore_etcd_registration *one = registered(client, "c/watched", "one");
+    gocore_etcd_registration *one = register_instance(client, "c/watched", "one");
     gocore_etcd_subscription *subscription;
     static struct record record;
     int n;
@@ -111,7 +112,7 @@ static void watched(gocore_etcd_client *client)
     update.address = "new";
     EXPECT(OK, gocore_etcd_registration_update(one, &update, 0, &err));
     until_called(&record, 2);
-    deregistered(one);
+    deregister(one);
     until_called(&record, 3);
     for (n = 0; n < 3; n++) {
         CHECK(record.calls[n].state == reported[n].kind && strcmp(record.calls[n].text, reported[n].text) == 0);
@@ -127,7 +128,7 @@ static void on_change(void *user_data, const gocore_etcd_instance_listing *insta
     record_call(user_data, 0, (int64_t)gocore_etcd_instance_listing_len(instances), NULL, NULL);
 }
 
-static void viewed(gocore_etcd_client *client)
+static void test_view(gocore_etcd_client *client)
 {
     gocore_etcd_cancel_token *token = gocore_etcd_cancel_token_new();
     gocore_etcd_instance_listing *listing;
@@ -147,7 +148,7 @@ static void viewed(gocore_etcd_client *client)
     record_init(&record);
     EXPECT(OK, gocore_etcd_service_view_on_change(view, on_change, &record, on_free, &subscription, &err));
     until_called(&record, 1);
-    one = registered(client, "c/viewed", "one");
+    one = register_instance(client, "c/viewed", "one");
     EXPECT(OK, gocore_etcd_service_view_wait_synced(view, 1, 0, NULL, &err));
     until_called(&record, 2);
     CHECK(record.calls[0].number == 0 && record.calls[1].number == 1 && gocore_etcd_service_view_age(view) == 0);
@@ -159,7 +160,7 @@ static void viewed(gocore_etcd_client *client)
     CHECK(strcmp(gocore_etcd_instance_id(instance, NULL), "one") == 0 && gocore_etcd_instance_listing_len(listing) == 1);
     gocore_etcd_instance_listing_free(listing);
     gocore_etcd_instance_free(instance);
-    deregistered(one);
+    deregister(one);
     until_called(&record, 3);
     CHECK(record.calls[2].number == 0);
     end_subscription(subscription, &record);
@@ -187,10 +188,11 @@ static const char *two_picks(const gocore_etcd_service_view *view, const gocore_
     return ids;
 }
 
-static void picked(gocore_etcd_client *client)
+static void test_pick(gocore_etcd_client *client)
 {
     static const gocore_etcd_metadata zone_b[] = {{"zone", "b"}};
-    gocore_etcd_registration *one = registered(client, "c/picked", "one"), *two = registered(client, "c/picked", "two");
+    gocore_etcd_registration *one = register_instance(client, "c/picked", "one"),
+                             *two = register_instance(client, "c/picked", "two");
     gocore_etcd_descriptor_update update = GOCORE_ETCD_DESCRIPTOR_UPDATE_INIT;
     gocore_etcd_descriptor descriptor = GOCORE_ETCD_DESCRIPTOR_INIT;
     gocore_etcd_pick_options options = GOCORE_ETCD_PICK_OPTIONS_INIT;
@@ -233,8 +235,8 @@ static void picked(gocore_etcd_client *client)
 
     /* The view keeps showing the last instances. */
     CHECK(!gocore_etcd_service_view_keeps_last(view));
-    deregistered(one);
-    deregistered(two);
+    deregister(one);
+    deregister(two);
     while (!gocore_etcd_service_view_keeps_last(view))
         usleep(1000);
     gocore_etcd_service_view_free(view);
@@ -245,10 +247,10 @@ int main(int argc, char **argv)
     gocore_etcd_client *client;
     CHECK(argc > 1);
     client = connect_to(argv);
-    listed(client);
-    watched(client);
-    viewed(client);
-    picked(client);
+    test_list(client);
+    test_watch(client);
+    test_view(client);
+    test_pick(client);
     close_and_free(client);
     return 0;
 }

@@ -10,7 +10,7 @@
 static_assert(std::is_nothrow_move_constructible_v<etcd::ServiceView>);
 static_assert(!std::is_copy_constructible_v<etcd::ServiceView> && std::is_copy_constructible_v<etcd::ServiceEvent>);
 
-static void found(etcd::Client &client)
+static void test_discover(etcd::Client &client)
 {
     const etcd::Descriptor one{"cpp/shop", "one", "10.0.0.5:80", {{"zone", "a"}}}, two{"cpp/shop", "two", "10.0.0.6:80"};
     const auto second = client.register_service(two), first = client.register_service(one);
@@ -27,8 +27,8 @@ static void found(etcd::Client &client)
     const auto names = client.services();
     CHECK(std::count(names.begin(), names.end(), "cpp/shop") == 1);
 
-    Received<etcd::Instances> later;
-    Received<std::vector<std::string>> named;
+    Recorder<etcd::Instances> later;
+    Recorder<std::vector<std::string>> named;
     client.discover_async("cpp/shop", 0s, [&](etcd::Instances reported, const etcd::Error &error) {
         CHECK(!error);
         later.add(std::move(reported));
@@ -39,10 +39,10 @@ static void found(etcd::Client &client)
     client.kv().remove("/go-core/services/cpp/shop/broken");
 }
 
-static void watched(etcd::Client &client)
+static void test_watch(etcd::Client &client)
 {
-    Received<etcd::ServiceEvent> events;
-    Received<size_t> counts;
+    Recorder<etcd::ServiceEvent> events;
+    Recorder<size_t> counts;
     const auto view = client.service_view("cpp/watched");
     view.wait_synced();
     CHECK(!view.pick() && view.instances().empty() && view.revision() > 0);
@@ -71,7 +71,7 @@ static void watched(etcd::Client &client)
     CHECK(thrown_by([&] { return client.service_view("/"); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
 }
 
-static void picked(etcd::Client &client)
+static void test_pick(etcd::Client &client)
 {
     const auto one = client.register_service({"cpp/picked", "one", "10.0.0.5:80", {{"zone", "a"}, {"weight", "0"}}});
     const auto two = client.register_service({"cpp/picked", "two", "10.0.0.6:80", {{"zone", "b"}}});
@@ -122,9 +122,9 @@ int main(int argc, char **argv)
 {
     CHECK(argc > 1);
     auto client = etcd::Client::connect(config_of(argv));
-    found(client);
-    watched(client);
-    picked(client);
+    test_discover(client);
+    test_watch(client);
+    test_pick(client);
     client.close();
     return 0;
 }

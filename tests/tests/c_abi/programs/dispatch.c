@@ -51,7 +51,7 @@ static void in_a_loop(gocore_etcd_client *client, gocore_etcd_client *other)
     EXPECT(OK, gocore_etcd_lock_acquire_async(client, "loop", NULL, 0, NULL, on_lock, &locked, on_free, &err));
     dispatch(client, 1);
     CHECK(pthread_equal(locked.calls[0].thread, pthread_self()));
-    lock = result_of(&locked, GOCORE_ETCD_STATUS_OK).made;
+    lock = result_of(&locked, GOCORE_ETCD_STATUS_OK).object;
     gocore_etcd_lock_free(lock);
 
     first = watch(client, &one);

@@ -34,7 +34,7 @@ static void leader_is(gocore_etcd_client *client, const char *key, int64_t token
 }
 
 /* An observer is notified of each leader, of times without one, and of an identity that is not UTF-8. */
-static void observed(gocore_etcd_client *client)
+static void test_observe(gocore_etcd_client *client)
 {
     const char *foreign = QUEUE("c/seen") "foreign";
     gocore_etcd_subscription *subscription;
@@ -112,7 +112,7 @@ static void on_lost(void *user_data)
     record_call(user_data, 0, 0, NULL, NULL);
 }
 
-static void led_and_lost(gocore_etcd_client *client)
+static void test_lead_and_lose(gocore_etcd_client *client)
 {
     gocore_etcd_leadership *leadership, *second = (gocore_etcd_leadership *)&err_garbage;
     gocore_etcd_cancel_token *token = gocore_etcd_cancel_token_new();
@@ -139,7 +139,7 @@ static void led_and_lost(gocore_etcd_client *client)
     CHECK(!gocore_etcd_leadership_is_leader(leadership));
     gocore_etcd_leadership_free(leadership);
     result_of(&resigned, GOCORE_ETCD_STATUS_OK);
-    leadership = result_of(&record, GOCORE_ETCD_STATUS_OK).made;
+    leadership = result_of(&record, GOCORE_ETCD_STATUS_OK).object;
 
     EXPECT(OK, gocore_etcd_leadership_put(leadership, "/e/led", 6, "1", 1, NULL, 0, &revision, &err));
     CHECK(revision > gocore_etcd_leadership_token(leadership));
@@ -189,9 +189,9 @@ int main(int argc, char **argv)
     gocore_etcd_client *client;
     CHECK(argc > 1);
     client = connect_to(argv);
-    observed(client);
+    test_observe(client);
     seen_from_a_leadership(client);
-    led_and_lost(client);
+    test_lead_and_lose(client);
     observed_by_a_non_candidate();
     close_and_free(client);
     return 0;

@@ -28,7 +28,7 @@ static void delete_leader_key(etcd::Client &client, std::string_view key)
 }
 
 /// The leaders that an observer has received, or none, also for a problem.
-struct Seen : Received<std::optional<etcd::Leader>> {
+struct LeaderRecorder : Recorder<std::optional<etcd::Leader>> {
     std::atomic<int> problems{0};
 
     /// Returns a handler that can only be moved.
@@ -42,9 +42,9 @@ struct Seen : Received<std::optional<etcd::Leader>> {
     }
 };
 
-static void leading(etcd::Client &client)
+static void test_campaign(etcd::Client &client)
 {
-    Seen seen;
+    LeaderRecorder seen;
     const auto observing = client.observe("cpp/lead", seen.handler());
     CHECK(!seen.nth(0) && !client.leader("cpp/lead") && observing.is_current());
     auto one = client.campaign("cpp/lead", "one");
@@ -67,7 +67,7 @@ static void leading(etcd::Client &client)
     CHECK(client.kv().commit(plan).succeeded);
     auto moved = std::move(one);
     CHECK(!one.is_leader() && moved.is_leader());
-    Seen own;
+    LeaderRecorder own;
     const auto observing_own = moved.observe(own.handler());
     CHECK(moved.leader()->identity() == "uno" && own.nth(0)->token() == moved.token());
     moved.resign();
@@ -96,7 +96,7 @@ static void nul(etcd::Client &client)
     client.kv().remove("/go-core/elections/cpp/nul/foreign");
 }
 
-static void losing(etcd::Client &client)
+static void test_loss(etcd::Client &client)
 {
     auto leadership = client.campaign("cpp/lose", "loses");
     Counter lost;
@@ -120,7 +120,7 @@ static void losing(etcd::Client &client)
     called.until(2);
 }
 
-static void standing(etcd::Client &client)
+static void test_candidacy(etcd::Client &client)
 {
     using etcd::Standing;
     Counter leading, others;
@@ -158,13 +158,13 @@ static void standing(etcd::Client &client)
     kept->resign();
 
     // Inside its own handler, destroying a candidacy does not wait for the handler.
-    struct Own
+    struct SharedState
     {
         std::mutex made;
         std::optional<etcd::Candidacy> candidacy;
         Counter done;
     };
-    const auto own = std::make_shared<Own>();
+    const auto own = std::make_shared<SharedState>();
     {
         const std::lock_guard<std::mutex> held(own->made);
         own->candidacy = client.candidacy("cpp/cand", "own", {}, [own](const etcd::CandidacyState &, const etcd::Error &) {
@@ -180,7 +180,7 @@ static void standing(etcd::Client &client)
     own->done.until(1);
 }
 
-static void working(etcd::Client &client)
+static void test_run_as_leader(etcd::Client &client)
 {
     Counter started, stopped;
     std::atomic<int> inside{0};
@@ -252,11 +252,11 @@ static void destroying_within_work(etcd::Client &client)
 int main(int, char **argv)
 {
     auto client = etcd::Client::connect(config_of(argv));
-    leading(client);
+    test_campaign(client);
     nul(client);
-    losing(client);
-    standing(client);
-    working(client);
+    test_loss(client);
+    test_candidacy(client);
+    test_run_as_leader(client);
     destroying_within_work(client);
     client.close();
     return 0;

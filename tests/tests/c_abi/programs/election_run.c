@@ -6,7 +6,7 @@ struct work {
     int started, stopped, inside, stopping, freed;
     int64_t token, stopped_token;
     /* Set by the test: the work returns `answer`. */
-    int let_go;
+    int unblocked;
     int32_t answer;
     /* Set by the test: the work does not return when it is stopped. */
     int ignores_stop;
@@ -41,7 +41,7 @@ static int32_t on_start(void *user_data, gocore_etcd_leadership *leadership)
     ADD(work->started, 1);
     if (work->act != NULL)
         work->act(work, leadership);
-    while (!__atomic_exchange_n(&work->let_go, 0, __ATOMIC_SEQ_CST) &&
+    while (!__atomic_exchange_n(&work->unblocked, 0, __ATOMIC_SEQ_CST) &&
            (GET(work->ignores_stop) || GET(work->stopped_token) < token))
         usleep(1000);
     ADD(work->inside, -1);
@@ -73,10 +73,10 @@ static void run(gocore_etcd_client *client, const char *key, struct work *work)
                                         &work->subscription, &err));
 }
 
-static void let_go(struct work *work, int32_t answer)
+static void unblock(struct work *work, int32_t answer)
 {
     work->answer = answer;
-    SET(work->let_go, 1);
+    SET(work->unblocked, 1);
 }
 
 static void end_run(struct work *work)
@@ -99,12 +99,12 @@ static void works_whenever_it_leads(gocore_etcd_client *client)
     gocore_etcd_leadership *other;
     double returned;
 
-    /* When the work returns RUN_AGAIN, the run resigns, campaigns again and starts the work again. Before that, there is
-     * a pause of 50 ms ±10 %, because the work was short. */
+    /* When the work returns RUN_AGAIN, the run resigns, campaigns again and starts the work again. Before that, there
+     * is a pause of 50 ms ±10 %, because the work was short. */
     run(client, "c/work", &work);
     until(&work.started, 1);
     returned = seconds();
-    let_go(&work, GOCORE_ETCD_RUN_AGAIN);
+    unblock(&work, GOCORE_ETCD_RUN_AGAIN);
     until(&work.started, 2);
     CHECK(seconds() - returned >= 0.045 && GET(work.stopped) == 0);
 
@@ -115,20 +115,20 @@ static void works_whenever_it_leads(gocore_etcd_client *client)
     other = campaign(client, "c/work", "other");
     usleep(200000);
     CHECK(keys_below(client, QUEUE("c/work")) == 1);
-    let_go(&work, GOCORE_ETCD_RUN_AGAIN);
+    unblock(&work, GOCORE_ETCD_RUN_AGAIN);
     until_keys_below(client, QUEUE("c/work"), 2);
     CHECK(GET(work.started) == 2);
     gocore_etcd_leadership_free(other);
     until(&work.started, 3);
 
     /* When the work returns RUN_DONE, the run resigns and ends. */
-    let_go(&work, GOCORE_ETCD_RUN_DONE);
+    unblock(&work, GOCORE_ETCD_RUN_DONE);
     until(&work.freed, 1);
     CHECK(GET(work.stopped) == 1 && GET(work.started) == 3 && keys_below(client, QUEUE("c/work")) == 0);
     gocore_etcd_subscription_free(work.subscription);
 }
 
-static void ended(char **argv, gocore_etcd_client *client)
+static void test_end_of_run(char **argv, gocore_etcd_client *client)
 {
     static struct work cancelled, waiting, freed, closed;
     gocore_etcd_client *own = connect_to(argv);
@@ -152,7 +152,7 @@ static void ended(char **argv, gocore_etcd_client *client)
     gocore_etcd_subscription_free(freed.subscription);
     until(&freed.stopped, 1);
     CHECK(keys_below(client, QUEUE("c/end")) == 1 && GET(freed.freed) == 0);
-    let_go(&freed, GOCORE_ETCD_RUN_AGAIN);
+    unblock(&freed, GOCORE_ETCD_RUN_AGAIN);
     until(&freed.freed, 1);
     until_keys_below(client, QUEUE("c/end"), 0);
 
@@ -179,7 +179,7 @@ static void resigns(struct work *work, gocore_etcd_leadership *leadership)
     /* Work that resigns is not stopped. */
     usleep(200000);
     CHECK(GET(work->stopped) == 0);
-    let_go(work, GOCORE_ETCD_RUN_DONE);
+    unblock(work, GOCORE_ETCD_RUN_DONE);
 }
 
 static void on_update(void *user_data, const gocore_etcd_kv_update *update)
@@ -239,7 +239,7 @@ static void cancelled_at_any_moment(gocore_etcd_client *client)
         if (n % 3 != 0)
             until(&works[n].started, 1);
         if (n % 3 == 1)
-            let_go(&works[n], GOCORE_ETCD_RUN_AGAIN);
+            unblock(&works[n], GOCORE_ETCD_RUN_AGAIN);
         end_run(&works[n]);
         CHECK(GET(works[n].stopped) <= GET(works[n].started));
     }
@@ -252,7 +252,7 @@ int main(int argc, char **argv)
     CHECK(argc > 1);
     client = connect_to(argv);
     works_whenever_it_leads(client);
-    ended(argv, client);
+    test_end_of_run(argv, client);
     from_inside(argv, client);
     cancelled_at_any_moment(client);
     close_and_free(client);

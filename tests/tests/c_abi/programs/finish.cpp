@@ -9,14 +9,14 @@
 using Clock = std::chrono::steady_clock;
 
 /// Counts handlers that a client still has to call. They must be called and destroyed on the thread that dispatches.
-struct Pending {
+struct HandlerCounts {
     std::thread::id here = std::this_thread::get_id();
     int called = 0, lost = 0, freed = 0;
 
-    struct Held {
-        Pending &of;
-        explicit Held(Pending &of) : of(of) {}
-        ~Held()
+    struct DestructionCounter {
+        HandlerCounts &of;
+        explicit DestructionCounter(HandlerCounts &of) : of(of) {}
+        ~DestructionCounter()
         {
             CHECK(std::this_thread::get_id() == of.here);
             ++of.freed;
@@ -24,16 +24,16 @@ struct Pending {
     };
 
     /// Returns a handler that must be called and then destroyed.
-    template <typename... Given> auto handler()
+    template <typename... Args> auto handler()
     {
-        return [this, held = std::make_unique<Held>(*this)](Given...) {
+        return [this, held = std::make_unique<DestructionCounter>(*this)](Args...) {
             CHECK(std::this_thread::get_id() == here);
             ++called;
         };
     }
 };
 
-static etcd::Config dispatching(char **argv)
+static etcd::Config dispatch_config(char **argv)
 {
     auto config = config_of(argv);
     config.dispatch = true;
@@ -42,19 +42,21 @@ static etcd::Config dispatching(char **argv)
 }
 
 /// The locks, subscriptions and pending calls of a client that is about to be destroyed.
-struct Flight {
+struct Resources {
     etcd::Lock lock, other;
     etcd::Subscription lost, watch;
 
-    Flight(etcd::Client &client, const std::string &name, Pending &pending)
+    Resources(etcd::Client &client, const std::string &name, HandlerCounts &pending)
         : lock(client.lock(name)), other(client.lock(name + "/other")),
-          lost(lock.on_lost([&pending, held = std::make_unique<Pending::Held>(pending)] { ++pending.lost; })),
+          lost(lock.on_lost([&pending, held = std::make_unique<HandlerCounts::DestructionCounter>(pending)] {
+              ++pending.lost;
+          })),
           watch(client.kv().watch("/finish", pending.handler<const etcd::WatchUpdate &>()))
     {
         while (pending.called == 0)
             client.dispatch(0, 60s);
     }
-    void begin(etcd::Client &client, const std::string &name, Pending &pending)
+    void begin(etcd::Client &client, const std::string &name, HandlerCounts &pending)
     {
         client.lock_async(name, {}, pending.handler<std::optional<etcd::Lock>, etcd::Error>());
         other.unlock_async(0s, pending.handler<etcd::Error>());
@@ -63,30 +65,30 @@ struct Flight {
 };
 
 /// Checks that the client's destructor has called the pending handlers and destroyed all handlers.
-static void is_over(Flight &flight, const Pending &pending, int before)
+static void check_finished(Resources &resources, const HandlerCounts &pending, int before)
 {
     CHECK(pending.called >= before + 3 && pending.lost == 0 && pending.freed == 5);
     etcd::Error error;
     const auto never = [](const etcd::Error &) { CHECK(false); };
-    CHECK(!flight.lock.unlock_async(0s, never, error) && error.status() == GOCORE_ETCD_STATUS_CLOSED);
+    CHECK(!resources.lock.unlock_async(0s, never, error) && error.status() == GOCORE_ETCD_STATUS_CLOSED);
 }
 
 static void dispatches_to_its_end(char **argv)
 {
-    Pending pending;
-    std::optional<etcd::Client> client = etcd::Client::connect(dispatching(argv));
-    Flight flight(*client, "finish", pending);
+    HandlerCounts pending;
+    std::optional<etcd::Client> client = etcd::Client::connect(dispatch_config(argv));
+    Resources resources(*client, "finish", pending);
     const int before = pending.called;
-    flight.begin(*client, "finish", pending);
+    resources.begin(*client, "finish", pending);
     client.reset();
-    is_over(flight, pending, before);
+    check_finished(resources, pending, before);
 }
 
 /// A client that is destroyed inside a handler cannot wait for that handler. The remaining handlers run on threads of
 /// the library.
 static void ends_inside_of_a_handler(char **argv)
 {
-    auto client = std::make_unique<etcd::Client>(etcd::Client::connect(dispatching(argv)));
+    auto client = std::make_unique<etcd::Client>(etcd::Client::connect(dispatch_config(argv)));
     Counter late;
     const auto held = client->lock("finish/inside");
     client->lock_async("finish/inside", {}, [&](std::optional<etcd::Lock>, const etcd::Error &) { late.add(); });
@@ -111,13 +113,13 @@ int main(int, char **argv)
     auto config = config_of(argv);
     config.close_timeout = 500ms;
     std::optional<etcd::Client> configured = etcd::Client::connect(config);
-    std::optional<etcd::Client> loop = etcd::Client::connect(dispatching(argv));
+    std::optional<etcd::Client> loop = etcd::Client::connect(dispatch_config(argv));
     const auto first = closed->lock("finish/1"), second = configured->lock("finish/2");
     etcd::LockOptions short_ttl;
     short_ttl.ttl = 2s;
     auto expiring = closed->lock("finish/expiring", short_ttl);
-    Pending pending;
-    Flight flight(*loop, "finish/3", pending);
+    HandlerCounts pending;
+    Resources resources(*loop, "finish/3", pending);
     std::puts("{\"event\":\"ready\"}");
     std::fflush(stdout);
     char line[64];
@@ -136,10 +138,10 @@ int main(int, char **argv)
     const auto by_configuration = milliseconds([&] { configured.reset(); });
     const int before = pending.called;
     const auto by_dispatching = milliseconds([&] {
-        flight.begin(*loop, "finish/3", pending);
+        resources.begin(*loop, "finish/3", pending);
         loop.reset();
     });
-    is_over(flight, pending, before);
+    check_finished(resources, pending, before);
     std::printf("{\"event\":\"ended\",\"close\":%lld,\"configuration\":%lld,\"dispatching\":%lld}\n", by_close,
                 by_configuration, by_dispatching);
     return 0;

@@ -1,4 +1,4 @@
-/* What the generated program that calls every function (walk.rs) cannot take from the header: a handle of each type,
+/* What the generated program that calls every function (misuse.rs) cannot take from the header: a handle of each type,
  * and valid values for some structs and enumerations. */
 #ifndef FIXTURES_H
 #define FIXTURES_H
@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 /* A valid value of each enumeration that is a parameter. */
-#define RIGHT_LEVEL GOCORE_ETCD_LOG_INFO
+#define VALID_LEVEL GOCORE_ETCD_LOG_INFO
 
 /* Fails if the call returns INTERNAL or refuses an argument. If `any` is set, it may refuse arguments. */
 #define ACCEPTED(any, call)                                                                                            \
@@ -27,25 +27,25 @@
     } while (0)
 
 /* How often user_data was passed to the library, and how often the library has freed it, on any thread. */
-static int given;
+static int passed;
 static int freed;
-static pthread_mutex_t freeing = PTHREAD_MUTEX_INITIALIZER;
+static pthread_mutex_t fixture_mutex = PTHREAD_MUTEX_INITIALIZER;
 
 static inline void count_free(void *user_data)
 {
     (void)user_data;
-    pthread_mutex_lock(&freeing);
+    pthread_mutex_lock(&fixture_mutex);
     freed++;
-    pthread_mutex_unlock(&freeing);
+    pthread_mutex_unlock(&fixture_mutex);
 }
 
 static inline int all_freed(void)
 {
     int all;
-    pthread_mutex_lock(&freeing);
-    CHECK(freed <= given);
-    all = freed == given;
-    pthread_mutex_unlock(&freeing);
+    pthread_mutex_lock(&fixture_mutex);
+    CHECK(freed <= passed);
+    all = freed == passed;
+    pthread_mutex_unlock(&fixture_mutex);
     return all;
 }
 
@@ -79,7 +79,7 @@ static inline gocore_etcd_contender_listing *a_contender_listing(gocore_etcd_cli
     return listing;
 }
 
-static inline void right_once_options(gocore_etcd_once_options *options, char **argv)
+static inline void valid_once_options(gocore_etcd_once_options *options, char **argv)
 {
     (void)argv;
     options->every_ms = 3600000;
@@ -178,14 +178,14 @@ static inline gocore_etcd_candidacy *a_candidacy(gocore_etcd_client *client)
     return candidacy;
 }
 
-static inline void right_metadata(gocore_etcd_metadata *metadata, char **argv)
+static inline void valid_metadata(gocore_etcd_metadata *metadata, char **argv)
 {
     (void)argv;
     metadata->key = "zone";
     metadata->value = "a";
 }
 
-static inline void right_descriptor(gocore_etcd_descriptor *descriptor, char **argv)
+static inline void valid_descriptor(gocore_etcd_descriptor *descriptor, char **argv)
 {
     (void)argv;
     descriptor->name = "misuse/service";
@@ -197,7 +197,7 @@ static inline gocore_etcd_registration *a_registration(gocore_etcd_client *clien
 {
     gocore_etcd_descriptor descriptor = GOCORE_ETCD_DESCRIPTOR_INIT;
     gocore_etcd_registration *registration;
-    right_descriptor(&descriptor, NULL);
+    valid_descriptor(&descriptor, NULL);
     EXPECT(OK, gocore_etcd_registry_register(client, &descriptor, NULL, 60000, &registration, &err));
     return registration;
 }
@@ -304,7 +304,7 @@ static inline int32_t load_nothing(void *user_data, gocore_etcd_config_draft *dr
     return GOCORE_ETCD_STATUS_OK;
 }
 
-static inline void right_config_custom_source(gocore_etcd_config_custom_source *custom, char **argv)
+static inline void valid_config_custom_source(gocore_etcd_config_custom_source *custom, char **argv)
 {
     (void)argv;
     custom->load = load_nothing;
@@ -358,12 +358,12 @@ static void *kept;
 
 static inline void keep_clone(void *clone, void (*free_clone)(void *))
 {
-    pthread_mutex_lock(&freeing);
+    pthread_mutex_lock(&fixture_mutex);
     if (kept == NULL)
         kept = clone;
     else
         free_clone(clone);
-    pthread_mutex_unlock(&freeing);
+    pthread_mutex_unlock(&fixture_mutex);
 }
 
 /* Waits until a callback has stored a clone, ends the subscription and returns the clone. */
@@ -372,9 +372,9 @@ static inline void *until_kept(gocore_etcd_subscription *subscription)
     void *first = NULL;
     int n;
     for (n = 0; n < 3000 && first == NULL; n++) {
-        pthread_mutex_lock(&freeing);
+        pthread_mutex_lock(&fixture_mutex);
         first = kept;
-        pthread_mutex_unlock(&freeing);
+        pthread_mutex_unlock(&fixture_mutex);
         usleep(first == NULL ? 10000 : 0);
     }
     EXPECT(OK, gocore_etcd_subscription_cancel_wait(subscription, 0, &err));
@@ -441,7 +441,7 @@ static inline gocore_etcd_service_event *a_service_event(gocore_etcd_client *cli
 }
 
 /* An https endpoint, because TLS options are refused for others. Nothing listens there. */
-static inline const char *const *secure(void)
+static inline const char *const *https_endpoints(void)
 {
     static const char *endpoint;
     if (endpoint == NULL)
@@ -451,7 +451,7 @@ static inline const char *const *secure(void)
 
 /* Structs that are not valid yet when they are initialized with their macro or with zeros. */
 
-static inline void right_client_config(gocore_etcd_client_config *config, char **argv)
+static inline void valid_client_config(gocore_etcd_client_config *config, char **argv)
 {
     config->endpoints = (const char *const *)(argv + 1);
     config->endpoints_len = 1;
@@ -460,14 +460,14 @@ static inline void right_client_config(gocore_etcd_client_config *config, char *
     config->username = "nobody";
 }
 
-static inline void right_compare(gocore_etcd_compare *compare, char **argv)
+static inline void valid_compare(gocore_etcd_compare *compare, char **argv)
 {
     (void)argv;
     compare->key = "/misuse";
     compare->key_len = 7;
 }
 
-static inline void right_op(gocore_etcd_op *op, char **argv)
+static inline void valid_op(gocore_etcd_op *op, char **argv)
 {
     (void)argv;
     op->kind = GOCORE_ETCD_OP_PUT;

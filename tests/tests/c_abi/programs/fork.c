@@ -1,6 +1,6 @@
-/* After a fork, the parent's handles fail with WRONG_CONTEXT in the child, and freeing them releases nothing. New clients
- * work there. The parent is not affected. The program forks while other threads are inside the library, in the work of a
- * run, and in a callback that it dispatches. */
+/* After a fork, the parent's handles fail with WRONG_CONTEXT in the child, and freeing them releases nothing. New
+ * clients work there. The parent is not affected. The program forks while other threads are inside the library, in the
+ * work of a run, and in a callback that it dispatches. */
 #include "record.h"
 
 #include <poll.h>
@@ -226,7 +226,7 @@ static void while_dispatching(void)
     EXPECT(OK, gocore_etcd_lock_acquire_async(dispatching, "fd/0", NULL, 0, NULL, forks, &child, on_returned, &err));
     CHECK(poll(&readable, 1, 30000) == 1);
     EXPECT(OK, gocore_etcd_lock_acquire_async(dispatching, "fd/1", NULL, 0, NULL, runs, NULL, NULL, &err));
-    /* When this call returns, the answer to the previous one has most likely arrived too, so that two callbacks are due. */
+    /* When this call returns, the previous response has most likely arrived too, so that two callbacks are due. */
     EXPECT(OK, gocore_etcd_lock_acquire(dispatching, "fd/after", NULL, 20000, NULL, &after, &err));
     gocore_etcd_lock_free(after);
     EXPECT(OK, gocore_etcd_client_dispatch(dispatching, 0, 0, &count, &err));

@@ -57,7 +57,7 @@ static void one_key(gocore_etcd_client *client)
     EXPECT(OK, gocore_etcd_kv_get(client, "/c/a", 4, NULL, 0, &entry, &err));
     CHECK(entry == NULL);
     EXPECT(OK, gocore_etcd_kv_get_async(client, "/c/a", 4, NULL, 0, on_entry, RECORD));
-    CHECK(result_of(&done, GOCORE_ETCD_STATUS_OK).made == NULL);
+    CHECK(result_of(&done, GOCORE_ETCD_STATUS_OK).object == NULL);
     past.revision = put(client, "/c/a", "one");
     EXPECT(OK, gocore_etcd_kv_get(client, "/c/a", 4, NULL, 5000, &entry, &err));
     key = gocore_etcd_kv_entry_key(entry, &len);
@@ -73,7 +73,7 @@ static void one_key(gocore_etcd_client *client)
     has_value(entry, "");
     past.serializable = 1;
     EXPECT(OK, gocore_etcd_kv_get_async(client, "/c/a", 4, &past, 0, on_entry, RECORD));
-    has_value(result_of(&done, GOCORE_ETCD_STATUS_OK).made, "one");
+    has_value(result_of(&done, GOCORE_ETCD_STATUS_OK).object, "one");
     leased.lease = 77;
     EXPECT(OK, gocore_etcd_kv_put_async(client, "/c/a", 4, "no", 2, &leased, 0, on_revision, RECORD));
     result_of(&done, GOCORE_ETCD_STATUS_NOT_FOUND);
@@ -86,10 +86,10 @@ static void one_key(gocore_etcd_client *client)
     EXPECT(OK, gocore_etcd_kv_put_with_prev_async(client, "/c/b", 4, "four", 4, NULL, 0, on_put, RECORD));
     put_call = result_of(&done, GOCORE_ETCD_STATUS_OK);
     CHECK(put_call.number > past.revision);
-    has_value(put_call.made, "three");
+    has_value(put_call.object, "three");
 }
 
-static void deleted(gocore_etcd_client *client)
+static void test_delete(gocore_etcd_client *client)
 {
     gocore_etcd_range_options below = GOCORE_ETCD_RANGE_OPTIONS_INIT;
     gocore_etcd_kv_listing *listing;
@@ -104,7 +104,7 @@ static void deleted(gocore_etcd_client *client)
     CHECK(gocore_etcd_kv_listing_len(listing) == 1 && gocore_etcd_kv_listing_revision(listing) > 0);
     gocore_etcd_kv_listing_free(listing);
     EXPECT(OK, gocore_etcd_kv_delete_with_prev_async(client, "/c/", 3, &below, 0, on_listing, RECORD));
-    listing = result_of(&done, GOCORE_ETCD_STATUS_OK).made;
+    listing = result_of(&done, GOCORE_ETCD_STATUS_OK).object;
     CHECK(gocore_etcd_kv_listing_len(listing) == 0);
     gocore_etcd_kv_listing_free(listing);
     put(client, "/c/a", "");
@@ -164,7 +164,7 @@ static void transactions(gocore_etcd_client *client)
 
     /* Now the key exists, so the other branch follows. */
     EXPECT(OK, gocore_etcd_kv_txn_async(client, &txn, 0, on_txn, RECORD));
-    result = result_of(&done, GOCORE_ETCD_STATUS_OK).made;
+    result = result_of(&done, GOCORE_ETCD_STATUS_OK).object;
     CHECK(!gocore_etcd_txn_result_succeeded(result) && gocore_etcd_txn_result_entries_len(result, 0) == 2);
     entry = gocore_etcd_txn_result_entry(result, 0, 0);
     CHECK(memcmp(gocore_etcd_kv_entry_value(entry, NULL), "first", 5) == 0);
@@ -215,7 +215,7 @@ int main(int argc, char **argv)
     record_init(&done);
     names(client);
     one_key(client);
-    deleted(client);
+    test_delete(client);
     transactions(client);
     EXPECT(OK, gocore_etcd_client_close(client, 0, &err));
     EXPECT(OK, gocore_etcd_client_close(client, 1000, &err));

@@ -34,7 +34,7 @@ static void keys_and_values(etcd::Client &client)
 
 static const std::vector<std::string> keys = {"/go-core/p/a", "/go-core/p/b", "/go-core/p/c", "/go-core/p/d"};
 
-static std::vector<std::string> found(etcd::Client &client, std::optional<Range> range)
+static std::vector<std::string> read_all_pages(etcd::Client &client, std::optional<Range> range)
 {
     std::vector<std::string> found;
     while (range) {
@@ -49,7 +49,7 @@ static std::vector<std::string> found(etcd::Client &client, std::optional<Range>
     return found;
 }
 
-static Range limited(Range range)
+static Range with_limit(Range range)
 {
     range.limit = 3;
     return range;
@@ -62,11 +62,11 @@ static void pages(etcd::Client &client)
                                        Range::between("/go-core/p", "/go-core/q"),
                                        Range(etcd::Scope::prefix, "/go-core/p/", {})};
     for (const Range &range : ranges) {
-        CHECK(found(client, limited(range)) == keys);
-        CHECK(found(client, limited(range).descending()) == backwards);
-        CHECK(found(client, limited(range).serializable()) == keys);
+        CHECK(read_all_pages(client, with_limit(range)) == keys);
+        CHECK(read_all_pages(client, with_limit(range).descending()) == backwards);
+        CHECK(read_all_pages(client, with_limit(range).serializable()) == keys);
     }
-    Range by_creation = limited(ranges[0]);
+    Range by_creation = with_limit(ranges[0]);
     by_creation.order = etcd::Order::newest_created;
     const auto page = client.kv().list(by_creation);
     CHECK(page.more && page.entries[0].key == keys[3]);
@@ -92,7 +92,7 @@ static void a_binary_prefix_is_read_in_pages(etcd::Client &client)
 }
 
 // A program may also set the key itself, and may use a range again for another prefix.
-static void by_hand(etcd::Client &client)
+static void test_manual_paging(etcd::Client &client)
 {
     for (Range range : {Range::prefix("/go-core/p/"), client.below({"p"}), Range::prefix("")}) {
         range.limit = 3;
@@ -121,7 +121,7 @@ static void from_any_member(etcd::Client &client)
     CHECK(thrown_by([&] { client.kv().get(keys[0], before); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
 }
 
-static void previous(etcd::Client &client)
+static void test_prev_kv(etcd::Client &client)
 {
     auto kv = client.kv();
     CHECK(!kv.put_with_prev("/v", "one").prev_kv);
@@ -191,7 +191,7 @@ static void conditions(etcd::Kv kv)
     CHECK(!holds(Compare::value("/txn/nul", Cmp::equal, "a")));
 }
 
-static void nested(etcd::Kv kv)
+static void test_nested_txn(etcd::Kv kv)
 {
     etcd::Txn inner;
     inner.when(etcd::Compare::absent("/txn/never")).then(etcd::Op::put("/txn/in", "1"));
@@ -206,7 +206,7 @@ static void nested(etcd::Kv kv)
     CHECK(in.kind == GOCORE_ETCD_OP_TXN && in.txn.succeeded && in.txn.results.size() == 1);
 }
 
-static void removed(etcd::Kv kv)
+static void test_remove_in_txn(etcd::Kv kv)
 {
     kv.put("/txn/x/1", "v");
     kv.put("/txn/x/2", "v");
@@ -214,7 +214,7 @@ static void removed(etcd::Kv kv)
     CHECK(result.results[0].deleted == 2 && kv.list(etcd::Range::prefix("/txn/x/")).count == 0);
 }
 
-static void guarded(etcd::Client &client)
+static void test_guard(etcd::Client &client)
 {
     auto lock = client.lock("txn");
     auto kv = client.kv();
@@ -288,7 +288,7 @@ static void guarded_by_nothing(etcd::Client &client)
     CHECK(kv.commit(put(held)).succeeded);
 }
 
-static void refused(etcd::Kv kv)
+static void test_invalid_txn(etcd::Kv kv)
 {
     etcd::Error error;
     const auto twice = etcd::Txn().then(etcd::Op::put("/txn/k", "1")).then(etcd::Op::put("/txn/k", "2"));
@@ -304,21 +304,21 @@ int main(int, char **argv)
     for (const auto &key : keys)
         client.kv().put(key, "v");
     pages(client);
-    by_hand(client);
+    test_manual_paging(client);
     a_binary_prefix_is_read_in_pages(client);
     from_any_member(client);
-    previous(client);
+    test_prev_kv(client);
     keys_and_values(client);
     branches(client.kv());
     conditions(client.kv());
-    nested(client.kv());
-    removed(client.kv());
-    guarded(client);
+    test_nested_txn(client.kv());
+    test_remove_in_txn(client.kv());
+    test_guard(client);
     every_guard_must_hold(client);
     a_transaction_may_outlive_its_guard(client);
     a_prefix_may_end_with_a_zero_byte(client.kv());
     guarded_by_nothing(client);
-    refused(client.kv());
+    test_invalid_txn(client.kv());
     client.close();
     return 0;
 }

@@ -39,7 +39,7 @@ static void kept_alive_and_released(gocore_etcd_client *client)
     gocore_etcd_lease_free(lease);
 
     EXPECT(OK, gocore_etcd_lease_grant_async(client, 60000, 0, on_granted, &done, on_free, &err));
-    lease = result_of(&done, GOCORE_ETCD_STATUS_OK).made;
+    lease = result_of(&done, GOCORE_ETCD_STATUS_OK).object;
     put_under(client, "/lease/async", gocore_etcd_lease_id(lease));
     EXPECT(OK, gocore_etcd_lease_release_async(lease, 0, on_done, &done, on_free, &err));
     result_of(&done, GOCORE_ETCD_STATUS_OK);
@@ -54,7 +54,7 @@ static void kept_alive_and_released(gocore_etcd_client *client)
 }
 
 /* The owner of a lease is notified that somebody has revoked it: at its next renewal, after a third of the TTL. */
-static void lost(gocore_etcd_client *client)
+static void test_loss(gocore_etcd_client *client)
 {
     gocore_etcd_subscription *subscription;
     gocore_etcd_lease *lease;
@@ -124,11 +124,11 @@ static void by_id_without_blocking(gocore_etcd_client *client)
     CHECK(result_of(&done, GOCORE_ETCD_STATUS_OK).number == 60000);
     keys.keys = 1;
     EXPECT(OK, gocore_etcd_leases_time_to_live_async(client, id, &keys, 0, on_info, &done, on_free, &err));
-    has_key(result_of(&done, GOCORE_ETCD_STATUS_OK).made, "/l/2");
+    has_key(result_of(&done, GOCORE_ETCD_STATUS_OK).object, "/l/2");
     EXPECT(OK, gocore_etcd_leases_revoke_async(client, id, 0, on_done, &done, on_free, &err));
     result_of(&done, GOCORE_ETCD_STATUS_OK);
     EXPECT(OK, gocore_etcd_leases_time_to_live_async(client, id, &keys, 0, on_info, &done, on_free, &err));
-    CHECK(result_of(&done, GOCORE_ETCD_STATUS_OK).made == NULL);
+    CHECK(result_of(&done, GOCORE_ETCD_STATUS_OK).object == NULL);
 }
 
 int main(int argc, char **argv)
@@ -138,7 +138,7 @@ int main(int argc, char **argv)
     client = connect_to(argv);
     record_init(&done);
     kept_alive_and_released(client);
-    lost(client);
+    test_loss(client);
     by_id(argv, client);
     by_id_without_blocking(client);
     close_and_free(client);

@@ -98,7 +98,7 @@ static void guarded_transaction(gocore_etcd_client *client)
 }
 
 /* If somebody deletes the contender's key, the lock is lost at once, and every function reports that. */
-static void taken_away(gocore_etcd_client *client)
+static void test_key_deleted(gocore_etcd_client *client)
 {
     static struct record record, late, cancelled;
     gocore_etcd_lock *lock = acquire(client, "c/taken");
@@ -140,7 +140,7 @@ static void *wait_until_cancelled(void *argument)
 }
 
 /* If a client is freed while a call waits, the call continues and can still be cancelled. Then it leaves the queue. */
-static void client_freed_under_way(char **argv, gocore_etcd_client *other)
+static void client_freed_during_a_call(char **argv, gocore_etcd_client *other)
 {
     gocore_etcd_lock *lock = acquire(other, "c/cancel");
     struct waiter waiter;
@@ -171,7 +171,7 @@ static void *wait_for_loss(void *argument)
 }
 
 /* If a lock is freed while another thread waits for its loss, that call returns OK, and the lock is released. */
-static void freed_under_way(gocore_etcd_client *client)
+static void lock_freed_during_a_call(gocore_etcd_client *client)
 {
     struct waiter waiter;
     pthread_t thread;
@@ -188,7 +188,7 @@ static void freed_under_way(gocore_etcd_client *client)
 }
 
 /* Closing a client releases its locks. Freeing its handle does not, because locks keep their client alive. */
-static void closed(char **argv, gocore_etcd_client *other)
+static void test_close(char **argv, gocore_etcd_client *other)
 {
     gocore_etcd_client *client = connect_to(argv);
     gocore_etcd_lock *lock = acquire(client, "c/closed");
@@ -215,10 +215,10 @@ int main(int argc, char **argv)
     client = connect_to(argv);
     held_and_released(client);
     guarded_transaction(client);
-    taken_away(client);
-    client_freed_under_way(argv, client);
-    freed_under_way(client);
-    closed(argv, client);
+    test_key_deleted(client);
+    client_freed_during_a_call(argv, client);
+    lock_freed_during_a_call(client);
+    test_close(argv, client);
     close_and_free(client);
     return 0;
 }

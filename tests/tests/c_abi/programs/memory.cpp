@@ -22,7 +22,7 @@ static thread_local int fails_at = -1;
 
 /// Repeats the call and lets its first allocation fail, then its second, and so on until none fails. Returns the number
 /// of its allocations. Create its arguments before, so that their allocations are not counted.
-template <typename Call> int each_failing(Call &&call)
+template <typename Call> int fail_each_alloc(Call &&call)
 {
     for (int nth = 0;; ++nth) {
         etcd::Error error;
@@ -41,32 +41,32 @@ template <typename Call> int each_failing(Call &&call)
 /// Longer than the strings that need no allocation.
 static const std::string long_text(100, 'x');
 
-static void connecting(const etcd::Config &config, std::optional<etcd::Client> &client)
+static void test_connect(const etcd::Config &config, std::optional<etcd::Client> &client)
 {
-    CHECK(each_failing([&](etcd::Error &error) { client = etcd::Client::connect(config, error); }) > 0);
+    CHECK(fail_each_alloc([&](etcd::Error &error) { client = etcd::Client::connect(config, error); }) > 0);
 }
 
-static void reading(etcd::Client &client)
+static void test_read(etcd::Client &client)
 {
     auto kv = client.kv();
     for (int n = 0; n < 3; ++n)
         kv.put("/memory/" + std::to_string(n) + long_text, long_text);
     const auto key = "/memory/0" + long_text;
     const auto prefix = etcd::Range::prefix("/memory/");
-    CHECK(each_failing([&](etcd::Error &error) {
+    CHECK(fail_each_alloc([&](etcd::Error &error) {
               const auto entry = kv.get(key, {}, error);
               CHECK(!entry || entry->value == long_text);
           }) == 2);
-    CHECK(each_failing([&](etcd::Error &error) {
+    CHECK(fail_each_alloc([&](etcd::Error &error) {
               const auto listing = kv.list(prefix, {}, error);
               CHECK(listing.entries.size() == (error ? 0 : 3));
           }) >= 6);
     const std::vector<std::string> parts = {long_text, long_text};
-    CHECK(each_failing([&](etcd::Error &error) { client.key(parts, error); }) > 0);
-    CHECK(each_failing([&](etcd::Error &error) { client.below(parts, error); }) > 0);
+    CHECK(fail_each_alloc([&](etcd::Error &error) { client.key(parts, error); }) > 0);
+    CHECK(fail_each_alloc([&](etcd::Error &error) { client.below(parts, error); }) > 0);
 }
 
-static void committing(etcd::Client &client)
+static void test_commit(etcd::Client &client)
 {
     auto kv = client.kv();
     const auto plan = etcd::Txn()
@@ -75,7 +75,7 @@ static void committing(etcd::Client &client)
                           .then(etcd::Op::get("/memory/0" + long_text))
                           .then(etcd::Op::txn(etcd::Txn().then(etcd::Op::get("/memory/1" + long_text))));
     int before = 0, after = 0;
-    each_failing([&](etcd::Error &error) {
+    fail_each_alloc([&](etcd::Error &error) {
         const auto version = [&] {
             const int none = std::exchange(fails_at, -1);
             const auto entry = kv.get("/memory/" + long_text);
@@ -94,35 +94,35 @@ static void committing(etcd::Client &client)
 }
 
 /// All subscriptions are made in the same way, and so are all calls that do not block.
-static void handling(etcd::Client &client)
+static void test_handlers(etcd::Client &client)
 {
     Counter calls;
     etcd::Subscription subscription;
     auto lock = client.lock("memory");
-    CHECK(each_failing([&](etcd::Error &error) {
+    CHECK(fail_each_alloc([&](etcd::Error &error) {
               subscription = lock.on_lost([&] { calls.add(); }, error);
           }) == 1);
     lose(client, lock);
     calls.until(1);
-    CHECK(each_failing([&](etcd::Error &error) {
+    CHECK(fail_each_alloc([&](etcd::Error &error) {
               const etcd::LockOptions options;
               client.lock_async("m", options, [&](std::optional<etcd::Lock>, etcd::Error) { calls.add(); }, error);
           }) == 1);
     calls.until(2);
 }
 
-static void electing(etcd::Client &client)
+static void test_election(etcd::Client &client)
 {
     Counter worked;
     const etcd::ElectionOptions options;
     etcd::Subscription subscription;
     std::optional<etcd::Candidacy> candidacy;
-    CHECK(each_failing([&](etcd::Error &error) {
+    CHECK(fail_each_alloc([&](etcd::Error &error) {
               candidacy = client.candidacy(
                   "memory/2", long_text, options, [](const etcd::CandidacyState &, const etcd::Error &) {}, error);
               CHECK(candidacy.has_value() == !error);
           }) == 1);
-    CHECK(each_failing([&](etcd::Error &error) {
+    CHECK(fail_each_alloc([&](etcd::Error &error) {
               subscription = client.run_as_leader(
                   "memory/3", "works", options,
                   [&](const etcd::Leadership &) {
@@ -133,31 +133,31 @@ static void electing(etcd::Client &client)
           }) == 1);
     worked.until(1);
     const auto leadership = client.campaign("memory/4", long_text);
-    CHECK(each_failing([&](etcd::Error &error) { leadership.identity(error); }) == 1);
+    CHECK(fail_each_alloc([&](etcd::Error &error) { leadership.identity(error); }) == 1);
 }
 
 /// Descriptors contain strings, which are copied in both directions.
-static void registering(etcd::Client &client)
+static void test_registry(etcd::Client &client)
 {
     const etcd::Descriptor billing{"memory", long_text, long_text, {{"a", long_text}, {"b", long_text}}};
     std::optional<etcd::Registration> registration;
-    CHECK(each_failing([&](etcd::Error &error) {
+    CHECK(fail_each_alloc([&](etcd::Error &error) {
               registration = client.register_service(billing, {}, error);
               CHECK(registration.has_value() == !error);
           }) >= 1);
-    CHECK(each_failing([&](etcd::Error &error) {
+    CHECK(fail_each_alloc([&](etcd::Error &error) {
               const auto info = registration->info(error);
               CHECK(error ? info == etcd::Descriptor() : info == billing);
           }) >= 6);
     etcd::DescriptorUpdate update;
     update.metadata = billing.metadata;
     update.metadata->erase("a");
-    CHECK(each_failing([&](etcd::Error &error) { CHECK(registration->update(update, 0s, error) == !error); }) >= 1);
+    CHECK(fail_each_alloc([&](etcd::Error &error) { CHECK(registration->update(update, 0s, error) == !error); }) >= 1);
     Counter done;
     const auto count = [&](const etcd::Error &) { done.add(); };
-    CHECK(each_failing([&](etcd::Error &error) { registration->update_async(update, 0s, count, error); }) >= 2);
+    CHECK(fail_each_alloc([&](etcd::Error &error) { registration->update_async(update, 0s, count, error); }) >= 2);
     done.until(1);
-    CHECK(each_failing([&](etcd::Error &error) {
+    CHECK(fail_each_alloc([&](etcd::Error &error) {
               const auto keep = [&](std::optional<etcd::Registration>, const etcd::Error &) { done.add(); };
               client.register_service_async(billing, {}, keep, error);
           }) >= 2);
@@ -165,28 +165,28 @@ static void registering(etcd::Client &client)
 }
 
 /// The instances that are found are copied.
-static void discovering(etcd::Client &client)
+static void test_discovery(etcd::Client &client)
 {
     const etcd::Descriptor billing{"memory/found", long_text, long_text, {{"a", long_text}}};
     const auto registration = client.register_service(billing);
-    CHECK(each_failing([&](etcd::Error &error) {
+    CHECK(fail_each_alloc([&](etcd::Error &error) {
               const auto found = client.discover("memory/found", 0s, error);
               CHECK(found.instances.size() == (error ? 0 : 1));
           }) >= 5);
-    CHECK(each_failing([&](etcd::Error &error) { CHECK(client.services(0s, error).empty() == bool(error)); }) >= 1);
+    CHECK(fail_each_alloc([&](etcd::Error &error) { CHECK(client.services(0s, error).empty() == bool(error)); }) >= 1);
     const auto view = client.service_view("memory/found");
     view.wait_synced(1);
-    CHECK(each_failing([&](etcd::Error &error) { CHECK(view.instances(error).empty() == bool(error)); }) >= 5);
-    CHECK(each_failing([&](etcd::Error &error) { CHECK(view.pick(error).has_value() == !error); }) >= 4);
+    CHECK(fail_each_alloc([&](etcd::Error &error) { CHECK(view.instances(error).empty() == bool(error)); }) >= 5);
+    CHECK(fail_each_alloc([&](etcd::Error &error) { CHECK(view.pick(error).has_value() == !error); }) >= 4);
 }
 
 /// Documents are strings, which are copied.
-static void configuring(etcd::Client &client)
+static void test_configuration(etcd::Client &client)
 {
     const std::string json = "{\"a\":\"" + long_text + "\"}";
     auto source = client.config_source("memory");
     source.save(json);
-    CHECK(each_failing([&](etcd::Error &error) {
+    CHECK(fail_each_alloc([&](etcd::Error &error) {
               const auto document = source.load(0s, error);
               CHECK(error ? document.json.empty() : document.json == json);
           }) == 1);
@@ -196,18 +196,18 @@ static void configuring(etcd::Client &client)
     settings.defaults = json;
     settings.validate = [copied = long_text](std::string_view) { return copied.substr(copied.size()); };
     std::optional<etcd::ConfigManager> manager;
-    CHECK(each_failing([&](etcd::Error &error) {
+    CHECK(fail_each_alloc([&](etcd::Error &error) {
               manager = etcd::ConfigManager::create(settings, error);
               CHECK(manager.has_value() == !error);
           }) >= 3);
-    CHECK(each_failing([&](etcd::Error &error) {
+    CHECK(fail_each_alloc([&](etcd::Error &error) {
               const auto active = manager->get(error);
               CHECK(error ? active.empty() : active == json);
           }) == 1);
 }
 
 /// If there is no memory for an error's message, the error has its status and a short text.
-static void failing(etcd::Client &client)
+static void test_error_message(etcd::Client &client)
 {
     etcd::Error error;
     fails_at = 0;
@@ -221,15 +221,15 @@ static void failing(etcd::Client &client)
 int main(int, char **argv)
 {
     std::optional<etcd::Client> client;
-    connecting(config_of(argv), client);
-    reading(*client);
-    committing(*client);
-    handling(*client);
-    electing(*client);
-    registering(*client);
-    discovering(*client);
-    configuring(*client);
-    failing(*client);
+    test_connect(config_of(argv), client);
+    test_read(*client);
+    test_commit(*client);
+    test_handlers(*client);
+    test_election(*client);
+    test_registry(*client);
+    test_discovery(*client);
+    test_configuration(*client);
+    test_error_message(*client);
     client->close();
     return 0;
 }

@@ -3,14 +3,14 @@
 
 using State = etcd::RegistrationState;
 
-static void published(const etcd::Client &client)
+static void test_publish(const etcd::Client &client)
 {
     const auto kv = client.kv();
     const std::string key("/own/workers/\xff\0", 15);
     const auto worker = kv.publish(key, "idle", {60s, 60s});
     CHECK(worker.key() == key && worker.state() == State::registered && kv.get(key)->lease == worker.lease_id());
     CHECK(thrown_by([&] { return kv.publish(key, "other", {0s, 60s, true}); }) == GOCORE_ETCD_STATUS_ALREADY_EXISTS);
-    Received<State> states;
+    Recorder<State> states;
     const auto subscription = worker.on_state([&](State state) { states.add(state); });
     worker.update("busy");
     kv.remove(key);
@@ -43,13 +43,13 @@ static void published(const etcd::Client &client)
     CHECK(!kv.get(key));
 }
 
-static void viewed(const etcd::Client &client)
+static void test_view(const etcd::Client &client)
 {
     const auto kv = client.kv();
     kv.put("/own/view/1", "a");
     const auto view = kv.view(etcd::Range::prefix("/own/view/"));
     view.wait_synced(1, 60s);
-    Received<int64_t> revisions;
+    Recorder<int64_t> revisions;
     const auto changes = view.on_change([&](int64_t revision, const etcd::Error &) { revisions.add(revision); });
     CHECK(revisions.nth(0) == view.revision() && view.get("/own/view/1")->value == "a" && !view.get("/own/view/2"));
     const int64_t revision = kv.put("/own/view/2", "b");
@@ -63,7 +63,7 @@ static void created_and_awaited(const etcd::Client &client)
 {
     const auto kv = client.kv();
     CHECK(thrown_by([&] { return kv.wait_for("/own/ready", 10ms); }) == GOCORE_ETCD_STATUS_DEADLINE_EXCEEDED);
-    Received<int64_t> awaited, created;
+    Recorder<int64_t> awaited, created;
     kv.wait_for_async("/own/ready", {}, nullptr, [&](auto entry, const etcd::Error &) { awaited.add(entry->mod_revision); });
     CHECK(kv.put_if_absent("/own/ready", "first") == awaited.nth(0));
     kv.put_if_absent_async("/own/ready", "second", {}, [&](int64_t at, const etcd::Error &error) { created.add(error ? -1 : at); });
@@ -79,8 +79,8 @@ int main(int argc, char **argv)
 {
     CHECK(argc > 1);
     auto client = etcd::Client::connect(config_of(argv));
-    published(client);
-    viewed(client);
+    test_publish(client);
+    test_view(client);
     created_and_awaited(client);
     const auto lock = client.lock("own", {60s});
     const auto leadership = client.campaign("own", "me", {60s});

@@ -42,7 +42,7 @@ static void in_an_acquisition(gocore_etcd_client *client)
     EXPECT(OK, gocore_etcd_lock_acquire_async(client, "panic", NULL, 0, NULL, on_lock, &record, on_free, &err));
     result_of(&record, GOCORE_ETCD_STATUS_INTERNAL);
     EXPECT(OK, gocore_etcd_lock_acquire_async(client, "panic", NULL, 20000, NULL, on_lock, &record, on_free, &err));
-    gocore_etcd_lock_free(result_of(&record, GOCORE_ETCD_STATUS_OK).made);
+    gocore_etcd_lock_free(result_of(&record, GOCORE_ETCD_STATUS_OK).object);
 }
 
 /* The subscription ends: user_data is freed, and cancel_wait returns. */

@@ -12,7 +12,7 @@
 
 static long threads() { return std::distance(std::filesystem::directory_iterator("/proc/self/task"), {}); }
 
-static void a_burst_is_worked_off_by_few_threads(const etcd::Client &client)
+static void a_burst_is_handled_by_few_threads(const etcd::Client &client)
 {
     static std::mutex shared;
     static Counter done;
@@ -45,7 +45,7 @@ static void a_loss_does_not_wait_behind_a_burst(etcd::Client &client)
     static std::mutex shared;
     static std::atomic<bool> is_lost{false};
     static Counter done;
-    static Received<int> done_before;
+    static Recorder<int> done_before;
     auto lock = client.lock("burst");
     const auto subscription = lock.on_lost([] { done_before.add(done.count()), is_lost = true; });
     for (int n = 0; n < 2000; ++n)
@@ -208,7 +208,7 @@ int main(int, char **argv)
     the_programs_functions_run_with_its_signal_mask(argv);
     a_forked_child_gets_errors_instead_of_empty_results(client);
     every_callback_comes_with_an_edge(argv);
-    a_burst_is_worked_off_by_few_threads(client);
+    a_burst_is_handled_by_few_threads(client);
     a_loss_does_not_wait_behind_a_burst(client);
     blocked_callbacks_do_not_keep_others_from_running(client);
     return 0;

@@ -134,7 +134,7 @@ static void the_log(char **argv)
     received.until(2);
 }
 
-static void cancelling(etcd::Client &client)
+static void test_cancel(etcd::Client &client)
 {
     const auto held = client.lock("cpp/cancel");
     etcd::CancelToken token;
@@ -158,7 +158,7 @@ int main(int, char **argv)
     the_log(argv);
     locks(client);
     subscriptions_wait(client);
-    cancelling(client);
+    test_cancel(client);
     client = etcd::Client::connect(config_of(argv));
     client.close();
     CHECK(thrown_by([&] { client.kv().get("k"); }) == GOCORE_ETCD_STATUS_CLOSED);

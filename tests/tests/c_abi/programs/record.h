@@ -14,7 +14,7 @@ struct call {
     /* A revision, a token or a number. */
     int64_t number;
     /* The result of a call that does not block. The test frees it. */
-    void *made;
+    void *object;
     char text[400];
     pthread_t thread;
 };
@@ -35,7 +35,7 @@ static inline void record_init(struct record *record)
 }
 
 /* Records a call. `text` may be NULL. */
-static inline void record_call(struct record *record, int state, int64_t number, void *made, const char *text)
+static inline void record_call(struct record *record, int state, int64_t number, void *object, const char *text)
 {
     struct call *call;
     pthread_mutex_lock(&record->mutex);
@@ -43,7 +43,7 @@ static inline void record_call(struct record *record, int state, int64_t number,
     call = &record->calls[record->called++];
     call->state = state;
     call->number = number;
-    call->made = made;
+    call->object = object;
     snprintf(call->text, sizeof call->text, "%s", text == NULL ? "" : text);
     call->thread = pthread_self();
     pthread_cond_broadcast(&record->changed);
@@ -51,12 +51,12 @@ static inline void record_call(struct record *record, int state, int64_t number,
 }
 
 /* Records the result of a call that does not block, and frees its error. */
-static inline void record_result(struct record *record, gocore_etcd_status status, int64_t number, void *made,
+static inline void record_result(struct record *record, gocore_etcd_status status, int64_t number, void *object,
                                  gocore_etcd_error *err)
 {
     CHECK((err == NULL) == (status == GOCORE_ETCD_STATUS_OK) && gocore_etcd_error_status(err) == status);
-    CHECK(err == NULL || (made == NULL && number == 0));
-    record_call(record, (int)status, number, made, gocore_etcd_error_message(err));
+    CHECK(err == NULL || (object == NULL && number == 0));
+    record_call(record, (int)status, number, object, gocore_etcd_error_message(err));
     gocore_etcd_error_free(err);
 }
 
@@ -79,10 +79,10 @@ static inline void on_free(void *user_data)
 /* Waits for the next change. The mutex must be locked. */
 static inline void next_change(struct record *record, const char *expected)
 {
-    struct timespec limit;
-    clock_gettime(CLOCK_REALTIME, &limit);
-    limit.tv_sec += 120;
-    if (pthread_cond_timedwait(&record->changed, &record->mutex, &limit) != 0) {
+    struct timespec deadline;
+    clock_gettime(CLOCK_REALTIME, &deadline);
+    deadline.tv_sec += 120;
+    if (pthread_cond_timedwait(&record->changed, &record->mutex, &deadline) != 0) {
         const char *last = record->called == 0 ? "no call" : record->calls[record->called - 1].text;
         fprintf(stderr, "no %s, but after %d calls: %s\n", expected, record->called, last);
         exit(1);

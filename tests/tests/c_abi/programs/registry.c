@@ -3,7 +3,7 @@
 
 static struct record states, done;
 
-static gocore_etcd_descriptor described(const char *id)
+static gocore_etcd_descriptor descriptor_of(const char *id)
 {
     gocore_etcd_descriptor descriptor = GOCORE_ETCD_DESCRIPTOR_INIT;
     descriptor.name = "c/billing";
@@ -21,7 +21,7 @@ static void on_state(void *user_data, int32_t state)
 static void described_and_read(gocore_etcd_client *client)
 {
     const gocore_etcd_metadata metadata[] = {{"zone", "a"}, {"version", "1 < 2"}}, twice[] = {{"zone", "a"}, {"zone", "b"}};
-    gocore_etcd_descriptor descriptor = described("one");
+    gocore_etcd_descriptor descriptor = descriptor_of("one");
     gocore_etcd_registration *registration;
     gocore_etcd_instance *info, *clone;
     gocore_etcd_kv_entry *entry;
@@ -60,7 +60,7 @@ static void described_and_read(gocore_etcd_client *client)
 }
 
 /* Checks the address of a registered instance, and the number of its metadata. */
-static void is_now(const gocore_etcd_registration *registration, const char *address, size_t metadata)
+static void check_instance(const gocore_etcd_registration *registration, const char *address, size_t metadata)
 {
     gocore_etcd_instance *info = gocore_etcd_registration_info(registration);
     CHECK(strcmp(gocore_etcd_instance_address(info, NULL), address) == 0);
@@ -69,24 +69,24 @@ static void is_now(const gocore_etcd_registration *registration, const char *add
 }
 
 /* An update keeps the fields that it does not contain. */
-static void updated(gocore_etcd_registration *registration)
+static void test_update(gocore_etcd_registration *registration)
 {
     gocore_etcd_descriptor_update update = GOCORE_ETCD_DESCRIPTOR_UPDATE_INIT;
     const gocore_etcd_metadata metadata = {"zone", "a"};
     update.metadata = &metadata;
     update.metadata_len = 1;
     EXPECT(OK, gocore_etcd_registration_update(registration, &update, 0, &err));
-    is_now(registration, "10.0.0.5:8080", 1);
+    check_instance(registration, "10.0.0.5:8080", 1);
     update.metadata = NULL;
     update.metadata_len = 0;
     update.address = "new";
     EXPECT(OK, gocore_etcd_registration_update(registration, &update, 5000, &err));
-    is_now(registration, "new", 1);
+    check_instance(registration, "new", 1);
     /* A pointer with the length 0 removes all metadata. */
     update.metadata = &metadata;
     EXPECT(OK, gocore_etcd_registration_update_async(registration, &update, 0, on_done, &done, on_free, &err));
     result_of(&done, GOCORE_ETCD_STATUS_OK);
-    is_now(registration, "new", 0);
+    check_instance(registration, "new", 0);
 }
 
 /* Every state is notified and can be read. The newer registration of an id replaces the older one. */
@@ -95,14 +95,14 @@ static void every_state(char **argv, gocore_etcd_client *client)
     gocore_etcd_client *other = connect_to(argv);
     gocore_etcd_register_options options = GOCORE_ETCD_REGISTER_OPTIONS_INIT;
     gocore_etcd_descriptor_update update = GOCORE_ETCD_DESCRIPTOR_UPDATE_INIT;
-    gocore_etcd_descriptor descriptor = described("same");
+    gocore_etcd_descriptor descriptor = descriptor_of("same");
     gocore_etcd_registration *first, *second = (gocore_etcd_registration *)&err_garbage;
     gocore_etcd_subscription *subscription;
 
     /* In the background, it returns at once. An update waits until the instance is registered. */
     options.background = 1;
     EXPECT(OK, gocore_etcd_registry_register(client, &descriptor, &options, 1, &first, &err));
-    updated(first);
+    test_update(first);
     CHECK(gocore_etcd_registration_state(first) == GOCORE_ETCD_REGISTRATION_REGISTERED);
     record_init(&states);
     EXPECT(OK, gocore_etcd_registration_on_state(first, on_state, &states, on_free, &subscription, &err));
@@ -143,15 +143,15 @@ static void on_registered(void *user_data, gocore_etcd_status status, gocore_etc
 
 static void without_blocking(gocore_etcd_client *client)
 {
-    gocore_etcd_descriptor descriptor = described(" ");
+    gocore_etcd_descriptor descriptor = descriptor_of(" ");
     gocore_etcd_descriptor_update update = GOCORE_ETCD_DESCRIPTOR_UPDATE_INIT;
     gocore_etcd_registration *registration;
 
     REFUSED("id", gocore_etcd_registry_register_async(client, &descriptor, NULL, 0, on_registered, &done, on_free, &err));
     not_started(&done);
-    descriptor = described("async");
+    descriptor = descriptor_of("async");
     EXPECT(OK, gocore_etcd_registry_register_async(client, &descriptor, NULL, 0, on_registered, &done, on_free, &err));
-    registration = result_of(&done, GOCORE_ETCD_STATUS_OK).made;
+    registration = result_of(&done, GOCORE_ETCD_STATUS_OK).object;
     update.address = " ";
     REFUSED("address", gocore_etcd_registration_update_async(registration, &update, 0, on_done, &done, on_free, &err));
     not_started(&done);
@@ -176,10 +176,10 @@ static bool passes(void *user_data, char *why, size_t why_len)
 }
 
 /* The first check runs before the instance is listed, and its user_data is freed once, also after an error. */
-static void checked(gocore_etcd_client *client)
+static void test_health_check(gocore_etcd_client *client)
 {
     static struct record checks;
-    gocore_etcd_descriptor descriptor = described("checked");
+    gocore_etcd_descriptor descriptor = descriptor_of("checked");
     gocore_etcd_register_options options = GOCORE_ETCD_REGISTER_OPTIONS_INIT;
     gocore_etcd_registration *registration, *second;
     record_init(&checks);
@@ -212,7 +212,7 @@ int main(int argc, char **argv)
     described_and_read(client);
     every_state(argv, client);
     without_blocking(client);
-    checked(client);
+    test_health_check(client);
     close_and_free(client);
     return 0;
 }

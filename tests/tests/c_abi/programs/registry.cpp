@@ -12,7 +12,7 @@
 static_assert(std::is_nothrow_move_constructible_v<etcd::Registration>);
 static_assert(!std::is_copy_constructible_v<etcd::Registration> && !std::is_copy_assignable_v<etcd::Registration>);
 
-static std::string stored(etcd::Client &client, const etcd::Registration &registration)
+static std::string stored_value(etcd::Client &client, const etcd::Registration &registration)
 {
     const auto entry = client.kv().get(std::string(registration.key()));
     return entry ? entry->value : "";
@@ -33,24 +33,24 @@ static void described_and_changed(etcd::Client &client)
     no_metadata.metadata.emplace();
     registration.update(no_metadata, 5s);
     CHECK(registration.info().address == "10.0.0.6:80" && registration.info().metadata.empty());
-    CHECK(stored(client, registration) == R"({"id":"one","name":"cpp/billing","address":"10.0.0.6:80"})");
+    CHECK(stored_value(client, registration) == R"({"id":"one","name":"cpp/billing","address":"10.0.0.6:80"})");
 
     auto moved = std::move(registration);
     CHECK(registration.key().empty() && registration.info() == etcd::Descriptor() && moved.info().id == "one");
     CHECK(thrown_by([&] { registration.deregister(); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
     moved.deregister();
     moved.deregister();
-    CHECK(stored(client, moved).empty() && moved.state() == etcd::RegistrationState::deregistered);
+    CHECK(stored_value(client, moved).empty() && moved.state() == etcd::RegistrationState::deregistered);
     CHECK(thrown_by([&] { moved.update(address); }) == GOCORE_ETCD_STATUS_CLOSED);
 }
 
-static void contested(char **argv, etcd::Client &client)
+static void test_conflict(char **argv, etcd::Client &client)
 {
     auto other = etcd::Client::connect(config_of(argv));
     const etcd::Descriptor billing{"cpp/billing", "same", "10.0.0.5:80"};
     etcd::RegisterOptions exclusive;
     exclusive.exclusive = true;
-    Received<etcd::RegistrationState> seen;
+    Recorder<etcd::RegistrationState> seen;
     const auto until = [&](etcd::RegistrationState wanted) { seen.until([&](auto state) { return state == wanted; }); };
     auto first = client.register_service(billing, exclusive);
     const auto subscription = first.on_state([&](etcd::RegistrationState state) { seen.add(state); });
@@ -58,7 +58,7 @@ static void contested(char **argv, etcd::Client &client)
     CHECK(thrown_by([&] { return other.register_service(billing, exclusive); }) == GOCORE_ETCD_STATUS_ALREADY_EXISTS);
     const auto second = other.register_service(billing);
     until(etcd::RegistrationState::conflict);
-    CHECK(!stored(client, second).empty());
+    CHECK(!stored_value(client, second).empty());
 }
 
 static void without_blocking(etcd::Client &client)
@@ -85,13 +85,13 @@ static void without_blocking(etcd::Client &client)
     CHECK(registration->info().address == "10.0.0.6:80");
     registration->pause_async(0s, counted([](const etcd::Error &error) { CHECK(!error); }));
     freed.until(3);
-    CHECK(registration->state() == etcd::RegistrationState::paused && stored(client, *registration).empty());
+    CHECK(registration->state() == etcd::RegistrationState::paused && stored_value(client, *registration).empty());
     registration->resume_async(0s, counted([](const etcd::Error &error) { CHECK(!error); }));
     freed.until(4);
     registration->pause();
-    CHECK(stored(client, *registration).empty());
+    CHECK(stored_value(client, *registration).empty());
     registration->resume();
-    CHECK(!stored(client, *registration).empty());
+    CHECK(!stored_value(client, *registration).empty());
     registration->deregister_async(0s, counted([](const etcd::Error &error) { CHECK(!error); }));
     freed.until(5);
     done.until(5);
@@ -108,9 +108,9 @@ static void without_blocking(etcd::Client &client)
     done.until(5);
 }
 
-static void checked(etcd::Client &client)
+static void test_health_check(etcd::Client &client)
 {
-    Received<std::string> log;
+    Recorder<std::string> log;
     const auto logging = etcd::subscribe_log(etcd::LogLevel::warn, [&](const etcd::LogRecord &record) {
         if (std::string(record.message).find("health check") != std::string::npos)
             log.add(std::string(record.message));
@@ -125,22 +125,22 @@ static void checked(etcd::Client &client)
     {
         const auto registration = client.register_service({"cpp/checked", "one", "10.0.0.5:80"}, {0s, 60s}, health);
         health.check = nullptr;
-        CHECK(registration.state() == etcd::RegistrationState::paused && stored(client, registration).empty());
+        CHECK(registration.state() == etcd::RegistrationState::paused && stored_value(client, registration).empty());
         CHECK(log.nth(0).find("it threw: no database") != std::string::npos);
-        Received<etcd::RegistrationState> seen;
+        Recorder<etcd::RegistrationState> seen;
         const auto states = registration.on_state([&](etcd::RegistrationState state) { seen.add(state); });
         is_up = true;
         seen.until([](auto state) { return state == etcd::RegistrationState::registered; });
     }
     CHECK(of_check.expired());
 
-    Received<etcd::RegistrationState> first;
+    Recorder<etcd::RegistrationState> first;
     client.register_service_async({"cpp/checked", "two", "10.0.0.5:80"}, {0s, 60s}, {[] { return false; }},
                                   [&](auto registration, const etcd::Error &) { first.add(registration->state()); });
     CHECK(first.nth(0) == etcd::RegistrationState::paused);
 }
 
-static void refused(etcd::Client &client)
+static void test_invalid_descriptors(etcd::Client &client)
 {
     const std::string nul("a\0b", 3);
     const etcd::Descriptor wrong[] = {
@@ -159,10 +159,10 @@ int main(int argc, char **argv)
     CHECK(argc > 1);
     auto client = etcd::Client::connect(config_of(argv));
     described_and_changed(client);
-    contested(argv, client);
+    test_conflict(argv, client);
     without_blocking(client);
-    checked(client);
-    refused(client);
+    test_health_check(client);
+    test_invalid_descriptors(client);
     client.close();
     return 0;
 }

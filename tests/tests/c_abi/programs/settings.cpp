@@ -104,7 +104,7 @@ static void a_custom_source_is_followed_through_an_outage_and_destroyed()
         const auto store = std::make_shared<Store>("", &destroyed);
         const auto source = etcd::ConfigSource::custom(store, {"vault", 1h});
         const auto manager = manager_of(source);
-        Received<std::string> reported;
+        Recorder<std::string> reported;
         const auto changes = manager.on_change([&](auto, std::string_view json) { reported.add(std::string(json)); });
         const auto errors = manager.on_error([&](const etcd::Error &error) { reported.add(error.what()); });
         manager.start_watch();
@@ -131,7 +131,7 @@ static void only_load_is_required()
 static void an_exception_in_a_change_handler_is_an_error()
 {
     const auto manager = manager_of(etcd::ConfigSource::custom(std::make_shared<Store>(R"({"debug": true})")));
-    Received<std::string> reported;
+    Recorder<std::string> reported;
     const auto changes = manager.on_change([](auto, auto) { throw std::runtime_error("cannot bind"); });
     const auto errors = manager.on_error([&](const etcd::Error &error) { reported.add(error.what()); });
     manager.read();

@@ -9,12 +9,12 @@ static const char LOCK[] = "threads";
 static const char QUEUE[] = "/go-core/locks/threads/";
 
 /* After this many requests, a thread that is alone runs the library's I/O itself. */
-#define MANY 50
+#define WARM_UP_REQUESTS 50
 
 static void gets(gocore_etcd_client *client)
 {
     int i;
-    for (i = 0; i < MANY; i++) {
+    for (i = 0; i < WARM_UP_REQUESTS; i++) {
         gocore_etcd_kv_entry *entry;
         EXPECT(OK, gocore_etcd_kv_get(client, "/c/threads", 10, NULL, 0, &entry, &err));
         CHECK(entry == NULL);
@@ -42,18 +42,18 @@ static void small_stacks(gocore_etcd_client *client)
     CHECK(pthread_join(thread, NULL) == 0 && pthread_attr_destroy(&attributes) == 0);
 }
 
-static atomic_int goes;
-static atomic_int came_back;
-static gocore_etcd_cancel_token *enough;
+static atomic_int started;
+static atomic_int returned;
+static gocore_etcd_cancel_token *cancel_token;
 
 static void *waits_for_the_lock(void *client)
 {
     gocore_etcd_lock *lock;
     gets(client);
-    atomic_store(&goes, 1);
-    EXPECT(CANCELLED, gocore_etcd_lock_acquire(client, LOCK, NULL, 0, enough, &lock, &err));
+    atomic_store(&started, 1);
+    EXPECT(CANCELLED, gocore_etcd_lock_acquire(client, LOCK, NULL, 0, cancel_token, &lock, &err));
     CHECK(lock == NULL);
-    atomic_store(&came_back, 1);
+    atomic_store(&returned, 1);
     pthread_testcancel();
     return NULL;
 }
@@ -66,11 +66,11 @@ static void cancelled_threads(gocore_etcd_client *client)
     pthread_t thread;
     void *end;
     EXPECT(OK, gocore_etcd_lock_acquire(client, LOCK, NULL, 0, NULL, &held, &err));
-    enough = gocore_etcd_cancel_token_new();
+    cancel_token = gocore_etcd_cancel_token_new();
     CHECK(pthread_create(&thread, NULL, waits_for_the_lock, client) == 0);
     /* Let the thread be alone in the library for a while, so that it runs the library's I/O, in system calls that are
      * cancellation points. */
-    while (!atomic_load(&goes))
+    while (!atomic_load(&started))
         usleep(1000);
     usleep(20000);
     while (keys_below(client, QUEUE) < 2)
@@ -78,15 +78,15 @@ static void cancelled_threads(gocore_etcd_client *client)
     CHECK(pthread_cancel(thread) == 0);
     /* If the thread had ended inside the call, nobody would run the I/O, and these requests would hang. */
     gets(client);
-    gocore_etcd_cancel_token_cancel(enough);
+    gocore_etcd_cancel_token_cancel(cancel_token);
     CHECK(pthread_join(thread, &end) == 0);
-    CHECK(end == PTHREAD_CANCELED && atomic_load(&came_back));
+    CHECK(end == PTHREAD_CANCELED && atomic_load(&returned));
     while (keys_below(client, QUEUE) > 1)
         usleep(1000);
     gets(client);
     EXPECT(OK, gocore_etcd_lock_unlock(held, 0, &err));
     gocore_etcd_lock_free(held);
-    gocore_etcd_cancel_token_free(enough);
+    gocore_etcd_cancel_token_free(cancel_token);
 }
 
 int main(int argc, char **argv)

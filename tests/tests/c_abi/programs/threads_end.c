@@ -26,12 +26,12 @@ static int is_alone(void)
     return threads() == 1;
 }
 
-static void updated(void *user_data, const gocore_etcd_kv_update *update)
+static void on_update(void *user_data, const gocore_etcd_kv_update *update)
 {
     (void)user_data, (void)update;
 }
 
-static void written(void *user_data, gocore_etcd_status status, int64_t revision, gocore_etcd_error *error)
+static void on_put(void *user_data, gocore_etcd_status status, int64_t revision, gocore_etcd_error *error)
 {
     (void)user_data, (void)status, (void)revision;
     gocore_etcd_error_free(error);
@@ -59,8 +59,8 @@ static void used_and_closed(char **argv, int32_t callbacks)
     gocore_etcd_client *client = connect_as(argv, callbacks), *other = connect_to(argv);
     gocore_etcd_subscription *watch;
 
-    EXPECT(OK, gocore_etcd_kv_watch(client, "/ends", 5, NULL, updated, NULL, NULL, &watch, &err));
-    EXPECT(OK, gocore_etcd_kv_put_async(client, "/ends", 5, "", 0, NULL, 0, written, NULL, NULL, &err));
+    EXPECT(OK, gocore_etcd_kv_watch(client, "/ends", 5, NULL, on_update, NULL, NULL, &watch, &err));
+    EXPECT(OK, gocore_etcd_kv_put_async(client, "/ends", 5, "", 0, NULL, 0, on_put, NULL, NULL, &err));
     EXPECT(OK, gocore_etcd_kv_put(client, "/ends", 5, "", 0, NULL, 0, NULL, &err));
     EXPECT(OK, gocore_etcd_client_close(other, 0, &err));
     CHECK(threads() > 1);

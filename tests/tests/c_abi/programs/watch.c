@@ -27,7 +27,7 @@ static void end_watch(gocore_etcd_subscription *subscription)
     int n;
     end_subscription(subscription, &record);
     for (n = 0; n < record.called; n++)
-        gocore_etcd_kv_update_free(record.calls[n].made);
+        gocore_etcd_kv_update_free(record.calls[n].object);
 }
 
 static void has_key(const gocore_etcd_kv_entry *entry, const char *expected)
@@ -60,20 +60,20 @@ static void every_kind(char **argv)
     gocore_etcd_subscription_cancel(subscription);
     close_and_free(client);
 
-    snapshot = record.calls[0].made;
+    snapshot = record.calls[0].object;
     CHECK(record.calls[0].state == GOCORE_ETCD_UPDATE_SNAPSHOT && record.calls[0].number < revision);
     CHECK(gocore_etcd_kv_update_len(snapshot) == 2 && gocore_etcd_kv_update_change(snapshot, 0) == 0);
     has_key(gocore_etcd_kv_update_entry(snapshot, 0), "/w/kind/1");
     CHECK(gocore_etcd_kv_update_entry(snapshot, 2) == NULL && !gocore_etcd_kv_update_connected(snapshot));
 
-    change = record.calls[1].made;
+    change = record.calls[1].object;
     CHECK(record.calls[1].state == GOCORE_ETCD_UPDATE_CHANGES && record.calls[1].number == revision);
     CHECK(gocore_etcd_kv_update_len(change) == 1 && !gocore_etcd_kv_update_coalesced(change));
     CHECK(gocore_etcd_kv_update_change(change, 0) == GOCORE_ETCD_CHANGE_PUT);
     has_key(gocore_etcd_kv_update_entry(change, 0), "/w/kind/3");
     CHECK(gocore_etcd_kv_update_deleted(change, 0, &len) == NULL && len == 0);
 
-    deletion = record.calls[2].made;
+    deletion = record.calls[2].object;
     CHECK(gocore_etcd_kv_update_len(deletion) == 3 && record.calls[2].number == revision + 1);
     CHECK(gocore_etcd_kv_update_change(deletion, 0) == GOCORE_ETCD_CHANGE_DELETE);
     CHECK(gocore_etcd_kv_update_entry(deletion, 0) == NULL);
@@ -102,15 +102,15 @@ static void from_a_revision(gocore_etcd_client *client)
     delete_below(client, "/w/from/2");
     until_called(&record, 3);
     for (n = 0; n < 3; n++) {
-        const gocore_etcd_kv_entry *previous = gocore_etcd_kv_update_prev_kv(record.calls[n].made, 0);
+        const gocore_etcd_kv_entry *previous = gocore_etcd_kv_update_prev_kv(record.calls[n].object, 0);
         CHECK(record.calls[n].state == GOCORE_ETCD_UPDATE_CHANGES);
         CHECK(gocore_etcd_kv_entry_mod_revision(previous) == (n == 0 ? 0 : n == 1 ? created : changed));
     }
-    CHECK(gocore_etcd_kv_update_prev_kv(record.calls[2].made, 1) == NULL);
+    CHECK(gocore_etcd_kv_update_prev_kv(record.calls[2].object, 1) == NULL);
     end_watch(subscription);
 }
 
-static int blocked, let_go;
+static int blocked, unblocked;
 static int64_t reached;
 
 /* Notes the newest revision. */
@@ -126,7 +126,7 @@ static void on_update_slowly(void *user_data, const gocore_etcd_kv_update *updat
 {
     if (gocore_etcd_kv_update_kind(update) == GOCORE_ETCD_UPDATE_CHANGES)
         __atomic_store_n(&blocked, 1, __ATOMIC_SEQ_CST);
-    while (__atomic_load_n(&blocked, __ATOMIC_SEQ_CST) && !__atomic_load_n(&let_go, __ATOMIC_SEQ_CST))
+    while (__atomic_load_n(&blocked, __ATOMIC_SEQ_CST) && !__atomic_load_n(&unblocked, __ATOMIC_SEQ_CST))
         usleep(1000);
     on_update(user_data, update);
 }
@@ -154,9 +154,9 @@ static int64_t put_hundred(gocore_etcd_client *client, int first)
     return revision;
 }
 
-/* The library keeps at most 4,096 changes for a slow callback. Then it reports only the newest change of each key, or if
- * these are too many, a snapshot. */
-static void slow(gocore_etcd_client *client, int keys)
+/* The library keeps at most 4,096 changes for a slow callback. Then it reports only the newest change of each key, or
+ * if these are too many, a snapshot. */
+static void test_slow_callback(gocore_etcd_client *client, int keys)
 {
     gocore_etcd_range_options below = GOCORE_ETCD_RANGE_OPTIONS_INIT;
     gocore_etcd_subscription *subscription, *quick;
@@ -164,7 +164,7 @@ static void slow(gocore_etcd_client *client, int keys)
     int n, coalesced = 0, snapshots = 0;
 
     below.scope = GOCORE_ETCD_SCOPE_PREFIX;
-    blocked = let_go = 0;
+    blocked = unblocked = 0;
     record_init(&record);
     EXPECT(OK, gocore_etcd_kv_watch(client, "/w/slow/", 8, &below, on_update_slowly, &record, on_free, &subscription, &err));
     EXPECT(OK, gocore_etcd_kv_watch(client, "/w/slow/", 8, &below, on_update_quickly, NULL, NULL, &quick, &err));
@@ -179,11 +179,11 @@ static void slow(gocore_etcd_client *client, int keys)
         usleep(1000);
     EXPECT(OK, gocore_etcd_subscription_cancel_wait(quick, 0, &err));
     gocore_etcd_subscription_free(quick);
-    __atomic_store_n(&let_go, 1, __ATOMIC_SEQ_CST);
+    __atomic_store_n(&unblocked, 1, __ATOMIC_SEQ_CST);
     while (record.calls[record.called - 1].number < revision)
         usleep(1000);
     for (n = 0; n < record.called; n++) {
-        coalesced += gocore_etcd_kv_update_coalesced(record.calls[n].made);
+        coalesced += gocore_etcd_kv_update_coalesced(record.calls[n].object);
         snapshots += record.calls[n].state == GOCORE_ETCD_UPDATE_SNAPSHOT;
     }
     CHECK(keys == 100 ? coalesced > 0 && snapshots == 1 : snapshots == 2);
@@ -197,8 +197,8 @@ int main(int argc, char **argv)
     every_kind(argv);
     client = connect_to(argv);
     from_a_revision(client);
-    slow(client, 100);
-    slow(client, 6000);
+    test_slow_callback(client, 100);
+    test_slow_callback(client, 6000);
     close_and_free(client);
     return 0;
 }

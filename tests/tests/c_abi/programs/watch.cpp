@@ -46,7 +46,7 @@ private:
     std::vector<etcd::WatchUpdate> updates_;
 };
 
-static std::vector<etcd::WatchUpdate> reported(char **argv)
+static std::vector<etcd::WatchUpdate> collect_updates(char **argv)
 {
     auto client = etcd::Client::connect(config_of(argv));
     auto kv = client.kv();
@@ -70,7 +70,7 @@ static std::vector<etcd::WatchUpdate> reported(char **argv)
 }
 
 /// Copies outlive the handler, the watch and the client.
-static void kept(std::vector<etcd::WatchUpdate> updates)
+static void test_copies(std::vector<etcd::WatchUpdate> updates)
 {
     auto copy = updates[0];
     CHECK(copy.kind() == etcd::UpdateKind::snapshot && copy.size() == 1 && copy.change(0) == etcd::ChangeKind::none);
@@ -146,7 +146,7 @@ static void handlers_end_their_subscriptions(etcd::Client &client)
 
 int main(int, char **argv)
 {
-    kept(reported(argv));
+    test_copies(collect_updates(argv));
     auto client = etcd::Client::connect(config_of(argv));
     from_a_revision(client);
     handlers_end_their_subscriptions(client);

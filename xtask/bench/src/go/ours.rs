@@ -10,7 +10,7 @@ use tokio::io::{AsyncBufReadExt, BufReader, stdin};
 
 use crate::hand_over::LastRelease;
 use crate::measure::Round;
-use crate::work::{TTL, VALUE, together};
+use crate::work::{TTL, VALUE, in_parallel};
 
 const SERVICE_TTL: Duration = Duration::from_secs(15);
 const CONCURRENT: usize = 32;
@@ -62,7 +62,7 @@ impl Bench {
                         Ok(took)
                     }
                 };
-                together(CONCURRENT, reader).await
+                in_parallel(CONCURRENT, reader).await
             }
             "lock" => times(count, async || client.lock("free", TTL).await?.unlock().await).await,
             "try_lock" => {
@@ -128,7 +128,7 @@ impl Bench {
                 Ok(took)
             }
         };
-        together(CONTENDERS, contender).await
+        in_parallel(CONTENDERS, contender).await
     }
 
     async fn register_all(&mut self, count: usize) -> Round {

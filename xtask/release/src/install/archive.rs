@@ -20,7 +20,7 @@ use crate::zig::Zig;
 const BITCODE: [&str; 2] = [".llvmbc", ".llvmcmd"];
 /// Each function has sections of its own, so that the linker can leave it out. Their names, such as `.text.FUNCTION`,
 /// take 3 MB, and no linker needs them.
-const NAMED: [&str; 2] = [".text", ".gcc_except_table"];
+const PER_FUNCTION_SECTIONS: [&str; 2] = [".text", ".gcc_except_table"];
 
 /// The programs that work on object files.
 #[derive(Clone, Debug)]
@@ -92,7 +92,7 @@ pub(crate) fn with_only_our_symbols(archive: &Path, dir: &Path, tools: &Binutils
     let names = fs::read_to_string(&symbols).with_context(|| symbols.display().to_string())?;
     let [combined, object, map, renamed] =
         ["combined.o", "gocore_etcd.o", "sections", "renamed"].map(|name| dir.join(name));
-    let sealed = dir.join("libgocore_etcd.a");
+    let output_archive = dir.join("libgocore_etcd.a");
 
     // Dissolve section groups, which would otherwise be merged with those of other libraries. Unused sections stay: if
     // they were left out here, weak symbols of the system that only they use would become ordinary ones.
@@ -109,12 +109,12 @@ pub(crate) fn with_only_our_symbols(archive: &Path, dir: &Path, tools: &Binutils
     objcopy.arg(&combined).arg(&object);
     output_of(&mut objcopy)?;
     // Remove the old archive, because `ar` would add to it.
-    drop(fs::remove_file(&sealed));
-    output_of(tools.run(&tools.ar).arg("rcs").arg(&sealed).arg(&object))?;
+    drop(fs::remove_file(&output_archive));
+    output_of(tools.run(&tools.ar).arg("rcs").arg(&output_archive).arg(&object))?;
     for left in [combined, object, map, renamed] {
         fs::remove_file(&left).with_context(named)?;
     }
-    Ok(sealed)
+    Ok(output_archive)
 }
 
 /// The arguments of objcopy that give the sections of all functions the same name. `map` is the linker's list of
@@ -123,7 +123,7 @@ fn with_common_names(map: &str) -> String {
     let sections: BTreeSet<_> = map.split_whitespace().filter(|word| word.starts_with('.')).collect();
     let common = |section: &str| {
         let name =
-            NAMED.into_iter().find(|name| section.strip_prefix(name).is_some_and(|rest| rest.starts_with('.')))?;
+            PER_FUNCTION_SECTIONS.into_iter().find(|name| section.strip_prefix(name).is_some_and(|rest| rest.starts_with('.')))?;
         Some(format!("--rename-section={section}={name}\n"))
     };
     sections.into_iter().filter_map(common).collect()

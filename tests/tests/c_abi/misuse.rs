@@ -9,7 +9,7 @@ use std::path::PathBuf;
 
 use gocore_etcd_tests::Server;
 
-use crate::fixtures::{compile_with, generated, root, run};
+use crate::fixtures::{compile_with, write_source, root, run};
 use crate::header::header;
 use crate::parse::{Function, Header, Item};
 
@@ -28,9 +28,9 @@ enum Expected {
     /// This status.
     Status(&'static str),
     /// Any result except a crash or an internal error.
-    Survived,
-    /// Like `Survived`, for a call without an output parameter for the error.
-    Unseen,
+    NoCrash,
+    /// Like `NoCrash`, for a call without an output parameter for the error.
+    NoErrorOutput,
 }
 
 fn refused(name: &str, change: impl Into<String>) -> Case {
@@ -41,43 +41,43 @@ fn case(expected: Expected, change: impl Into<String>) -> Case {
     Case { change: change.into(), expected }
 }
 
-struct Walk {
+struct Generator {
     header: Header,
     fixtures: String,
 }
 
-impl Walk {
+impl Generator {
     /// Declares a struct with valid contents.
-    fn right(&self, of: &str, variable: &str) -> String {
+    fn declare_valid_struct(&self, of: &str, variable: &str) -> String {
         let short = of.trim_start_matches("gocore_etcd_");
         let init = if self.header.has_init(of) {
             format!("{of} {variable} = {}_INIT;", of.to_uppercase())
         } else {
             format!("{of} {variable};\n        memset(&{variable}, 0, sizeof {variable});")
         };
-        match self.fixtures.contains(&format!(" right_{short}(")) {
-            true => format!("{init}\n        right_{short}(&{variable}, argv);"),
+        match self.fixtures.contains(&format!(" valid_{short}(")) {
+            true => format!("{init}\n        valid_{short}(&{variable}, argv);"),
             false => init,
         }
     }
 
     /// Declares the variable for a parameter, with a valid value.
-    fn declared(&self, parameter: &Item, function: &Function) -> String {
+    fn declare_parameter(&self, parameter: &Item, function: &Function) -> String {
         let Item { of, name } = parameter;
         if let Some((_, declared)) = ARGUMENTS.iter().find(|(known, _)| known == name) {
             return (*declared).to_owned();
         }
-        if let Some(place) = parameter.place_for() {
+        if let Some(place) = parameter.output_type() {
             let garbage = if place.ends_with('*') { format!("({place})&err_garbage") } else { "7".to_owned() };
             return format!("{place} o_{name} = {garbage};\n        {of} p_{name} = &o_{name};");
         }
         if let Some(of) = parameter.points_to() {
             if !self.header.fields(of).is_empty() {
-                return format!("{}\n        const {of} *p_{name} = &s_{name};", self.right(of, &format!("s_{name}")));
+                return format!("{}\n        const {of} *p_{name} = &s_{name};", self.declare_valid_struct(of, &format!("s_{name}")));
             }
             return format!("{} p_{name} = f_{of};", parameter.of);
         }
-        let right = match (of.as_str(), name.as_str()) {
+        let valid = match (of.as_str(), name.as_str()) {
             ("const char *", "name") => "\"misuse\"".to_owned(),
             ("const char *", "method") => "\"/etcdserverpb.KV/Range\"".to_owned(),
             // A `RangeRequest` of 7 bytes.
@@ -96,7 +96,7 @@ impl Walk {
             // The id of a lease that does not exist.
             ("int64_t", "id") => "77".to_owned(),
             ("int64_t", "version") => "1".to_owned(),
-            ("size_t", name) if name.ends_with("_len") => match self.before(function, name).of.as_str() {
+            ("size_t", name) if name.ends_with("_len") => match self.pointer_of(function, name).of.as_str() {
                 "const void *" => "7".to_owned(),
                 _ => "2".to_owned(),
             },
@@ -104,14 +104,14 @@ impl Walk {
             ("gocore_etcd_user_free", _) => "count_free".to_owned(),
             (of, _) if self.header.callback(of).is_some() => format!("stub_{of}"),
             // For an enumeration, fixtures.h defines the valid value.
-            ("int32_t", name) => format!("RIGHT_{}", name.to_uppercase()),
-            (of, name) => panic!("{}: a parameter `{of} {name}`: say here what is right", function.name),
+            ("int32_t", name) => format!("VALID_{}", name.to_uppercase()),
+            (of, name) => panic!("{}: a parameter `{of} {name}`: say here what is valid", function.name),
         };
-        format!("{of} p_{name} = {right};")
+        format!("{of} p_{name} = {valid};")
     }
 
     /// The pointer to which this length belongs.
-    fn before<'a>(&self, function: &'a Function, length: &str) -> &'a Item {
+    fn pointer_of<'a>(&self, function: &'a Function, length: &str) -> &'a Item {
         let of = length.trim_end_matches("_len");
         let pointer = function.parameters.iter().find(|parameter| parameter.name == of);
         pointer.unwrap_or_else(|| panic!("{}: {length} is the length of nothing", function.name))
@@ -139,15 +139,15 @@ impl Walk {
             "int64_t" if name.ends_with("_ms") => {
                 ["-1", "INT64_MIN", "INT64_MAX"].map(|value| refused(name, set(value))).into()
             }
-            "int64_t" => ["-1", "INT64_MIN", "INT64_MAX"].map(|value| case(Expected::Survived, set(value))).into(),
-            "uint32_t" => vec![case(Expected::Survived, set("UINT32_MAX"))],
+            "int64_t" => ["-1", "INT64_MIN", "INT64_MAX"].map(|value| case(Expected::NoCrash, set(value))).into(),
+            "uint32_t" => vec![case(Expected::NoCrash, set("UINT32_MAX"))],
             _ => Vec::new(),
         }
     }
 
     /// The invalid cases for a struct that is accessed through `variable`. An invalid size is reported with the name of
     /// the pointer to the struct.
-    fn inside(&self, of: &str, variable: &str, pointer: &str, name: &str, above: &[&str]) -> Vec<Case> {
+    fn struct_cases(&self, of: &str, variable: &str, pointer: &str, name: &str, above: &[&str]) -> Vec<Case> {
         let fields = self.header.fields(of);
         let mut cases = Vec::new();
         if fields.first().is_some_and(|field| field.name == "struct_size") {
@@ -176,13 +176,13 @@ impl Walk {
                 Some(inner) if !self.header.fields(inner).is_empty() => {
                     let own = format!("n_{inner}");
                     let set_length = if length { format!("{at}_len = 1; ") } else { String::new() };
-                    let declared = format!("{}\n        {at} = &{own}; {set_length}", self.right(inner, &own));
+                    let declared = format!("{}\n        {at} = &{own}; {set_length}", self.declare_valid_struct(inner, &own));
                     let above: Vec<_> = above.iter().copied().chain([inner]).collect();
-                    let mut found = self.inside(inner, &own, &at, &field.name, &above);
+                    let mut found = self.struct_cases(inner, &own, &at, &field.name, &above);
                     found.iter_mut().for_each(|case| case.change = format!("{declared}{}", case.change));
                     found
                 }
-                _ if field.of == "const char *const *" => texts(&field.name, &at),
+                _ if field.of == "const char *const *" => string_array_cases(&field.name, &at),
                 _ => self.scalar(&field.of, &field.name, &at),
             };
             if length && field.of == "const void *" {
@@ -215,7 +215,7 @@ impl Walk {
                 });
                 continue;
             } else if of == "const char *const *" {
-                cases.extend(texts(name, &variable));
+                cases.extend(string_array_cases(name, &variable));
                 cases.push(refused(name, format!("{variable} = NULL;")));
             } else if has_length {
                 cases.extend(Self::lengths(name, &variable, &format!("{variable}_len")));
@@ -235,12 +235,12 @@ impl Walk {
                 cases.push(refused(name, format!("{variable} = \" \";")));
             }
             if let Some(inner) = parameter.points_to() {
-                cases.extend(self.inside(inner, &format!("s_{name}"), &variable, name, &[inner]));
+                cases.extend(self.struct_cases(inner, &format!("s_{name}"), &variable, name, &[inner]));
             }
         }
         // A call with valid arguments must be accepted. Otherwise the cases above would prove nothing.
         cases.push(case(Expected::Accepted, ""));
-        cases.push(case(Expected::Unseen, ""));
+        cases.push(case(Expected::NoErrorOutput, ""));
         cases
     }
 
@@ -249,25 +249,25 @@ impl Walk {
         let (err, inputs) = function.parameters.split_last().expect("a status has an error");
         assert_eq!(err.name, "err", "{}: the error comes last", function.name);
         let arguments: String = inputs.iter().map(|one| format!("p_{}, ", one.name)).collect();
-        let place = if matches!(case.expected, Expected::Unseen) { "NULL" } else { "&err" };
+        let place = if matches!(case.expected, Expected::NoErrorOutput) { "NULL" } else { "&err" };
         let call = format!("{}({arguments}{place})", function.name);
         let mut text = "    {\n".to_owned();
         for parameter in inputs {
-            text += &format!("        {}\n", self.declared(parameter, function));
+            text += &format!("        {}\n", self.declare_parameter(parameter, function));
         }
         text += &format!("        {}\n", case.change);
         for one in inputs.iter().filter(|one| one.of == "gocore_etcd_user_free") {
-            text += &format!("        given += p_{} != NULL;\n", one.name);
+            text += &format!("        passed += p_{} != NULL;\n", one.name);
         }
         text += &match &case.expected {
             Expected::Refused(name) => format!("        REFUSED(\"{name}\", {call});\n"),
             Expected::Status(status) => format!("        EXPECT({status}, {call});\n"),
             Expected::Accepted => format!("        ACCEPTED(0, {call});\n"),
-            Expected::Survived => format!("        ACCEPTED(1, {call});\n"),
-            Expected::Unseen => format!("        CHECK({call} != GOCORE_ETCD_STATUS_INTERNAL);\n"),
+            Expected::NoCrash => format!("        ACCEPTED(1, {call});\n"),
+            Expected::NoErrorOutput => format!("        CHECK({call} != GOCORE_ETCD_STATUS_INTERNAL);\n"),
         };
         for (name, place) in
-            inputs.iter().filter(|one| one.name != "argv").filter_map(|one| Some((&one.name, one.place_for()?)))
+            inputs.iter().filter(|one| one.name != "argv").filter_map(|one| Some((&one.name, one.output_type()?)))
         {
             if matches!(case.expected, Expected::Refused(_) | Expected::Status(_)) {
                 text += &format!("        CHECK(p_{name} == NULL || o_{name} == 0);\n");
@@ -294,11 +294,11 @@ impl Walk {
             let arguments = arguments.collect::<Vec<_>>().join(", ");
             let call = format!("{}({arguments})", function.name);
             // NULL for an output, such as a length, does not change the result.
-            let is_place = wrong.place_for().is_some();
+            let is_place = wrong.output_type().is_some();
             text += &match zero {
                 _ if is_place => format!("    (void){call};\n"),
-                zero if wrong.of == "int32_t" => checked(&call.replace("(size_t)-1", "-1"), zero),
-                zero => checked(&call, zero),
+                zero if wrong.of == "int32_t" => check_statement(&call.replace("(size_t)-1", "-1"), zero),
+                zero => check_statement(&call, zero),
             };
         }
         text
@@ -306,12 +306,12 @@ impl Walk {
 }
 
 /// A C statement that checks the result of `call` against `condition`, or only makes the call if `condition` is empty.
-fn checked(call: &str, condition: &str) -> String {
+fn check_statement(call: &str, condition: &str) -> String {
     if condition.is_empty() { format!("    {call};\n") } else { format!("    CHECK({call} {condition});\n") }
 }
 
 /// The invalid cases for an array of strings.
-fn texts(name: &str, variable: &str) -> Vec<Case> {
+fn string_array_cases(name: &str, variable: &str) -> Vec<Case> {
     let array = |second: &str| {
         format!("const char *const wrong[] = {{\"a\", {second}}}; {variable} = wrong; {variable}_len = 2;")
     };
@@ -334,49 +334,49 @@ const ARGUMENTS: [(&str, &str); 4] = [
 const CONTEXTS: [(&str, &str, &str); 3] = [
     ("gocore_etcd_op", "range", "@.kind = GOCORE_ETCD_OP_GET; "),
     ("gocore_etcd_op", "txn", "@.kind = GOCORE_ETCD_OP_TXN; "),
-    ("gocore_etcd_client_config", "tls", "@.endpoints = secure(); @.dial_timeout_ms = 300; "),
+    ("gocore_etcd_client_config", "tls", "@.endpoints = https_endpoints(); @.dial_timeout_ms = 300; "),
 ];
 
 /// The program, and the number of its cases.
 fn program() -> (String, usize) {
     let fixtures = std::fs::read_to_string(root().join("tests/tests/c_abi/programs/fixtures.h")).expect("fixtures");
-    let walk = Walk { header: Header::new(header()), fixtures };
+    let generator = Generator { header: Header::new(header()), fixtures };
     let mut program = "#include \"fixtures.h\"\n\n".to_owned();
     let mut count = 0;
     // Callbacks that free what they own. A callback with a status owns all its arguments, and the others own none.
-    let callbacks = walk.header.functions.iter().flat_map(|function| &function.parameters).map(|one| one.of.clone());
+    let callbacks = generator.header.functions.iter().flat_map(|function| &function.parameters).map(|one| one.of.clone());
     let mut callbacks: Vec<_> = callbacks.filter(|of| of.ends_with("_callback")).collect();
     callbacks.sort_unstable();
     callbacks.dedup();
     for of in &callbacks {
-        let (returns, parameters) = walk.header.callback(of).unwrap_or_else(|| panic!("{of} is no callback"));
+        let (returns, parameters) = generator.header.callback(of).unwrap_or_else(|| panic!("{of} is no callback"));
         let owns = parameters.iter().any(|one| one.of == "gocore_etcd_status");
         let list: Vec<_> = parameters.iter().map(|one| format!("{} {}", one.of, one.name)).collect();
         program += &format!("static {returns} stub_{of}({})\n{{\n", list.join(", "));
         for one in &parameters {
             let text = (one.of == "char *").then_some("gocore_etcd_string");
-            let owned = one.points_to().or(text).filter(|of| owns && walk.header.has(&format!("{of}_free")));
+            let owned = one.points_to().or(text).filter(|of| owns && generator.header.has(&format!("{of}_free")));
             program +=
                 &owned.map_or(format!("    (void){};\n", one.name), |of| format!("    {of}_free({});\n", one.name));
         }
         program += if returns == "void" { "}\n\n" } else { "    return 0;\n}\n\n" };
     }
     let mut calls = String::new();
-    for function in walk.header.functions.iter().filter(|function| !function.parameters.is_empty()) {
+    for function in generator.header.functions.iter().filter(|function| !function.parameters.is_empty()) {
         let handles = function.parameters.iter().filter_map(Item::points_to);
-        let mut handles: Vec<_> = handles.filter(|of| walk.header.fields(of).is_empty()).collect();
+        let mut handles: Vec<_> = handles.filter(|of| generator.header.fields(of).is_empty()).collect();
         handles.dedup();
         // A handle that is only borrowed inside a callback.
-        let is_borrowed = handles.iter().any(|of| !walk.header.has(&format!("{of}_free")));
+        let is_borrowed = handles.iter().any(|of| !generator.header.has(&format!("{of}_free")));
         if is_borrowed || function.name.ends_with("_free") {
             let zeros = vec!["0"; function.parameters.len()].join(", ");
-            calls += &checked(&format!("{}({zeros})", function.name), function.result_for_null());
+            calls += &check_statement(&format!("{}({zeros})", function.name), function.result_for_null());
             continue;
         }
         let has_status = function.returns == "gocore_etcd_status"
             && function.parameters.last().is_some_and(|last| last.name == "err");
         program += &format!(
-            "static void walk_{}(char **argv)\n{{\n    gocore_etcd_client *client = connect_to(argv);\n",
+            "static void test_{}(char **argv)\n{{\n    gocore_etcd_client *client = connect_to(argv);\n",
             function.name
         );
         for of in &handles {
@@ -384,8 +384,8 @@ fn program() -> (String, usize) {
             program += &format!("    {of} *f_{of} = a_{short}(client);\n");
         }
         if has_status {
-            for case in walk.cases(function) {
-                program += &walk.call(function, &case);
+            for case in generator.cases(function) {
+                program += &generator.call(function, &case);
                 count += 1;
             }
             // Two functions need no open client: reading the next page when there is none, and opening a source.
@@ -394,17 +394,17 @@ fn program() -> (String, usize) {
                 && !["gocore_etcd_kv_next_page", "gocore_etcd_config_source_open"].contains(&&*function.name)
             {
                 program += "    gocore_etcd_client_close(f_gocore_etcd_client, 0, NULL);\n";
-                program += &walk.call(function, &case(Expected::Status("CLOSED"), ""));
+                program += &generator.call(function, &case(Expected::Status("CLOSED"), ""));
             }
         } else {
-            program += &walk.getter(function);
+            program += &generator.getter(function);
             count += function.parameters.len();
         }
         for of in &handles {
             program += &format!("    {of}_free(f_{of});\n");
         }
         program += "    finish(client);\n}\n\n";
-        calls += &format!("    walk_{}(argv);\n", function.name);
+        calls += &format!("    test_{}(argv);\n", function.name);
     }
     program += &format!("int main(int argc, char **argv)\n{{\n    CHECK(argc > 1);\n{calls}    return 0;\n}}\n");
     (program, count)
@@ -414,7 +414,7 @@ fn program() -> (String, usize) {
 pub(crate) fn source() -> PathBuf {
     let (program, count) = program();
     assert!(count > 300, "{count} cases");
-    generated("walk.c", &program)
+    write_source("misuse.c", &program)
 }
 
 #[tokio::test]

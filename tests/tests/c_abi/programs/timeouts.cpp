@@ -7,19 +7,19 @@ using Clock = std::chrono::steady_clock;
 
 static_assert(std::is_convertible_v<std::chrono::seconds, etcd::Timeout>);
 static_assert(std::is_convertible_v<Clock::time_point, etcd::Timeout>);
-static_assert(!std::is_convertible_v<std::chrono::nanoseconds, etcd::Timeout>, "rounded, it could become no limit");
+static_assert(!std::is_convertible_v<std::chrono::nanoseconds, etcd::Timeout>, "rounded, it could become no timeout");
 
-/// Limits that do not fit into milliseconds or into a difference of points in time.
-static void huge()
+/// Timeouts that do not fit into milliseconds or into a difference of points in time.
+static void test_huge_timeouts()
 {
     static_assert(etcd::Timeout(std::chrono::hours::max()) == std::chrono::milliseconds::max());
     CHECK(etcd::Timeout(Clock::time_point::max()).for_wait() == etcd::wait_forever.count());
-    for (const etcd::Timeout limit : {etcd::Timeout(std::chrono::hours::min()), etcd::Timeout(Clock::time_point::min())})
-        CHECK(limit.is_single_try());
+    for (const etcd::Timeout timeout : {etcd::Timeout(std::chrono::hours::min()), etcd::Timeout(Clock::time_point::min())})
+        CHECK(timeout.is_single_try());
 }
 
 /// The fields of options are still durations, as in earlier versions.
-static void fields_are_lengths()
+static void fields_are_durations()
 {
     etcd::LockOptions options;
     options.timeout = 2s;
@@ -30,16 +30,16 @@ static void fields_are_lengths()
     CHECK(options.timeout == 0ms && etcd::LockOptions().timeout == 0ms);
 }
 
-/// With a limit that has passed, a call does not wait for other owners, but acquires what is free.
-static void passed(etcd::Client &client, const etcd::Timeout &limit)
+/// With a timeout that has passed, a call does not wait for other owners, but acquires what is free.
+static void test_past_deadline(etcd::Client &client, const etcd::Timeout &timeout)
 {
     auto held = client.lock("limits");
     const auto leads = client.campaign("limits", "first");
     const auto began = Clock::now();
     etcd::LockOptions lock;
-    lock.timeout = limit;
+    lock.timeout = timeout;
     etcd::ElectionOptions candidate;
-    candidate.timeout = limit;
+    candidate.timeout = timeout;
     CHECK(thrown_by([&] { return client.lock("limits", lock); }) == GOCORE_ETCD_STATUS_DEADLINE_EXCEEDED);
     CHECK(thrown_by([&] { return client.campaign("limits", "second", candidate); }) ==
           GOCORE_ETCD_STATUS_DEADLINE_EXCEEDED);
@@ -49,20 +49,20 @@ static void passed(etcd::Client &client, const etcd::Timeout &limit)
         reported.add();
     });
     reported.until(1);
-    CHECK(!held.wait_lost(limit) && !leads.wait_lost(limit));
+    CHECK(!held.wait_lost(timeout) && !leads.wait_lost(timeout));
     // Requests are still sent and have the time that they need.
-    CHECK(client.kv().put("/limits", "v", {0, limit}) > 0 && client.kv().get("/limits", {0, limit})->value == "v");
-    CHECK(client.kv().list("/limits", limit).count == 1);
-    held.unlock(limit);
-    leads.resign(limit);
-    CHECK(held.wait_lost(limit));
+    CHECK(client.kv().put("/limits", "v", {0, timeout}) > 0 && client.kv().get("/limits", {0, timeout})->value == "v");
+    CHECK(client.kv().list("/limits", timeout).count == 1);
+    held.unlock(timeout);
+    leads.resign(timeout);
+    CHECK(held.wait_lost(timeout));
     CHECK(client.lock("limits", lock).is_held() && client.campaign("limits", "second", candidate).is_leader());
     // No call has waited until a lease expired, which takes 30 s for a lock.
     CHECK(Clock::now() - began < 25s);
 }
 
 /// A call waits until a point in time in the future, no matter when the options were created.
-static void to_come(etcd::Client &client)
+static void test_future_deadline(etcd::Client &client)
 {
     const auto held = client.lock("limits/later");
     etcd::LockOptions options;
@@ -74,13 +74,13 @@ static void to_come(etcd::Client &client)
     }
 }
 
-/// 0 and -1 ms mean no limit for calls that wait for other owners.
-static void unlimited(etcd::Client &client)
+/// 0 and -1 ms mean no timeout for calls that wait for other owners.
+static void test_no_timeout(etcd::Client &client)
 {
-    for (const auto limit : {0ms, etcd::wait_forever}) {
+    for (const auto timeout : {0ms, etcd::wait_forever}) {
         auto held = client.lock("limits/none");
         etcd::LockOptions options;
-        options.timeout = limit;
+        options.timeout = timeout;
         Counter taken;
         client.lock_async("limits/none", options, [&](std::optional<etcd::Lock> lock, const etcd::Error &) {
             CHECK(lock && lock->is_held());
@@ -96,13 +96,13 @@ static void unlimited(etcd::Client &client)
 int main(int, char **argv)
 {
     auto client = etcd::Client::connect(config_of(argv));
-    fields_are_lengths();
-    huge();
-    passed(client, Clock::now());
-    passed(client, -2ms);
-    passed(client, -1h);
-    to_come(client);
-    unlimited(client);
+    fields_are_durations();
+    test_huge_timeouts();
+    test_past_deadline(client, Clock::now());
+    test_past_deadline(client, -2ms);
+    test_past_deadline(client, -1h);
+    test_future_deadline(client);
+    test_no_timeout(client);
     client.close(Clock::now() + 60s);
     return 0;
 }
