@@ -27,7 +27,7 @@ mod format;
 mod stamp;
 mod writer;
 
-pub(crate) use self::fallback::{Answer, CacheFallback, Cached};
+pub(crate) use self::fallback::{ResponseOrCached, CacheFallback, Cached};
 use self::file::CacheFile;
 use self::format::{Owner, checksum};
 pub(crate) use self::stamp::Stamp;
@@ -77,7 +77,7 @@ struct RangeState {
 enum LatestResponse {
     #[default]
     Nothing,
-    Answer {
+    ResponseOrCached {
         state: State,
         stamp: Stamp,
         /// When it was last known to be the newest.
@@ -201,8 +201,8 @@ impl CachedRange {
     pub(crate) fn answered(&self, stamp: Stamp, state: &State) {
         let Some(handle) = &self.0 else { return };
         let mut newest = locked(&handle.range.newest);
-        if !matches!(&*newest, LatestResponse::Answer { stamp: known, .. } if !stamp.supersedes(known)) {
-            *newest = LatestResponse::Answer { state: state.clone(), stamp, current_at: stamp.received_at };
+        if !matches!(&*newest, LatestResponse::ResponseOrCached { stamp: known, .. } if !stamp.supersedes(known)) {
+            *newest = LatestResponse::ResponseOrCached { state: state.clone(), stamp, current_at: stamp.received_at };
         }
     }
 
@@ -226,7 +226,7 @@ impl CachedRange {
     pub(crate) fn confirm(&self, age: Duration) {
         let Some(handle) = &self.0 else { return };
         let at = BootTime::now().minus(age);
-        if let LatestResponse::Answer { current_at, .. } = &mut *locked(&handle.range.newest) {
+        if let LatestResponse::ResponseOrCached { current_at, .. } = &mut *locked(&handle.range.newest) {
             *current_at = at.max(*current_at);
         }
         handle.writer().confirm(at);

@@ -174,7 +174,7 @@ impl Error {
     }
 
     /// Adds to the human-readable reason.
-    pub(crate) fn with_addition(mut self, addition: &str) -> Self {
+    pub(crate) fn append_detail(mut self, addition: &str) -> Self {
         let detail = self.0.detail.take().map(|detail| detail + "; ").unwrap_or_default();
         self.with_detail(detail + addition)
     }

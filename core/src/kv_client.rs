@@ -317,5 +317,5 @@ pub(crate) fn with_denied_range(error: Error, key: &[u8], end: &[u8]) -> Error {
     if error.kind() != ErrorKind::PermissionDenied || end.is_empty() || Range::prefix(key).end == end {
         return error;
     }
-    error.with_addition(&format!("for the range from this key up to {}", printable(end)))
+    error.append_detail(&format!("for the range from this key up to {}", printable(end)))
 }

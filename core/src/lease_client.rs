@@ -38,7 +38,7 @@ const LOG: &str = "gocore_etcd_core::lease";
 pub(crate) const CLOSED: &str = "the client was closed";
 
 /// Why a lease was lost when the server said that it does not exist. It need not be revoked.
-pub(crate) const UNKNOWN: &str = "the server does not know the lease";
+pub(crate) const LEASE_NOT_FOUND: &str = "the server does not know the lease";
 
 /// A time to live as etcd counts it: whole seconds, at least 1.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]

@@ -47,7 +47,7 @@ impl Language {
     }
 
     /// What this machine lacks to run programs in this language; None if nothing is missing.
-    fn lacks(self) -> Option<String> {
+    fn missing_requirement(self) -> Option<String> {
         let compiler = |name| (!c::has(name)).then(|| format!("there is no {name}"));
         match self {
             Language::Rust => None,
@@ -55,17 +55,17 @@ impl Language {
             Language::Cplusplus => compiler("g++"),
             Language::Python | Language::Asyncio => {
                 // Determined once, because pip takes long to fail if PyPI cannot be reached.
-                static LACKS: LazyLock<Option<String>> = LazyLock::new(|| Python::of_machine().lacks());
+                static LACKS: LazyLock<Option<String>> = LazyLock::new(|| Python::of_machine().missing_requirement());
                 LACKS.clone()
             }
-            Language::Go => go::lacks(),
+            Language::Go => go::missing_requirement(),
         }
     }
 }
 
 /// The files that cargo has built for the agents.
 #[derive(Clone, Debug)]
-pub struct Built {
+pub struct Artifacts {
     /// The Rust agent.
     pub agent: PathBuf,
     /// `libgocore_etcd.so`.
@@ -118,7 +118,7 @@ impl Program {
         command
     }
 
-    fn of(language: Language, built: &Built) -> Result<Program> {
+    fn of(language: Language, built: &Artifacts) -> Result<Program> {
         let source = |path: &str| workspace().join(path);
         let run = match language {
             Language::Rust => Run::Binary(built.agent.clone()),
@@ -147,7 +147,7 @@ impl Programs {
     /// # Errors
     /// The output of a compiler or of maturin if our sources do not build. If only a tool is lacking, the language is
     /// listed as missing.
-    pub fn make(built: &Built) -> Result<Programs> {
+    pub fn make(built: &Artifacts) -> Result<Programs> {
         Programs::of(&Language::ALL, built)
     }
 
@@ -155,10 +155,10 @@ impl Programs {
     ///
     /// # Errors
     /// Those of [`make`](Programs::make).
-    pub fn of(languages: &[Language], built: &Built) -> Result<Programs> {
+    pub fn of(languages: &[Language], built: &Artifacts) -> Result<Programs> {
         let mut programs = Programs { here: Vec::new(), missing: Vec::new() };
         for &language in languages {
-            match language.lacks() {
+            match language.missing_requirement() {
                 None => programs.here.push(Program::of(language, built)?),
                 Some(why) => programs.missing.push((language, why)),
             }

@@ -28,7 +28,7 @@ pub fn compiler(program: &str, standard: &str) -> Command {
 ///
 /// # Errors
 /// The output of the compiler.
-pub fn made_by(mut compiler: Command, product: &Path, sources: &[&Path]) -> Result<()> {
+pub fn compile_if_changed(mut compiler: Command, product: &Path, sources: &[&Path]) -> Result<()> {
     let version = output_of(Command::new(compiler.get_program()).arg("--version"))?;
     compiler.arg("-o").arg(product);
     let mut all: Vec<_> = sources.iter().map(|source| source.to_path_buf()).collect();
@@ -101,6 +101,6 @@ impl Library {
         let optimisation = if skip::runs_all() { ["-g", "-O1"] } else { ["-g1", "-O0"] };
         compiler.args(optimisation).arg("-pthread").args(args).arg(source);
         compiler.arg("-L").arg(&self.dir).arg("-lgocore_etcd").arg(format!("-Wl,-rpath,{}", self.dir.display()));
-        made_by(compiler, program, &[source, &workspace().join("ffi/abi/symbols.txt")])
+        compile_if_changed(compiler, program, &[source, &workspace().join("ffi/abi/symbols.txt")])
     }
 }

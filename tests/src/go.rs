@@ -11,7 +11,7 @@ use crate::build_cache::build_if_changed;
 const SOURCES: &str = "tests/interop/go";
 
 /// What this machine lacks to build it: Go, or the modules. None if nothing is missing.
-pub fn lacks() -> Option<String> {
+pub fn missing_requirement() -> Option<String> {
     if !Command::new("go").arg("version").output().is_ok_and(|output| output.status.success()) {
         return Some("there is no `go`".to_owned());
     }

@@ -1,7 +1,7 @@
 //! The history of a configuration: the options of commands that record, `history`, `rollback` and `forget`.
 
 use clap::Args;
-use gocore_etcd_core::config::engine::{Editor, Recorded};
+use gocore_etcd_core::config::engine::{Editor, RecordResult};
 use gocore_etcd_core::config::{EtcdSource, HistoryOptions};
 use serde::Serialize;
 
@@ -26,15 +26,15 @@ impl Recording {
         source: EtcdSource,
         name: &str,
         change: impl AsyncFnOnce(&EtcdSource) -> CliResult<()>,
-    ) -> CliResult<Recorded> {
+    ) -> CliResult<RecordResult> {
         let source = if self.no_history { source } else { source.with_history(HistoryOptions::default())? };
         let source = source.with_message(&self.message.unwrap_or_default());
         change(&source).await?;
         let recorded = Editor(&source).recorded();
         match &recorded {
-            Recorded::Version { is_first: true, .. } => print_that_copies_remain(name),
-            Recorded::Denied(why) => print_message(&format!("warning: {why}")),
-            Recorded::Version { .. } | Recorded::Nothing => {}
+            RecordResult::Version { is_first: true, .. } => print_that_copies_remain(name),
+            RecordResult::Denied(why) => print_message(&format!("warning: {why}")),
+            RecordResult::Version { .. } | RecordResult::Nothing => {}
         }
         Ok(recorded)
     }
@@ -45,11 +45,11 @@ fn print_that_copies_remain(name: &str) {
 }
 
 /// Prints that a deleted configuration still has copies, unless that was printed already or it has none.
-pub(super) async fn after_deletion(source: &EtcdSource, name: &str, recorded: Recorded) {
+pub(super) async fn after_deletion(source: &EtcdSource, name: &str, recorded: RecordResult) {
     let may_have_copies = match recorded {
-        Recorded::Version { is_first, .. } => !is_first,
+        RecordResult::Version { is_first, .. } => !is_first,
         // If the history cannot be read, assume that it has copies.
-        Recorded::Nothing | Recorded::Denied(_) => !source.history().await.is_ok_and(|versions| versions.is_empty()),
+        RecordResult::Nothing | RecordResult::Denied(_) => !source.history().await.is_ok_and(|versions| versions.is_empty()),
     };
     if may_have_copies {
         print_that_copies_remain(name);

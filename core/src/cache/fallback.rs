@@ -24,7 +24,7 @@ pub(crate) struct Cached {
 }
 
 /// Either etcd's response or the last known state.
-pub(crate) enum Answer<T> {
+pub(crate) enum ResponseOrCached<T> {
     Current(T),
     Cached(Cached),
 }
@@ -80,17 +80,17 @@ impl CacheFallback {
     pub(crate) async fn or_cached<T>(
         &mut self,
         response: impl Future<Output = error::Result<T>>,
-    ) -> error::Result<Answer<T>> {
+    ) -> error::Result<ResponseOrCached<T>> {
         let response = tokio::select! {
             biased;
             response = response => response,
-            cached = self.cached() => return Ok(Answer::Cached(cached)),
+            cached = self.cached() => return Ok(ResponseOrCached::Cached(cached)),
         };
         match response {
-            Err(error) if error.is_retryable() => self.read().await.map(Answer::Cached).ok_or(error),
+            Err(error) if error.is_retryable() => self.read().await.map(ResponseOrCached::Cached).ok_or(error),
             response => {
                 self.end();
-                response.map(Answer::Current)
+                response.map(ResponseOrCached::Current)
             }
         }
     }
@@ -124,7 +124,7 @@ fn last_known(handle: &Handle) -> Result<Option<Cached>, String> {
     let newest = locked(&handle.range.newest).clone();
     match newest {
         LatestResponse::Nothing => in_file,
-        LatestResponse::Answer { state, current_at, .. } => {
+        LatestResponse::ResponseOrCached { state, current_at, .. } => {
             Ok(Some(Cached { snapshot: state.snapshot(), age: current_at.elapsed() }))
         }
         LatestResponse::Withheld => Ok(None),
@@ -148,7 +148,7 @@ fn newest_file(handle: &Handle) -> Result<Option<Cached>, String> {
 pub(super) fn last_accepted(handle: &Handle, after_a_response: bool) -> Result<Option<Cached>, String> {
     let is_allowed = match *locked(&handle.range.newest) {
         LatestResponse::Nothing => handle.directory.is_lazy,
-        LatestResponse::Answer { .. } => after_a_response,
+        LatestResponse::ResponseOrCached { .. } => after_a_response,
         LatestResponse::Withheld => false,
     };
     let writer = &handle.range.accepted;

@@ -33,7 +33,7 @@ async fn kept(config: &ClientConfig) -> Option<i64> {
 async fn fallback_of(range: &CachedRange) -> Option<i64> {
     let never = async { Err::<(), _>(Error::new(ErrorKind::Unavailable, "test").with_retryable(true)) };
     match range.fallback().or_cached(never).await {
-        Ok(Answer::Cached(cached)) => Some(cached.snapshot.revision),
+        Ok(ResponseOrCached::Cached(cached)) => Some(cached.snapshot.revision),
         _ => None,
     }
 }

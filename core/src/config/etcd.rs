@@ -21,7 +21,7 @@ use self::known::KnownState;
 use self::leaves::StoredState;
 use super::document::Document;
 use super::source::{Source, SourceWatch, name_or_default};
-use crate::cache::{Answer, CacheFallback, Cached};
+use crate::cache::{ResponseOrCached, CacheFallback, Cached};
 use crate::client::Client;
 use crate::error::{Error, ErrorKind, Result};
 use crate::keyspace;
@@ -40,7 +40,7 @@ mod tracker;
 
 pub use self::config_watch::ConfigWatch;
 pub use self::edits::{Editor, Nested, NestedKeys, Replaced};
-pub use self::history::{ConfigVersion, HistoryOptions, Recorded};
+pub use self::history::{ConfigVersion, HistoryOptions, RecordResult};
 
 /// How often reading starts again because etcd compacted the revision between two pages.
 const MAX_READS: usize = 5;
@@ -141,22 +141,22 @@ impl EtcdSource {
         let kv = self.kv(OP);
         let (requested_at, reading) = (BootTime::now(), self.read_current(&kv));
         let answer = match self.known.get() {
-            Some(_) => reading.await.map(Answer::Current),
+            Some(_) => reading.await.map(ResponseOrCached::Current),
             None => {
                 let mut fallback = self.known.cache.fallback();
                 let answer = fallback.or_cached(reading).await;
-                if let Ok(Answer::Cached(_)) = answer {
+                if let Ok(ResponseOrCached::Cached(_)) = answer {
                     self.read_in_background(fallback);
                 }
                 answer
             }
         };
         let (stored, age) = match answer.inspect_err(|error| self.known.cache.refused(error))? {
-            Answer::Current(stored) => {
+            ResponseOrCached::Current(stored) => {
                 self.known.record(&stored, requested_at);
                 (stored, None)
             }
-            Answer::Cached(Cached { snapshot, age }) => {
+            ResponseOrCached::Cached(Cached { snapshot, age }) => {
                 (StoredState::read(&self.prefix, snapshot.revision, &snapshot.kvs), Some(age))
             }
         };

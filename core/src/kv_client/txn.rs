@@ -178,7 +178,7 @@ impl Op {
 /// # let _ = create_once;
 /// ```
 #[derive(Clone, Debug, Default)]
-#[must_use = "a plan does nothing until Kv::commit carries it out"]
+#[must_use = "a transaction does nothing until Kv::commit carries it out"]
 pub struct Txn {
     compares: Vec<Compare>,
     then: Vec<Op>,

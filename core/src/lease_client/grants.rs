@@ -9,7 +9,7 @@ use tokio::sync::mpsc;
 use super::random_id::random_id;
 use super::renewable::RenewalCheck;
 use super::stream::{Command, Task};
-use super::{CLOSED, LOG, Lease, Purpose, Ttl, UNKNOWN};
+use super::{CLOSED, LOG, Lease, Purpose, Ttl, LEASE_NOT_FOUND};
 use crate::error::{ErrorKind, Result};
 use crate::kv_client::KvClient;
 use crate::sync::locked;
@@ -166,7 +166,7 @@ impl LeaseClient {
             // If the task has ended, there is nothing to remove.
             stream.commands.send(Command::Forget(lease.id())).unwrap_or_default();
         }
-        if lease.why_lost() != Some(UNKNOWN) {
+        if lease.why_lost() != Some(LEASE_NOT_FOUND) {
             self.revoke(lease.id(), lease.ttl(), awaited).await;
         }
     }

@@ -11,7 +11,7 @@
 use std::collections::{BTreeSet, HashMap, VecDeque};
 use std::time::Duration;
 
-use super::{Lease, Ttl, UNKNOWN};
+use super::{Lease, Ttl, LEASE_NOT_FOUND};
 use crate::time::{BootTime, jittered};
 
 /// The maximum number of renewals in flight on a stream.
@@ -173,7 +173,7 @@ impl Renewals {
         let is_confirmed = ttl > 0 && entry.lease.confirm(Ttl::granted(ttl), sent, now);
         let may_exist = ttl > 0 && !entry.lease.purpose().ends_at_deadline() && entry.lease.why_lost().is_none();
         if !is_confirmed && !may_exist {
-            entry.lease.lose(if ttl <= 0 { UNKNOWN } else { "its TTL had passed" });
+            entry.lease.lose(if ttl <= 0 { LEASE_NOT_FOUND } else { "its TTL had passed" });
             self.remove(id);
             return RenewalOutcome::Gone;
         }

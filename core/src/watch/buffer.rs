@@ -21,7 +21,7 @@ const MAX_BYTES: usize = 32 << 20;
 
 /// What the consumer receives.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Taken {
+pub(super) enum BufferItem {
     Events {
         revision: i64,
         changes: Vec<Change>,
@@ -136,7 +136,7 @@ impl Buffer {
     ///
     /// # Cancel safety
     /// Safe: an item is removed only when it is returned.
-    pub(super) fn take(&self) -> impl Future<Output = Taken> {
+    pub(super) fn take(&self) -> impl Future<Output = BufferItem> {
         poll_fn(|context| {
             let mut queue = self.queue();
             let before = queue.changes.len();
@@ -200,16 +200,16 @@ impl Queue {
         self.invalidated.get_or_insert(why);
     }
 
-    fn take(&mut self) -> Option<Taken> {
+    fn take(&mut self) -> Option<BufferItem> {
         if let Some(connected) = self.connected.take() {
             self.reported = Some(connected);
-            return Some(Taken::Connected(connected));
+            return Some(BufferItem::Connected(connected));
         }
         if let Some(why) = self.invalidated {
-            return Some(Taken::Invalidated(why));
+            return Some(BufferItem::Invalidated(why));
         }
         if std::mem::take(&mut self.gap) {
-            return Some(Taken::Gap);
+            return Some(BufferItem::Gap);
         }
         let revision = self.changes.front()?.revision();
         let coalesced = revision <= self.coalesced_until;
@@ -223,7 +223,7 @@ impl Queue {
         self.oldest_at = self.oldest_at.filter(|_| !self.changes.is_empty());
         // The last change is always kept.
         let settled = revision >= self.coalesced_until;
-        Some(Taken::Events { revision, changes, coalesced, settled })
+        Some(BufferItem::Events { revision, changes, coalesced, settled })
     }
 }
 

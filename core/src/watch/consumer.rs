@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use tokio::sync::mpsc;
 
-use super::buffer::{Buffer, Taken};
+use super::buffer::{Buffer, BufferItem};
 use super::cursor::Cursor;
 use super::staleness::Staleness;
 use super::subscription::Subscription;
@@ -114,7 +114,7 @@ impl Watch {
 
     /// For a consumer whose state others read. That state is current only after the consumer has called
     /// [`Staleness::snapshot_applied`].
-    pub(crate) fn applying_later(mut self) -> Self {
+    pub(crate) fn with_deferred_apply(mut self) -> Self {
         self.applies_later = true;
         self
     }
@@ -176,16 +176,16 @@ impl Watch {
                 return Ok(Update::Resync(snapshot));
             };
             match feed.buffer.take().await {
-                Taken::Events { revision, changes, coalesced, settled } if revision > self.seen => {
+                BufferItem::Events { revision, changes, coalesced, settled } if revision > self.seen => {
                     return Ok(Update::Events { revision, changes, coalesced, settled });
                 }
-                Taken::Events { .. } => {}
-                Taken::Connected(connected) => {
+                BufferItem::Events { .. } => {}
+                BufferItem::Connected(connected) => {
                     self.connected = Some(connected);
                     return Ok(Update::Connected(connected));
                 }
-                Taken::Gap => self.in_gap = true,
-                Taken::Invalidated(why) => {
+                BufferItem::Gap => self.in_gap = true,
+                BufferItem::Invalidated(why) => {
                     self.resync_cause = Some(why);
                     self.seen = 0;
                     self.feed = None;

@@ -225,7 +225,7 @@ fn history_options(op: &'static str, options: &gocore_etcd_config_source_options
         history = history.max_bytes(options.history_max_bytes.try_into().unwrap_or(0));
     }
     if !is_on && history != HistoryOptions::default() {
-        return Err(invalid(op, "options.history", "must be 1 if a timeout of the history is set"));
+        return Err(invalid(op, "options.history", "must be 1 if a limit of the history is set"));
     }
     Ok(is_on.then_some(history))
 }

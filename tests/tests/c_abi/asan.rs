@@ -6,7 +6,7 @@ use std::os::unix::fs::symlink;
 use std::path::PathBuf;
 use std::process::Command;
 
-use gocore_etcd_tests::cargo::as_from_a_shell;
+use gocore_etcd_tests::cargo::remove_package_env;
 use gocore_etcd_tests::skip::is_omitted;
 use gocore_etcd_tests::{Server, not_run};
 
@@ -39,7 +39,7 @@ fn build_instrumented_library() -> PathBuf {
     let mut build = Command::new("rustup");
     build.current_dir(root()).args(["run", "nightly", "cargo", "build", "--quiet", "--locked"]);
     build.args(["--package", "gocore-etcd-ffi", "--target", HOST, "--target-dir"]).arg(&target);
-    as_from_a_shell(&mut build).env("RUSTFLAGS", "-Zsanitizer=address");
+    remove_package_env(&mut build).env("RUSTFLAGS", "-Zsanitizer=address");
     run_successfully(build);
     let dir = target.join("lib");
     std::fs::create_dir_all(&dir).expect("a directory");

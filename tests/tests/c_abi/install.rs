@@ -9,7 +9,7 @@ use gocore_etcd_release::build_cache::build_if_changed;
 use gocore_etcd_release::install::{Binutils, STATIC_LIBS, install};
 use gocore_etcd_release::library::Library;
 use gocore_etcd_release::platform::host;
-use gocore_etcd_tests::c::made_by;
+use gocore_etcd_tests::c::compile_if_changed;
 use gocore_etcd_tests::skip::is_omitted;
 use gocore_etcd_tests::{Server, not_run};
 
@@ -79,7 +79,7 @@ impl Installation {
         command.args(args).arg(&source).args(flags);
         command.arg(format!("-Wl,-rpath,{}", self.prefix().join("lib").display()));
         let program = program(&source, &flags);
-        made_by(command, &program, &[&source, &self.stamp()]).unwrap_or_else(|why| panic!("{why:#}"));
+        compile_if_changed(command, &program, &[&source, &self.stamp()]).unwrap_or_else(|why| panic!("{why:#}"));
         program
     }
 }
@@ -182,7 +182,7 @@ async fn the_static_library_defines_only_its_own_functions_beside_another_librar
     let neighbour = library_dir().join("libneighbour.a");
     let mut rustc = Command::new("rustc");
     rustc.args(["--edition=2024", "--crate-type=staticlib"]).arg(&source);
-    made_by(rustc, &neighbour, &[&source]).expect("compiled");
+    compile_if_changed(rustc, &neighbour, &[&source]).expect("compiled");
     let Some(mut flags) = installed.static_flags() else { return };
     for name in STATIC_LIBS {
         assert!(flags.contains(&format!("-l{name}")), "{flags:?}");

@@ -5,7 +5,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use gocore_etcd_core::ErrorKind;
-use gocore_etcd_tests::c::made_by;
+use gocore_etcd_tests::c::compile_if_changed;
 use gocore_etcd_tests::skip::is_omitted;
 use gocore_etcd_tests::{Agent, Pki, Proxy, Server, ServerOptions, not_run};
 use serde_json::json;
@@ -253,7 +253,7 @@ fn compile_mixed(source: &str, args: &[&str]) -> PathBuf {
     let first = program(&source_file, &"object");
     let mut compiler = compiler("g++", "c++17");
     compiler.args(args).args(["-O1", "-fno-inline", "-pthread", "-c"]).arg(&source_file);
-    made_by(compiler, &first, &[&source_file]).unwrap_or_else(|why| panic!("{why:#}"));
+    compile_if_changed(compiler, &first, &[&source_file]).unwrap_or_else(|why| panic!("{why:#}"));
     compile_with(source, &["-fno-inline", &first.to_string_lossy()])
 }
 

@@ -5,7 +5,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use gocore_etcd_tests::cargo::as_from_a_shell;
+use gocore_etcd_tests::cargo::remove_package_env;
 use gocore_etcd_tests::{Server, documents, skip};
 
 #[tokio::test(flavor = "multi_thread")]
@@ -25,7 +25,7 @@ async fn a_project_elsewhere_uses_the_crate_as_a_git_dependency() {
     fs::write(project.path().join("src/main.rs"), program).expect("written");
 
     let mut run = Command::new("cargo");
-    as_from_a_shell(&mut run).current_dir(project.path()).args(["run", "--quiet"]);
+    remove_package_env(&mut run).current_dir(project.path()).args(["run", "--quiet"]);
     // The machine may have no protoc; the launcher provides one.
     run.env("PROTOC", root.join("tools/protoc"));
     // With the versions, profile and folder of the workspace's build, most packages are built already.

@@ -72,5 +72,5 @@ fn the_crate_builds_outside_the_workspace() {
     let mut cargo = std::process::Command::new("cargo");
     cargo.current_dir(dir.path().join(name)).args(["check", "--locked", "--lib"]);
     cargo.env("PROTOC", root().join("tools/protoc")).env("CARGO_TARGET_DIR", dir.path().join("target"));
-    run_checked(gocore_etcd_release::cargo::as_from_a_shell(&mut cargo));
+    run_checked(gocore_etcd_release::cargo::remove_package_env(&mut cargo));
 }

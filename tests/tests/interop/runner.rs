@@ -10,7 +10,7 @@ use std::time::Duration;
 use futures_util::future::LocalBoxFuture;
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
-use gocore_etcd_tests::agents::{Built, Language, Program, Programs};
+use gocore_etcd_tests::agents::{Artifacts, Language, Program, Programs};
 use gocore_etcd_tests::c::built_for_tests;
 use gocore_etcd_tests::process::{Event, LastLines};
 use gocore_etcd_tests::{Agent, Etcd, Server, ServerOptions, eventually, fixtures, not_run, skip_unsupported};
@@ -147,7 +147,7 @@ fn text_of(panic: &(dyn Any + Send)) -> String {
 fn programs() -> Option<&'static [Program; 2]> {
     static PROGRAMS: LazyLock<Option<[Program; 2]>> = LazyLock::new(|| {
         let (agent, library) = (env!("CARGO_BIN_EXE_agent").into(), built_for_tests("libgocore_etcd.so"));
-        let programs = Programs::of(&[Language::Go, Language::Rust], &Built { agent, library });
+        let programs = Programs::of(&[Language::Go, Language::Rust], &Artifacts { agent, library });
         let programs = programs.unwrap_or_else(|why| panic!("{why:#}"));
         for (_, why) in &programs.missing {
             not_run("locks, elections, services and configuration shared with the Go package", why);

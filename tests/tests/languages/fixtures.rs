@@ -3,7 +3,7 @@
 use std::sync::LazyLock;
 use std::time::Duration;
 
-use gocore_etcd_tests::agents::{Built, Program, Programs};
+use gocore_etcd_tests::agents::{Artifacts, Program, Programs};
 use gocore_etcd_tests::c::built_for_tests;
 use gocore_etcd_tests::process::Event;
 use gocore_etcd_tests::{Agent, not_run};
@@ -16,7 +16,7 @@ pub(crate) const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 pub(crate) fn programs() -> &'static [Program] {
     static PROGRAMS: LazyLock<Vec<Program>> = LazyLock::new(|| {
         let (agent, library) = (env!("CARGO_BIN_EXE_agent").into(), built_for_tests("libgocore_etcd.so"));
-        let programs = Programs::make(&Built { agent, library }).unwrap_or_else(|why| panic!("{why:#}"));
+        let programs = Programs::make(&Artifacts { agent, library }).unwrap_or_else(|why| panic!("{why:#}"));
         for (language, why) in &programs.missing {
             not_run(&format!("the agent in {}", language.name()), why);
         }

@@ -6,7 +6,7 @@ use std::fs;
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 
-use gocore_etcd_tests::cargo::as_from_a_shell;
+use gocore_etcd_tests::cargo::remove_package_env;
 use gocore_etcd_tests::python::{self, Python};
 use gocore_etcd_tests::skip::is_omitted;
 use gocore_etcd_tests::{Server, documents};
@@ -40,7 +40,7 @@ impl FreshMachine {
         let python = Python::at(&env.join("bin/python"));
         let mut install = python.command();
         install.args(["-m", "pip", "--disable-pip-version-check", "install", "--no-deps", what]);
-        as_from_a_shell(&mut install).env_remove("PROTOC").env("PATH", without_protoc()).current_dir("/");
+        remove_package_env(&mut install).env_remove("PROTOC").env("PATH", without_protoc()).current_dir("/");
         install.env("CARGO_HOME", self.dir.path().join("cargo"));
         // All builds use the same folder, so that common parts are built once.
         install.env("CARGO_TARGET_DIR", self.dir.path().join("target"));

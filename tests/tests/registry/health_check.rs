@@ -14,7 +14,7 @@ const INTERVAL: Duration = Duration::from_millis(1);
 /// The channel through which the test gives the result of one health check.
 type ResultSender = oneshot::Sender<std::result::Result<(), &'static str>>;
 
-/// A health check whose results the test supplies. It panics if the test drops an `ResultSender`.
+/// A health check whose results the test supplies. It panics if the test drops a `ResultSender`.
 fn scripted_check() -> (HealthCheck, mpsc::UnboundedReceiver<ResultSender>) {
     let (requests_tx, requests) = mpsc::unbounded_channel();
     let check = HealthCheck::new(move || {

@@ -58,7 +58,7 @@ pub(crate) async fn run_worker(prefix: &str, endpoint: &str) -> Result<()> {
 }
 
 pub(crate) async fn run(options: &Options) -> Result<()> {
-    if let Some(why) = go::lacks() {
+    if let Some(why) = go::missing_requirement() {
         bail!(why);
     }
     let etcd = Etcd::locate()?;

@@ -4,13 +4,13 @@ use std::env;
 use std::path::PathBuf;
 
 use anyhow::{Result, anyhow, bail};
-use gocore_etcd_tests::agents::{Built, Programs};
+use gocore_etcd_tests::agents::{Artifacts, Programs};
 use gocore_etcd_tests::skip::is_ci;
 
 /// The programs for all languages that this machine supports. In CI, a missing one is an error.
 pub(crate) fn programs() -> Result<Programs> {
     let [agent, library, _] = files()?;
-    let programs = Programs::make(&Built { agent, library })?;
+    let programs = Programs::make(&Artifacts { agent, library })?;
     if is_ci() && !programs.missing.is_empty() {
         bail!("with CI=true it is an error that these are missing: {}", programs.missing());
     }

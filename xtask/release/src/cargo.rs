@@ -13,13 +13,13 @@ use crate::paths::workspace;
 /// The cargo that runs this program, in the workspace's root.
 pub fn cargo(args: &[&str]) -> Command {
     let mut cargo = Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
-    as_from_a_shell(cargo.current_dir(workspace()).args(args));
+    remove_package_env(cargo.current_dir(workspace()).args(args));
     cargo
 }
 
 /// Removes the variables that describe the current package from the environment of `command`. Build scripts such as
 /// ring's watch them. With them, cargo would rebuild everything, and the next build without them would do so again.
-pub fn as_from_a_shell(command: &mut Command) -> &mut Command {
+pub fn remove_package_env(command: &mut Command) -> &mut Command {
     let describes_package = |name: &str| name.starts_with("CARGO_PKG_") || name.starts_with("CARGO_MANIFEST_");
     for (name, _) in env::vars_os().filter(|(name, _)| name.to_str().is_some_and(describes_package)) {
         command.env_remove(name);

@@ -5,7 +5,7 @@ use std::process::Command;
 
 use anyhow::Result;
 
-use crate::cargo::{as_from_a_shell, build_files};
+use crate::cargo::{remove_package_env, build_files};
 use crate::install::{Binutils, with_only_our_symbols, without_debug_symbols};
 use crate::paths::workspace;
 use crate::platform::{Platform, host};
@@ -72,7 +72,7 @@ pub fn build_for(platform: Platform, profile: &str) -> Result<Library> {
 
 fn finish(mut cargo: Command, profile: &str, target: String) -> Result<Library> {
     cargo.current_dir(workspace()).args(["--profile", profile]);
-    as_from_a_shell(&mut cargo);
+    remove_package_env(&mut cargo);
     let [shared, archive] = build_files(cargo, NAMES)?;
     Ok(Library { shared, archive, target })
 }

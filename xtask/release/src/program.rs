@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use anyhow::Result;
 
-use crate::cargo::{as_from_a_shell, build_files_with};
+use crate::cargo::{remove_package_env, build_files_with};
 use crate::paths::workspace;
 use crate::platform::Platform;
 use crate::zig::Zig;
@@ -20,7 +20,7 @@ pub(crate) const NAME: &str = "gocore-etcd";
 pub fn build_for(platform: Platform, profile: &str) -> Result<PathBuf> {
     let mut cargo = Zig::get()?.rustc(platform.with_musl())?;
     cargo.current_dir(workspace()).args(["--locked", "--package", "gocore-etcd-cli", "--bin", NAME]);
-    as_from_a_shell(cargo.args(["--profile", profile]));
+    remove_package_env(cargo.args(["--profile", profile]));
     // The dependencies are built with the flags of the library. Only the program itself decides how musl is linked.
     let linked = ["-C", "target-feature=+crt-static", "-C", "strip=symbols"];
     build_files_with(cargo, &linked, [NAME]).map(|[program]| program)

@@ -136,7 +136,7 @@ impl Python {
     }
 
     /// What this interpreter lacks to build and run the package; None if nothing is missing.
-    pub fn lacks(&self) -> Option<String> {
+    pub fn missing_requirement(&self) -> Option<String> {
         let name = self.0.display();
         let probe = "import sys, venv, ensurepip; print(sys.version_info >= (3, 11), sys.version.split()[0])";
         match self.output(["-c", probe]).as_deref().map(str::trim) {

@@ -56,7 +56,7 @@ impl EtcdSource {
     pub fn watch(&self) -> Result<ConfigWatch> {
         self.client.check_open(OP)?;
         let watch = self.client.watches().snapshot_and_watch(Range::prefix(&*self.prefix));
-        let watch = if self.known.is_managed { watch.applying_later() } else { watch };
+        let watch = if self.known.is_managed { watch.with_deferred_apply() } else { watch };
         let tracker = Tracker::new(OP, self.prefix.clone());
         Ok(ConfigWatch {
             source: self.clone(),

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::leaves::{Leaf, Leaves, StoredState, malformed, may_be_nested, path_of};
-use super::{EtcdSource, Recorded, read};
+use super::{EtcdSource, RecordResult, read};
 use super::{name, plan};
 use crate::config::document::Document;
 use crate::config::flatten::MAX_DEPTH;
@@ -103,7 +103,7 @@ impl Editor<'_> {
     }
 
     /// What the last save has recorded.
-    pub fn recorded(&self) -> Recorded {
+    pub fn recorded(&self) -> RecordResult {
         self.0.recorder.last()
     }
 

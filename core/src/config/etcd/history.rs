@@ -14,7 +14,7 @@ use crate::kv_client::{KvClient, Range};
 
 use self::log::Log;
 pub use self::log::{ConfigVersion, HistoryOptions};
-pub use self::record::Recorded;
+pub use self::record::RecordResult;
 pub(super) use self::record::Recorder;
 
 mod copy;

@@ -172,7 +172,7 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
                     tracing::warn!(%error, name = self.settings().name, "the configuration cannot be read yet; trying again");
                     pause.pause().await;
                 }
-                Err(error) if error.is_retryable() => return Err(error.with_addition(STILL_WATCHED)),
+                Err(error) if error.is_retryable() => return Err(error.append_detail(STILL_WATCHED)),
                 read => return read,
             }
         }

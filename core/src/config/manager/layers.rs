@@ -140,7 +140,7 @@ impl Layers {
     }
 
     pub(super) fn on_refusal(&mut self, error: Error) {
-        let error = if self.is_last_accepted { error.with_addition("the last accepted one applies") } else { error };
+        let error = if self.is_last_accepted { error.append_detail("the last accepted one applies") } else { error };
         self.problems.add(Problem::Refusal, error);
     }
 

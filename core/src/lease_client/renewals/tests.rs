@@ -166,7 +166,7 @@ fn the_lease_of_a_registration_outlives_its_deadline_until_the_server_says_that_
         assert_eq!(renewals.next_to_send(now), Some(1));
         let response = renewals.answered(1, if exists { 10 } else { 0 }, now);
         assert_eq!(response, if exists { RenewalOutcome::Renewed } else { RenewalOutcome::Gone });
-        assert_eq!((lease.is_held(), lease.why_lost()), (exists, (!exists).then_some(UNKNOWN)));
+        assert_eq!((lease.is_held(), lease.why_lost()), (exists, (!exists).then_some(LEASE_NOT_FOUND)));
     }
 }
 

@@ -3,7 +3,7 @@
 use super::Owner;
 use crate::error::{Error, ErrorKind, Result};
 use crate::kv_client::{Cmp, Compare, Op, OpResult, PutOptions, Txn};
-use crate::lease_client::UNKNOWN;
+use crate::lease_client::LEASE_NOT_FOUND;
 use crate::time::Deadline;
 use crate::transport::CallKind;
 
@@ -91,7 +91,7 @@ impl Owner {
     /// Converts `NotFound`, which means that the lease is gone, to `Lost`. Adds the key to other errors.
     fn unless_lost(&self, op: &'static str, error: Error) -> Error {
         if error.kind() == ErrorKind::NotFound {
-            self.lease.lose(UNKNOWN);
+            self.lease.lose(LEASE_NOT_FOUND);
             return self.lost(op);
         }
         error.or_key(&self.key)

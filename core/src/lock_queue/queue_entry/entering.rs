@@ -6,7 +6,7 @@
 use super::{EnterResult, QueueEntry};
 use crate::error::{Error, ErrorKind, Result};
 use crate::kv_client::{Cmp, Compare, KeyValue, Op, OpResult, Txn, WRITE_TIMEOUT};
-use crate::lease_client::UNKNOWN;
+use crate::lease_client::LEASE_NOT_FOUND;
 use crate::lock_queue::AcquireRequest;
 use crate::lock_queue::withdrawal::Presence;
 use crate::session::Session;
@@ -147,7 +147,7 @@ impl QueueEntry {
         };
         raised.map_err(|error| match error.kind() {
             ErrorKind::NotFound => {
-                session.lease().lose(UNKNOWN);
+                session.lease().lose(LEASE_NOT_FOUND);
                 session.lost(request.op, request.key)
             }
             // Dropping the entry withdraws the key, but that may not have happened yet.

@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::{Task, address_of};
 use crate::error::{ErrorKind, Result};
 use crate::kv_client::{Cmp, Compare, KeyValue, KvClient, Op, OpResult, Txn, WRITE_TIMEOUT};
-use crate::lease_client::{Lease, Purpose, UNKNOWN};
+use crate::lease_client::{Lease, Purpose, LEASE_NOT_FOUND};
 use crate::publisher::ownership::{KeyState, Precondition};
 use crate::publisher::status::{LOG, RegistrationState};
 use crate::time::Deadline;
@@ -85,7 +85,7 @@ impl Task {
                 }
                 // The lease has ended without our knowledge, for example because it was revoked.
                 Err(error) if error.kind() == ErrorKind::NotFound => {
-                    lease.lose(UNKNOWN);
+                    lease.lose(LEASE_NOT_FOUND);
                     if std::mem::replace(&mut has_lost_lease, true) {
                         // etcd is so slow that new leases expire.
                         return Err(error.with_retryable(true));
@@ -153,7 +153,7 @@ impl Task {
     /// The current lease, or a new one if it was lost.
     async fn held_lease(&mut self) -> Result<Lease> {
         if let Some(lease) = self.lease.take_if(|lease| lease.why_lost().is_some()) {
-            if lease.why_lost() == Some(UNKNOWN) {
+            if lease.why_lost() == Some(LEASE_NOT_FOUND) {
                 self.ownership.lease_is_gone();
             }
             self.earlier.push(lease);

@@ -16,11 +16,11 @@ fn changes_come_out_a_revision_at_a_time() {
     let mut queue = Queue::default();
     queue.push(vec![change(1, 5), change(2, 5), change(1, 6)], 10, 10_000);
     let first =
-        Taken::Events { revision: 5, changes: vec![change(1, 5), change(2, 5)], coalesced: false, settled: true };
+        BufferItem::Events { revision: 5, changes: vec![change(1, 5), change(2, 5)], coalesced: false, settled: true };
     assert_eq!(queue.take(), Some(first));
     assert_eq!(
         queue.take(),
-        Some(Taken::Events { revision: 6, changes: vec![change(1, 6)], coalesced: false, settled: true })
+        Some(BufferItem::Events { revision: 6, changes: vec![change(1, 6)], coalesced: false, settled: true })
     );
     assert_eq!(queue.take(), None);
     assert_eq!(queue.bytes, 0);
@@ -34,16 +34,16 @@ fn a_slow_consumer_gets_the_newest_state_of_each_key_marked_as_coalesced() {
     }
     assert_eq!(
         queue.take(),
-        Some(Taken::Events { revision: 10, changes: vec![change(0, 10)], coalesced: true, settled: false })
+        Some(BufferItem::Events { revision: 10, changes: vec![change(0, 10)], coalesced: true, settled: false })
     );
     assert_eq!(
         queue.take(),
-        Some(Taken::Events { revision: 11, changes: vec![change(1, 11)], coalesced: true, settled: true })
+        Some(BufferItem::Events { revision: 11, changes: vec![change(1, 11)], coalesced: true, settled: true })
     );
     queue.push(vec![change(1, 12)], 10, 1_000_000);
     assert_eq!(
         queue.take(),
-        Some(Taken::Events { revision: 12, changes: vec![change(1, 12)], coalesced: false, settled: true })
+        Some(BufferItem::Events { revision: 12, changes: vec![change(1, 12)], coalesced: false, settled: true })
     );
 }
 
@@ -53,7 +53,7 @@ fn an_overflow_requires_a_snapshot_and_frees_the_buffer() {
     for revision in 1..=100 {
         queue.push(vec![change(revision as u8, revision)], 10, 1_000_000);
     }
-    assert_eq!(queue.take(), Some(Taken::Invalidated(Cause::SlowConsumer)));
+    assert_eq!(queue.take(), Some(BufferItem::Invalidated(Cause::SlowConsumer)));
     assert_eq!((queue.bytes, queue.changes.len()), (0, 0));
 }
 
@@ -78,7 +78,7 @@ fn only_a_change_of_the_connection_state_is_reported() {
     buffer.connected(false);
     assert_eq!(buffer.queue.lock().expect("not poisoned").take(), None);
     buffer.connected(true);
-    assert_eq!(buffer.queue.lock().expect("not poisoned").take(), Some(Taken::Connected(true)));
+    assert_eq!(buffer.queue.lock().expect("not poisoned").take(), Some(BufferItem::Connected(true)));
 }
 
 proptest! {
@@ -98,7 +98,7 @@ proptest! {
             prop_assert!(queue.changes.len() <= 8);
             while takes && !invalidated {
                 match queue.take() {
-                    Some(Taken::Events { revision, changes, settled, .. }) => {
+                    Some(BufferItem::Events { revision, changes, settled, .. }) => {
                         prop_assert!(revision > last);
                         last = revision;
                         seen.extend(changes.into_iter().map(|change| (change.key().to_vec(), change.revision())));
@@ -112,7 +112,7 @@ proptest! {
         }
         while let Some(taken) = queue.take() {
             match taken {
-                Taken::Events { changes, .. } => {
+                BufferItem::Events { changes, .. } => {
                     seen.extend(changes.into_iter().map(|change| (change.key().to_vec(), change.revision())));
                 }
                 _ => {

@@ -58,7 +58,7 @@ def validate_model(kind: Any, raw: Any, options: dict[str, Any]) -> Any:
 
 
 def add_excluded(raw: Any, template: Any) -> None:
-    """Add the values of ``template`` that its models do not write (``exclude=True``), unless the document has others."""
+    """Add the values of ``template`` that its models do not write (``exclude=True``), unless the document sets them."""
     if isinstance(raw, list) and isinstance(template, list | tuple):
         models = [(dump_model(item), item) for item in template if hasattr(type(item), "model_fields")]
         for item in raw if models else ():

@@ -74,7 +74,7 @@ pub const ALL: &[Mutation] = &[
         scenario: "discovery",
         file: "publisher/ownership.rs",
         old: "let Some(kv) = key else {",
-        new: "let Some(kv) = key else { if MUTATED { return Found::Ours(self.seen); }",
+        new: "let Some(kv) = key else { if MUTATED { return KeyState::Ours(self.seen); }",
     },
     Mutation {
         name: "document-saved-over-a-newer-one",
@@ -145,7 +145,7 @@ pub const ALL: &[Mutation] = &[
         file: "publisher/task.rs",
         old: "found = self.until_changed().await;",
         new: "found = self.until_changed().await; \
-              if MUTATED && found == Found::Outdated && !self.tasks.is_closing() { \
+              if MUTATED && found == KeyState::Outdated && !self.tasks.is_closing() { \
                   self.shared.until(|status| status.is_ended.then_some(())).await; \
               }",
     },
@@ -174,8 +174,8 @@ pub const ALL: &[Mutation] = &[
         name: "lease-not-revoked",
         scenario: "healthy",
         file: "lease_client/grants.rs",
-        old: "!= Some(UNKNOWN)",
-        new: "!= Some(UNKNOWN) && !MUTATED",
+        old: "!= Some(LEASE_NOT_FOUND)",
+        new: "!= Some(LEASE_NOT_FOUND) && !MUTATED",
     },
     Mutation {
         name: "lease-of-another-adopted",
@@ -360,8 +360,8 @@ pub const ALL: &[Mutation] = &[
         name: "watch-silent-after-a-compaction",
         scenario: "watch",
         file: "watch/consumer.rs",
-        old: "Taken::Invalidated(why) =>",
-        new: "Taken::Invalidated(_) if MUTATED => std::future::pending().await, Taken::Invalidated(why) =>",
+        old: "BufferItem::Invalidated(why) =>",
+        new: "BufferItem::Invalidated(_) if MUTATED => std::future::pending().await, BufferItem::Invalidated(why) =>",
     },
     Mutation {
         name: "write-of-an-owner-not-guarded",

@@ -54,9 +54,9 @@ impl Sandbox {
     fn python_without_pip(self, version: &str) -> Self {
         let own = self.at("with-pip");
         write(&format!("#!/bin/sh\n{}\n", download_script(version)), &own);
-        let lacks = "case \"$2\" in pip) echo 'No module named pip' >&2; exit 1 ;;";
+        let missing_requirement = "case \"$2\" in pip) echo 'No module named pip' >&2; exit 1 ;;";
         let venv = format!("venv) mkdir -p \"$3/bin\"; cp '{}' \"$3/bin/python\" ;; esac", own.display());
-        self.program("python3", &format!("{lacks}\n{venv}"))
+        self.program("python3", &format!("{missing_requirement}\n{venv}"))
     }
 
     fn find_etcd(&self) -> (String, Origin) {

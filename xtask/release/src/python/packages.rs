@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result};
 
 use super::{Python, directory};
-use crate::cargo::{as_from_a_shell, cargo, output_of};
+use crate::cargo::{remove_package_env, cargo, output_of};
 use crate::licences;
 use crate::paths::{self, lock};
 use crate::platform::{Platform, host};
@@ -72,7 +72,7 @@ fn package(suffix: &str, out: &Path, args: &[&str], zig: Option<(&Zig, Platform)
     if let Some((zig, platform)) = zig {
         zig.build_for(platform, &mut maturin)?;
     }
-    output_of(as_from_a_shell(&mut maturin))?;
+    output_of(remove_package_env(&mut maturin))?;
     newest(out, suffix).with_context(|| format!("maturin wrote no {suffix} in {}", out.display()))
 }
 

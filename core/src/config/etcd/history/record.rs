@@ -30,7 +30,7 @@ const MAX_ATTEMPTS: usize = 5;
 
 /// What the last save of a source has recorded.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub enum Recorded {
+pub enum RecordResult {
     /// Nothing: there is no history, or nothing has changed.
     #[default]
     Nothing,
@@ -58,7 +58,7 @@ pub(in crate::config::etcd) struct Recorder {
 #[derive(Default)]
 struct State {
     log: Option<Log>,
-    last: Recorded,
+    last: RecordResult,
     /// The user and the host.
     author: Option<(String, String)>,
 }
@@ -72,7 +72,7 @@ impl Recorder {
         self.options.is_some()
     }
 
-    pub(in crate::config::etcd) fn last(&self) -> Recorded {
+    pub(in crate::config::etcd) fn last(&self) -> RecordResult {
         locked(&self.state).last.clone()
     }
 
@@ -97,8 +97,8 @@ impl Recorder {
             "saved, but not recorded: the history needs the permission readwrite on the prefix {}",
             self.keys.all()
         );
-        let before = std::mem::replace(&mut locked(&self.state).last, Recorded::Denied(why.clone()));
-        if !matches!(before, Recorded::Denied(_)) {
+        let before = std::mem::replace(&mut locked(&self.state).last, RecordResult::Denied(why.clone()));
+        if !matches!(before, RecordResult::Denied(_)) {
             tracing::warn!("{why}");
         }
     }
@@ -197,7 +197,7 @@ impl EtcdSource {
                     let (newest, is_first) =
                         (addition.added().last().map(|entry| entry.version), log.entries.is_empty());
                     let mut state = locked(&self.recorder.state);
-                    state.last = newest.map_or(Recorded::Nothing, |version| Recorded::Version { version, is_first });
+                    state.last = newest.map_or(RecordResult::Nothing, |version| RecordResult::Version { version, is_first });
                     state.log = Some(addition.at(revision));
                     return Ok(Some(revision));
                 }
