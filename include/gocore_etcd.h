@@ -53,8 +53,8 @@
  *   contain it.
  *
  * TIMEOUTS
- *   `timeout_ms`: 0 is the call's default: the client's request timeout for requests, no limit for calls that wait for
- *   others; where it is something else the function says so. GOCORE_ETCD_WAIT_FOREVER is no limit. A timeout covers
+ *   `timeout_ms`: 0 is the call's default: the client's request timeout for requests, no timeout for calls that wait for
+ *   others; where it is something else the function says so. GOCORE_ETCD_WAIT_FOREVER is no timeout. A timeout covers
  *   connecting, retries and waiting. It is at most a year. Calls that wait for others also take a
  *   gocore_etcd_cancel_token, which may be NULL. After a timeout or cancellation the library cleans up in the
  *   background.
@@ -769,7 +769,7 @@ typedef void (*gocore_etcd_done_callback)(void *user_data,
 typedef void (*gocore_etcd_user_free)(void *user_data);
 
 /* For a subscription to who leads (gocore_etcd_election_observe, gocore_etcd_leadership_observe): whether it receives
- * changes as they happen. False before the first answer, and while etcd is unavailable or denies access; another
+ * changes as they happen. False before the first response, and while etcd is unavailable or denies access; another
  * client may lead by then. Changes that the callback has not received yet do not matter. False for every other
  * subscription, and for one that has ended.
  *
@@ -798,7 +798,7 @@ bool gocore_etcd_subscription_cancel_current(void);
 /* Ends a subscription, and waits until a running callback has returned and `user_free` has run, which may happen on
  * this thread.
  *
- * `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER are no limit.
+ * `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER mean no timeout.
  *
  * Ownership: borrows `subscription`, which must still be freed; the caller frees `*err`. Threads: any, but not inside
  * a callback or a `user_free`; blocks. Errors: INVALID_ARGUMENT; WRONG_CONTEXT inside a callback or a `user_free`,
@@ -1129,7 +1129,7 @@ typedef struct gocore_etcd_range_options {
        that the range has all keys from `key` on. */
     int64_t prefix_len;
     /* 1: any member may answer from its own data, without consulting the others (a serializable read). This also works
-       while the cluster has no quorum, and the answer may be older than the last write. For reading. */
+       while the cluster has no quorum, and the response may be older than the last write. For reading. */
     int32_t serializable;
     /* Must be zero. */
     int32_t reserved_2;
@@ -1958,7 +1958,7 @@ gocore_etcd_status gocore_etcd_kv_put_if_absent_async(gocore_etcd_client *client
 /* Returns a key as soon as it exists: at once, or when a client writes it. `*entry` is the entry. It keeps waiting
  * while etcd is unavailable.
  *
- * `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER are no limit. `cancel` may be NULL. Cost: one request and a watch.
+ * `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER mean no timeout. `cancel` may be NULL. Cost: one request and a watch.
  *
  * Ownership: the caller frees `*entry` and `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT; DEADLINE_EXCEEDED;
  * CANCELLED; PERMISSION_DENIED; CLOSED. Since 0.3.
@@ -2062,7 +2062,7 @@ int64_t gocore_etcd_kv_view_age(const gocore_etcd_kv_view *view);
 /* Waits until the range was read and has at least `min_keys` keys. With 0 it returns after the first read, even if
  * there are none. While etcd is unavailable, it keeps waiting.
  *
- * `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER are no limit. `cancel` may be NULL.
+ * `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER mean no timeout. `cancel` may be NULL.
  *
  * Ownership: borrows `view`, which another thread may free meanwhile; the caller frees `*err`. Threads: any; blocks.
  * Errors: INVALID_ARGUMENT; DEADLINE_EXCEEDED; CANCELLED; PERMISSION_DENIED, UNAUTHENTICATED while etcd denies access
@@ -2167,8 +2167,8 @@ int32_t gocore_etcd_lease_loss_reason(const gocore_etcd_lease *lease);
 /* Waits until the lease is no longer alive, because it was lost or released.
  *
  * Returns GOCORE_ETCD_STATUS_OK when that has happened, and GOCORE_ETCD_STATUS_DEADLINE_EXCEEDED if it is still alive
- * after `timeout_ms`. The latter is not an error: `*err` stays NULL. `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER are
- * no limit. `cancel` may be NULL.
+ * after `timeout_ms`. The latter is not an error: `*err` stays NULL. `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER mean
+ * no timeout. `cancel` may be NULL.
  *
  * Ownership: borrows `lease`, which another thread may free meanwhile; the caller frees `*err`. Threads: any; blocks.
  * Errors: INVALID_ARGUMENT; CANCELLED. Since 0.2.
@@ -2898,7 +2898,7 @@ typedef struct gocore_etcd_lock_options {
 /* Waits for the lock `key` and acquires it, in order of arrival. `*lock` is the held lock, or NULL on failure.
  *
  * `key` is below the client's prefix. Surrounding slashes are trimmed, inner ones kept. `options` may be NULL.
- * `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER are no limit for waiting; each single request still has the client's
+ * `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER mean no timeout for waiting; each single request still has the client's
  * request timeout. `cancel` may be NULL. After a timeout or cancellation, the call leaves the queue in the background.
  *
  * Ownership: the caller frees `*lock` and `*err`. Threads: any; blocks. Threads of one process exclude each other as
@@ -2969,8 +2969,8 @@ int32_t gocore_etcd_lock_loss_reason(const gocore_etcd_lock *lock);
 /* Waits until the lock is no longer held, because it was lost or released.
  *
  * Returns GOCORE_ETCD_STATUS_OK when that has happened, and GOCORE_ETCD_STATUS_DEADLINE_EXCEEDED if it is still held
- * after `timeout_ms`. The latter is not an error: `*err` stays NULL. `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER are
- * no limit. `cancel` may be NULL.
+ * after `timeout_ms`. The latter is not an error: `*err` stays NULL. `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER mean
+ * no timeout. `cancel` may be NULL.
  *
  * Ownership: borrows `lock`, which another thread may free meanwhile; the caller frees `*err`. Threads: any; blocks.
  * Errors: INVALID_ARGUMENT; CANCELLED. Since 0.1.
@@ -3850,7 +3850,7 @@ gocore_etcd_status gocore_etcd_registration_deregister(gocore_etcd_registration 
 /* Ends the callbacks of a registration's health check, which fails from then on. Waits until a running check has
  * returned and `check_user_free` has run, which may happen on this thread. Does nothing if there is no check.
  *
- * `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER are no limit.
+ * `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER mean no timeout.
  *
  * Ownership: borrows `registration`; the caller frees `*err`. Threads: any, but not inside a callback or a
  * `user_free`; blocks. Errors: INVALID_ARGUMENT; WRONG_CONTEXT inside a callback or a `user_free`, and nothing is done
@@ -4253,7 +4253,7 @@ typedef void (*gocore_etcd_service_callback)(void *user_data, const gocore_etcd_
  * instances, which is GOCORE_ETCD_STATUS_OK too.
  *
  * `name` is below the client's prefix. Surrounding slashes are trimmed, inner ones kept. An instance whose process
- * has died is listed until its TTL is over. An entry that cannot be read does not hide the others; the listing reports
+ * has died is listed until its TTL expires. An entry that cannot be read does not hide the others; the listing reports
  * it.
  *
  * `timeout_ms`: 0 is the client's request timeout, which is also the maximum for each request. Cost: one request for
@@ -4590,7 +4590,7 @@ bool gocore_etcd_service_view_keeps_last(const gocore_etcd_service_view *view);
 /* Waits until the instances were read and there are at least `min_instances` of them. With 0 it returns after the
  * first read, even if there are none. While etcd is unavailable, it keeps waiting.
  *
- * `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER are no limit. `cancel` may be NULL.
+ * `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER mean no timeout. `cancel` may be NULL.
  *
  * Ownership: borrows `view`, which another thread may free meanwhile; the caller frees `*err`. Threads: any; blocks.
  * Errors: INVALID_ARGUMENT; DEADLINE_EXCEEDED; CANCELLED; PERMISSION_DENIED, UNAUTHENTICATED while etcd denies access
@@ -4835,7 +4835,7 @@ gocore_etcd_status gocore_etcd_config_source_open_file(const char *path,
  * If etcd does not answer, a client with `lazy` and `cache_dir` returns the last known document. Save that one only
  * with the option `if_revision`, or you overwrite what is newer in etcd.
  *
- * `timeout_ms`: 0 is the client's request timeout for each request, and no limit for a file. Cost: one request for
+ * `timeout_ms`: 0 is the client's request timeout for each request, and no timeout for a file. Cost: one request for
  * every 1,000 values.
  *
  * Ownership: the caller frees `*json` with gocore_etcd_string_free, and `*err`. Threads: any; blocks. Errors:
@@ -4866,7 +4866,7 @@ gocore_etcd_status gocore_etcd_config_source_warnings(gocore_etcd_config_source 
 /* Replaces the whole document with `json`, in one revision: readers see either the old document or the new one.
  * `*revision` (which may be NULL) is that revision; 0 for a file.
  *
- * `options` may be NULL. `timeout_ms`: 0 is the client's request timeout for each request, and no limit for a file.
+ * `options` may be NULL. `timeout_ms`: 0 is the client's request timeout for each request, and no timeout for a file.
  * Cost: one request, and one or two more if another client has written in the meantime. If at most 100 values are
  * stored, only those that differ are written.
  *
@@ -5417,7 +5417,7 @@ gocore_etcd_status gocore_etcd_config_manager_new(const gocore_etcd_config_manag
  * If nothing is stored yet, the defaults are saved. If that fails, for example on a read-only file system, the
  * defaults apply anyway. If an overlay cannot be reached, its last known values are used, or none, and
  * gocore_etcd_config_manager_last_error returns the error, unless a watch will report its changes. `timeout_ms`: 0 is
- * no limit for the whole call; each request has the request timeout of its source's client.
+ * no timeout for the whole call; each request has the request timeout of its source's client.
  *
  * Ownership: borrows `manager`; the caller frees `*err`. Threads: any; blocks, and runs the validator. Errors:
  * INVALID_ARGUMENT, also for an environment variable of the wrong type; MALFORMED if a source cannot be read, with the
@@ -5507,7 +5507,7 @@ gocore_etcd_status gocore_etcd_config_manager_start_watch(gocore_etcd_config_man
 /* Ends the watch, and waits until a validator that runs for it has returned. Inside a callback it does not wait.
  * Without a watch it does nothing.
  *
- * `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER are no limit.
+ * `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER mean no timeout.
  *
  * Ownership: borrows `manager`; the caller frees `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT;
  * DEADLINE_EXCEEDED if the validator still runs, but the watch has ended nevertheless. Since 0.2.
@@ -5929,7 +5929,7 @@ typedef struct gocore_etcd_election_options {
  *
  * `key` is below the client's prefix. Surrounding slashes are trimmed, inner ones kept: "jobs" and "jobs/1" are two
  * elections. `identity` is what observers see of this candidate once it leads: any string that is not blank, at most 1
- * MiB. `options` may be NULL. `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER are no limit for waiting; each single
+ * MiB. `options` may be NULL. `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER mean no timeout for waiting; each single
  * request still has the client's request timeout. `cancel` may be NULL. After a timeout or cancellation, the call
  * leaves the queue in the background.
  *
@@ -6078,8 +6078,8 @@ int32_t gocore_etcd_leadership_loss_reason(const gocore_etcd_leadership *leaders
 /* Waits until this leadership is no longer held, because it was lost or resigned.
  *
  * Returns GOCORE_ETCD_STATUS_OK when that has happened, and GOCORE_ETCD_STATUS_DEADLINE_EXCEEDED if it is still held
- * after `timeout_ms`. The latter is not an error: `*err` stays NULL. `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER are
- * no limit. `cancel` may be NULL.
+ * after `timeout_ms`. The latter is not an error: `*err` stays NULL. `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER mean
+ * no timeout. `cancel` may be NULL.
  *
  * Ownership: borrows `leadership`, which another thread may free meanwhile; the caller frees `*err`. Threads: any;
  * blocks. Errors: INVALID_ARGUMENT; CANCELLED. Since 0.1.
@@ -6416,7 +6416,7 @@ gocore_etcd_status gocore_etcd_candidacy_resign_async(gocore_etcd_candidacy *can
 /* Ends the callbacks of a candidacy, but not the candidacy. Waits until a running callback has returned and
  * `user_free` has run, which may happen on this thread.
  *
- * `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER are no limit.
+ * `timeout_ms`: 0 and GOCORE_ETCD_WAIT_FOREVER mean no timeout.
  *
  * Ownership: borrows `candidacy`; the caller frees `*err`. Threads: any, but not inside a callback or a `user_free`
  * (the work of gocore_etcd_election_run is not a callback); blocks. Errors: INVALID_ARGUMENT; WRONG_CONTEXT inside a

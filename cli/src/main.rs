@@ -150,14 +150,18 @@ fn run(arguments: Arguments) -> CliResult<ExitCode> {
         Command::Config(arguments) => {
             with_client(&settings, async |client| config::run(client, arguments, output).await)
         }
-        Command::Services => with_client(&settings, async |client| discover::services(client, output).await.map(exit_success)),
+        Command::Services => {
+            with_client(&settings, async |client| discover::services(client, output).await.map(exit_success))
+        }
         Command::Discover(arguments) => {
             with_client(&settings, async |client| discover::run(client, arguments, output).await.map(exit_success))
         }
         Command::Jobs(arguments) => {
             with_client(&settings, async |client| arguments.run(client, output).await.map(exit_success))
         }
-        Command::Locks => with_client(&settings, async |client| lock::list::run(client, output).await.map(exit_success)),
+        Command::Locks => {
+            with_client(&settings, async |client| lock::list::run(client, output).await.map(exit_success))
+        }
         Command::Leader(arguments) => {
             with_client(&settings, async |client| leader::run(client, arguments, output).await.map(exit_success))
         }

@@ -20,7 +20,7 @@ use self::launch::{Membership, Port, Timing, find_program, variables};
 use crate::failure::{self, CliResult, Failure};
 use crate::output::{Output, print};
 use crate::signals::{Signals, terminated_by};
-use crate::supervisor::{Supervisor, Outcome};
+use crate::supervisor::{Outcome, Supervisor};
 use crate::watchdog::{ForkedWatchdog, Options, Program, Watchdog};
 
 /// How long etcd may take to start on a busy machine.
@@ -56,7 +56,8 @@ impl Arguments {
     pub(crate) fn prepare(self) -> CliResult<PreparedServer> {
         let etcd = find()?;
         let directory = tempfile::Builder::new().prefix("gocore-etcd-test-server-").tempdir();
-        let directory = directory.map_err(|error| server_failure(&format!("no directory for its data: {error}")))?.keep();
+        let directory =
+            directory.map_err(|error| server_failure(&format!("no directory for its data: {error}")))?.keep();
         let server = ForkedWatchdog::new(Options { remove: Some(directory.clone()), ..Options::default() })?;
         let command = if self.command.is_empty() {
             None

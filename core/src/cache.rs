@@ -27,7 +27,7 @@ mod format;
 mod stamp;
 mod writer;
 
-pub(crate) use self::fallback::{ResponseOrCached, CacheFallback, Cached};
+pub(crate) use self::fallback::{CacheFallback, Cached, ResponseOrCached};
 use self::file::CacheFile;
 use self::format::{Owner, checksum};
 pub(crate) use self::stamp::Stamp;
@@ -77,7 +77,7 @@ struct RangeState {
 enum LatestResponse {
     #[default]
     Nothing,
-    ResponseOrCached {
+    Received {
         state: State,
         stamp: Stamp,
         /// When it was last known to be the newest.
@@ -134,7 +134,11 @@ impl Directory {
             let owner = Owner { cluster: self.cluster.clone(), prefix: prefix.to_owned(), is_managed };
             Writer::new(CacheFile::new(&self.path, owner), self.tasks.clone())
         };
-        let newest = if forgotten.remove(&checksum(prefix.as_bytes())) { LatestResponse::Withheld } else { LatestResponse::Nothing };
+        let newest = if forgotten.remove(&checksum(prefix.as_bytes())) {
+            LatestResponse::Withheld
+        } else {
+            LatestResponse::Nothing
+        };
         let range = RangeState { newest: Mutex::new(newest), answered: writer(false), accepted: writer(true) };
         Arc::clone(by_prefix.entry(prefix.to_owned()).or_insert(Arc::new(range)))
     }
@@ -201,8 +205,8 @@ impl CachedRange {
     pub(crate) fn answered(&self, stamp: Stamp, state: &State) {
         let Some(handle) = &self.0 else { return };
         let mut newest = locked(&handle.range.newest);
-        if !matches!(&*newest, LatestResponse::ResponseOrCached { stamp: known, .. } if !stamp.supersedes(known)) {
-            *newest = LatestResponse::ResponseOrCached { state: state.clone(), stamp, current_at: stamp.received_at };
+        if !matches!(&*newest, LatestResponse::Received { stamp: known, .. } if !stamp.supersedes(known)) {
+            *newest = LatestResponse::Received { state: state.clone(), stamp, current_at: stamp.received_at };
         }
     }
 
@@ -226,7 +230,7 @@ impl CachedRange {
     pub(crate) fn confirm(&self, age: Duration) {
         let Some(handle) = &self.0 else { return };
         let at = BootTime::now().minus(age);
-        if let LatestResponse::ResponseOrCached { current_at, .. } = &mut *locked(&handle.range.newest) {
+        if let LatestResponse::Received { current_at, .. } = &mut *locked(&handle.range.newest) {
             *current_at = at.max(*current_at);
         }
         handle.writer().confirm(at);

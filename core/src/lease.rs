@@ -58,7 +58,8 @@ impl Client {
         let lease = self.lease_client().grant(&kv_client, ttl, Purpose::Own).await?;
         let listed = self.monitor().list(Kind::Lease, Arc::new(lease.clone()));
         let (end, ended) = (CancellationToken::new(), watch::Sender::new(None));
-        let handle = Lease { lease, end, ended, released: OnceCell::new(), _status_guard: listed, client: self.clone() };
+        let handle =
+            Lease { lease, end, ended, released: OnceCell::new(), _status_guard: listed, client: self.clone() };
         self.tasks().spawn_plain(handle.revoke_on_release());
         Ok(handle)
     }

@@ -20,7 +20,7 @@ use self::activity::Activity;
 pub(crate) use self::metrics::{Metrics, WatchMetrics, check_label};
 pub use self::status::{ClientStatus, EndpointStatus, HoldingStatus, LastError};
 use self::status_entries::StatusEntries;
-pub(crate) use self::status_entries::{StatusSource, Kind, StatusGuard};
+pub(crate) use self::status_entries::{Kind, StatusGuard, StatusSource};
 
 /// Collects what a client reports. Clones share it.
 #[derive(Clone, Debug, Default)]

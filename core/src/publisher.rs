@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use self::removals::Removals;
 use self::status::Shared;
-pub(crate) use self::status::{Plan, KeyKind};
+pub(crate) use self::status::{KeyKind, Plan};
 pub use self::status::{RegistrationChanges, RegistrationState};
 use self::task::Task;
 use crate::error::{Error, ErrorKind, Result};
@@ -113,7 +113,11 @@ impl Publisher {
 
     /// Replaces the value with the result of `change`. The desired state changes before this returns; the future waits
     /// until etcd has it.
-    pub(crate) fn update(&self, op: &'static str, change: impl FnOnce(&[u8]) -> Result<Vec<u8>>) -> Result<WriteFuture> {
+    pub(crate) fn update(
+        &self,
+        op: &'static str,
+        change: impl FnOnce(&[u8]) -> Result<Vec<u8>>,
+    ) -> Result<WriteFuture> {
         let version = self.shared.change(|status| change(status.value()).map(|value| status.replace(value)))?;
         Ok(self.stored(op, version))
     }

@@ -21,7 +21,7 @@ use crate::descriptor::Descriptor;
 use crate::error::Result;
 use crate::lease_client::Ttl;
 use crate::publication::Publication;
-use crate::publisher::{Plan, WriteFuture, KeyKind};
+use crate::publisher::{KeyKind, Plan, WriteFuture};
 pub use crate::publisher::{RegistrationChanges, RegistrationState};
 
 mod health_check;

@@ -62,7 +62,12 @@ impl History {
     pub fn verify(&self, who: &str, seen: &[TokenAndIdentity]) -> usize {
         let mut leaders = self.leaders.iter();
         for (n, pair) in seen.iter().enumerate() {
-            assert!(leaders.any(|leader| leader == pair), "{who} saw {pair:?} after {:?}\n{:?}", &seen[..n], self.leaders);
+            assert!(
+                leaders.any(|leader| leader == pair),
+                "{who} saw {pair:?} after {:?}\n{:?}",
+                &seen[..n],
+                self.leaders
+            );
         }
         assert_eq!(seen.last(), self.leaders.last(), "{who}: the final state");
         let missed = self.leaders.len() - seen.len();

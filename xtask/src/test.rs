@@ -64,7 +64,12 @@ pub(crate) fn run(args: &[String]) -> Result<()> {
     println!("{etcd}; {}", summary(&args, failures.any_was_run(), &skipped));
     if (all || env::var_os("CI").is_some_and(|ci| ci == "true")) && args.is_empty() {
         // The simulation and the benchmark are built separately, so their tests run separately.
-        return tested.and(simulate::test()).and(run_command(cargo(&["test", "--locked", "--package", "gocore-etcd-bench"])));
+        return tested.and(simulate::test()).and(run_command(cargo(&[
+            "test",
+            "--locked",
+            "--package",
+            "gocore-etcd-bench",
+        ])));
     }
     tested
 }

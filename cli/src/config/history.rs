@@ -49,7 +49,9 @@ pub(super) async fn after_deletion(source: &EtcdSource, name: &str, recorded: Re
     let may_have_copies = match recorded {
         RecordResult::Version { is_first, .. } => !is_first,
         // If the history cannot be read, assume that it has copies.
-        RecordResult::Nothing | RecordResult::Denied(_) => !source.history().await.is_ok_and(|versions| versions.is_empty()),
+        RecordResult::Nothing | RecordResult::Denied(_) => {
+            !source.history().await.is_ok_and(|versions| versions.is_empty())
+        }
     };
     if may_have_copies {
         print_that_copies_remain(name);

@@ -51,7 +51,8 @@ fn format_inline(value: &RawValue) -> String {
         RawValue::Scalar { text: Some(text), .. } if !text.is_empty() => text.clone(),
         RawValue::List(items) => format!("[{}]", items.iter().map(format_inline).collect::<Vec<_>>().join(",")),
         RawValue::Map(map) => {
-            let entry = |(key, value): (&String, _)| format!("{}:{}", to_json(&key.as_str().into()), format_inline(value));
+            let entry =
+                |(key, value): (&String, _)| format!("{}:{}", to_json(&key.as_str().into()), format_inline(value));
             format!("{{{}}}", map.entries.iter().map(entry).collect::<Vec<_>>().join(","))
         }
         _ => to_json(&value.value()),

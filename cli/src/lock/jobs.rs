@@ -15,7 +15,7 @@ use super::lock_and_lead::{TimingFlags, lock_lost, token_variable};
 use crate::failure::{self, CliResult, Failure, print_message};
 use crate::output::{self, Output};
 use crate::settings::{Connect, duration};
-use crate::supervisor::{Supervisor, Outcome};
+use crate::supervisor::{Outcome, Supervisor};
 use crate::watchdog::{Options, Program};
 
 /// Run a command unless another host has started it in this period

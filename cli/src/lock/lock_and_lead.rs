@@ -10,7 +10,7 @@ use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use crate::failure::{self, CliResult, Failure, print_message};
 use crate::settings::{Connect, RETRY_INTERVAL, duration};
-use crate::supervisor::{Supervisor, Outcome};
+use crate::supervisor::{Outcome, Supervisor};
 use crate::watchdog::{Options, Program};
 
 /// After waiting for a lock has timed out, how long a read may take that checks whether etcd is available.

@@ -140,7 +140,9 @@ impl Watchdog {
         // An error also means an exit: the connection is reset if the watchdog was killed before it had read all
         // requests.
         let line = self.reports.next_line().await.ok().flatten();
-        let Some(report) = line.and_then(|line| serde_json::from_str(&line).ok()) else { return Err(handle_watchdog_death()) };
+        let Some(report) = line.and_then(|line| serde_json::from_str(&line).ok()) else {
+            return Err(handle_watchdog_death());
+        };
         match report {
             Report::Exited => Ok(Progress::Exited),
             Report::Ended { status, lost } => Ok(Progress::Ended(End { status: ExitStatus::from_raw(status), lost })),

@@ -124,8 +124,13 @@ fn handle_requests(
             (Event::Request(Request::Start { program, held_until }), _) => match spawner.start(&program) {
                 Ok(pid) => {
                     let plan = Plan::new(options.grace, held_until);
-                    running =
-                        Some(RunningCommand { pid, plan, status: 0, killed: Vec::new(), kill_again: tree::FIRST_BACKOFF });
+                    running = Some(RunningCommand {
+                        pid,
+                        plan,
+                        status: 0,
+                        killed: Vec::new(),
+                        kill_again: tree::FIRST_BACKOFF,
+                    });
                     let reaper = events.clone();
                     thread::spawn(move || reap(&reaper));
                 }

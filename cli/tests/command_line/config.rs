@@ -227,7 +227,8 @@ async fn what_a_mistake_would_lose_is_refused_or_named() {
     let shell = Shell::open().await;
     let run = async |arguments: &[&str]| shell.run(&[&["config"], arguments].concat()).await;
     assert_success(&run(&["set", "config", "db", "{host: a, password: b, maxConns: 1}"]).await);
-    for mistake in [&["delete", ""][..], &["set", "config", "db", "{host: z}"], &["set", "config", "db.max_conns", "2"]] {
+    for mistake in [&["delete", ""][..], &["set", "config", "db", "{host: z}"], &["set", "config", "db.max_conns", "2"]]
+    {
         assert_eq!(run(mistake).await.code, 64, "{mistake:?}");
     }
     assert_success(&run(&["set", "config/eu", "port", "1", "--allow-nested-name"]).await);
@@ -278,7 +279,9 @@ async fn import_deletes_a_nested_configuration_only_if_asked_to() {
 async fn json_output_names_the_values_whose_written_form_it_changes() {
     let shell = Shell::open().await;
     let run = async |arguments: &[&str]| shell.run(&[&["config"], arguments].concat()).await;
-    assert_success(&run(&["set", "app", "a", "{zip: 01234, port: 80, up: true, rate: 1.5, tags: [x, 1.10, NO]}"]).await);
+    assert_success(
+        &run(&["set", "app", "a", "{zip: 01234, port: 80, up: true, rate: 1.5, tags: [x, 1.10, NO]}"]).await,
+    );
     let named = async |arguments: &[&str]| {
         let get = run(&[&["get", "app"], arguments].concat()).await;
         assert!(get.code == 0 && !get.err.contains("1234"), "{get:?}");

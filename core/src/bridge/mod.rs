@@ -40,7 +40,7 @@ pub use argument_checks::{
     start_pause, unix_millis,
 };
 pub use argument_checks::{checked_publication_update, checked_publish, start_publication_pause};
-pub use event_stream::{EventStream, EventBatch};
+pub use event_stream::{EventBatch, EventStream};
 pub use failure::{failed, invalid, maybe_applied, or_key, reason, renamed, unreadable};
 pub use fork::{ForkGuarded, Generation};
 pub use health_check::{CheckRequest, health_check};

@@ -124,7 +124,7 @@ fn last_known(handle: &Handle) -> Result<Option<Cached>, String> {
     let newest = locked(&handle.range.newest).clone();
     match newest {
         LatestResponse::Nothing => in_file,
-        LatestResponse::ResponseOrCached { state, current_at, .. } => {
+        LatestResponse::Received { state, current_at, .. } => {
             Ok(Some(Cached { snapshot: state.snapshot(), age: current_at.elapsed() }))
         }
         LatestResponse::Withheld => Ok(None),
@@ -148,7 +148,7 @@ fn newest_file(handle: &Handle) -> Result<Option<Cached>, String> {
 pub(super) fn last_accepted(handle: &Handle, after_a_response: bool) -> Result<Option<Cached>, String> {
     let is_allowed = match *locked(&handle.range.newest) {
         LatestResponse::Nothing => handle.directory.is_lazy,
-        LatestResponse::ResponseOrCached { .. } => after_a_response,
+        LatestResponse::Received { .. } => after_a_response,
         LatestResponse::Withheld => false,
     };
     let writer = &handle.range.accepted;

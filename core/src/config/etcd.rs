@@ -21,7 +21,7 @@ use self::known::KnownState;
 use self::leaves::StoredState;
 use super::document::Document;
 use super::source::{Source, SourceWatch, name_or_default};
-use crate::cache::{ResponseOrCached, CacheFallback, Cached};
+use crate::cache::{CacheFallback, Cached, ResponseOrCached};
 use crate::client::Client;
 use crate::error::{Error, ErrorKind, Result};
 use crate::keyspace;

@@ -182,7 +182,7 @@ impl FileState {
         // Opening a named pipe would block until somebody writes to it.
         let is_file = fs::metadata(&self.file).map_err(|error| self.io_error(LOAD, error))?.is_file();
         if !is_file {
-            return Err(self.error(LOAD, ErrorKind::InvalidArgument).with_detail("this is no file"));
+            return Err(self.error(LOAD, ErrorKind::InvalidArgument).with_detail("this is not a file"));
         }
         let mut bytes = Vec::new();
         // Read slightly more than the parser accepts, so that it refuses a file that is too long. UTF-16 takes up to

@@ -18,7 +18,9 @@ enum Step {
 fn follow<'a>(value: &RawValue, path: &'a str) -> (Vec<Step>, &'a str) {
     let found = match value {
         RawValue::Map(map) => follow_map(map, path),
-        RawValue::List(items) => index(path).and_then(|(at, rest)| Some(follow_after(Step::Item(at), items.get(at)?, rest))),
+        RawValue::List(items) => {
+            index(path).and_then(|(at, rest)| Some(follow_after(Step::Item(at), items.get(at)?, rest)))
+        }
         _ => None,
     };
     found.unwrap_or((Vec::new(), path))
@@ -132,11 +134,15 @@ impl RawMap {
                     }
                     match map.entries.keys().any(|key| lower(key) == lower(first)) {
                         true => drop(map.entries.insert(rest[1..].to_owned(), value)),
-                        false => drop(map.entries.insert(first.to_owned(), wrap_in_maps(&rest[1 + first.len()..], value))),
+                        false => {
+                            drop(map.entries.insert(first.to_owned(), wrap_in_maps(&rest[1 + first.len()..], value)))
+                        }
                     }
                 }
                 RawValue::List(items) => match index(rest) {
-                    Some((at, rest)) if at == items.len() && !rest.starts_with('[') => items.push(wrap_in_maps(rest, value)),
+                    Some((at, rest)) if at == items.len() && !rest.starts_with('[') => {
+                        items.push(wrap_in_maps(rest, value))
+                    }
                     _ => {
                         let len = items.len();
                         return Err(format!(
@@ -144,7 +150,9 @@ impl RawMap {
                         ));
                     }
                 },
-                RawValue::Scalar { value: Value::Null, .. } if rest.starts_with('.') => *place = wrap_in_maps(rest, value),
+                RawValue::Scalar { value: Value::Null, .. } if rest.starts_with('.') => {
+                    *place = wrap_in_maps(rest, value)
+                }
                 other => return Err(format!("{existing} is {}, which would be lost: unset it first", other.kind())),
             }
             Ok(None)

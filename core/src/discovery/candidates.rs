@@ -61,7 +61,11 @@ impl Candidates {
 
     /// The next instance that is not avoided. If all are, they get equal shares: a dead instance with a large weight
     /// would keep calls from reaching a healthy one.
-    pub(super) fn pick_next<'a>(&self, instances: &'a Instances, round_robin: &RoundRobin) -> Option<&'a ListedInstance> {
+    pub(super) fn pick_next<'a>(
+        &self,
+        instances: &'a Instances,
+        round_robin: &RoundRobin,
+    ) -> Option<&'a ListedInstance> {
         let usable = self.tiers.iter().find_map(|tier| tier.next_usable(instances, round_robin));
         usable.or_else(|| self.all.next(instances, round_robin))
     }

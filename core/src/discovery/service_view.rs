@@ -19,7 +19,7 @@ use crate::descriptor::Descriptor;
 use crate::error::Result;
 use crate::keyspace;
 use crate::time::{self, BootTime};
-use crate::view::{self, Reader, ChangeCursor, Writer};
+use crate::view::{self, ChangeCursor, Reader, Writer};
 use crate::watch::Update;
 
 const OP: &str = "discovery.view";

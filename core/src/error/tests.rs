@@ -51,8 +51,10 @@ fn a_chain_of_causes_is_printed_with_each_cause_once() {
             self.1.as_deref().map(|cause| cause as _)
         }
     }
-    let cause =
-        ChainedError("cannot read", Some(Box::new(ChainedError("disk full", Some(Box::new(ChainedError("too many logs", None)))))));
+    let cause = ChainedError(
+        "cannot read",
+        Some(Box::new(ChainedError("disk full", Some(Box::new(ChainedError("too many logs", None)))))),
+    );
     let inner = Error::new(ErrorKind::Malformed, "config.load").with_source(cause);
     assert_eq!(chain(&inner), ["config.load: malformed: cannot read", "disk full", "too many logs"]);
     let outer = Error::new(ErrorKind::Lost, "run").with_source(inner);

@@ -8,7 +8,7 @@ use self::key_map::{KeyMap, KeyMapUpdater};
 use super::Kv;
 use crate::error::{Error, Result};
 use crate::kv_client::{KeyValue, Listing, Range};
-use crate::view::{self, Content, Reader, ChangeCursor, Writer};
+use crate::view::{self, ChangeCursor, Content, Reader, Writer};
 
 mod key_map;
 

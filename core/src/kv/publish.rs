@@ -8,7 +8,7 @@ use crate::error::Result;
 use crate::kv_client::check_key;
 use crate::lease_client::Ttl;
 use crate::publication::{Publication, checked_value};
-use crate::publisher::{Plan, KeyKind};
+use crate::publisher::{KeyKind, Plan};
 
 const OP: &str = "kv.publish";
 

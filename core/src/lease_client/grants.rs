@@ -9,7 +9,7 @@ use tokio::sync::mpsc;
 use super::random_id::random_id;
 use super::renewable::RenewalCheck;
 use super::stream::{Command, Task};
-use super::{CLOSED, LOG, Lease, Purpose, Ttl, LEASE_NOT_FOUND};
+use super::{CLOSED, LEASE_NOT_FOUND, LOG, Lease, Purpose, Ttl};
 use crate::error::{ErrorKind, Result};
 use crate::kv_client::KvClient;
 use crate::sync::locked;

@@ -11,7 +11,7 @@
 use std::collections::{BTreeSet, HashMap, VecDeque};
 use std::time::Duration;
 
-use super::{Lease, Ttl, LEASE_NOT_FOUND};
+use super::{LEASE_NOT_FOUND, Lease, Ttl};
 use crate::time::{BootTime, jittered};
 
 /// The maximum number of renewals in flight on a stream.

@@ -12,7 +12,7 @@ use crate::error::{Error, ErrorKind, Result};
 use crate::kv_client::{Cmp, Compare, Guard, WRITE_TIMEOUT};
 use crate::lease_client::{CLOSED, Lease};
 use crate::loss_reason::LossReason;
-use crate::monitoring::{StatusSource, StatusGuard};
+use crate::monitoring::{StatusGuard, StatusSource};
 use crate::time::{Deadline, jittered};
 use crate::transport::CallKind;
 use crate::watch::{WATCH_DELAY, Watches};
@@ -140,7 +140,17 @@ impl Owner {
         });
         let withdrawn = entry.gone();
         let release = tokio::sync::Mutex::new(Release { entry: Some(entry), result: None });
-        Ok(Self { key: key.to_owned(), contender, revision, state, contenders, release, withdrawn, lease, _status_guard })
+        Ok(Self {
+            key: key.to_owned(),
+            contender,
+            revision,
+            state,
+            contenders,
+            release,
+            withdrawn,
+            lease,
+            _status_guard,
+        })
     }
 
     /// The lock's or election's key.

@@ -1,7 +1,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::{ClientStatus, StatusSource, HoldingStatus, Kind, Monitor, check_label};
+use super::{ClientStatus, HoldingStatus, Kind, Monitor, StatusSource, check_label};
 use crate::client::Client;
 use crate::client_config::ClientConfig;
 use crate::error::{Error, ErrorKind};

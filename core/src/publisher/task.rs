@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use super::ownership::{KeyState, Ownership};
 use super::removals::Removals;
-use super::status::{LOG, Plan, RegistrationState, Shared, Status, KeyKind};
+use super::status::{KeyKind, LOG, Plan, RegistrationState, Shared, Status};
 use crate::descriptor::Descriptor;
 use crate::error::{Error, ErrorKind, Result, printable};
 use crate::lease_client::{CLOSED, Lease, LeaseClient, Ttl};

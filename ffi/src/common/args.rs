@@ -171,7 +171,9 @@ pub(crate) fn choice<T: Copy>(
     choices: &[(i32, T)],
 ) -> Result<T> {
     let chosen = choices.iter().find(|(known, _)| *known == number);
-    chosen.map(|(_, value)| *value).ok_or_else(|| invalid_argument(op, argument, format!("{number} is not a valid value")))
+    chosen
+        .map(|(_, value)| *value)
+        .ok_or_else(|| invalid_argument(op, argument, format!("{number} is not a valid value")))
 }
 
 /// An option that is switched off with 0 and on with 1.

@@ -158,7 +158,9 @@ impl Background {
         async move {
             pending.send_modify(|counts| counts.waiting += 1);
             let _waiting = WaitingGuard(&pending);
-            drop(pending.subscribe().wait_for(|counts| counts.callbacks + counts.work_functions <= counts.waiting).await);
+            drop(
+                pending.subscribe().wait_for(|counts| counts.callbacks + counts.work_functions <= counts.waiting).await,
+            );
         }
     }
 }

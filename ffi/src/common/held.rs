@@ -20,7 +20,7 @@ use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::OK;
 use crate::common::entry_point::mark_timed_out_write;
 use crate::common::error::gocore_etcd_status;
-use crate::common::request::{Request, Identity};
+use crate::common::request::{Identity, Request};
 
 /// The state that a handle shares with the calls on it. Only short calls keep a reference, so that freeing the handle
 /// soon releases what is held.

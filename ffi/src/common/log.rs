@@ -13,7 +13,7 @@ use crate::common::args::{choice, getter, lossy_string};
 use crate::common::callback::user_data::UserData;
 use crate::common::entry_point::{OK, enter, enter_without_status};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::common::executor::events::{NextStep, Events, Handler};
+use crate::common::executor::events::{Events, Handler, NextStep};
 use crate::common::executor::{CallbackExecutor, ThreadReservation};
 use crate::common::out::Out;
 use crate::common::subscription::{gocore_etcd_subscription, gocore_etcd_user_free};
@@ -76,7 +76,10 @@ pub extern "C" fn gocore_etcd_log_subscribe(
         let callback = callback.ok_or_else(|| invalid(op, "callback", "must not be NULL"))?;
         let reservation = ThreadReservation::new(op)?;
         let log = Log::new(level);
-        let events = Events::new(CallbackExecutor::Threads, Sink { callback, user, log: log.clone(), _reservation: reservation });
+        let events = Events::new(
+            CallbackExecutor::Threads,
+            Sink { callback, user, log: log.clone(), _reservation: reservation },
+        );
         out.give(events.clone().into());
         log.listen(move || events.wake());
         Ok(OK)

@@ -96,9 +96,8 @@ pub extern "C" fn gocore_etcd_config_source_open_custom(
         let respond = move |user_data, request: Result<SourceRequest>| {
             let Some(request) = request.ok().filter(|request| !request.is_abandoned()) else { return };
             let result = match request.document().zip(save) {
-                Some((document, save)) => {
-                    run_callback(|why, len| save(user_data, json(document).as_ptr(), why, len)).map(|()| Document::default())
-                }
+                Some((document, save)) => run_callback(|why, len| save(user_data, json(document).as_ptr(), why, len))
+                    .map(|()| Document::default()),
                 None => run_load(|draft, why, len| load(user_data, draft, why, len)),
             };
             request.reply(result);

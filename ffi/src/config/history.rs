@@ -62,7 +62,14 @@ impl<T: Send + 'static, W: Future<Output = Result<T>> + Send + 'static> Call<W> 
 
     fn into_async_call<H: From<T>>(self, writes: bool) -> AsyncCall<Background, W, Convert<T, H>> {
         let Self { background: owner, key, work } = self;
-        AsyncCall { owner, wait: (Timeout::Never, CancelToken::new()), key, writes, work, convert: |output, _| output.into() }
+        AsyncCall {
+            owner,
+            wait: (Timeout::Never, CancelToken::new()),
+            key,
+            writes,
+            work,
+            convert: |output, _| output.into(),
+        }
     }
 }
 
@@ -122,8 +129,9 @@ pub extern "C" fn gocore_etcd_config_source_load_version(
     let op = "config.load_version";
     enter(op, err, || {
         let out = Out::new(op, "json", json)?;
-        let call =
-            Call::new(op, source, timeout_ms, |source| async move { source.load_version(requested_version(version)).await })?;
+        let call = Call::new(op, source, timeout_ms, |source| async move {
+            source.load_version(requested_version(version)).await
+        })?;
         out.give_string(crate::config::source::json(&call.wait(op, false)?));
         Ok(OK)
     })
@@ -225,8 +233,9 @@ pub extern "C" fn gocore_etcd_config_source_load_version_async(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     begin("config.load_version_async", callback, (user_data, user_free), err, |op| {
-        let call =
-            Call::new(op, source, timeout_ms, |source| async move { source.load_version(requested_version(version)).await })?;
+        let call = Call::new(op, source, timeout_ms, |source| async move {
+            source.load_version(requested_version(version)).await
+        })?;
         Ok(call.into_async_call::<Document>(false))
     })
 }
@@ -254,7 +263,8 @@ pub extern "C" fn gocore_etcd_config_source_rollback_async(
 ) -> gocore_etcd_status {
     begin("config.rollback_async", callback, (user_data, user_free), err, |op| {
         let options = SaveOptions::read(op, options)?;
-        Ok(Call::new(op, source, timeout_ms, |source| roll_back(source, version, options))?.into_async_call::<i64>(true))
+        Ok(Call::new(op, source, timeout_ms, |source| roll_back(source, version, options))?
+            .into_async_call::<i64>(true))
     })
 }
 

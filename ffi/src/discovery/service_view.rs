@@ -105,7 +105,11 @@ pub extern "C" fn gocore_etcd_discovery_view_with(
 }
 
 /// Reads from the view. Returns `zero` for NULL and in a forked child.
-pub(crate) fn read<R: Copy>(view: *const gocore_etcd_service_view, zero: R, select: impl FnOnce(&ServiceView) -> R) -> R {
+pub(crate) fn read<R: Copy>(
+    view: *const gocore_etcd_service_view,
+    zero: R,
+    select: impl FnOnce(&ServiceView) -> R,
+) -> R {
     shared_getter(view, zero, |view| view.0.get("service_view").map_or(zero, |shared| select(&shared.view)))
 }
 

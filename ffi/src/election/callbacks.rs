@@ -76,7 +76,14 @@ pub extern "C" fn gocore_etcd_election_campaign_async(
         let candidate = Candidate::read(op, key, identity, options)?;
         let wait = (parse_timeout(op, timeout_ms)?, cancel_token(op, cancel)?);
         let work = candidate.campaign(op, &client)?;
-        Ok(AsyncCall { owner: client, wait, key: candidate.key, writes: false, work, convert: gocore_etcd_leadership::new })
+        Ok(AsyncCall {
+            owner: client,
+            wait,
+            key: candidate.key,
+            writes: false,
+            work,
+            convert: gocore_etcd_leadership::new,
+        })
     })
 }
 

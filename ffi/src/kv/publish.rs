@@ -20,8 +20,8 @@ use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::out::Out;
 use crate::common::request::Request;
 use crate::common::subscription::gocore_etcd_user_free;
-use crate::kv::publication::gocore_etcd_publication;
 use crate::kv::kv_with_timeout;
+use crate::kv::publication::gocore_etcd_publication;
 
 /// Options for publishing a key.
 #[derive(Clone, Copy)]

@@ -7,7 +7,7 @@ use std::ffi::c_void;
 use gocore_etcd_core::bridge::from_key;
 use gocore_etcd_core::{Order, Range, Result, WatchOptions};
 
-use crate::common::args::{Input, bytes, choice, flag, input, must_be_zero, invalid_argument};
+use crate::common::args::{Input, bytes, choice, flag, input, invalid_argument, must_be_zero};
 
 /// Only this key. This is the default.
 pub const GOCORE_ETCD_SCOPE_KEY: i32 = 0;
@@ -128,7 +128,8 @@ fn prefix(op: &'static str, key: &[u8], len: i64, name: &str) -> Result<Range> {
         -1 => Some(&[][..]),
         len => usize::try_from(len).ok().and_then(|len| key.get(..len)),
     };
-    let prefix = prefix.ok_or_else(|| invalid_argument(op, format_args!("{name}.prefix_len"), "is more than key_len"))?;
+    let prefix =
+        prefix.ok_or_else(|| invalid_argument(op, format_args!("{name}.prefix_len"), "is more than key_len"))?;
     Ok(from_key(Range::prefix(prefix), key))
 }
 
@@ -153,7 +154,9 @@ fn read_named(
     ];
     let end = bytes(op, format_args!("{name}.end"), given.end, given.end_len)?;
     let mut range = match choice(op, format_args!("{name}.scope"), given.scope, &scopes)? {
-        Scope::Between if end.is_empty() => return Err(invalid_argument(op, format_args!("{name}.end"), "must not be empty")),
+        Scope::Between if end.is_empty() => {
+            return Err(invalid_argument(op, format_args!("{name}.end"), "must not be empty"));
+        }
         Scope::Between => Range::between(key, end),
         _ if !end.is_empty() => {
             return Err(invalid_argument(op, format_args!("{name}.end"), "given without GOCORE_ETCD_SCOPE_BETWEEN"));
@@ -205,7 +208,11 @@ fn read_named(
     };
     for (other, options) in foreign {
         if let Some((field, _)) = options.iter().find(|(_, set)| *set) {
-            return Err(invalid_argument(op, format_args!("{name}.{field}"), format!("is for {other}, and this {this}")));
+            return Err(invalid_argument(
+                op,
+                format_args!("{name}.{field}"),
+                format!("is for {other}, and this {this}"),
+            ));
         }
     }
     if purpose != RangeUsage::Read {

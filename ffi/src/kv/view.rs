@@ -12,7 +12,7 @@ use gocore_etcd_core::bridge::{ForkGuarded, or_key};
 use gocore_etcd_core::{KvView, Result, WatchOptions};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{Handle, bytes, handle, parse_timeout, invalid_argument, shared_getter};
+use crate::common::args::{Handle, bytes, handle, invalid_argument, parse_timeout, shared_getter};
 use crate::common::callback::stream::{listen, subscribe};
 use crate::common::cancel::{cancel_token, gocore_etcd_cancel_token};
 use crate::common::client_shared::ClientShared;
@@ -70,7 +70,11 @@ pub extern "C" fn gocore_etcd_kv_view_new(
         let client = handle(op, "client", client)?;
         let range = range::read(op, key, key_len, options, RangeUsage::Watch)?;
         if range::watch_options(op, options)? != WatchOptions::new() {
-            return Err(invalid_argument(op, "options", "a view has no start_revision, prev_kv or other options of a watch"));
+            return Err(invalid_argument(
+                op,
+                "options",
+                "a view has no start_revision, prev_kv or other options of a watch",
+            ));
         }
         let (view, key) = (client.client.kv().view(range)?, bytes(op, "key", key, key_len)?.to_vec());
         out.give(gocore_etcd_kv_view(ForkGuarded::new(Arc::new(KvViewShared { view, key, client }))));

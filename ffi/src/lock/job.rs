@@ -20,7 +20,7 @@ use crate::client::gocore_etcd_client;
 use crate::common::args::{
     Handle, Input, flag, getter, handle, input, milliseconds, must_be_zero, optional_string, parse_timeout, string,
 };
-use crate::common::callback::completion::{Callback, AsyncCall, begin};
+use crate::common::callback::completion::{AsyncCall, Callback, begin};
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, enter, mark_timed_out_write};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};

@@ -71,7 +71,9 @@ impl gocore_etcd_kv_update {
                     Change::Put(kv) => Some(KeyChange::new(KeyState::Put(kv.into()), None)),
                     Change::PutWithPrev { kv, prev_kv } => Some(KeyChange::new(KeyState::Put(kv.into()), prev_kv)),
                     Change::Delete { key, .. } => Some(KeyChange::new(KeyState::Deleted(key), None)),
-                    Change::DeleteWithPrev { key, prev_kv, .. } => Some(KeyChange::new(KeyState::Deleted(key), prev_kv)),
+                    Change::DeleteWithPrev { key, prev_kv, .. } => {
+                        Some(KeyChange::new(KeyState::Deleted(key), prev_kv))
+                    }
                     _ => None,
                 });
                 Update::Changes { revision, changes: changes.collect(), coalesced }

@@ -166,7 +166,12 @@ impl Inbox {
 }
 
 impl Inbox {
-    fn with_shared<T>(&self, py: Python<'_>, op: &'static str, work: impl FnOnce(&Arc<Shared>) -> Result<T>) -> PyResult<T> {
+    fn with_shared<T>(
+        &self,
+        py: Python<'_>,
+        op: &'static str,
+        work: impl FnOnce(&Arc<Shared>) -> Result<T>,
+    ) -> PyResult<T> {
         enter(py, op, || work(self.0.get(op)?))
     }
 }

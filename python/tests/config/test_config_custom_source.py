@@ -97,7 +97,10 @@ def test_an_overridden_load_of_a_file_source_is_used_also_by_the_watch(config_di
             return {"word": super().load(**options)["word"][::-1]}
 
     config_dir.write("word: cba")
-    settings, changes = config.Manager("app", {"word": "abc"}, source=Decrypted(config_dir.path, "app")), queue.SimpleQueue()
+    settings, changes = (
+        config.Manager("app", {"word": "abc"}, source=Decrypted(config_dir.path, "app")),
+        queue.SimpleQueue(),
+    )
     settings.on_change(lambda _, new: changes.put(new))
     settings.start_watch()
     config_dir.write("word: fed")

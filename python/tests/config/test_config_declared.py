@@ -85,7 +85,9 @@ def test_durations_times_and_decimals_are_read_as_people_and_go_write_them(confi
     config_dir.write("timeout: 1h30m\nbegin: 2031-02-03T04:05:06Z\nday: 2031-02-03\nfee: 1.10\n")
     settings = config.Manager("app", TimeSettings(), path=config_dir.path)
     read = settings.read()
-    assert read == TimeSettings(timedelta(hours=1.5), datetime(2031, 2, 3, 4, 5, 6, tzinfo=UTC), date(2031, 2, 3), read.fee)
+    assert read == TimeSettings(
+        timedelta(hours=1.5), datetime(2031, 2, 3, 4, 5, 6, tzinfo=UTC), date(2031, 2, 3), read.fee
+    )
     assert str(read.fee) == "1.10"
     wanted = TimeSettings(timedelta(seconds=90.5), fee=Decimal("0.123456789012345678901"))
     settings.write(wanted)
@@ -128,7 +130,10 @@ class FlagSettings:
 
 @pytest.fixture
 def settings_and_parser(config_dir):
-    settings, parser = config.Manager("app", FlagSettings(), path=config_dir.path, environment=True), argparse.ArgumentParser()
+    settings, parser = (
+        config.Manager("app", FlagSettings(), path=config_dir.path, environment=True),
+        argparse.ArgumentParser(),
+    )
     parser.add_argument("files", nargs="*")
     settings.add_arguments(parser)
     return settings, parser
@@ -214,7 +219,9 @@ class Prices(pydantic.BaseModel):
 
 def test_a_decimal_in_a_model_keeps_its_digits(manager, config_dir):
     long = "0.12345678901234567890123"
-    config_dir.write(f"{{price: {long}, limit: 1.10, by_name: {{a: [{10**30 + 1}]}}, pair: [1.50, {long}], ratio: 1.10}}")
+    config_dir.write(
+        f"{{price: {long}, limit: 1.10, by_name: {{a: [{10**30 + 1}]}}, pair: [1.50, {long}], ratio: 1.10}}"
+    )
     settings = manager(Prices)
     for read in settings.read(), settings.update(lambda newest: setattr(newest, "ratio", 2.0)), settings.read():
         found = read.price, read.limit, read.by_name["a"][0], *read.pair

@@ -207,7 +207,9 @@ def test_items_that_pydantic_settings_has_read_are_not_stored_without_save_defau
         (config_dir.path / "env").write_text('APP_HOSTS=["hush"]')
     else:
         (config_dir.path / "app_hosts").write_text('["hush"]')
-    settings = manager(HostSettings(_env_file=config_dir.path / "env", _secrets_dir=config_dir.path), save_defaults=False)
+    settings = manager(
+        HostSettings(_env_file=config_dir.path / "env", _secrets_dir=config_dir.path), save_defaults=False
+    )
     with pytest.raises(InvalidArgumentError, match='the list "hosts"'):
         settings.write(HostSettings(hosts=["hush", "x"]))
     with pytest.raises(InvalidArgumentError, match='the list "hosts"'):

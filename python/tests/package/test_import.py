@@ -13,7 +13,9 @@ ALLOWED_IMPORTS = {
 }
 """What each statement may import from the standard library. Other modules, such as ``dataclasses``, take longer."""
 
-LAZY_MODULES = {f"gocore_etcd.{name}" for name in ("_config", "_discovery", "_election", "_registry", "_txn", "config", "kv")}
+LAZY_MODULES = {
+    f"gocore_etcd.{name}" for name in ("_config", "_discovery", "_election", "_registry", "_txn", "config", "kv")
+}
 """The modules with dataclasses, each of which takes a millisecond."""
 
 

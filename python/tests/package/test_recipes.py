@@ -215,7 +215,9 @@ def test_celery_does_a_task_later_while_another_worker_does_it(  # noqa: PLR0917
         "info",
     ]
     etcd.stop()
-    worker = start("shop.py", doc_code_block("recipes.md", "Celery"), "-m", "celery", "-A", "shop", "worker", *options, **broker)
+    worker = start(
+        "shop.py", doc_code_block("recipes.md", "Celery"), "-m", "celery", "-A", "shop", "worker", *options, **broker
+    )
     assert any(" ready." in line for line in worker.stdout)
     etcd.start()
 
@@ -235,7 +237,9 @@ def test_celery_does_a_task_later_while_another_worker_does_it(  # noqa: PLR0917
 
 def test_a_new_leader_of_the_scheduler_does_not_repeat_the_period(start, etcd_client, until):
     # A period that does not end during the test.
-    source = doc_code_block("recipes.md", "A scheduler that runs on the leader alone").replace("every=60", "every=1.5e9")
+    source = doc_code_block("recipes.md", "A scheduler that runs on the leader alone").replace(
+        "every=60", "every=1.5e9"
+    )
     source = source.replace(
         "            leadership.wait", "            print('asked', flush=True)\n            leadership.wait"
     )

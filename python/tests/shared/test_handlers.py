@@ -57,7 +57,9 @@ def test_a_handler_without_a_thread_runs_when_another_has_ended(client, busy_han
             assert received.get(timeout=60).token == leadership.token
 
 
-def test_a_handler_without_a_thread_gets_one_when_the_next_handler_does(client, thread_shortage, busy_handler, caplog, until):
+def test_a_handler_without_a_thread_gets_one_when_the_next_handler_does(
+    client, thread_shortage, busy_handler, caplog, until
+):
     late, later = queue.SimpleQueue(), queue.SimpleQueue()
     with client.observe("k", late.put):
         until(lambda: "can't start new thread" in caplog.text, "the error")

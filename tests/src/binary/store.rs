@@ -7,7 +7,11 @@ use std::path::{Path, PathBuf};
 use super::lock;
 
 /// Returns the binary `name` in `dir`. If it does not exist, `make` creates it by writing to the file that it is given.
-pub(super) fn get_or_create(dir: &Path, name: &str, make: impl FnOnce(&Path) -> Result<(), String>) -> Result<PathBuf, String> {
+pub(super) fn get_or_create(
+    dir: &Path,
+    name: &str,
+    make: impl FnOnce(&Path) -> Result<(), String>,
+) -> Result<PathBuf, String> {
     let path = dir.join(name);
     if path.is_file() {
         return Ok(path);

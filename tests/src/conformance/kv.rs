@@ -27,8 +27,10 @@ pub(super) async fn run(responses: &mut Responses, client: Client) {
             }
             6..12 => {
                 let (words, options) = random_get_options(&mut random, revision);
-                responses
-                    .add(&format!("{number} get {key}{words}"), kv.get(key, Some(options)).await.map(|got| describe_get(&got)));
+                responses.add(
+                    &format!("{number} get {key}{words}"),
+                    kv.get(key, Some(options)).await.map(|got| describe_get(&got)),
+                );
             }
             12 => {
                 let options = random_delete_options(&mut random);

@@ -11,8 +11,8 @@ use gocore_etcd_tests::skip::is_omitted;
 use gocore_etcd_tests::{Server, not_run};
 
 use crate::fixtures::{compile_with, root, run, run_successfully};
-use crate::programs::memory_checked_programs;
 use crate::misuse;
+use crate::programs::memory_checked_programs;
 
 const HOST: &str = "x86_64-unknown-linux-gnu";
 

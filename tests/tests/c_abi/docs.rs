@@ -41,7 +41,11 @@ fn each_function_says_who_owns_what_and_frees_what_it_gives() {
             assert!(of_the_caller.contains(&format!("` {name}`")), "{}: who frees {name}: {owned}", function.name);
         }
         if function.parameters.iter().any(|one| one.name == "user_free") {
-            assert!(required_section(function, "Ownership").contains("`user_data` is freed by `user_free`"), "{}", function.name);
+            assert!(
+                required_section(function, "Ownership").contains("`user_data` is freed by `user_free`"),
+                "{}",
+                function.name
+            );
         }
         if function.name.ends_with("_free") {
             assert!(required_section(function, "Ownership").starts_with("takes `"), "{}", function.name);

@@ -13,7 +13,9 @@ use gocore_etcd_tests::c::compile_if_changed;
 use gocore_etcd_tests::skip::is_omitted;
 use gocore_etcd_tests::{Server, not_run};
 
-use crate::fixtures::{compiler, write_source, library, library_dir, program, root, run, run_under_memcheck, run_successfully};
+use crate::fixtures::{
+    compiler, library, library_dir, program, root, run, run_successfully, run_under_memcheck, write_source,
+};
 
 /// The inputs of an installation other than the libraries: the installed files, and the code that installs them.
 const PARTS: [&str; 7] =

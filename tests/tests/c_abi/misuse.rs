@@ -9,7 +9,7 @@ use std::path::PathBuf;
 
 use gocore_etcd_tests::Server;
 
-use crate::fixtures::{compile_with, write_source, root, run};
+use crate::fixtures::{compile_with, root, run, write_source};
 use crate::header::header;
 use crate::parse::{Function, Header, Item};
 
@@ -73,7 +73,10 @@ impl Generator {
         }
         if let Some(of) = parameter.points_to() {
             if !self.header.fields(of).is_empty() {
-                return format!("{}\n        const {of} *p_{name} = &s_{name};", self.declare_valid_struct(of, &format!("s_{name}")));
+                return format!(
+                    "{}\n        const {of} *p_{name} = &s_{name};",
+                    self.declare_valid_struct(of, &format!("s_{name}"))
+                );
             }
             return format!("{} p_{name} = f_{of};", parameter.of);
         }
@@ -176,7 +179,8 @@ impl Generator {
                 Some(inner) if !self.header.fields(inner).is_empty() => {
                     let own = format!("n_{inner}");
                     let set_length = if length { format!("{at}_len = 1; ") } else { String::new() };
-                    let declared = format!("{}\n        {at} = &{own}; {set_length}", self.declare_valid_struct(inner, &own));
+                    let declared =
+                        format!("{}\n        {at} = &{own}; {set_length}", self.declare_valid_struct(inner, &own));
                     let above: Vec<_> = above.iter().copied().chain([inner]).collect();
                     let mut found = self.struct_cases(inner, &own, &at, &field.name, &above);
                     found.iter_mut().for_each(|case| case.change = format!("{declared}{}", case.change));
@@ -344,7 +348,8 @@ fn program() -> (String, usize) {
     let mut program = "#include \"fixtures.h\"\n\n".to_owned();
     let mut count = 0;
     // Callbacks that free what they own. A callback with a status owns all its arguments, and the others own none.
-    let callbacks = generator.header.functions.iter().flat_map(|function| &function.parameters).map(|one| one.of.clone());
+    let callbacks =
+        generator.header.functions.iter().flat_map(|function| &function.parameters).map(|one| one.of.clone());
     let mut callbacks: Vec<_> = callbacks.filter(|of| of.ends_with("_callback")).collect();
     callbacks.sort_unstable();
     callbacks.dedup();

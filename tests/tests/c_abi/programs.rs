@@ -11,7 +11,7 @@ use gocore_etcd_tests::{Agent, Pki, Proxy, Server, ServerOptions, not_run};
 use serde_json::json;
 
 use crate::fixtures::{
-    compile, compile_with, compiler, has_cplusplus, program, root, run, run_under_memcheck, run_successfully,
+    compile, compile_with, compiler, has_cplusplus, program, root, run, run_successfully, run_under_memcheck,
 };
 
 /// Runs these programs one after the other against one etcd, in which each has keys of its own.

@@ -2,7 +2,7 @@
 
 use gocore_etcd_tests::{Server, debian, documents, not_run};
 
-use crate::fixtures::{compile, compile_with, write_source, has_cplusplus, run};
+use crate::fixtures::{compile, compile_with, has_cplusplus, run, write_source};
 
 /// The keys that the programs leave in etcd, by language.
 const WRITTEN: [(&str, &str); 2] = [("c", "/go-core/config/billing/port"), ("cpp", "/apps/billing/cleanup/last")];

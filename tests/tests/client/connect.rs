@@ -7,7 +7,7 @@ use gocore_etcd_core::{Client, ClientConfig, ErrorKind};
 use gocore_etcd_tests::fixtures::{MAX_POLLS, SHORT_WAIT, keys, poll_at_most};
 use gocore_etcd_tests::{Auth, Log, Proxy, Server, ServerOptions, eventually};
 
-use crate::fixtures::{WAIT_TIMEOUT, client, connect_with, connect_error, expect_connect_error};
+use crate::fixtures::{WAIT_TIMEOUT, client, connect_error, connect_with, expect_connect_error};
 
 const TTL: Duration = Duration::from_secs(10);
 const DIAL_TIMEOUT: Duration = Duration::from_secs(1);

@@ -41,7 +41,8 @@ async fn a_lazy_client_closes_at_once_while_etcd_is_unavailable() {
 
 #[tokio::test]
 async fn a_lazy_client_reports_an_invalid_configuration_at_once_and_a_wrong_password_in_calls() {
-    expect_connect_error(ErrorKind::InvalidArgument, ClientConfig::new(["nowhere"]).lazy(true), &["port is missing"]).await;
+    expect_connect_error(ErrorKind::InvalidArgument, ClientConfig::new(["nowhere"]).lazy(true), &["port is missing"])
+        .await;
     let no_file = TlsConfig::new().ca(std::path::Path::new("/nowhere/ca.pem"));
     let config = ClientConfig::new(["localhost:1"]).tls(no_file).lazy(true);
     expect_connect_error(ErrorKind::InvalidArgument, config, &["/nowhere/ca.pem"]).await;

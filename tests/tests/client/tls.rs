@@ -109,7 +109,12 @@ async fn a_server_that_wants_a_client_certificate_gets_it_or_refuses_the_handsha
     assert_accepted(&server, tls_with_ca(&pki).cert(PathBuf::from(&client.cert)).key(PathBuf::from(&client.key))).await;
     // The message of rustls, followed by "certificate required" or "unknown CA".
     assert_refused(&server, tls_with_ca(&pki), "fatal alert: ").await;
-    assert_refused(&server, tls_with_ca(&pki).cert(foreign.cert.as_bytes()).key(foreign.key.as_bytes()), "fatal alert: ").await;
+    assert_refused(
+        &server,
+        tls_with_ca(&pki).cert(foreign.cert.as_bytes()).key(foreign.key.as_bytes()),
+        "fatal alert: ",
+    )
+    .await;
 }
 
 #[tokio::test]

@@ -29,7 +29,8 @@ async fn what_is_too_large_changes_nothing_and_reports_how_large_it_is() {
     let before = stored(&client).await;
     let revision = source.load().await.expect("load").revision();
     // etcd itself refuses the first document, its gRPC server the other.
-    let refused = expect_error(ErrorKind::ResourceExhausted, source.save_if(&large_document(2, 10, 1_000_000), revision).await);
+    let refused =
+        expect_error(ErrorKind::ResourceExhausted, source.save_if(&large_document(2, 10, 1_000_000), revision).await);
     assert_names_limit(&refused, 2_000_000);
     let refused = expect_error(ErrorKind::ResourceExhausted, source.save(&large_document(3, 10, 1_000_000)).await);
     assert_names_limit(&refused, 3_000_000);

@@ -8,7 +8,7 @@ use gocore_etcd_release::platform::Platform;
 use gocore_etcd_tests::documents;
 use gocore_etcd_tests::skip::{is_left_to_ci, is_omitted};
 
-use crate::{UserMachine, files, release, run_checked, example_source};
+use crate::{UserMachine, example_source, files, release, run_checked};
 
 /// The first program in C++ of README.md: a lock, a service and a configuration.
 fn readme(user: &UserMachine) -> PathBuf {

@@ -9,14 +9,20 @@ use gocore_etcd_release::zig::Zig;
 use gocore_etcd_tests::skip::is_omitted;
 use gocore_etcd_tests::{debian, skip_unsupported};
 
-use crate::{UserMachine, release, run_checked, example_source};
+use crate::{UserMachine, example_source, release, run_checked};
 
 /// Unpacks the archive of a platform, and compiles the program in C for it, with these arguments.
 fn compile_for(user: &UserMachine, platform: Platform, args: &[&str]) -> (PathBuf, PathBuf) {
     let (tree, program) = (user.unpack(platform, "release"), user.path("program"));
     let zig = Zig::get().expect("a compiler").cc(platform);
     let mut cc = user.command(zig.get_program());
-    cc.args(zig.get_args()).arg(example_source()).arg("-I").arg(tree.join("include")).arg("-L").arg(tree.join("lib")).args(args);
+    cc.args(zig.get_args())
+        .arg(example_source())
+        .arg("-I")
+        .arg(tree.join("include"))
+        .arg("-L")
+        .arg(tree.join("lib"))
+        .args(args);
     run_checked(cc.arg("-o").arg(&program));
     (tree.join("lib"), program)
 }
@@ -60,7 +66,8 @@ async fn a_program_in_c_runs_with_the_loader_of_musl() {
 
 #[tokio::test]
 async fn a_static_program_in_c_with_musl_needs_no_library_at_all() {
-    if is_omitted("the static C library with musl") || !can_run(Platform::X86_64Musl, "the static C library with musl") {
+    if is_omitted("the static C library with musl") || !can_run(Platform::X86_64Musl, "the static C library with musl")
+    {
         return;
     }
     let user = UserMachine::new().await;

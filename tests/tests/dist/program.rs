@@ -6,7 +6,7 @@ use std::process::Command;
 use gocore_etcd_release::platform::Platform;
 use gocore_etcd_tests::skip::is_omitted;
 
-use crate::elsewhere::{emulator, can_run};
+use crate::elsewhere::{can_run, emulator};
 use crate::{UserMachine, files, run_checked};
 
 /// Runs a command with a lock. `start` is the program, with an emulator before it if it needs one.

@@ -20,7 +20,8 @@ async fn pip_installs_the_wheel_without_an_index() {
     install.args(["-m", "pip", "install", "--disable-pip-version-check", "--no-index", "gocore-etcd", "--find-links"]);
     run_checked(install.arg(release()));
     let files = "import importlib.metadata as m; print(*m.files('gocore-etcd'))";
-    let files = String::from_utf8(run_checked(user.command("env/bin/python").args(["-c", files])).stdout).expect("text");
+    let files =
+        String::from_utf8(run_checked(user.command("env/bin/python").args(["-c", files])).stdout).expect("text");
     assert!(files.contains("licenses/LICENSE") && files.contains("licenses/THIRD_PARTY_LICENSES"), "{files}");
     let program = &documents::blocks_of("README.md", "python")[0].code;
     let program = program.replace("127.0.0.1:2379", &user.server.endpoint());

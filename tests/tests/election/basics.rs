@@ -2,7 +2,7 @@
 
 use gocore_etcd_tests::Server;
 
-use crate::fixtures::{TTL, spawn_campaign, client_of, outcome, next_token_and_identity, until_candidates};
+use crate::fixtures::{TTL, client_of, next_token_and_identity, outcome, spawn_campaign, until_candidates};
 
 #[tokio::test]
 async fn a_leader_is_the_oldest_candidate_and_ignores_elections_of_longer_names() {

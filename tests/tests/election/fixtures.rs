@@ -14,7 +14,12 @@ pub(crate) use gocore_etcd_tests::fixtures::{WAIT_TIMEOUT, client, client_of, ke
 pub(crate) const TTL: Duration = Duration::from_secs(30);
 
 /// A task that campaigns.
-pub(crate) fn spawn_campaign(client: &Client, key: &str, identity: &str, ttl: Duration) -> JoinHandle<Result<Leadership>> {
+pub(crate) fn spawn_campaign(
+    client: &Client,
+    key: &str,
+    identity: &str,
+    ttl: Duration,
+) -> JoinHandle<Result<Leadership>> {
     let (client, key, identity) = (client.clone(), key.to_owned(), identity.to_owned());
     tokio::spawn(async move { client.campaign(&key, &identity, ttl).await })
 }

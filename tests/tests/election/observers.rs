@@ -10,7 +10,8 @@ use gocore_etcd_tests::{Proxy, Server, eventually};
 use tokio::time::timeout;
 
 use crate::fixtures::{
-    TTL, WAIT_TIMEOUT, spawn_campaign, client, client_of, outcome, put, next_leader, next_token_and_identity, until_candidates,
+    TTL, WAIT_TIMEOUT, client, client_of, next_leader, next_token_and_identity, outcome, put, spawn_campaign,
+    until_candidates,
 };
 
 #[tokio::test]

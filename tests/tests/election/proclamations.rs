@@ -7,7 +7,7 @@ use gocore_etcd_tests::fixtures::{SHORT_WAIT, poll_at_most};
 use gocore_etcd_tests::{Proxy, Server, eventually};
 use tokio::time::sleep;
 
-use crate::fixtures::{TTL, WAIT_TIMEOUT, candidates, client_of, put, next_token_and_identity};
+use crate::fixtures::{TTL, WAIT_TIMEOUT, candidates, client_of, next_token_and_identity, put};
 
 #[tokio::test]
 async fn a_proclamation_is_seen_with_the_same_token_and_keeps_the_key_under_its_lease() {

@@ -8,7 +8,7 @@ use gocore_etcd_core::{Client, ClientConfig};
 use gocore_etcd_tests::Agent;
 use serde_json::{Value, json};
 
-use crate::runner::{self, Pair, Scenario, WAIT_TIMEOUT, request, send, is_go, until_idle};
+use crate::runner::{self, Pair, Scenario, WAIT_TIMEOUT, is_go, request, send, until_idle};
 
 const SCENARIOS: &[Scenario] = &[
     ("every kind of value", |pair| every_kind_of_value(pair).boxed_local()),

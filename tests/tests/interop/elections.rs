@@ -6,7 +6,7 @@ use futures_util::FutureExt;
 use gocore_etcd_tests::{Agent, clock, fixtures};
 use serde_json::{Value, json};
 
-use crate::runner::{self, EXPIRY_TIMEOUT, LONG_TTL, Pair, SHORT_TTL, Scenario, WAIT_TIMEOUT, request, send, is_go};
+use crate::runner::{self, EXPIRY_TIMEOUT, LONG_TTL, Pair, SHORT_TTL, Scenario, WAIT_TIMEOUT, is_go, request, send};
 
 const SCENARIOS: &[Scenario] = &[
     ("they lead in turn", |pair| in_turn(pair).boxed_local()),

@@ -9,7 +9,7 @@ use gocore_etcd_tests::{Agent, Proxy, clock, fixtures, not_checked};
 use serde_json::json;
 use tokio::time::timeout;
 
-use crate::runner::{self, EXPIRY_TIMEOUT, LONG_TTL, Pair, SHORT_TTL, Scenario, WAIT_TIMEOUT, request, send, is_go};
+use crate::runner::{self, EXPIRY_TIMEOUT, LONG_TTL, Pair, SHORT_TTL, Scenario, WAIT_TIMEOUT, is_go, request, send};
 
 const SCENARIOS: &[Scenario] = &[
     ("they come in turn", |pair| in_turn(pair).boxed_local()),

@@ -6,7 +6,9 @@ use futures_util::FutureExt;
 use gocore_etcd_tests::{Agent, clock, fixtures};
 use serde_json::{Value, json};
 
-use crate::runner::{self, EXPIRY_TIMEOUT, LONG_TTL, Pair, SHORT_TTL, Scenario, WAIT_TIMEOUT, request, send, is_go, until_idle};
+use crate::runner::{
+    self, EXPIRY_TIMEOUT, LONG_TTL, Pair, SHORT_TTL, Scenario, WAIT_TIMEOUT, is_go, request, send, until_idle,
+};
 
 const SCENARIOS: &[Scenario] = &[
     ("an instance is registered, changed, deregistered", |pair| lifecycle(pair).boxed_local()),

@@ -32,7 +32,8 @@ async fn a_lease_is_known_by_its_id_until_it_is_revoked() {
     assert_eq!(other.kv().get("/a").await.expect("get"), None);
     assert_eq!(leases.time_to_live(id, true).await.expect("read"), None);
     leases.revoke(id).await.expect("it is gone already");
-    let error = expect_error(ErrorKind::NotFound, leases.renew(id).await.map_err(|error| error.with_maybe_applied(false)));
+    let error =
+        expect_error(ErrorKind::NotFound, leases.renew(id).await.map_err(|error| error.with_maybe_applied(false)));
     assert!(error.to_string().contains(&format!("{id:x}")), "{error}");
 }
 
@@ -40,7 +41,8 @@ async fn a_lease_is_known_by_its_id_until_it_is_revoked() {
 async fn a_lease_lives_as_long_as_it_is_renewed_and_no_longer() {
     let (server, client) = server_and_client().await;
     let leases = client.leases();
-    let (renewed, left) = (leases.grant(SHORT_TTL).await.expect("grant"), leases.grant(SHORT_TTL).await.expect("grant"));
+    let (renewed, left) =
+        (leases.grant(SHORT_TTL).await.expect("grant"), leases.grant(SHORT_TTL).await.expect("grant"));
     const SHORT_TTL: Duration = Duration::from_secs(3);
     let ended = async || {
         assert_eq!(leases.renew(renewed).await.expect("renew"), SHORT_TTL);

@@ -5,7 +5,7 @@ use std::time::Duration;
 use gocore_etcd_tests::Cluster;
 use serde_json::json;
 
-use crate::fixtures::{WAIT_TIMEOUT, agent, send, programs};
+use crate::fixtures::{WAIT_TIMEOUT, agent, programs, send};
 
 const TTL: Duration = Duration::from_secs(20);
 const TURNS: usize = 20;

@@ -200,7 +200,8 @@ async fn there_are_never_two_leaders_and_an_observer_sees_each_despite_faults() 
         claimed_terms.take(candidate).await;
     }
     // This leader marks the end of the history. It leads when the leases of the killed processes have expired.
-    let marker = timeout(ELECTION_TIMEOUT, observer.campaign("k", "marker#1", TTL)).await.expect("soon").expect("campaign");
+    let marker =
+        timeout(ELECTION_TIMEOUT, observer.campaign("k", "marker#1", TTL)).await.expect("soon").expect("campaign");
     let end = [Some((marker.token(), "marker#1".to_owned())), None];
     marker.resign().await.expect("resign");
     let ended = async || seen.lock().expect("not poisoned").ends_with(&end).then_some(());

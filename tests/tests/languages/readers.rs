@@ -8,7 +8,7 @@ use gocore_etcd_tests::fixtures::{event_time, keys};
 use gocore_etcd_tests::{Agent, Server, clock, eventually, not_run};
 use serde_json::json;
 
-use crate::fixtures::{WAIT_TIMEOUT, agent, send, send_lock, programs};
+use crate::fixtures::{WAIT_TIMEOUT, agent, programs, send, send_lock};
 
 const TTL: Duration = Duration::from_secs(60);
 
@@ -57,5 +57,8 @@ async fn the_lock_of_the_go_package_and_readers_in_every_language_exclude_each_o
     for reader in readers.iter_mut().rev() {
         released = unlock(reader).await;
     }
-    assert!(event_time(&writer.expect("acquired", WAIT_TIMEOUT).await) > released, "the writer held the lock beside a reader");
+    assert!(
+        event_time(&writer.expect("acquired", WAIT_TIMEOUT).await) > released,
+        "the writer held the lock beside a reader"
+    );
 }

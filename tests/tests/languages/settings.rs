@@ -5,7 +5,7 @@ use std::time::Duration;
 use gocore_etcd_tests::Server;
 use gocore_etcd_tests::fixtures::granted_ttl;
 
-use crate::fixtures::{WAIT_TIMEOUT, agent, send_lock, programs};
+use crate::fixtures::{WAIT_TIMEOUT, agent, programs, send_lock};
 
 #[tokio::test]
 async fn one_string_names_several_endpoints_and_a_ttl_of_0_is_the_default() {

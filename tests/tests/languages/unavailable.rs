@@ -10,7 +10,7 @@ use gocore_etcd_tests::fixtures::client_of;
 use gocore_etcd_tests::{Agent, Proxy, Server};
 use serde_json::json;
 
-use crate::fixtures::{WAIT_TIMEOUT, send, programs};
+use crate::fixtures::{WAIT_TIMEOUT, programs, send};
 
 #[tokio::test]
 async fn a_killed_program_in_each_language_starts_from_its_cache_while_etcd_is_unavailable() {

@@ -56,8 +56,10 @@ async fn readers_hold_together_and_do_not_overtake_a_waiting_writer() {
     let server = Server::plain().await;
     let (client, etcd) = (client_of(&server).await, server.client().await);
     for first_to_leave in 0..2 {
-        let mut readers =
-            vec![until_acquired(spawn_lock(&client, reader())).await, try_lock(&client, reader()).await.expect("shared")];
+        let mut readers = vec![
+            until_acquired(spawn_lock(&client, reader())).await,
+            try_lock(&client, reader()).await.expect("shared"),
+        ];
         assert!(try_lock(&client, LockOptions::new()).await.is_none());
         let writer = enqueue(&client, &etcd, LockOptions::new()).await;
         assert!(try_lock(&client, reader()).await.is_none());

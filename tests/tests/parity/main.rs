@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use gocore_etcd_core::ErrorKind;
 
 use self::surface::{Variant, read, workspace_path};
-use self::table::{Cell, Row, LANGUAGES, matches_pattern, missing};
+use self::table::{Cell, LANGUAGES, Row, matches_pattern, missing};
 
 /// The public names of each language's API. Those of Python include the blocking and the asyncio package.
 fn apis() -> [BTreeSet<String>; 4] {
@@ -116,7 +116,8 @@ fn upper_snake(kind: ErrorKind) -> String {
 
 #[test]
 fn the_three_lists_of_errors_are_equal() {
-    let (header, python) = (read(&workspace_path("include/gocore_etcd.h")), read(&workspace_path("python/gocore_etcd/_errors.py")));
+    let (header, python) =
+        (read(&workspace_path("include/gocore_etcd.h")), read(&workspace_path("python/gocore_etcd/_errors.py")));
     for kind in ErrorKind::ALL {
         let (name, number) = (upper_snake(kind), kind as i32);
         assert!(header.contains(&format!("GOCORE_ETCD_STATUS_{name} = {number},")), "C: {name} = {number}");

@@ -7,7 +7,9 @@ use gocore_etcd_core::{Client, ErrorKind, HealthCheck, RegisterOptions, Registra
 use gocore_etcd_tests::Server;
 use tokio::sync::{mpsc, oneshot};
 
-use crate::fixtures::{LONG_TTL, WAIT_TIMEOUT, billing, client_of, register_elsewhere, stored, until_back, until_state};
+use crate::fixtures::{
+    LONG_TTL, WAIT_TIMEOUT, billing, client_of, register_elsewhere, stored, until_back, until_state,
+};
 
 const INTERVAL: Duration = Duration::from_millis(1);
 
@@ -30,7 +32,9 @@ fn constant_check(outcome: std::result::Result<(), &'static str>) -> HealthCheck
 }
 
 async fn register(client: &Client, exclusive: bool, timeout: Duration, check: HealthCheck) -> Result<Registration> {
-    client.register_checked(billing("a:1"), LONG_TTL, RegisterOptions { exclusive, timeout: Some(timeout) }, check).await
+    client
+        .register_checked(billing("a:1"), LONG_TTL, RegisterOptions { exclusive, timeout: Some(timeout) }, check)
+        .await
 }
 
 #[tokio::test]
@@ -94,8 +98,9 @@ async fn a_check_that_hangs_has_failed() {
 async fn the_errors_of_registering_do_not_depend_on_the_check() {
     let mut server = Server::plain().await;
     let (ours, etcd) = (client_of(&server).await, server.client().await);
-    let error =
-        register(&ours, false, WAIT_TIMEOUT, constant_check(Ok(())).interval(Duration::ZERO)).await.expect_err("no interval");
+    let error = register(&ours, false, WAIT_TIMEOUT, constant_check(Ok(())).interval(Duration::ZERO))
+        .await
+        .expect_err("no interval");
     assert!(error.kind() == ErrorKind::InvalidArgument && error.to_string().contains("check.interval"), "{error}");
     let lease = register_elsewhere(&etcd, "other:2").await;
     for outcome in [Ok(()), Err("down")] {
@@ -113,7 +118,8 @@ async fn the_errors_of_registering_do_not_depend_on_the_check() {
     assert_eq!(stored(&etcd).await.map(|(_, lease)| lease), Some(healthy.lease_id()));
     server.kill();
     for outcome in [Ok(()), Err("down")] {
-        let error = register(&ours, false, Duration::from_millis(200), constant_check(outcome)).await.expect_err("no etcd");
+        let error =
+            register(&ours, false, Duration::from_millis(200), constant_check(outcome)).await.expect_err("no etcd");
         assert_eq!(error.kind(), ErrorKind::DeadlineExceeded, "{error}");
     }
 }

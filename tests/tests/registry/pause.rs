@@ -6,7 +6,9 @@ use gocore_etcd_core::{Client, DescriptorUpdate, ErrorKind, RegisterOptions, Reg
 use gocore_etcd_tests::{Proxy, Server, eventually};
 use tokio::time::timeout;
 
-use crate::fixtures::{KEY, LONG_TTL, WAIT_TIMEOUT, billing, client, client_of, register_elsewhere, stored, until_state};
+use crate::fixtures::{
+    KEY, LONG_TTL, WAIT_TIMEOUT, billing, client, client_of, register_elsewhere, stored, until_state,
+};
 
 async fn until_gone(etcd: &etcd_client::Client) {
     eventually(WAIT_TIMEOUT, "the key is deleted", async || stored(etcd).await.is_none().then_some(())).await;
@@ -97,7 +99,8 @@ async fn while_etcd_is_unavailable_a_pause_is_remembered() {
 async fn a_registration_can_be_paused_before_it_has_started() {
     let server = Server::plain().await;
     let ours: Client = client_of(&server).await;
-    let registration = ours.register_in_background(billing("a:1"), LONG_TTL, RegisterOptions::default()).expect("valid");
+    let registration =
+        ours.register_in_background(billing("a:1"), LONG_TTL, RegisterOptions::default()).expect("valid");
     registration.pause().await.expect("pause");
     let etcd = server.client().await;
     assert_eq!((stored(&etcd).await, registration.state()), (None, RegistrationState::Paused));

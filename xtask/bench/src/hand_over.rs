@@ -9,7 +9,7 @@ use etcd_client::{Client as PlainClient, GetOptions, LockOptions};
 use gocore_etcd_core::Client;
 
 use super::measure::Work;
-use super::work::{TTL, VALUE, lease, in_parallel};
+use super::work::{TTL, VALUE, in_parallel, lease};
 
 const WAITERS: usize = 16;
 

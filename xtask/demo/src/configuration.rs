@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use super::environment::Environment;
-use super::output::{Output, PendingLine, Actor, print_in_order};
+use super::output::{Actor, Output, PendingLine, print_in_order};
 use super::verdict::Verdict;
 use super::workers::{Workers, number, text, time};
 
@@ -105,8 +105,9 @@ impl Configuration<'_> {
             loop {
                 let event = self.workers.worker(worker).expect_event("changed").await?;
                 let (old, new) = (text(&event, "old"), text(&event, "new"));
-                lines
-                    .push(self.output.at(time(&event), Actor::Worker(worker)).message(format!("had: {old}; has: {new}")));
+                lines.push(
+                    self.output.at(time(&event), Actor::Worker(worker)).message(format!("had: {old}; has: {new}")),
+                );
                 if new.contains("never seen") {
                     return Ok(false);
                 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use anyhow::Result;
 use gocore_etcd_tests::clock::boottime;
 
-use super::output::{PendingLine, Actor, millis};
+use super::output::{Actor, PendingLine, millis};
 use super::scenario::Scenario;
 use super::workers::{text, time};
 
@@ -22,7 +22,8 @@ impl Scenario<'_> {
         self.workers.worker(worker).kill();
         self.at(killed, worker).print("killed by SIGKILL");
         let gone = self.deletions.of(&owner.key).await?;
-        let expired = format!("its lease of {} s expired: {} is deleted", granted.as_secs(), self.shorten_key(&owner.key));
+        let expired =
+            format!("its lease of {} s expired: {} is deleted", granted.as_secs(), self.shorten_key(&owner.key));
         self.output.at(gone.at, Actor::Etcd).revision(gone.revision).print(expired);
         let won = self.workers.worker(next).expect_event(self.contest.agent.won).await?;
         let took = time(&won).saturating_sub(killed);
@@ -44,8 +45,11 @@ impl Scenario<'_> {
         let (believes, asked) = self.holds(worker).await?;
         self.at(asked, worker).print(format!("{} returns {believes}", self.contest.agent.query));
         let gone = self.deletions.of(&owner.key).await?;
-        let expired =
-            format!("its lease expired: {} is deleted, {} later", self.shorten_key(&owner.key), format_difference(lost, gone.at));
+        let expired = format!(
+            "its lease expired: {} is deleted, {} later",
+            self.shorten_key(&owner.key),
+            format_difference(lost, gone.at)
+        );
         self.output.at(gone.at, Actor::Etcd).revision(gone.revision).print(expired);
         let won = self.workers.worker(next).expect_event(self.contest.agent.won).await?;
         let (first, then) = (format_difference(lost, gone.at), format_difference(lost, time(&won)));

@@ -8,7 +8,7 @@ use gocore_etcd_tests::clock::boottime;
 use serde_json::json;
 
 use super::environment::Environment;
-use super::output::{Output, Actor};
+use super::output::{Actor, Output};
 use super::verdict::Verdict;
 use super::workers::{Workers, number, text, time};
 

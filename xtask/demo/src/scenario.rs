@@ -11,7 +11,7 @@ use tokio::time::sleep;
 
 use super::contest::Contest;
 use super::environment::{Contender, Deletions, Environment};
-use super::output::{Line, Output, PendingLine, Actor, millis};
+use super::output::{Actor, Line, Output, PendingLine, millis};
 use super::verdict::Verdict;
 use super::workers::{Workers, number, time};
 
@@ -207,7 +207,8 @@ impl<'a> Scenario<'a> {
     /// workers' remaining events.
     pub(crate) async fn finish(&mut self) -> Result<Vec<Vec<Event>>> {
         self.acquisitions.sort_by_key(|turn| turn.since);
-        let acquisitions: Vec<_> = self.acquisitions.iter().map(|Acquisition { worker, token, .. }| (*worker, *token)).collect();
+        let acquisitions: Vec<_> =
+            self.acquisitions.iter().map(|Acquisition { worker, token, .. }| (*worker, *token)).collect();
         let names: Vec<_> = acquisitions.iter().map(|(worker, _)| self.name(*worker)).collect();
         let promises = &self.contest.promises;
         // The token is the create revision of the worker's key.

@@ -10,7 +10,7 @@ use gocore_etcd_tests::process::Event;
 use serde_json::json;
 
 use super::environment::Environment;
-use super::output::{Output, Actor, millis};
+use super::output::{Actor, Output, millis};
 use super::verdict::Verdict;
 use super::workers::{Workers, number, text, time};
 

@@ -5,7 +5,7 @@ use std::process::Command;
 
 use anyhow::Result;
 
-use crate::cargo::{remove_package_env, build_files};
+use crate::cargo::{build_files, remove_package_env};
 use crate::install::{Binutils, with_only_our_symbols, without_debug_symbols};
 use crate::paths::workspace;
 use crate::platform::{Platform, host};

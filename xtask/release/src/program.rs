@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use anyhow::Result;
 
-use crate::cargo::{remove_package_env, build_files_with};
+use crate::cargo::{build_files_with, remove_package_env};
 use crate::paths::workspace;
 use crate::platform::Platform;
 use crate::zig::Zig;

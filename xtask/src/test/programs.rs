@@ -8,7 +8,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-use gocore_etcd_release::cargo::{messages, format_command};
+use gocore_etcd_release::cargo::{format_command, messages};
 use serde_json::Value;
 
 use super::failures::Failures;

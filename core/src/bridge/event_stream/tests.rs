@@ -5,7 +5,7 @@ use std::time::Duration;
 use futures_util::stream::{self, StreamExt};
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 
-use super::{EventStream, EventBatch};
+use super::{EventBatch, EventStream};
 use crate::bridge::{CancelToken, Operation, Runtime, Timeout};
 use crate::error::{Error, ErrorKind, Result};
 

@@ -124,7 +124,7 @@ fn warn_of_unused(key: &str, map: &RawMap, names: &[&'static str]) {
         let is_structure = matches!(value, RawValue::Map(map) if has_one_of(names, map));
         if !is_field && (is_structure || !has_field) {
             tracing::warn!(
-                "{key:?}: {name:?} is no field there, and is ignored; if {key}.{name} is one key, save it again"
+                "{key:?}: {name:?} is not a field there, and is ignored; if {key}.{name} is one key, save it again"
             );
         }
     }

@@ -56,7 +56,11 @@ impl Editor<'_> {
         let mut stored = read(&self.0.kv("config.load"), &self.0.prefix, 0).await?;
         let nested = replacement.map(|document| nested_leaves(&stored, document)).unwrap_or_default();
         Arc::make_mut(&mut stored.leaves).retain(|key, _| !nested.contains_key(key));
-        Ok((stored.readable_document(&self.0.prefix), malformed_lines(&stored), nested.keys().next().map(|key| printable(key))))
+        Ok((
+            stored.readable_document(&self.0.prefix),
+            malformed_lines(&stored),
+            nested.keys().next().map(|key| printable(key)),
+        ))
     }
 
     /// As [`EtcdSource::load_version`], but leaves out values as [`Editor::load_readable`] does.

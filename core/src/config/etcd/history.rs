@@ -190,8 +190,9 @@ impl EtcdSource {
             let error = Error::new(ErrorKind::Malformed, kv.op()).with_key(key);
             error.with_detail(format!("the {what} of version {version} is damaged"))
         };
-        let entry =
-            log.entry(version).ok_or_else(|| not_found(format!("there is no version {version}: {}", log.describe_range())))?;
+        let entry = log
+            .entry(version)
+            .ok_or_else(|| not_found(format!("there is no version {version}: {}", log.describe_range())))?;
         let record = entry.record.as_ref().ok_or_else(|| damaged(keys.entry(version), "entry"))?;
         if record.size == 0 {
             return Err(not_found(format!("version {version} is a deletion, and has no document")));

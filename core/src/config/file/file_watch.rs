@@ -7,7 +7,7 @@ use futures_util::future::{BoxFuture, FutureExt};
 use tokio::time::{Instant, sleep_until};
 
 use super::notifications::Notifications;
-use super::{FileSource, LOAD, unfinished};
+use super::{FileSource, LOAD, join_error};
 use crate::config::document::Document;
 use crate::config::flatten::flat;
 use crate::config::source::{ConfigChange, SourceWatch, changed_paths};
@@ -132,7 +132,8 @@ impl SourceWatch for FileWatch {
                     let notifications = Arc::clone(&self.notifications);
                     self.source.start(move |file_state| {
                         // Watch before reading, so that no change in between is missed.
-                        let interval = if notifications.follow(file_state) { READ_INTERVAL } else { SHORT_READ_INTERVAL };
+                        let interval =
+                            if notifications.follow(file_state) { READ_INTERVAL } else { SHORT_READ_INTERVAL };
                         Ok((interval, file_state.load_for_watch()))
                     })
                 };

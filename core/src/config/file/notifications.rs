@@ -76,8 +76,9 @@ impl Notifications {
         // After starting a watcher, resolve the path again: it may have changed before it was watched.
         for _ in 0..3 {
             let resolved = ResolvedPath::to(file)?;
-            let is_current =
-                |watched: &ActiveWatcher| watched.resolved == resolved && !watched.has_lost_directory.load(Ordering::Acquire);
+            let is_current = |watched: &ActiveWatcher| {
+                watched.resolved == resolved && !watched.has_lost_directory.load(Ordering::Acquire)
+            };
             if watched.as_ref().is_some_and(is_current) {
                 break;
             }

@@ -145,7 +145,7 @@ fn letter(rest: &[u8]) -> Option<char> {
 }
 
 fn unreadable_at((line, column): (usize, usize)) -> YamlError {
-    let what = "a character that is no UTF-8, and nothing says which code page it is from: save the file as UTF-8";
+    let what = "a character that is not UTF-8, and nothing says which code page it is from: save the file as UTF-8";
     YamlError { line, column, what: what.to_owned() }
 }
 

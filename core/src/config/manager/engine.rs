@@ -20,7 +20,7 @@ use super::sources_watch::Watch;
 use super::storage::MissingBase;
 use crate::config::change::{Change, difference};
 use crate::config::document::Document;
-use crate::config::edit::{Edit, find, leaf_edits, own, unconditional_leaf_edits, without};
+use crate::config::edit::{Edit, find, leaf_edits, own_values, unconditional_leaf_edits, without};
 use crate::config::flatten::check;
 use crate::config::raw_value::RawMap;
 use crate::config::value::{Map, Value};

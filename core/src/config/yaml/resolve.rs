@@ -29,10 +29,10 @@ pub(super) fn tagged(tag: &str, text: &str) -> Result<Value, &'static str> {
         ("float", value @ Value::Float(_)) => Ok(value),
         ("bool", value @ Value::Bool(_)) => Ok(value),
         ("null", Value::Null) => Ok(Value::Null),
-        ("int", _) => Err("this is no !!int"),
-        ("float", _) => Err("this is no !!float"),
-        ("bool", _) => Err("this is no !!bool"),
-        ("null", _) => Err("this is no !!null"),
+        ("int", _) => Err("this is not a valid !!int"),
+        ("float", _) => Err("this is not a valid !!float"),
+        ("bool", _) => Err("this is not a valid !!bool"),
+        ("null", _) => Err("this is not a valid !!null"),
         ("binary", _) => binary(text),
         // yaml.v2 returns the text of a timestamp, and of a scalar with any other tag.
         _ => Ok(text.into()),
@@ -42,7 +42,7 @@ pub(super) fn tagged(tag: &str, text: &str) -> Result<Value, &'static str> {
 fn binary(text: &str) -> Result<Value, &'static str> {
     let config = GeneralPurposeConfig::new().with_decode_allow_trailing_bits(true);
     let bytes = GeneralPurpose::new(&STANDARD, config).decode(text.replace(['\r', '\n'], ""));
-    let text = String::from_utf8(bytes.map_err(|_| "this !!binary is no base64")?);
+    let text = String::from_utf8(bytes.map_err(|_| "this !!binary is not base64")?);
     text.map(Value::Text).map_err(|_| "this !!binary is not valid UTF-8")
 }
 

@@ -153,7 +153,7 @@ fn an_error_names_the_place_and_no_value() {
     assert_eq!((error.line, error.column), (2, 21));
     assert!(error.to_string().starts_with("line 2, column 21: ") && !error.what.contains("hunter2"), "{error}");
     let error = parse("a:\n  b: !!int hunter2").unwrap_err().to_string();
-    assert_eq!(error, "line 2, column 12: this is no !!int");
+    assert_eq!(error, "line 2, column 12: this is not a valid !!int");
 }
 
 #[test]

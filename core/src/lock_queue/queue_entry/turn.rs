@@ -146,7 +146,10 @@ impl QueueEntry {
         ranges.insert(0, Range::key(self.key.as_str()).keys_only());
         if someone_left {
             let read = ranges.iter().cloned().fold(Txn::new(), |txn, range| txn.then(Op::Get(range.serializable())));
-            match kv_client.commit(read, CallKind::ReadAtStreamEndpoint).await.map(|result| self.parse_queue_read(result, mine))
+            match kv_client
+                .commit(read, CallKind::ReadAtStreamEndpoint)
+                .await
+                .map(|result| self.parse_queue_read(result, mine))
             {
                 Ok(QueueRead { exists: true, before, revision })
                     if are_predecessors(&self.queue, &before, mine)
@@ -159,7 +162,8 @@ impl QueueEntry {
             }
         }
         let read = ranges.into_iter().fold(Txn::new(), |txn, range| txn.then(Op::Get(range)));
-        let QueueRead { exists, before, revision } = self.parse_queue_read(kv_client.commit(read, CallKind::Read).await?, mine);
+        let QueueRead { exists, before, revision } =
+            self.parse_queue_read(kv_client.commit(read, CallKind::Read).await?, mine);
         if !exists {
             let error = Error::new(ErrorKind::Lost, request.op).with_key(request.key);
             return Err(error.with_detail("its key in the queue is gone"));

@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::{Task, address_of};
 use crate::error::{ErrorKind, Result};
 use crate::kv_client::{Cmp, Compare, KeyValue, KvClient, Op, OpResult, Txn, WRITE_TIMEOUT};
-use crate::lease_client::{Lease, Purpose, LEASE_NOT_FOUND};
+use crate::lease_client::{LEASE_NOT_FOUND, Lease, Purpose};
 use crate::publisher::ownership::{KeyState, Precondition};
 use crate::publisher::status::{LOG, RegistrationState};
 use crate::time::Deadline;

@@ -67,7 +67,14 @@ pub(super) struct Heartbeat {
 
 impl Heartbeat {
     pub(super) fn new(now: BootTime) -> Self {
-        Self { last_activity: now, pending_check: None, due: now.plus(INTERVAL), highest_start: 0, revision: 0, refusals: 0 }
+        Self {
+            last_activity: now,
+            pending_check: None,
+            due: now.plus(INTERVAL),
+            highest_start: 0,
+            revision: 0,
+            refusals: 0,
+        }
     }
 
     pub(super) fn last_activity(&self) -> BootTime {

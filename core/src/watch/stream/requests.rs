@@ -37,7 +37,9 @@ impl Requests {
     pub(super) fn overdue(&mut self, watches: &HashMap<i64, Subscription>) -> Deadline {
         while let Some((deadline, id)) = self.unanswered.front() {
             match watches.get(id).map(Subscription::is_answered) {
-                Some(false) => return self.not_before.filter(|at| (*at).min(*deadline) == *deadline).unwrap_or(*deadline),
+                Some(false) => {
+                    return self.not_before.filter(|at| (*at).min(*deadline) == *deadline).unwrap_or(*deadline);
+                }
                 Some(true) => self.not_before = Some(Deadline::after(OPEN_TIMEOUT)),
                 None => {}
             }

@@ -7,7 +7,7 @@ use gocore_etcd_core::bridge::{CancelToken, Operation, Timeout, allow_signals};
 
 use super::user_data::UserData;
 use crate::common::background::{Background, PendingCallback};
-use crate::common::executor::events::{NextStep, Events, Handler};
+use crate::common::executor::events::{Events, Handler, NextStep};
 use crate::common::out::Out;
 use crate::common::subscription::gocore_etcd_subscription;
 

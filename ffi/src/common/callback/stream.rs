@@ -17,7 +17,7 @@ use super::user_data::UserData;
 use crate::common::background::{Background, PendingCallback};
 use crate::common::entry_point::{OK, enter};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::common::executor::events::{NextStep, Events, Handler};
+use crate::common::executor::events::{Events, Handler, NextStep};
 use crate::common::out::Out;
 use crate::common::subscription::{gocore_etcd_subscription, gocore_etcd_user_free};
 

@@ -203,7 +203,8 @@ impl Pool {
                 return;
             }
             state.idle += 1;
-            let (waited, timeout) = self.filled.wait_timeout(state, IDLE_TIMEOUT).unwrap_or_else(PoisonError::into_inner);
+            let (waited, timeout) =
+                self.filled.wait_timeout(state, IDLE_TIMEOUT).unwrap_or_else(PoisonError::into_inner);
             state = waited;
             state.idle -= 1;
             let needed = state.threads == 1 && state.reservations > 0;

@@ -21,7 +21,8 @@ use crate::common::entry_point::enter_without_status;
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::subscription::{gocore_etcd_done_callback, gocore_etcd_subscription, gocore_etcd_user_free};
 use crate::config::manager::{
-    CompletionCallback, ManagerInner, ManagerShared, UpdateCallback, gocore_etcd_config_manager, gocore_etcd_config_update_callback,
+    CompletionCallback, ManagerInner, ManagerShared, UpdateCallback, gocore_etcd_config_manager,
+    gocore_etcd_config_update_callback,
 };
 use crate::config::source::document;
 

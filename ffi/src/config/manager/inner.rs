@@ -336,7 +336,8 @@ impl ManagerInner {
         let user = UserData::new(ptr::null_mut(), None);
         let call = move |_, candidate: Result<Candidate<Json>>| {
             let _blocked = BlockedSignals::new();
-            if let Err(error) = candidate.and_then(|candidate| inner.validate_and_apply(op, Timeout::Never, candidate)) {
+            if let Err(error) = candidate.and_then(|candidate| inner.validate_and_apply(op, Timeout::Never, candidate))
+            {
                 inner.report(error);
             }
         };

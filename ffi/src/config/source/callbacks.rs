@@ -10,7 +10,7 @@ use gocore_etcd_core::bridge::{CancelToken, Timeout};
 use gocore_etcd_core::{Document, Result};
 
 use crate::common::args::{handle, parse_timeout};
-use crate::common::callback::completion::{Callback, AsyncCall, begin};
+use crate::common::callback::completion::{AsyncCall, Callback, begin};
 use crate::common::callback::stream::{listen, subscribe};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::subscription::{gocore_etcd_subscription, gocore_etcd_user_free};

@@ -70,7 +70,9 @@ pub extern "C" fn gocore_etcd_config_change_path(
     len: *mut usize,
 ) -> *const c_char {
     let len = OutValue::new(len);
-    getter(change, ptr::null(), |change| change.0.paths.get(index).map_or(ptr::null(), |path| path.as_ptr_and_len(&len)))
+    getter(change, ptr::null(), |change| {
+        change.0.paths.get(index).map_or(ptr::null(), |path| path.as_ptr_and_len(&len))
+    })
 }
 
 /// A second handle of the same change, for a callback that wants to keep it. The content is shared, not copied. Returns

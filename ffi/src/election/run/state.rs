@@ -11,7 +11,7 @@ use super::GOCORE_ETCD_RUN_AGAIN;
 use crate::common::background::PendingCallback;
 use crate::common::callback::user_data::UserData;
 use crate::common::executor::CallbackExecutor;
-use crate::common::executor::events::{NextStep, Handler};
+use crate::common::executor::events::{Handler, NextStep};
 use crate::common::held::owned::gocore_etcd_leadership;
 use crate::election::leadership::gocore_etcd_leadership_token;
 

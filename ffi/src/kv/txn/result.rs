@@ -8,7 +8,7 @@ use gocore_etcd_core::{OpResult, TxnResult};
 
 use crate::common::args::getter;
 use crate::common::out;
-use crate::kv::entry::{entry_at, entries, gocore_etcd_kv_entry};
+use crate::kv::entry::{entries, entry_at, gocore_etcd_kv_entry};
 use crate::kv::txn::{GOCORE_ETCD_OP_DELETE, GOCORE_ETCD_OP_GET, GOCORE_ETCD_OP_PUT, GOCORE_ETCD_OP_TXN};
 
 /// The result of a transaction.

@@ -118,7 +118,14 @@ pub extern "C" fn gocore_etcd_jobs_list_async(
         let client = handle(op, "client", client)?;
         let wait = (parse_timeout(op, timeout_ms)?, CancelToken::new());
         let (work, key) = (checked_jobs(&client.client)?, client.client.prefix().to_owned());
-        Ok(AsyncCall { owner: client, wait, key, writes: false, work, convert: |jobs, _| gocore_etcd_job_listing::from(jobs) })
+        Ok(AsyncCall {
+            owner: client,
+            wait,
+            key,
+            writes: false,
+            work,
+            convert: |jobs, _| gocore_etcd_job_listing::from(jobs),
+        })
     })
 }
 

@@ -120,7 +120,9 @@ class Shape:
 
     def fits(self, value: Any) -> bool:
         """Whether a value is a map with one of the fields, or contains only such maps."""
-        return isinstance(value, RawMap) and (any(self.has(*entry) for entry in value.items()) or self.is_name_segment(value))
+        return isinstance(value, RawMap) and (
+            any(self.has(*entry) for entry in value.items()) or self.is_name_segment(value)
+        )
 
     def is_name_segment(self, value: RawMap) -> bool:
         """Whether a map is only a segment of dotted names: it has none of the fields, but all maps in it fit."""

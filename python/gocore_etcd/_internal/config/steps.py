@@ -83,7 +83,9 @@ class ManagerSteps(Generic[T]):
         yield from self._accept_or_refuse(candidate, left)
 
     def _write_steps(self, settings: T, timeout: Timeout) -> Steps[None]:
-        yield from self._store(settings, RemainingTimeout(request_timeout_ns("config.write", timeout)), self._native.snapshot())
+        yield from self._store(
+            settings, RemainingTimeout(request_timeout_ns("config.write", timeout)), self._native.snapshot()
+        )
 
     def _update_steps(self, change: Callable[[T], T | None], timeout: Timeout) -> Steps[T]:
         if not callable(change) or is_async(change):
@@ -115,7 +117,9 @@ class ManagerSteps(Generic[T]):
         for path in snapshot.value.overriding_lists:
             if written.get(path) != snapshot.value.document.get(path):
                 raise invalid(op, "settings", f'the list "{path}" is set by the environment, and is never stored')
-        candidate = yield Call(op, lambda: _native.config_write(native, left(), written, snapshot, is_strict), keep_result)
+        candidate = yield Call(
+            op, lambda: _native.config_write(native, left(), written, snapshot, is_strict), keep_result
+        )
         # If another layer overrides a written value, the settings to be stored differ from the merged ones: check
         # both.
         yield from self._accept_or_refuse(candidate, left, None if written == candidate.document else written, settings)

@@ -80,7 +80,9 @@ class KvBase:
     def _put_if_absent(self, key: Key, value: Value, lease: LeaseBase | int, timeout: Timeout) -> Call[int | None]:
         op, native = "kv.put_if_absent", self._native
         wanted, content, nanos = key_bytes(op, "key", key), value_bytes("value", value), request_timeout_ns(op, timeout)
-        return Call(op, partial(_native.kv_put_if_absent, native, nanos, wanted, content, lease_id(op, lease)), keep_result)
+        return Call(
+            op, partial(_native.kv_put_if_absent, native, nanos, wanted, content, lease_id(op, lease)), keep_result
+        )
 
     def _wait_for(self, key: Key, timeout: Timeout) -> Call[KeyValue]:
         op = "kv.wait_for"

@@ -34,7 +34,8 @@ impl ConfigCandidate {
         shared: Arc<Shared>,
         watched: bool,
     ) -> PyResult<Py<PyAny>> {
-        Self(ForkGuarded::new(PendingCandidate { candidate: Mutex::new(Some(candidate)), shared, watched })).into_py_any(py)
+        Self(ForkGuarded::new(PendingCandidate { candidate: Mutex::new(Some(candidate)), shared, watched }))
+            .into_py_any(py)
     }
 }
 

@@ -104,7 +104,9 @@ impl Exclusion {
                 owner.is_key_deleted = true;
                 if deleted.key.starts_with(owner.key.as_bytes()) && owner.is_still_held() {
                     let Owner { name, key, token, .. } = owner;
-                    report_violation(format!("{name} still believes that it owns {key} ({token}) when etcd deletes its key"));
+                    report_violation(format!(
+                        "{name} still believes that it owns {key} ({token}) when etcd deletes its key"
+                    ));
                 }
             }
         }));
@@ -144,7 +146,9 @@ impl Exclusion {
         let mut owners = locked(&self.0);
         let holders = owners.iter().filter(|other| other.key == key && other.is_still_held()).count() + 1;
         if matches!(sharing, Sharing::AtMost(limit) if holders > limit) {
-            report_violation(format!("{name} ({token}) is one of {holders} holders of {key}, which is more than the limit"));
+            report_violation(format!(
+                "{name} ({token}) is one of {holders} holders of {key}, which is more than the limit"
+            ));
         }
         let excludes = |other: &&Owner| other.key == key && [sharing, other.sharing].contains(&Sharing::Exclusive);
         for other in owners.iter().filter(excludes) {
@@ -155,7 +159,10 @@ impl Exclusion {
                 ));
             }
             if other.token >= token {
-                report_violation(format!("{name} owns {key} after {}, but its token {token} is not higher", other.name));
+                report_violation(format!(
+                    "{name} owns {key} after {}, but its token {token} is not higher",
+                    other.name
+                ));
             }
         }
         owners.retain(|owner| owner.owned.strong_count() > 0 || owner.key == key);

@@ -37,7 +37,10 @@ impl Periods {
         match locked(&self.0).get_mut(run.key()) {
             Some(last) if last.token == run.token() => last.has_succeeded = true,
             Some(last) if last.due == run.due() => {
-                report_violation(format!("a period of {} was started again, although {name} has finished it", run.key()));
+                report_violation(format!(
+                    "a period of {} was started again, although {name} has finished it",
+                    run.key()
+                ));
             }
             _ => {}
         }

@@ -10,7 +10,7 @@ use tokio::time::{Instant, sleep};
 
 use crate::checks::history::History;
 use crate::checks::leftovers;
-use crate::checks::staleness::{Staleness, MAX_UNNOTICED_DELAY};
+use crate::checks::staleness::{MAX_UNNOTICED_DELAY, Staleness};
 use crate::network::Direction;
 use crate::world::{World, report_violation};
 use crate::{faults, random, trace};
@@ -116,7 +116,9 @@ async fn take_over(world: &World, server: &Client, history: &History) {
     sleep(TTL).await;
     let stored = stored(history, i64::MAX).remove("shared");
     if stored.as_deref() != Some("second") {
-        report_violation(format!("the newer registration of an id has the address \"second\", but etcd has {stored:?}"));
+        report_violation(format!(
+            "the newer registration of an id has the address \"second\", but etcd has {stored:?}"
+        ));
     }
     successor.close().await.expect("etcd is healthy");
 }
@@ -142,7 +144,9 @@ async fn call(world: World, name: String, history: History, end: Instant) -> [Ad
         if std::mem::replace(&mut checked, revision) != revision {
             let (shown, stored) = (addresses(view.instances()), stored(&history, revision));
             if shown != stored {
-                report_violation(format!("the view of {name} shows {shown:?} at revision {revision}, but etcd had {stored:?}"));
+                report_violation(format!(
+                    "the view of {name} shows {shown:?} at revision {revision}, but etcd had {stored:?}"
+                ));
             }
         }
     }

@@ -51,7 +51,9 @@ pub(super) async fn run(world: World) {
         }
         // No other task has run since the outage, so `is_held` must detect the loss from the clock alone.
         if owned.is_held() {
-            report_violation("alice did not run for longer than the TTL, and still believes that she owns x".to_owned());
+            report_violation(
+                "alice did not run for longer than the TTL, and still believes that she owns x".to_owned(),
+            );
         }
         sleep(Duration::from_millis(50)).await;
         busy.abort();

@@ -48,7 +48,9 @@ pub(super) async fn run(world: World) {
             if is_total && duration > MAX_DISCONNECT_DELAY {
                 sleep(MAX_DISCONNECT_DELAY - since.elapsed()).await;
                 if idle.status().connected || watcher.status().connected {
-                    report_violation(format!("a client is connected, but etcd has been silent for {MAX_DISCONNECT_DELAY:?}"));
+                    report_violation(format!(
+                        "a client is connected, but etcd has been silent for {MAX_DISCONNECT_DELAY:?}"
+                    ));
                 }
             }
             sleep(duration + MAX_RECOVERY_TIME - since.elapsed()).await;

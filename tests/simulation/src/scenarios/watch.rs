@@ -8,7 +8,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 
 use crate::checks::history::{History, WatchCheck};
 use crate::checks::leftovers;
-use crate::checks::staleness::{Staleness, MAX_UNNOTICED_DELAY};
+use crate::checks::staleness::{MAX_UNNOTICED_DELAY, Staleness};
 use crate::world::World;
 use crate::{faults, random, trace};
 

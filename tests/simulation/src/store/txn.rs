@@ -82,7 +82,8 @@ impl Store {
         let kvs: Vec<_> = self.within(&compare.key, &compare.range_end, revision).collect();
         match kvs.is_empty() {
             true => {
-                !matches!(compare.target_union, Some(PbTargetUnion::Value(_))) && satisfies(compare, &PbKeyValue::default())
+                !matches!(compare.target_union, Some(PbTargetUnion::Value(_)))
+                    && satisfies(compare, &PbKeyValue::default())
             }
             false => kvs.into_iter().all(|kv| satisfies(compare, kv)),
         }

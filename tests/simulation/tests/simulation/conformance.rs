@@ -33,7 +33,10 @@ fn the_model_responds_like_etcd_with_authentication() {
 }
 
 /// Runs `send_requests` in a simulated world, and returns the responses that it has collected.
-fn collect_responses<F: Future<Output = String> + Send + 'static>(settings: Settings, send_requests: fn(World) -> F) -> String {
+fn collect_responses<F: Future<Output = String> + Send + 'static>(
+    settings: Settings,
+    send_requests: fn(World) -> F,
+) -> String {
     let (sender, responses) = mpsc::channel();
     let report = run(&Options::default(), settings, move |world| async move {
         sender.send(send_requests(world).await).expect("the test waits");

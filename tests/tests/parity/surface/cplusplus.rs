@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{files, workspace_path, read};
+use super::{files, read, workspace_path};
 
 /// `Class::function`, and the free functions. Base classes are counted as the classes that inherit from them.
 pub(crate) fn functions() -> BTreeSet<String> {

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use super::{files, workspace_path, read};
+use super::{files, read, workspace_path};
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Variant {

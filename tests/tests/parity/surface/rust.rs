@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{files, workspace_path, read};
+use super::{files, read, workspace_path};
 
 /// The types that `lib.rs` exports.
 fn types() -> BTreeSet<String> {

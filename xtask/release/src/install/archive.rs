@@ -122,8 +122,9 @@ pub(crate) fn with_only_our_symbols(archive: &Path, dir: &Path, tools: &Binutils
 fn with_common_names(map: &str) -> String {
     let sections: BTreeSet<_> = map.split_whitespace().filter(|word| word.starts_with('.')).collect();
     let common = |section: &str| {
-        let name =
-            PER_FUNCTION_SECTIONS.into_iter().find(|name| section.strip_prefix(name).is_some_and(|rest| rest.starts_with('.')))?;
+        let name = PER_FUNCTION_SECTIONS
+            .into_iter()
+            .find(|name| section.strip_prefix(name).is_some_and(|rest| rest.starts_with('.')))?;
         Some(format!("--rename-section={section}={name}\n"))
     };
     sections.into_iter().filter_map(common).collect()

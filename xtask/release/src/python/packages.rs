@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result};
 
 use super::{Python, directory};
-use crate::cargo::{remove_package_env, cargo, output_of};
+use crate::cargo::{cargo, output_of, remove_package_env};
 use crate::licences;
 use crate::paths::{self, lock};
 use crate::platform::{Platform, host};

@@ -179,7 +179,13 @@ impl Log {
     }
 
     /// What to record for a save that replaces `before` with `after`. `own` has the save's time, author and message.
-    pub(super) fn addition(&self, before: &StoredState, after: &Leaves, own: &Record, options: HistoryOptions) -> Addition {
+    pub(super) fn addition(
+        &self,
+        before: &StoredState,
+        after: &Leaves,
+        own: &Record,
+        options: HistoryOptions,
+    ) -> Addition {
         let newest = self.entries.last();
         let limits = newest.and_then(|newest| newest.record.as_deref());
         let max_versions = options.max_versions.or(limits.and_then(|limits| limits.max_versions));

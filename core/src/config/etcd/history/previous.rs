@@ -51,7 +51,12 @@ impl EtcdSource {
 
     /// The last state after the revision `since` that has more keys than `current`, among etcd's newest revisions. A
     /// key that was added and deleted again leaves nothing in `current` by which to find it.
-    async fn before_recent_deletion(&self, kv: &KvClient, current: &StoredState, since: i64) -> Result<Option<StoredState>> {
+    async fn before_recent_deletion(
+        &self,
+        kv: &KvClient,
+        current: &StoredState,
+        since: i64,
+    ) -> Result<Option<StoredState>> {
         for revision in (since + 1..current.revision).rev().take(MAX_SEARCHED) {
             let listing = kv.list(Range::prefix(&*self.prefix).at_revision(revision).count_only()).await?;
             if listing.count > current.leaves.len() as u64 {
@@ -113,8 +118,10 @@ impl EtcdSource {
 
 /// The result of a search in etcd's revisions. Reaching a compacted one counts as finding nothing.
 fn to_target(searched: Result<Option<StoredState>>) -> Result<Option<Target>> {
-    let target =
-        |stored: StoredState| Target { leaves: (*stored.leaves).clone(), name: format!("revision {}", stored.revision) };
+    let target = |stored: StoredState| Target {
+        leaves: (*stored.leaves).clone(),
+        name: format!("revision {}", stored.revision),
+    };
     match searched {
         Err(error) if error.kind() == ErrorKind::Compacted => Ok(None),
         searched => Ok(searched?.map(target)),

@@ -197,7 +197,8 @@ impl EtcdSource {
                     let (newest, is_first) =
                         (addition.added().last().map(|entry| entry.version), log.entries.is_empty());
                     let mut state = locked(&self.recorder.state);
-                    state.last = newest.map_or(RecordResult::Nothing, |version| RecordResult::Version { version, is_first });
+                    state.last =
+                        newest.map_or(RecordResult::Nothing, |version| RecordResult::Version { version, is_first });
                     state.log = Some(addition.at(revision));
                     return Ok(Some(revision));
                 }

@@ -7,7 +7,7 @@ use crate::config::value::tests::any_value;
 use crate::config::value::{Map, Value};
 use crate::config::yaml::write_leaf;
 use crate::kv_client::KeyValue;
-use crate::wire::{self, CompareResult, CompareTarget, Compared, Operation, TxnRequest};
+use crate::wire::{self, CompareResult, CompareTarget, CompareValue, Operation, TxnRequest};
 
 const PREFIX: &str = "/p/config/c/";
 
@@ -73,7 +73,7 @@ impl Store {
 
     fn holds(&self, compare: &wire::Compare) -> bool {
         assert_eq!(compare.target, CompareTarget::Mod as i32);
-        let Some(Compared::ModRevision(revision)) = compare.with else { panic!("{compare:?}") };
+        let Some(CompareValue::ModRevision(revision)) = compare.with else { panic!("{compare:?}") };
         let evaluate = |found: i64| match compare.result {
             result if result == CompareResult::Less as i32 => found < revision,
             result if result == CompareResult::Equal as i32 => found == revision,

@@ -54,7 +54,9 @@ fn between(old: &[Value], new: &[Value]) -> Vec<Step> {
                 let pair = difference(&old[at], &new[to]);
                 pairs[at * new.len() + to] = pair;
                 let change = costs[(at + 1) * width + to + 1] + pair;
-                change.min(costs[(at + 1) * width + to] + INSERT_OR_REMOVE_COST).min(costs[at * width + to + 1] + INSERT_OR_REMOVE_COST)
+                change
+                    .min(costs[(at + 1) * width + to] + INSERT_OR_REMOVE_COST)
+                    .min(costs[at * width + to + 1] + INSERT_OR_REMOVE_COST)
             };
         }
     }

@@ -27,7 +27,8 @@ fn no_callback_begins_after_cancelling_has_returned() {
     let (sender, events) = mpsc::channel();
     let call = move |_, event| sender.send(event).expect("waited for");
     let on_subscribed = |events| assert!(subscription.set(events).is_ok());
-    subscribe("test", &background, source, UserData::new(ptr::null_mut(), None), call, on_subscribed).expect("a thread");
+    subscribe("test", &background, source, UserData::new(ptr::null_mut(), None), call, on_subscribed)
+        .expect("a thread");
     let mut received = Vec::new();
     loop {
         match events.try_recv() {
@@ -72,7 +73,8 @@ fn cancelling_ends_the_source_at_once_also_while_nobody_dispatches() {
     let subscription = OnceLock::<Arc<Events>>::new();
     let on_subscribed = |events| assert!(subscription.set(events).is_ok());
     let user = UserData::new(ptr::null_mut(), None);
-    subscribe("test", &background, source, user, |_, _| unreachable!("nobody dispatches"), on_subscribed).expect("a thread");
+    subscribe("test", &background, source, user, |_, _| unreachable!("nobody dispatches"), on_subscribed)
+        .expect("a thread");
     assert_eq!(ended.try_recv(), Err(TryRecvError::Empty));
     subscription.get().expect("given").cancel();
     assert_eq!(ended.recv_timeout(Duration::from_secs(60)), Err(RecvTimeoutError::Disconnected));
