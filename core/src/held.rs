@@ -19,7 +19,7 @@ pub trait Losable: Send + Sync + 'static {
 }
 
 /// Something that contenders compete for: a lock or a leadership.
-pub trait Owned: Losable {
+pub trait LockLike: Losable {
     /// See [`Lock::key`].
     fn key(&self) -> &str;
     /// See [`Lock::token`].
@@ -45,9 +45,9 @@ macro_rules! losable {
     )*};
 }
 
-macro_rules! owned {
+macro_rules! lock_like {
     ($($held:ident: $is_held:ident),*) => {$(
-        impl Owned for $held {
+        impl LockLike for $held {
             fn key(&self) -> &str {
                 self.key()
             }
@@ -73,4 +73,4 @@ macro_rules! owned {
 }
 
 losable!(Lock, Leadership, Lease);
-owned!(Lock: is_held, Leadership: is_leader);
+lock_like!(Lock: is_held, Leadership: is_leader);

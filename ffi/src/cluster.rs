@@ -8,7 +8,7 @@ pub mod raw_call;
 
 use std::ffi::c_void;
 
-use gocore_etcd_core::bridge::{Timeout, invalid, renamed};
+use gocore_etcd_core::bridge::{Timeout, invalid, with_op_name};
 use gocore_etcd_core::{Cluster, Result};
 
 use crate::client::gocore_etcd_client;
@@ -49,7 +49,7 @@ fn request<T, F: Future<Output = Result<T>> + Send>(
     if let Some(timeout) = parse_timeout(op, timeout_ms)?.for_request() {
         cluster = cluster.with_timeout(timeout);
     }
-    Ok(Box::pin(async move { send(cluster).await.map_err(|error| renamed(error, op)) }))
+    Ok(Box::pin(async move { send(cluster).await.map_err(|error| with_op_name(error, op)) }))
 }
 
 async fn members(cluster: Cluster) -> Result<gocore_etcd_member_listing> {

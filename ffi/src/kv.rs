@@ -19,8 +19,8 @@ pub mod view;
 use std::ffi::c_void;
 use std::sync::Arc;
 
-use gocore_etcd_core::bridge::{Timeout, check_key, check_lease, checked_range, renamed};
-use gocore_etcd_core::held::Owned;
+use gocore_etcd_core::bridge::{Timeout, check_key, check_lease, checked_range, with_op_name};
+use gocore_etcd_core::held::LockLike;
 use gocore_etcd_core::{Kv, PutOptions, Range, Result};
 
 use crate::client::gocore_etcd_client;
@@ -97,7 +97,7 @@ impl Put {
     }
 
     /// Writes a key if the lock or leadership is still held when etcd applies the write.
-    pub(crate) fn write_guarded<T: Owned>(
+    pub(crate) fn write_guarded<T: LockLike>(
         self,
         op: &'static str,
         shared: &Arc<HeldShared<T>>,
@@ -128,7 +128,7 @@ pub(crate) fn request<T, F: Future<Output = Result<T>> + Send>(
     send: impl FnOnce(Kv) -> F + Send + 'static,
 ) -> Request<T> {
     let kv = kv_with_timeout(client, timeout);
-    Box::pin(async move { send(kv).await.map_err(|error| renamed(error, op)) })
+    Box::pin(async move { send(kv).await.map_err(|error| with_op_name(error, op)) })
 }
 
 /// The range for reading one key with these options. None if they are the default, so that the get can be batched with

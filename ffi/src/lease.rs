@@ -9,7 +9,7 @@ pub mod listing;
 
 use std::sync::Arc;
 
-use gocore_etcd_core::bridge::{ForkGuarded, invalid, renamed};
+use gocore_etcd_core::bridge::{ForkGuarded, invalid, with_op_name};
 use gocore_etcd_core::{Lease, Result};
 
 use crate::client::gocore_etcd_client;
@@ -53,7 +53,7 @@ pub(crate) fn grant(op: &'static str, client: &ClientShared, ttl_ms: i64) -> Res
         return Err(invalid(op, "ttl_ms", "must be above 0"));
     }
     let client = client.client.clone();
-    Ok(Box::pin(async move { client.lease(ttl).await.map_err(|error| renamed(error, op)) }))
+    Ok(Box::pin(async move { client.lease(ttl).await.map_err(|error| with_op_name(error, op)) }))
 }
 
 /// Grants a lease and keeps it alive until it is released. `*lease` is the lease, or NULL on failure.

@@ -16,6 +16,7 @@
 
 pub mod callbacks;
 pub mod contenders;
+pub mod guard;
 pub mod job;
 
 use std::ffi::{c_char, c_void};
@@ -31,7 +32,7 @@ use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, enter, wait};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::held::loss;
-use crate::common::held::owned::{self, gocore_etcd_lock, read_once};
+use crate::common::held::lock_like::{self, gocore_etcd_lock, read_once};
 use crate::common::held::{self};
 use crate::common::out::{self, Out, OutValue};
 use crate::common::request::Request;
@@ -92,7 +93,7 @@ impl LockRequest {
     /// Checks the name and prepares the requests.
     pub(crate) fn acquire(&self, op: &'static str, client: &ClientShared) -> Result<Request<Lock>> {
         let waiting = checked_lock(&client.client, &self.key, self.ttl, self.sharing)?;
-        Ok(owned::acquisition(op, self.once, waiting, self.try_acquire(client)))
+        Ok(lock_like::acquisition(op, self.once, waiting, self.try_acquire(client)))
     }
 
     fn try_acquire(

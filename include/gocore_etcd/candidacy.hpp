@@ -63,7 +63,7 @@ public:
     /// Ends the candidacy: releases the leadership, or leaves the queue. False on an error.
     bool resign(Timeout timeout, Error &error) const noexcept
     {
-        return gocore_etcd_candidacy_resign(handle_.get(), timeout.for_request(), detail::Slot(error)) ==
+        return gocore_etcd_candidacy_resign(handle_.get(), timeout.for_request(), detail::ErrorOut(error)) ==
                GOCORE_ETCD_STATUS_OK;
     }
     /// As resign, without blocking. `handler(Error)` runs exactly once with the result, possibly before this returns.
@@ -72,7 +72,7 @@ public:
     {
         return detail::call_async(std::forward<Handler>(handler), error, [&](auto... callback) {
             return gocore_etcd_candidacy_resign_async(handle_.get(), timeout.for_request(), callback...,
-                                                      detail::Slot(error));
+                                                      detail::ErrorOut(error));
         });
     }
 

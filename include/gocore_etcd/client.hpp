@@ -74,9 +74,9 @@ public:
     {
         return detail::catch_oom(error, [&] {
             gocore_etcd_client *client = nullptr;
-            const detail::PlainConfig plain(config, options, error);
+            const detail::CConfig c_value(config, options, error);
             if (!error)
-                gocore_etcd_client_connect(plain.get(), &client, detail::Slot(error));
+                gocore_etcd_client_connect(c_value.get(), &client, detail::ErrorOut(error));
             return detail::adopt<Client>(client);
         });
     }
@@ -110,7 +110,8 @@ public:
         return detail::catch_oom(error, [&] {
             const char *const text = detail::text(password, "invalid argument: password: must not contain NUL", error);
             return !error &&
-                   gocore_etcd_client_set_password(handle_.get(), text, detail::Slot(error)) == GOCORE_ETCD_STATUS_OK;
+                   gocore_etcd_client_set_password(handle_.get(), text,
+                                                   detail::ErrorOut(error)) == GOCORE_ETCD_STATUS_OK;
         });
     }
     /// The handle, for functions of the C interface.
@@ -119,7 +120,7 @@ public:
     size_t dispatch(size_t max, Timeout timeout, Error &error) const noexcept
     {
         size_t count = 0;
-        gocore_etcd_client_dispatch(handle_.get(), max, timeout.for_wait(), &count, detail::Slot(error));
+        gocore_etcd_client_dispatch(handle_.get(), max, timeout.for_wait(), &count, detail::ErrorOut(error));
         return count;
     }
     /// A file descriptor that is readable while handlers are due. -1 without Config::dispatch.
@@ -127,7 +128,7 @@ public:
     /// Closes the client and waits for it. False on an error.
     bool close(Timeout timeout, Error &error) const noexcept
     {
-        return gocore_etcd_client_close(handle_.get(), timeout.for_wait(), detail::Slot(error)) ==
+        return gocore_etcd_client_close(handle_.get(), timeout.for_wait(), detail::ErrorOut(error)) ==
                GOCORE_ETCD_STATUS_OK;
     }
     /// As close, without blocking. `handler(Error)` runs exactly once with the result, possibly before this returns.
@@ -135,7 +136,8 @@ public:
     template <typename Handler> bool close_async(Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
         return detail::call_async(std::forward<Handler>(handler), error, [&](auto... callback) {
-            return gocore_etcd_client_close_async(handle_.get(), timeout.for_wait(), callback..., detail::Slot(error));
+            return gocore_etcd_client_close_async(handle_.get(), timeout.for_wait(), callback...,
+                                                  detail::ErrorOut(error));
         });
     }
 
@@ -197,7 +199,7 @@ private:
     {
         return detail::catch_oom(error, [&] {
             char *text = nullptr;
-            read(handle_.get(), &text, detail::Slot(error));
+            read(handle_.get(), &text, detail::ErrorOut(error));
             const detail::Handle<char, gocore_etcd_string_free> held(text);
             return std::string(detail::view(text));
         });
@@ -212,7 +214,7 @@ private:
                 given.push_back(detail::text(part, "invalid argument: parts: must not contain NUL", error));
             char *text = nullptr;
             if (!error)
-                join(handle_.get(), given.data(), given.size(), &text, detail::Slot(error));
+                join(handle_.get(), given.data(), given.size(), &text, detail::ErrorOut(error));
             const detail::Handle<char, gocore_etcd_string_free> held(text);
             return std::string(detail::view(text));
         });

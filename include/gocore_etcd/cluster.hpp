@@ -22,7 +22,7 @@ public:
     {
         return detail::catch_oom(error, [&] {
             gocore_etcd_member_listing *result = nullptr;
-            gocore_etcd_cluster_members(client_, timeout.for_request(), &result, detail::Slot(error));
+            gocore_etcd_cluster_members(client_, timeout.for_request(), &result, detail::ErrorOut(error));
             const detail::Handle<gocore_etcd_member_listing, gocore_etcd_member_listing_free> owned(result);
             return detail::copy_members(owned.get());
         });
@@ -31,7 +31,8 @@ public:
     bool members_async(Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
         const auto start = [&](auto... callback) {
-            return gocore_etcd_cluster_members_async(client_, timeout.for_request(), callback..., detail::Slot(error));
+            return gocore_etcd_cluster_members_async(client_, timeout.for_request(), callback...,
+                                                     detail::ErrorOut(error));
         };
         return detail::copy_async<std::vector<Member>, gocore_etcd_member_listing, gocore_etcd_member_listing_free,
                                  detail::copy_members>(std::forward<Handler>(handler), error, start);
@@ -43,7 +44,7 @@ public:
     {
         return detail::catch_oom(error, [&] {
             gocore_etcd_member_listing *result = nullptr;
-            gocore_etcd_cluster_status(client_, timeout.for_request(), &result, detail::Slot(error));
+            gocore_etcd_cluster_status(client_, timeout.for_request(), &result, detail::ErrorOut(error));
             const detail::Handle<gocore_etcd_member_listing, gocore_etcd_member_listing_free> owned(result);
             return detail::copy_status(owned.get());
         });
@@ -52,7 +53,8 @@ public:
     bool status_async(Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
         const auto start = [&](auto... callback) {
-            return gocore_etcd_cluster_status_async(client_, timeout.for_request(), callback..., detail::Slot(error));
+            return gocore_etcd_cluster_status_async(client_, timeout.for_request(), callback...,
+                                                    detail::ErrorOut(error));
         };
         return detail::copy_async<std::vector<MemberStatus>, gocore_etcd_member_listing,
                                  gocore_etcd_member_listing_free, detail::copy_status>(
@@ -62,14 +64,15 @@ public:
     int64_t revision(Timeout timeout, Error &error) const noexcept
     {
         int64_t result = 0;
-        gocore_etcd_cluster_revision(client_, timeout.for_request(), &result, detail::Slot(error));
+        gocore_etcd_cluster_revision(client_, timeout.for_request(), &result, detail::ErrorOut(error));
         return result;
     }
     template <typename Handler>
     bool revision_async(Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
         const auto start = [&](auto... callback) {
-            return gocore_etcd_cluster_revision_async(client_, timeout.for_request(), callback..., detail::Slot(error));
+            return gocore_etcd_cluster_revision_async(client_, timeout.for_request(), callback...,
+                                                      detail::ErrorOut(error));
         };
         return detail::number_async<int64_t>(std::forward<Handler>(handler), error, start);
     }
@@ -78,14 +81,14 @@ public:
     bool compact(int64_t before, Timeout timeout, Error &error) const noexcept
     {
         return gocore_etcd_cluster_compact(client_, before, timeout.for_request(),
-                                           detail::Slot(error)) == GOCORE_ETCD_STATUS_OK;
+                                           detail::ErrorOut(error)) == GOCORE_ETCD_STATUS_OK;
     }
     template <typename Handler>
     bool compact_async(int64_t before, Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
         const auto start = [&](auto... callback) {
             return gocore_etcd_cluster_compact_async(client_, before, timeout.for_request(), callback...,
-                                                     detail::Slot(error));
+                                                     detail::ErrorOut(error));
         };
         return detail::call_async(std::forward<Handler>(handler), error, start);
     }

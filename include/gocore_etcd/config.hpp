@@ -55,9 +55,9 @@ inline const char *optional_text(const std::string &given, const char *message, 
 }
 
 /// A Config as a C struct. It borrows the strings, and sets `error` if one of them contains NUL.
-class GOCORE_ETCD_CHANGED PlainConfig {
+class GOCORE_ETCD_CHANGED CConfig {
 public:
-    PlainConfig(const Config &config, const ConnectOptions &options, Error &error)
+    CConfig(const Config &config, const ConnectOptions &options, Error &error)
     {
         plain_.cache_dir = optional_text(options.cache_dir, "invalid argument: cache_dir: must not contain NUL", error);
         plain_.password_file =
@@ -87,8 +87,8 @@ public:
         plain_.lazy = config.lazy ? 1 : 0;
         plain_.close_timeout_ms = config.close_timeout.count();
     }
-    PlainConfig(const PlainConfig &) = delete;
-    PlainConfig &operator=(const PlainConfig &) = delete;
+    CConfig(const CConfig &) = delete;
+    CConfig &operator=(const CConfig &) = delete;
     const gocore_etcd_client_config *get() const noexcept { return &plain_; }
 
 private:

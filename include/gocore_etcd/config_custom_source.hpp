@@ -77,19 +77,20 @@ inline gocore_etcd_config_source *open_custom(std::shared_ptr<CustomSource> cust
                                               Error &error) noexcept
 {
     return catch_oom(error, [&] {
-        gocore_etcd_config_custom_source plain = GOCORE_ETCD_CONFIG_CUSTOM_SOURCE_INIT;
+        gocore_etcd_config_custom_source c_value = GOCORE_ETCD_CONFIG_CUSTOM_SOURCE_INIT;
         if (!options.name.empty())
-            plain.name = text(options.name, "invalid argument: options.name: must not contain NUL", error);
-        plain.load = load_custom;
-        plain.save = save_custom;
-        plain.poll_interval_ms = options.poll_interval.count();
-        plain.request_timeout_ms = options.request_timeout.count();
+            c_value.name = text(options.name, "invalid argument: options.name: must not contain NUL", error);
+        c_value.load = load_custom;
+        c_value.save = save_custom;
+        c_value.poll_interval_ms = options.poll_interval.count();
+        c_value.request_timeout_ms = options.request_timeout.count();
         if (!custom)
             error = Error(GOCORE_ETCD_STATUS_INVALID_ARGUMENT, "invalid argument: source: must not be null");
         gocore_etcd_config_source *source = nullptr;
         if (!error)
-            gocore_etcd_config_source_open_custom(&plain, CustomData::make(std::move(custom)), CustomData::free, &source,
-                                                  Slot(error));
+            gocore_etcd_config_source_open_custom(&c_value, CustomData::make(std::move(custom)), CustomData::free,
+                                                  &source,
+                                                  ErrorOut(error));
         return source;
     });
 }

@@ -36,17 +36,17 @@ inline Arguments parse_args(gocore_etcd_config_manager *manager, int argc, const
 {
     return catch_oom(error, [&] {
         const char *message = "invalid argument: flags: must not contain NUL";
-        std::vector<gocore_etcd_config_flag> plain;
+        std::vector<gocore_etcd_config_flag> c_value;
         for (const Flag &flag : flags)
-            plain.push_back({text(flag.path, message, error), text(flag.description, message, error), flag.secret, 0});
+            c_value.push_back({text(flag.path, message, error), text(flag.description, message, error), flag.secret, 0});
         // C changes the array, but not the strings.
         std::vector<char *> args;
         for (int n = 0; argv != nullptr && n < argc; ++n)
             args.push_back(const_cast<char *>(argv[n]));
         char *help = nullptr;
         if (!error)
-            gocore_etcd_config_manager_parse_args(manager, &argc, args.data(), plain.data(), plain.size(), &help,
-                                                  Slot(error));
+            gocore_etcd_config_manager_parse_args(manager, &argc, args.data(), c_value.data(), c_value.size(), &help,
+                                                  ErrorOut(error));
         const Text held(help);
         Arguments arguments{{}, std::string(view(help))};
         if (!error && argc > 1)

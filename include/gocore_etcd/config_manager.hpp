@@ -54,9 +54,9 @@ namespace detail {
 
 /// The settings as a C struct. It borrows the strings, and sets `error` if one of them contains NUL or the source is
 /// empty.
-class GOCORE_ETCD_CHANGED PlainSettings {
+class GOCORE_ETCD_CHANGED CSettings {
 public:
-    PlainSettings(const ConfigManagerSettings &settings, const std::string &environment_prefix, Error &error)
+    CSettings(const ConfigManagerSettings &settings, const std::string &environment_prefix, Error &error)
     {
         plain_.environment_prefix =
             optional_text(environment_prefix, "invalid argument: environment_prefix: must not contain NUL", error);
@@ -82,8 +82,8 @@ public:
         plain_.strict = settings.strict ? 1 : 0;
         plain_.start_with_last_accepted = settings.start_with_last_accepted ? 1 : 0;
     }
-    PlainSettings(const PlainSettings &) = delete;
-    PlainSettings &operator=(const PlainSettings &) = delete;
+    CSettings(const CSettings &) = delete;
+    CSettings &operator=(const CSettings &) = delete;
     const gocore_etcd_config_manager_settings *get() const noexcept { return &plain_; }
 
 private:
@@ -232,12 +232,13 @@ public:
                                                const std::string &environment_prefix, Error &error) noexcept
     {
         return detail::catch_oom(error, [&] {
-            const detail::PlainSettings plain(settings, environment_prefix, error);
+            const detail::CSettings c_value(settings, environment_prefix, error);
             gocore_etcd_config_manager *manager = nullptr;
             if (error)
                 return std::optional<ConfigManager>();
             if (!settings.validate) {
-                gocore_etcd_config_manager_new(plain.get(), nullptr, nullptr, nullptr, &manager, detail::Slot(error));
+                gocore_etcd_config_manager_new(c_value.get(), nullptr, nullptr, nullptr, &manager,
+                                               detail::ErrorOut(error));
                 return detail::adopt<ConfigManager>(manager);
             }
             using Shared = std::shared_ptr<detail::Validator>;
@@ -248,8 +249,8 @@ public:
             };
             const Shared validator = std::make_shared<detail::Validator>(settings.validate);
             std::shared_ptr<void> closes(nullptr, [validator](void *) { validator->close(); });
-            gocore_etcd_config_manager_new(plain.get(), callback, Data::make(Shared(validator)), Data::free, &manager,
-                                           detail::Slot(error));
+            gocore_etcd_config_manager_new(c_value.get(), callback, Data::make(Shared(validator)), Data::free, &manager,
+                                           detail::ErrorOut(error));
             std::optional<ConfigManager> created = detail::adopt<ConfigManager>(manager);
             if (created)
                 created->closes_validator_ = std::move(closes);
@@ -284,7 +285,7 @@ public:
     /// Reads the configuration from all sources and applies it. False on an error; then the active configuration stays.
     bool read(Timeout timeout, Error &error) const noexcept
     {
-        return gocore_etcd_config_manager_read(handle_.get(), timeout.for_request(), detail::Slot(error)) ==
+        return gocore_etcd_config_manager_read(handle_.get(), timeout.for_request(), detail::ErrorOut(error)) ==
                GOCORE_ETCD_STATUS_OK;
     }
     /// As read, without blocking. `handler(Error)` runs exactly once with the result, possibly before this returns.
@@ -293,7 +294,7 @@ public:
     {
         return detail::call_async(std::forward<Handler>(handler), error, [&](auto... callback) {
             return gocore_etcd_config_manager_read_async(handle_.get(), timeout.for_request(), callback...,
-                                                         detail::Slot(error));
+                                                         detail::ErrorOut(error));
         });
     }
     /// Stores a whole configuration in the base and applies it. False on an error; then the active configuration stays.
@@ -301,7 +302,8 @@ public:
     {
         const char *document = detail::json_text(json, error);
         return document != nullptr && gocore_etcd_config_manager_write(handle_.get(), document, timeout.for_request(),
-                                                                       detail::Slot(error)) == GOCORE_ETCD_STATUS_OK;
+                                                                       detail::ErrorOut(error)) ==
+                                                                           GOCORE_ETCD_STATUS_OK;
     }
     /// As write, without blocking; see read_async.
     template <typename Handler>
@@ -310,7 +312,7 @@ public:
         const char *document = detail::json_text(json, error);
         return document != nullptr && detail::call_async(std::forward<Handler>(handler), error, [&](auto... callback) {
                    return gocore_etcd_config_manager_write_async(handle_.get(), document, timeout.for_request(),
-                                                                 callback..., detail::Slot(error));
+                                                                 callback..., detail::ErrorOut(error));
                });
     }
     /// Changes the newest configuration: `change(std::string_view json)` returns the whole new one as a string, or an
@@ -325,7 +327,8 @@ public:
                                                                gocore_etcd_config_draft *draft) {
             (*static_cast<Changer *>(data))(json, draft);
         };
-        gocore_etcd_config_manager_update(handle_.get(), callback, &changer, timeout.for_request(), detail::Slot(error));
+        gocore_etcd_config_manager_update(handle_.get(), callback, &changer, timeout.for_request(),
+                                          detail::ErrorOut(error));
         if (!error)
             error = changer.failure;
         return !error;
@@ -343,7 +346,7 @@ public:
             Both both{{std::forward<Change>(change)}, std::forward<Handler>(handler)};
             return detail::call_async(std::move(both), error, [&](auto... callback) {
                 return gocore_etcd_config_manager_update_async(handle_.get(), changes, timeout.for_request(),
-                                                               callback..., detail::Slot(error));
+                                                               callback..., detail::ErrorOut(error));
             });
         });
     }
@@ -351,7 +354,7 @@ public:
     /// is watched anyway; without a timeout, this waits for it.
     bool start_watch(Timeout timeout, Error &error) const noexcept
     {
-        return gocore_etcd_config_manager_start_watch(handle_.get(), timeout.for_request(), detail::Slot(error)) ==
+        return gocore_etcd_config_manager_start_watch(handle_.get(), timeout.for_request(), detail::ErrorOut(error)) ==
                GOCORE_ETCD_STATUS_OK;
     }
     /// As start_watch, without blocking; see read_async.
@@ -359,14 +362,14 @@ public:
     {
         return detail::call_async(std::forward<Handler>(handler), error, [&](auto... callback) {
             return gocore_etcd_config_manager_start_watch_async(handle_.get(), timeout.for_request(), callback...,
-                                                                detail::Slot(error));
+                                                                detail::ErrorOut(error));
         });
     }
     /// Ends the watch and waits for a running validator, except inside a handler. False if the validator still runs
     /// after `timeout` (zero: no timeout).
     bool stop_watch(Timeout timeout, Error &error) const noexcept
     {
-        return gocore_etcd_config_manager_stop_watch(handle_.get(), timeout.for_wait(), detail::Slot(error)) ==
+        return gocore_etcd_config_manager_stop_watch(handle_.get(), timeout.for_wait(), detail::ErrorOut(error)) ==
                GOCORE_ETCD_STATUS_OK;
     }
     /// For how long there may have been a newer configuration than the active one. Zero while all sources are watched
@@ -393,7 +396,7 @@ public:
             detail::run_change_handler([&] { Data::of(data)(detail::view(old_json), detail::view(new_json)); });
         };
         return detail::subscribe(std::forward<Handler>(handler), error, [&](auto... args) {
-            gocore_etcd_config_manager_on_change(handle_.get(), callback, args..., detail::Slot(error));
+            gocore_etcd_config_manager_on_change(handle_.get(), callback, args..., detail::ErrorOut(error));
         });
     }
     /// Runs `handler(const Error &)` with each error that occurs while the configuration is watched. The active
@@ -406,7 +409,7 @@ public:
             detail::run_handler([&] { Data::of(data)(copy); });
         };
         return detail::subscribe(std::forward<Handler>(handler), error, [&](auto... args) {
-            gocore_etcd_config_manager_on_error(handle_.get(), callback, args..., detail::Slot(error));
+            gocore_etcd_config_manager_on_error(handle_.get(), callback, args..., detail::ErrorOut(error));
         });
     }
 

@@ -23,7 +23,7 @@ template <typename T, typename Wide, typename Get>
 T number_at(const gocore_etcd_config_snapshot *snapshot, const char *path, Get get, Error &failure)
 {
     Wide value{};
-    get(snapshot, path, &value, Slot(failure));
+    get(snapshot, path, &value, ErrorOut(failure));
     using Limits = std::numeric_limits<T>;
     const bool is_infinite = Limits::has_infinity && value * 2 == value;
     if (is_infinite || !(value < Limits::lowest() || value > Limits::max()))
@@ -36,7 +36,7 @@ template <typename T> T value_at(const gocore_etcd_config_snapshot *snapshot, co
 {
     if constexpr (std::is_same_v<T, bool>) {
         bool value = false;
-        gocore_etcd_config_snapshot_get_bool(snapshot, path.c_str(), &value, Slot(failure));
+        gocore_etcd_config_snapshot_get_bool(snapshot, path.c_str(), &value, ErrorOut(failure));
         return value;
     } else if constexpr (std::is_floating_point_v<T>) {
         return number_at<T, double>(snapshot, path.c_str(), gocore_etcd_config_snapshot_get_double, failure);
@@ -45,7 +45,8 @@ template <typename T> T value_at(const gocore_etcd_config_snapshot *snapshot, co
     } else if constexpr (std::is_integral_v<T>) {
         return number_at<T, int64_t>(snapshot, path.c_str(), gocore_etcd_config_snapshot_get_int, failure);
     } else if constexpr (std::is_same_v<T, Milliseconds>) {
-        return T(number_at<int64_t, int64_t>(snapshot, path.c_str(), gocore_etcd_config_snapshot_get_duration_ms, failure));
+        return T(number_at<int64_t,
+                 int64_t>(snapshot, path.c_str(), gocore_etcd_config_snapshot_get_duration_ms, failure));
     } else if constexpr (is_optional<T>) {
         auto value = value_at<typename T::value_type>(snapshot, path, failure);
         if (!failure)
@@ -55,7 +56,7 @@ template <typename T> T value_at(const gocore_etcd_config_snapshot *snapshot, co
         return std::nullopt;
     } else if constexpr (is_vector<T>) {
         size_t len = 0;
-        gocore_etcd_config_snapshot_get_len(snapshot, path.c_str(), &len, Slot(failure));
+        gocore_etcd_config_snapshot_get_len(snapshot, path.c_str(), &len, ErrorOut(failure));
         T items;
         for (size_t n = 0; n < len && !failure; ++n) {
             const std::string item = path + "." + std::to_string(n);
@@ -67,7 +68,7 @@ template <typename T> T value_at(const gocore_etcd_config_snapshot *snapshot, co
     } else {
         static_assert(std::is_same_v<T, std::string>, "ConfigSnapshot::get lists the types that settings can have");
         char *value = nullptr;
-        gocore_etcd_config_snapshot_get_string(snapshot, path.c_str(), &value, Slot(failure));
+        gocore_etcd_config_snapshot_get_string(snapshot, path.c_str(), &value, ErrorOut(failure));
         return std::string(view(Text(value).get()));
     }
 }
@@ -82,7 +83,8 @@ class ConfigSnapshot {
 public:
     ConfigSnapshot() noexcept = default;
     /// Shares a handle of the C interface.
-    explicit ConfigSnapshot(std::shared_ptr<gocore_etcd_config_snapshot> handle) noexcept : handle_(std::move(handle)) {}
+    explicit ConfigSnapshot(std::shared_ptr<gocore_etcd_config_snapshot> handle) noexcept
+        : handle_(std::move(handle)) {}
 
     /// A snapshot of a document, such as the one that a validator or a handler has received. Empty on an error.
     static ConfigSnapshot parse(std::string_view json, Error &error) noexcept
@@ -91,7 +93,7 @@ public:
             const std::string copy(json);
             gocore_etcd_config_snapshot *snapshot = nullptr;
             if (detail::json_text(copy, error) != nullptr)
-                gocore_etcd_config_snapshot_parse(copy.c_str(), &snapshot, detail::Slot(error));
+                gocore_etcd_config_snapshot_parse(copy.c_str(), &snapshot, detail::ErrorOut(error));
             return ConfigSnapshot({snapshot, gocore_etcd_config_snapshot_free});
         });
     }

@@ -92,37 +92,37 @@ private:
 
 namespace detail {
 
-inline gocore_etcd_config_source_options plain(const ConfigSourceOptions &options) noexcept
+inline gocore_etcd_config_source_options to_c(const ConfigSourceOptions &options) noexcept
 {
-    gocore_etcd_config_source_options plain = GOCORE_ETCD_CONFIG_SOURCE_OPTIONS_INIT;
-    plain.allow_nested_name = options.allow_nested_name ? 1 : 0;
-    return plain;
+    gocore_etcd_config_source_options c_value = GOCORE_ETCD_CONFIG_SOURCE_OPTIONS_INIT;
+    c_value.allow_nested_name = options.allow_nested_name ? 1 : 0;
+    return c_value;
 }
 
-inline gocore_etcd_config_source_options plain(const ConfigHistoryOptions &options) noexcept
+inline gocore_etcd_config_source_options to_c(const ConfigHistoryOptions &options) noexcept
 {
-    gocore_etcd_config_source_options plain = detail::plain(static_cast<const ConfigSourceOptions &>(options));
-    plain.history = options.history ? 1 : 0;
-    plain.history_max_versions = options.history_max_versions;
-    plain.history_max_bytes = options.history_max_bytes;
-    return plain;
+    gocore_etcd_config_source_options c_value = detail::to_c(static_cast<const ConfigSourceOptions &>(options));
+    c_value.history = options.history ? 1 : 0;
+    c_value.history_max_versions = options.history_max_versions;
+    c_value.history_max_bytes = options.history_max_bytes;
+    return c_value;
 }
 
-inline std::optional<gocore_etcd_config_save_options> plain(const ConfigSaveOptions &options, Error &) noexcept
+inline std::optional<gocore_etcd_config_save_options> to_c(const ConfigSaveOptions &options, Error &) noexcept
 {
-    gocore_etcd_config_save_options plain = GOCORE_ETCD_CONFIG_SAVE_OPTIONS_INIT;
+    gocore_etcd_config_save_options c_value = GOCORE_ETCD_CONFIG_SAVE_OPTIONS_INIT;
     // In C, zero is the default and means no condition.
     if (options.if_revision)
-        plain.if_revision = *options.if_revision == 0 ? -1 : *options.if_revision;
-    return plain;
+        c_value.if_revision = *options.if_revision == 0 ? -1 : *options.if_revision;
+    return c_value;
 }
 
 /// The options as a C struct, which borrows the message. Empty if that contains NUL.
-inline std::optional<gocore_etcd_config_save_options> plain(const ConfigMessageOptions &options, Error &error) noexcept
+inline std::optional<gocore_etcd_config_save_options> to_c(const ConfigMessageOptions &options, Error &error) noexcept
 {
-    auto plain = detail::plain(static_cast<const ConfigSaveOptions &>(options), error);
-    plain->message = text(options.message, "invalid argument: options.message: must not contain NUL", error);
-    return plain->message == nullptr ? std::nullopt : plain;
+    auto c_value = detail::to_c(static_cast<const ConfigSaveOptions &>(options), error);
+    c_value->message = text(options.message, "invalid argument: options.message: must not contain NUL", error);
+    return c_value->message == nullptr ? std::nullopt : c_value;
 }
 
 /// A document as a string for C.
@@ -173,7 +173,7 @@ public:
         if (file == nullptr)
             return {};
         gocore_etcd_config_source *source = nullptr;
-        gocore_etcd_config_source_open_file(directory, file, &source, detail::Slot(error));
+        gocore_etcd_config_source_open_file(directory, file, &source, detail::ErrorOut(error));
         return detail::adopt<ConfigSource>(source);
     }
     /// Opens a source of your own, which is kept until this, its watches and its managers are destroyed. Calls none of
@@ -203,7 +203,7 @@ public:
             char *json = nullptr;
             ConfigDocument document;
             gocore_etcd_config_source_load(handle_.get(), timeout.for_request(), &json, &document.revision,
-                                           detail::Slot(error));
+                                           detail::ErrorOut(error));
             const detail::Text held(json);
             document.json = detail::view(json);
             return document;
@@ -215,7 +215,7 @@ public:
     {
         return detail::document_async(std::forward<Handler>(handler), error, [&](auto... args) {
             return gocore_etcd_config_source_load_async(handle_.get(), timeout.for_request(), args...,
-                                                        detail::Slot(error));
+                                                        detail::ErrorOut(error));
         });
     }
     /// Loads the document and returns its warnings: about unknown tags, repeated keys, or a second YAML document, which
@@ -224,7 +224,7 @@ public:
     {
         return detail::catch_oom(error, [&] {
             char *lines = nullptr;
-            gocore_etcd_config_source_warnings(handle_.get(), timeout.for_request(), &lines, detail::Slot(error));
+            gocore_etcd_config_source_warnings(handle_.get(), timeout.for_request(), &lines, detail::ErrorOut(error));
             const detail::Text held(lines);
             std::vector<std::string> found;
             for (auto rest = detail::view(lines); !rest.empty(); rest.remove_prefix(found.back().size() + 1))
@@ -236,12 +236,12 @@ public:
     template <typename Options = ConfigSaveOptions>
     int64_t save(const std::string &json, const Options &options, Error &error) const noexcept
     {
-        const auto given = detail::plain(options, error);
+        const auto given = detail::to_c(options, error);
         const char *document = given ? detail::json_text(json, error) : nullptr;
         int64_t revision = 0;
         if (document != nullptr)
             gocore_etcd_config_source_save(handle_.get(), document, &*given, options.timeout.for_request(), &revision,
-                                           detail::Slot(error));
+                                           detail::ErrorOut(error));
         return revision;
     }
     /// As save, without blocking; see load_async. The handler is `handler(int64_t revision, Error)`.
@@ -249,11 +249,12 @@ public:
     bool save_async(const std::string &json, const Options &options, Handler &&handler,
                     Error &error) const noexcept
     {
-        const auto plain = detail::plain(options, error);
-        const char *document = plain ? detail::json_text(json, error) : nullptr;
+        const auto c_value = detail::to_c(options, error);
+        const char *document = c_value ? detail::json_text(json, error) : nullptr;
         const auto start = [&](auto... args) {
-            return gocore_etcd_config_source_save_async(handle_.get(), document, &*plain, options.timeout.for_request(),
-                                                        args..., detail::Slot(error));
+            return gocore_etcd_config_source_save_async(handle_.get(), document, &*c_value,
+                                                        options.timeout.for_request(),
+                                                        args..., detail::ErrorOut(error));
         };
         return document != nullptr && detail::number_async<int64_t>(std::forward<Handler>(handler), error, start);
     }
@@ -263,9 +264,9 @@ public:
     int64_t save_from(const ConfigSource &other, const Options &options, Error &error) const noexcept
     {
         int64_t revision = 0;
-        if (const auto plain = detail::plain(options, error))
-            gocore_etcd_config_source_save_from(handle_.get(), other.handle_.get(), &*plain,
-                                                options.timeout.for_request(), &revision, detail::Slot(error));
+        if (const auto c_value = detail::to_c(options, error))
+            gocore_etcd_config_source_save_from(handle_.get(), other.handle_.get(), &*c_value,
+                                                options.timeout.for_request(), &revision, detail::ErrorOut(error));
         return revision;
     }
     /// As save_from, without blocking; see save_async.
@@ -273,11 +274,11 @@ public:
     bool save_from_async(const ConfigSource &other, const Options &options, Handler &&handler,
                          Error &error) const noexcept
     {
-        const auto plain = detail::plain(options, error);
-        return plain && detail::number_async<int64_t>(std::forward<Handler>(handler), error, [&](auto... args) {
-            return gocore_etcd_config_source_save_from_async(handle_.get(), other.handle_.get(), &*plain,
+        const auto c_value = detail::to_c(options, error);
+        return c_value && detail::number_async<int64_t>(std::forward<Handler>(handler), error, [&](auto... args) {
+            return gocore_etcd_config_source_save_from_async(handle_.get(), other.handle_.get(), &*c_value,
                                                              options.timeout.for_request(), args...,
-                                                             detail::Slot(error));
+                                                             detail::ErrorOut(error));
         });
     }
     /// Lists the versions that sources with ConfigHistoryOptions::history have recorded, the oldest first. UNSUPPORTED
@@ -286,7 +287,7 @@ public:
     {
         return detail::catch_oom(error, [&] {
             gocore_etcd_config_history *found = nullptr;
-            gocore_etcd_config_source_history(handle_.get(), timeout.for_request(), &found, detail::Slot(error));
+            gocore_etcd_config_source_history(handle_.get(), timeout.for_request(), &found, detail::ErrorOut(error));
             const detail::Handle<gocore_etcd_config_history, gocore_etcd_config_history_free> held(found);
             return detail::copy_versions(found);
         });
@@ -296,7 +297,7 @@ public:
     {
         const auto start = [&](auto... args) {
             return gocore_etcd_config_source_history_async(handle_.get(), timeout.for_request(), args...,
-                                                           detail::Slot(error));
+                                                           detail::ErrorOut(error));
         };
         return detail::copy_async<std::vector<ConfigVersion>, gocore_etcd_config_history,
                                  gocore_etcd_config_history_free, detail::copy_versions>(
@@ -309,7 +310,7 @@ public:
         return detail::catch_oom(error, [&] {
             char *json = nullptr;
             gocore_etcd_config_source_load_version(handle_.get(), version, timeout.for_request(), &json,
-                                                   detail::Slot(error));
+                                                   detail::ErrorOut(error));
             const detail::Text held(json);
             return ConfigDocument{std::string(detail::view(json)), 0};
         });
@@ -320,7 +321,7 @@ public:
     {
         return detail::document_async(std::forward<Handler>(handler), error, [&](auto... args) {
             return gocore_etcd_config_source_load_version_async(handle_.get(), version, timeout.for_request(), args...,
-                                                                detail::Slot(error));
+                                                                detail::ErrorOut(error));
         });
     }
     /// Saves exactly the bytes of a version again, and returns the revision. ConfigVersion::previous undoes the last
@@ -329,9 +330,9 @@ public:
     int64_t rollback(int64_t version, const Options &options, Error &error) const noexcept
     {
         int64_t revision = 0;
-        if (const auto plain = detail::plain(options, error))
-            gocore_etcd_config_source_rollback(handle_.get(), version, &*plain, options.timeout.for_request(),
-                                               &revision, detail::Slot(error));
+        if (const auto c_value = detail::to_c(options, error))
+            gocore_etcd_config_source_rollback(handle_.get(), version, &*c_value, options.timeout.for_request(),
+                                               &revision, detail::ErrorOut(error));
         return revision;
     }
     /// As rollback, without blocking; see save_async.
@@ -339,17 +340,17 @@ public:
     bool rollback_async(int64_t version, const Options &options, Handler &&handler,
                         Error &error) const noexcept
     {
-        const auto plain = detail::plain(options, error);
-        return plain && detail::number_async<int64_t>(std::forward<Handler>(handler), error, [&](auto... args) {
-            return gocore_etcd_config_source_rollback_async(handle_.get(), version, &*plain,
+        const auto c_value = detail::to_c(options, error);
+        return c_value && detail::number_async<int64_t>(std::forward<Handler>(handler), error, [&](auto... args) {
+            return gocore_etcd_config_source_rollback_async(handle_.get(), version, &*c_value,
                                                             options.timeout.for_request(), args...,
-                                                            detail::Slot(error));
+                                                            detail::ErrorOut(error));
         });
     }
     /// Deletes all recorded versions and their copies. The configuration stays. False on an error.
     bool forget_history(Timeout timeout, Error &error) const noexcept
     {
-        return gocore_etcd_config_source_forget_history(handle_.get(), timeout.for_request(), detail::Slot(error)) ==
+        return gocore_etcd_config_source_forget_history(handle_.get(), timeout.for_request(), detail::ErrorOut(error)) ==
                GOCORE_ETCD_STATUS_OK;
     }
     /// As forget_history, without blocking; see load_async. The handler is `handler(Error)`.
@@ -358,7 +359,7 @@ public:
     {
         return detail::call_async(std::forward<Handler>(handler), error, [&](auto... args) {
             return gocore_etcd_config_source_forget_history_async(handle_.get(), timeout.for_request(), args...,
-                                                                  detail::Slot(error));
+                                                                  detail::ErrorOut(error));
         });
     }
     /// Watches the document: `handler(std::optional<ConfigChange>, Error problem)` receives the current document first,
@@ -373,7 +374,7 @@ public:
             detail::run_handler([&] { Data::of(data)(std::move(kept), Error(gocore_etcd_error_clone(problem))); });
         };
         return detail::subscribe(std::forward<Handler>(handler), error, [&](auto... args) {
-            gocore_etcd_config_source_watch(handle_.get(), callback, args..., detail::Slot(error));
+            gocore_etcd_config_source_watch(handle_.get(), callback, args..., detail::ErrorOut(error));
         });
     }
 
@@ -497,13 +498,13 @@ public:
     std::optional<ConfigSource> config_source(const std::string &name, const Options &options,
                                               Error &error) const noexcept
     {
-        const gocore_etcd_config_source_options given = detail::plain(options);
+        const gocore_etcd_config_source_options given = detail::to_c(options);
         const char *text = detail::config_name(name, error);
         if (text == nullptr)
             return {};
         gocore_etcd_config_source *source = nullptr;
         gocore_etcd_client *client = static_cast<const Client *>(this)->get();
-        gocore_etcd_config_source_open(client, text, &given, &source, detail::Slot(error));
+        gocore_etcd_config_source_open(client, text, &given, &source, detail::ErrorOut(error));
         return detail::adopt<ConfigSource>(source);
     }
 

@@ -37,10 +37,10 @@ struct Contender {
 namespace detail {
 
 /// A copy of the string that a C getter returns with its length.
-template <typename Plain> std::string string_of(const Plain *plain, const char *(*get)(const Plain *, size_t *))
+template <typename CType> std::string string_of(const CType *c_value, const char *(*get)(const CType *, size_t *))
 {
     size_t len = 0;
-    const char *text = get(plain, &len);
+    const char *text = get(c_value, &len);
     return text == nullptr ? std::string() : std::string(text, len);
 }
 
@@ -54,19 +54,19 @@ inline std::vector<Contender> contenders_of(const gocore_etcd_contender_listing 
 {
     std::vector<Contender> contenders(gocore_etcd_contender_listing_len(listing));
     for (size_t index = 0; index < contenders.size(); index++) {
-        const gocore_etcd_contender *plain = gocore_etcd_contender_listing_contender(listing, index);
+        const gocore_etcd_contender *c_value = gocore_etcd_contender_listing_contender(listing, index);
         Contender &copy = contenders[index];
-        copy.is_candidate = gocore_etcd_contender_is_candidate(plain);
-        copy.holds = gocore_etcd_contender_holds(plain);
-        copy.shared = gocore_etcd_contender_shared(plain);
-        copy.limit = gocore_etcd_contender_limit(plain);
-        copy.identity = string_of(plain, gocore_etcd_contender_identity);
-        copy.token = gocore_etcd_contender_token(plain);
-        copy.lease = gocore_etcd_contender_lease(plain);
-        copy.host = string_of(plain, gocore_etcd_contender_host);
-        copy.program = string_of(plain, gocore_etcd_contender_program);
-        copy.pid = gocore_etcd_contender_pid(plain);
-        copy.since = WallTime(std::chrono::milliseconds(gocore_etcd_contender_since_ms(plain)));
+        copy.is_candidate = gocore_etcd_contender_is_candidate(c_value);
+        copy.holds = gocore_etcd_contender_holds(c_value);
+        copy.shared = gocore_etcd_contender_shared(c_value);
+        copy.limit = gocore_etcd_contender_limit(c_value);
+        copy.identity = string_of(c_value, gocore_etcd_contender_identity);
+        copy.token = gocore_etcd_contender_token(c_value);
+        copy.lease = gocore_etcd_contender_lease(c_value);
+        copy.host = string_of(c_value, gocore_etcd_contender_host);
+        copy.program = string_of(c_value, gocore_etcd_contender_program);
+        copy.pid = gocore_etcd_contender_pid(c_value);
+        copy.since = WallTime(std::chrono::milliseconds(gocore_etcd_contender_since_ms(c_value)));
     }
     return contenders;
 }
@@ -83,7 +83,7 @@ public:
         const char *text = detail::name_of(name, error);
         gocore_etcd_contender_listing *listing = nullptr;
         if (text != nullptr)
-            gocore_etcd_contenders_list(client(), text, timeout.for_request(), &listing, detail::Slot(error));
+            gocore_etcd_contenders_list(client(), text, timeout.for_request(), &listing, detail::ErrorOut(error));
         const detail::Handle<gocore_etcd_contender_listing, gocore_etcd_contender_listing_free> held(listing);
         if (listing == nullptr)
             return {};
@@ -101,7 +101,7 @@ public:
                                  gocore_etcd_contender_listing_free, detail::contenders_of>(
             std::forward<Handler>(handler), error, [&](auto... callback) {
                 return gocore_etcd_contenders_list_async(client(), text, timeout.for_request(), callback...,
-                                                         detail::Slot(error));
+                                                         detail::ErrorOut(error));
             });
     }
 

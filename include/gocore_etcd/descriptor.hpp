@@ -47,9 +47,9 @@ inline Descriptor descriptor_of(const gocore_etcd_instance *instance)
 }
 
 /// Metadata as a C array. It borrows the strings, and sets `error` if one of them contains NUL.
-class PlainMetadata {
+class CMetadata {
 public:
-    PlainMetadata(const Metadata &metadata, Error &error)
+    CMetadata(const Metadata &metadata, Error &error)
     {
         const char *message = "invalid argument: metadata: must not contain NUL";
         for (const auto &[key, value] : metadata)
@@ -65,9 +65,9 @@ private:
 };
 
 /// A Descriptor as a C struct. It borrows the strings, and sets `error` if one of them contains NUL.
-class PlainDescriptor {
+class CDescriptor {
 public:
-    PlainDescriptor(const Descriptor &descriptor, Error &error) : metadata_(descriptor.metadata, error)
+    CDescriptor(const Descriptor &descriptor, Error &error) : metadata_(descriptor.metadata, error)
     {
         plain_.name = text(descriptor.name, "invalid argument: name: must not contain NUL", error);
         plain_.id = text(descriptor.id, "invalid argument: id: must not contain NUL", error);
@@ -75,12 +75,12 @@ public:
         plain_.metadata = metadata_.data();
         plain_.metadata_len = metadata_.size();
     }
-    PlainDescriptor(const PlainDescriptor &) = delete;
-    PlainDescriptor &operator=(const PlainDescriptor &) = delete;
+    CDescriptor(const CDescriptor &) = delete;
+    CDescriptor &operator=(const CDescriptor &) = delete;
     const gocore_etcd_descriptor *get() const noexcept { return &plain_; }
 
 private:
-    PlainMetadata metadata_;
+    CMetadata metadata_;
     gocore_etcd_descriptor plain_ = GOCORE_ETCD_DESCRIPTOR_INIT;
 };
 

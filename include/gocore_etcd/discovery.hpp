@@ -29,7 +29,7 @@ public:
             return {};
         return detail::catch_oom(error, [&] {
             gocore_etcd_instance_listing *listing = nullptr;
-            gocore_etcd_discovery_discover(client(), text, timeout.for_request(), &listing, detail::Slot(error));
+            gocore_etcd_discovery_discover(client(), text, timeout.for_request(), &listing, detail::ErrorOut(error));
             const detail::Handle<gocore_etcd_instance_listing, gocore_etcd_instance_listing_free> held(listing);
             return detail::copy_of(listing);
         });
@@ -42,7 +42,7 @@ public:
         const char *text = detail::service_name(name, error);
         const auto start = [&](auto... callback) {
             return gocore_etcd_discovery_discover_async(client(), text, timeout.for_request(), callback...,
-                                                        detail::Slot(error));
+                                                        detail::ErrorOut(error));
         };
         return text != nullptr &&
                detail::copy_async<Instances, gocore_etcd_instance_listing, gocore_etcd_instance_listing_free,
@@ -54,7 +54,7 @@ public:
     {
         return detail::catch_oom(error, [&] {
             gocore_etcd_service_listing *listing = nullptr;
-            gocore_etcd_discovery_services(client(), timeout.for_request(), &listing, detail::Slot(error));
+            gocore_etcd_discovery_services(client(), timeout.for_request(), &listing, detail::ErrorOut(error));
             const detail::Handle<gocore_etcd_service_listing, gocore_etcd_service_listing_free> held(listing);
             return detail::copy_of(listing);
         });
@@ -64,7 +64,7 @@ public:
     {
         const auto start = [&](auto... callback) {
             return gocore_etcd_discovery_services_async(client(), timeout.for_request(), callback...,
-                                                        detail::Slot(error));
+                                                        detail::ErrorOut(error));
         };
         return detail::copy_async<std::vector<std::string>, gocore_etcd_service_listing,
                                  gocore_etcd_service_listing_free, detail::copy_of>(std::forward<Handler>(handler),
@@ -83,7 +83,7 @@ public:
             detail::run_handler([&] { Data::of(data)(ServiceEvent(event)); });
         };
         return detail::subscribe(std::forward<Handler>(handler), error, [&](auto... args) {
-            gocore_etcd_discovery_watch(client(), text, callback, args..., detail::Slot(error));
+            gocore_etcd_discovery_watch(client(), text, callback, args..., detail::ErrorOut(error));
         });
     }
     /// Creates a live list of the instances of a service. Create one for each service that you call, and keep it. Empty
@@ -94,7 +94,7 @@ public:
         if (text == nullptr)
             return {};
         gocore_etcd_service_view *view = nullptr;
-        gocore_etcd_discovery_view(client(), text, &view, detail::Slot(error));
+        gocore_etcd_discovery_view(client(), text, &view, detail::ErrorOut(error));
         return detail::adopt<ServiceView>(view);
     }
     /// As above, with options.
@@ -107,7 +107,7 @@ public:
         if (text == nullptr)
             return {};
         gocore_etcd_service_view *view = nullptr;
-        gocore_etcd_discovery_view_with(client(), text, &given, &view, detail::Slot(error));
+        gocore_etcd_discovery_view_with(client(), text, &given, &view, detail::ErrorOut(error));
         return detail::adopt<ServiceView>(view);
     }
 

@@ -26,12 +26,12 @@ enum class Run : int32_t {
 
 namespace detail {
 
-GOCORE_ETCD_CHANGED inline gocore_etcd_election_options plain(const ElectionOptions &options) noexcept
+GOCORE_ETCD_CHANGED inline gocore_etcd_election_options to_c(const ElectionOptions &options) noexcept
 {
-    gocore_etcd_election_options plain = GOCORE_ETCD_ELECTION_OPTIONS_INIT;
-    plain.ttl_ms = options.ttl.count();
-    plain.once = options.timeout.is_single_try() ? 1 : 0;
-    return plain;
+    gocore_etcd_election_options c_value = GOCORE_ETCD_ELECTION_OPTIONS_INIT;
+    c_value.ttl_ms = options.ttl.count();
+    c_value.once = options.timeout.is_single_try() ? 1 : 0;
+    return c_value;
 }
 
 /// The name of an election as a string for C.
@@ -85,27 +85,27 @@ public:
     [[nodiscard]] std::optional<Leadership> campaign(const std::string &key, const std::string &identity,
                                                      const ElectionOptions &options, Error &error) const noexcept
     {
-        const gocore_etcd_election_options given = detail::plain(options);
+        const gocore_etcd_election_options given = detail::to_c(options);
         const detail::Candidate candidate(key, identity, error);
         if (!candidate)
             return {};
         gocore_etcd_leadership *leadership = nullptr;
         gocore_etcd_election_campaign(client(), candidate.key, candidate.identity, &given,
                                       detail::wait_ms(given, options.timeout), detail::handle_of(options.cancel),
-                                      &leadership, detail::Slot(error));
+                                      &leadership, detail::ErrorOut(error));
         return detail::adopt<Leadership>(leadership);
     }
     /// Takes the leadership if it has no leader and no candidate. Empty if another client does, and on an error.
     [[nodiscard]] std::optional<Leadership> try_campaign(const std::string &key, const std::string &identity,
                                                          const ElectionOptions &options, Error &error) const noexcept
     {
-        const gocore_etcd_election_options given = detail::plain(options);
+        const gocore_etcd_election_options given = detail::to_c(options);
         const detail::Candidate candidate(key, identity, error);
         if (!candidate)
             return {};
         gocore_etcd_leadership *leadership = nullptr;
         gocore_etcd_election_try_campaign(client(), candidate.key, candidate.identity, &given,
-                                          options.timeout.for_request(), &leadership, detail::Slot(error));
+                                          options.timeout.for_request(), &leadership, detail::ErrorOut(error));
         return detail::adopt<Leadership>(leadership);
     }
     /// As campaign, without blocking. `handler(std::optional<Leadership>, Error)` runs exactly once with the result,
@@ -114,14 +114,14 @@ public:
     bool campaign_async(const std::string &key, const std::string &identity, const ElectionOptions &options,
                         Handler &&handler, Error &error) const noexcept
     {
-        const gocore_etcd_election_options given = detail::plain(options);
+        const gocore_etcd_election_options given = detail::to_c(options);
         const detail::Candidate candidate(key, identity, error);
         if (!candidate)
             return false;
         const auto start = [&](auto... callback) {
             return gocore_etcd_election_campaign_async(
                 client(), candidate.key, candidate.identity, &given, detail::wait_ms(given, options.timeout),
-                detail::handle_of(options.cancel), callback..., detail::Slot(error));
+                detail::handle_of(options.cancel), callback..., detail::ErrorOut(error));
         };
         return detail::call_async<Leadership, gocore_etcd_leadership>(std::forward<Handler>(handler), error, start);
     }
@@ -134,7 +134,7 @@ public:
                                                      Error &error) const noexcept
     {
         using Data = detail::UserData<Handler>;
-        const gocore_etcd_election_options given = detail::plain(options);
+        const gocore_etcd_election_options given = detail::to_c(options);
         const detail::Candidate candidate(key, identity, error);
         if (!candidate)
             return {};
@@ -147,7 +147,7 @@ public:
             void *data = Data::make(std::forward<Handler>(handler));
             gocore_etcd_candidacy *candidacy = nullptr;
             gocore_etcd_election_candidacy(client(), candidate.key, candidate.identity, &given, callback, data,
-                                           Data::free, &candidacy, detail::Slot(error));
+                                           Data::free, &candidacy, detail::ErrorOut(error));
             return detail::adopt<Candidacy>(candidacy);
         });
     }
@@ -163,7 +163,7 @@ public:
     {
         using Work = detail::Work<Start, Stop>;
         using Data = detail::UserData<Work>;
-        const gocore_etcd_election_options given = detail::plain(options);
+        const gocore_etcd_election_options given = detail::to_c(options);
         const detail::Candidate candidate(key, identity, error);
         if (!candidate)
             return {};
@@ -180,7 +180,7 @@ public:
             void *data = Data::make(Work{std::forward<Start>(start), std::forward<Stop>(stop)});
             gocore_etcd_subscription *run = nullptr;
             gocore_etcd_election_run(client(), candidate.key, candidate.identity, &given, work, on_stop, data,
-                                     Data::free, &run, detail::Slot(error));
+                                     Data::free, &run, detail::ErrorOut(error));
             return Subscription(run);
         });
     }
@@ -191,7 +191,7 @@ public:
         if (name == nullptr)
             return {};
         gocore_etcd_leader *leader = nullptr;
-        gocore_etcd_election_leader(client(), name, timeout.for_request(), &leader, detail::Slot(error));
+        gocore_etcd_election_leader(client(), name, timeout.for_request(), &leader, detail::ErrorOut(error));
         return detail::adopt<Leader>(leader);
     }
     /// Observes who leads a key: `handler(std::optional<Leader>, Error problem)` receives the current leader, or that
@@ -205,7 +205,7 @@ public:
         if (name == nullptr)
             return {};
         return detail::observe_leaders(std::forward<Handler>(handler), error, [&](auto... args) {
-            gocore_etcd_election_observe(client(), name, args..., detail::Slot(error));
+            gocore_etcd_election_observe(client(), name, args..., detail::ErrorOut(error));
         });
     }
 

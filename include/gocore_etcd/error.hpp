@@ -185,18 +185,18 @@ template <typename T, void (*Free)(T *)> struct Deleter {
 template <typename T, void (*Free)(T *)> using Handle = std::unique_ptr<T, Deleter<T, Free>>;
 
 /// An object of the class T that owns `handle`. Empty for NULL.
-template <typename T, typename Plain> std::optional<T> adopt(Plain *handle) noexcept
+template <typename T, typename CType> std::optional<T> adopt(CType *handle) noexcept
 {
     return handle == nullptr ? std::nullopt : std::optional<T>(std::in_place, handle);
 }
 
 /// The error output for a C call. It clears the Error at first, and sets it when the call has returned an error.
-class Slot {
+class ErrorOut {
 public:
-    explicit Slot(Error &error) noexcept : error_(error) { error_ = Error(); }
-    Slot(const Slot &) = delete;
-    Slot &operator=(const Slot &) = delete;
-    ~Slot()
+    explicit ErrorOut(Error &error) noexcept : error_(error) { error_ = Error(); }
+    ErrorOut(const ErrorOut &) = delete;
+    ErrorOut &operator=(const ErrorOut &) = delete;
+    ~ErrorOut()
     {
         if (raw_ != nullptr)
             error_ = Error(raw_);

@@ -92,7 +92,7 @@ private:
     }
     bool end(const char *failure, Timeout timeout, Error &error) const noexcept
     {
-        return gocore_etcd_run_finish(handle_.get(), failure, timeout.for_request(), detail::Slot(error)) ==
+        return gocore_etcd_run_finish(handle_.get(), failure, timeout.for_request(), detail::ErrorOut(error)) ==
                GOCORE_ETCD_STATUS_OK;
     }
     template <typename Handler>
@@ -100,7 +100,7 @@ private:
     {
         return detail::call_async(std::forward<Handler>(handler), error, [&](auto... callback) {
             return gocore_etcd_run_finish_async(handle_.get(), failure, timeout.for_request(), callback...,
-                                                detail::Slot(error));
+                                                detail::ErrorOut(error));
         });
     }
 
@@ -138,32 +138,32 @@ struct Job {
 
 namespace detail {
 
-inline gocore_etcd_once_options plain(const OnceOptions &options) noexcept
+inline gocore_etcd_once_options to_c(const OnceOptions &options) noexcept
 {
-    gocore_etcd_once_options plain = GOCORE_ETCD_ONCE_OPTIONS_INIT;
-    plain.every_ms = options.every.count();
-    plain.due_ms = std::chrono::floor<std::chrono::milliseconds>(options.due.time_since_epoch()).count();
-    plain.ttl_ms = options.ttl.count();
-    plain.retry = options.retry ? 1 : 0;
-    return plain;
+    gocore_etcd_once_options c_value = GOCORE_ETCD_ONCE_OPTIONS_INIT;
+    c_value.every_ms = options.every.count();
+    c_value.due_ms = std::chrono::floor<std::chrono::milliseconds>(options.due.time_since_epoch()).count();
+    c_value.ttl_ms = options.ttl.count();
+    c_value.retry = options.retry ? 1 : 0;
+    return c_value;
 }
 
 inline std::vector<Job> jobs_of(const gocore_etcd_job_listing *listing)
 {
     std::vector<Job> jobs(gocore_etcd_job_listing_len(listing));
     for (size_t index = 0; index < jobs.size(); index++) {
-        const gocore_etcd_job *plain = gocore_etcd_job_listing_job(listing, index);
+        const gocore_etcd_job *c_value = gocore_etcd_job_listing_job(listing, index);
         Job &copy = jobs[index];
-        copy.name = string_of(plain, gocore_etcd_job_name);
-        copy.due = WallTime(std::chrono::milliseconds(gocore_etcd_job_due_ms(plain)));
-        copy.state = static_cast<JobState>(gocore_etcd_job_state(plain));
-        copy.reason = string_of(plain, gocore_etcd_job_reason);
-        copy.attempt = gocore_etcd_job_attempt(plain);
-        copy.host = string_of(plain, gocore_etcd_job_host);
-        copy.pid = gocore_etcd_job_pid(plain);
-        copy.started = WallTime(std::chrono::milliseconds(gocore_etcd_job_started_ms(plain)));
-        copy.duration = std::chrono::milliseconds(gocore_etcd_job_duration_ms(plain));
-        copy.token = gocore_etcd_job_token(plain);
+        copy.name = string_of(c_value, gocore_etcd_job_name);
+        copy.due = WallTime(std::chrono::milliseconds(gocore_etcd_job_due_ms(c_value)));
+        copy.state = static_cast<JobState>(gocore_etcd_job_state(c_value));
+        copy.reason = string_of(c_value, gocore_etcd_job_reason);
+        copy.attempt = gocore_etcd_job_attempt(c_value);
+        copy.host = string_of(c_value, gocore_etcd_job_host);
+        copy.pid = gocore_etcd_job_pid(c_value);
+        copy.started = WallTime(std::chrono::milliseconds(gocore_etcd_job_started_ms(c_value)));
+        copy.duration = std::chrono::milliseconds(gocore_etcd_job_duration_ms(c_value));
+        copy.token = gocore_etcd_job_token(c_value);
     }
     return jobs;
 }
@@ -178,11 +178,11 @@ public:
     [[nodiscard]] std::optional<JobRun> once(const std::string &name, const OnceOptions &options,
                                           Error &error) const noexcept
     {
-        const gocore_etcd_once_options given = detail::plain(options);
+        const gocore_etcd_once_options given = detail::to_c(options);
         const char *text = detail::name_of(name, error);
         gocore_etcd_run *run = nullptr;
         if (text != nullptr)
-            gocore_etcd_job_once(client(), text, &given, options.timeout.for_request(), &run, detail::Slot(error));
+            gocore_etcd_job_once(client(), text, &given, options.timeout.for_request(), &run, detail::ErrorOut(error));
         return detail::adopt<JobRun>(run);
     }
     /// As once, without blocking. `handler(std::optional<JobRun>, Error)` runs exactly once with the result, possibly
@@ -190,21 +190,21 @@ public:
     template <typename Handler>
     bool once_async(const std::string &name, const OnceOptions &options, Handler &&handler, Error &error) const noexcept
     {
-        const gocore_etcd_once_options given = detail::plain(options);
+        const gocore_etcd_once_options given = detail::to_c(options);
         const char *text = detail::name_of(name, error);
         if (text == nullptr)
             return false;
         return detail::call_async<JobRun, gocore_etcd_run>(std::forward<Handler>(handler), error,
                                                            [&](auto... callback) {
             return gocore_etcd_job_once_async(client(), text, &given, options.timeout.for_request(), callback...,
-                                              detail::Slot(error));
+                                              detail::ErrorOut(error));
         });
     }
     /// The last run of each job, sorted by name.
     std::vector<Job> jobs(Timeout timeout, Error &error) const noexcept
     {
         gocore_etcd_job_listing *listing = nullptr;
-        gocore_etcd_jobs_list(client(), timeout.for_request(), &listing, detail::Slot(error));
+        gocore_etcd_jobs_list(client(), timeout.for_request(), &listing, detail::ErrorOut(error));
         const detail::Handle<gocore_etcd_job_listing, gocore_etcd_job_listing_free> held(listing);
         if (listing == nullptr)
             return {};
@@ -216,7 +216,7 @@ public:
     {
         return detail::copy_async<std::vector<Job>, gocore_etcd_job_listing, gocore_etcd_job_listing_free,
                                  detail::jobs_of>(std::forward<Handler>(handler), error, [&](auto... callback) {
-            return gocore_etcd_jobs_list_async(client(), timeout.for_request(), callback..., detail::Slot(error));
+            return gocore_etcd_jobs_list_async(client(), timeout.for_request(), callback..., detail::ErrorOut(error));
         });
     }
 

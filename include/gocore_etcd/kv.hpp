@@ -26,19 +26,19 @@ struct GetOptions {
     /// Lets any member answer, as Range::serializable. Set `revision` before calling it.
     GetOptions &serializable() noexcept
     {
-        revision = detail::serializable_marker + detail::plain_revision(revision);
+        revision = detail::serializable_marker + detail::c_revision(revision);
         return *this;
     }
 };
 
 namespace detail {
 
-inline gocore_etcd_get_options plain(const GetOptions &options) noexcept
+inline gocore_etcd_get_options to_c(const GetOptions &options) noexcept
 {
-    gocore_etcd_get_options plain = GOCORE_ETCD_GET_OPTIONS_INIT;
-    plain.revision = plain_revision(options.revision);
-    plain.serializable = is_serializable(options.revision) ? 1 : 0;
-    return plain;
+    gocore_etcd_get_options c_value = GOCORE_ETCD_GET_OPTIONS_INIT;
+    c_value.revision = c_revision(options.revision);
+    c_value.serializable = is_serializable(options.revision) ? 1 : 0;
+    return c_value;
 }
 
 /// Copies of results of the C interface.
@@ -58,11 +58,11 @@ public:
     /// Reads one key. Empty if it does not exist, and on an error.
     std::optional<Entry> get(std::string_view key, const GetOptions &options, Error &error) const noexcept
     {
-        const gocore_etcd_get_options given = detail::plain(options);
+        const gocore_etcd_get_options given = detail::to_c(options);
         return detail::catch_oom(error, [&] {
             gocore_etcd_kv_entry *found = nullptr;
             gocore_etcd_kv_get(client_, key.data(), key.size(), &given, options.timeout.for_request(), &found,
-                               detail::Slot(error));
+                               detail::ErrorOut(error));
             return detail::take_entry(found);
         });
     }
@@ -71,10 +71,10 @@ public:
     template <typename Handler>
     bool get_async(std::string_view key, const GetOptions &options, Handler &&handler, Error &error) const noexcept
     {
-        const gocore_etcd_get_options given = detail::plain(options);
+        const gocore_etcd_get_options given = detail::to_c(options);
         const auto start = [&](auto... callback) {
             return gocore_etcd_kv_get_async(client_, key.data(), key.size(), &given, options.timeout.for_request(),
-                                            callback..., detail::Slot(error));
+                                            callback..., detail::ErrorOut(error));
         };
         return detail::copy_async<std::optional<Entry>, gocore_etcd_kv_entry, gocore_etcd_kv_entry_free,
                                   detail::copy_of>(
@@ -83,11 +83,11 @@ public:
     /// Reads a range of keys.
     Listing list(const Range &range, Timeout timeout, Error &error) const noexcept
     {
-        const gocore_etcd_range_options options = detail::plain(range);
+        const gocore_etcd_range_options options = detail::to_c(range);
         return detail::catch_oom(error, [&] {
             gocore_etcd_kv_listing *found = nullptr;
             gocore_etcd_kv_list(client_, range.key.data(), range.key.size(), &options, timeout.for_request(), &found,
-                                detail::Slot(error));
+                                detail::ErrorOut(error));
             const detail::Handle<gocore_etcd_kv_listing, gocore_etcd_kv_listing_free> listing(found);
             return Listing(listing.get());
         });
@@ -96,10 +96,10 @@ public:
     template <typename Handler>
     bool list_async(const Range &range, Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
-        const gocore_etcd_range_options options = detail::plain(range);
+        const gocore_etcd_range_options options = detail::to_c(range);
         const auto start = [&](auto... callback) {
             return gocore_etcd_kv_list_async(client_, range.key.data(), range.key.size(), &options,
-                                             timeout.for_request(), callback..., detail::Slot(error));
+                                             timeout.for_request(), callback..., detail::ErrorOut(error));
         };
         return detail::copy_async<Listing, gocore_etcd_kv_listing, gocore_etcd_kv_listing_free, detail::copy_of>(
             std::forward<Handler>(handler), error, start);
@@ -108,7 +108,7 @@ public:
     int64_t put(std::string_view key, std::string_view value, const PutOptions &options, Error &error) const noexcept
     {
         return detail::put(key, value, options,
-                           [&](auto... args) { gocore_etcd_kv_put(client_, args..., detail::Slot(error)); });
+                           [&](auto... args) { gocore_etcd_kv_put(client_, args..., detail::ErrorOut(error)); });
     }
     /// As put, without blocking; see get_async. The handler is `handler(int64_t revision, Error)`. Writes that are in
     /// flight at the same time may be applied in any order.
@@ -116,29 +116,29 @@ public:
     bool put_async(std::string_view key, std::string_view value, const PutOptions &options, Handler &&handler,
                    Error &error) const noexcept
     {
-        const gocore_etcd_put_options given = detail::plain(options);
+        const gocore_etcd_put_options given = detail::to_c(options);
         return detail::number_async<int64_t>(std::forward<Handler>(handler), error, [&](auto... callback) {
             return gocore_etcd_kv_put_async(client_, key.data(), key.size(), value.data(), value.size(), &given,
-                                            options.timeout.for_request(), callback..., detail::Slot(error));
+                                            options.timeout.for_request(), callback..., detail::ErrorOut(error));
         });
     }
     /// Deletes a key or a range. Returns the number of deleted keys.
     uint64_t remove(const Range &range, Timeout timeout, Error &error) const noexcept
     {
-        const gocore_etcd_range_options options = detail::plain(range);
+        const gocore_etcd_range_options options = detail::to_c(range);
         uint64_t deleted = 0;
         gocore_etcd_kv_delete(client_, range.key.data(), range.key.size(), &options, timeout.for_request(), &deleted,
-                              detail::Slot(error));
+                              detail::ErrorOut(error));
         return deleted;
     }
     /// As remove, without blocking; see get_async. The handler is `handler(uint64_t deleted, Error)`.
     template <typename Handler>
     bool remove_async(const Range &range, Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
-        const gocore_etcd_range_options options = detail::plain(range);
+        const gocore_etcd_range_options options = detail::to_c(range);
         return detail::number_async<uint64_t>(std::forward<Handler>(handler), error, [&](auto... callback) {
             return gocore_etcd_kv_delete_async(client_, range.key.data(), range.key.size(), &options,
-                                               timeout.for_request(), callback..., detail::Slot(error));
+                                               timeout.for_request(), callback..., detail::ErrorOut(error));
         });
     }
     /// Executes a transaction. Conditions that do not hold are not an error: TxnResult::succeeded is then false. But if
@@ -148,10 +148,10 @@ public:
     {
         using Result = detail::Handle<gocore_etcd_txn_result, gocore_etcd_txn_result_free>;
         const Result result = detail::catch_oom(error, [&] {
-            const detail::PlainTxn plain(txn, error);
+            const detail::CTxn c_value(txn, error);
             gocore_etcd_txn_result *given = nullptr;
             if (!error)
-                gocore_etcd_kv_txn(client_, plain.get(), timeout.for_request(), &given, detail::Slot(error));
+                gocore_etcd_kv_txn(client_, c_value.get(), timeout.for_request(), &given, detail::ErrorOut(error));
             return Result(given);
         });
         if (!result)
@@ -164,12 +164,12 @@ public:
     bool commit_async(const Txn &txn, Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
         return detail::catch_oom(error, [&] {
-            const detail::PlainTxn plain(txn, error);
+            const detail::CTxn c_value(txn, error);
             if (error)
                 return false;
             const auto start = [&](auto... callback) {
-                return gocore_etcd_kv_txn_async(client_, plain.get(), timeout.for_request(), callback...,
-                                                detail::Slot(error));
+                return gocore_etcd_kv_txn_async(client_, c_value.get(), timeout.for_request(), callback...,
+                                                detail::ErrorOut(error));
             };
             return detail::copy_async<TxnResult, gocore_etcd_txn_result, gocore_etcd_txn_result_free, detail::copy_of,
                                      true>(std::forward<Handler>(handler), error, start);

@@ -30,7 +30,7 @@ public:
     {
         return detail::catch_oom(error, [&] {
             gocore_etcd_kv_entry *found = nullptr;
-            gocore_etcd_kv_view_get(handle_.get(), key.data(), key.size(), &found, detail::Slot(error));
+            gocore_etcd_kv_view_get(handle_.get(), key.data(), key.size(), &found, detail::ErrorOut(error));
             return detail::take_entry(found);
         });
     }
@@ -48,7 +48,7 @@ public:
     bool wait_synced(size_t min_keys, Timeout timeout, const CancelToken *cancel, Error &error) const noexcept
     {
         return gocore_etcd_kv_view_wait_synced(handle_.get(), min_keys, timeout.for_wait(), detail::handle_of(cancel),
-                                               detail::Slot(error)) == GOCORE_ETCD_STATUS_OK;
+                                               detail::ErrorOut(error)) == GOCORE_ETCD_STATUS_OK;
     }
     /// Runs `handler(int64_t revision, Error problem)` as soon as the range was read, and then whenever the view has
     /// changed. `problem` says why it cannot be read, and otherwise converts to false. Empty on an error.
@@ -59,7 +59,7 @@ public:
                 [&] { detail::UserData<Handler>::of(data)(at, Error(gocore_etcd_error_clone(problem))); });
         };
         return detail::subscribe(std::forward<Handler>(handler), error, [&](auto... args) {
-            gocore_etcd_kv_view_on_change(handle_.get(), callback, args..., detail::Slot(error));
+            gocore_etcd_kv_view_on_change(handle_.get(), callback, args..., detail::ErrorOut(error));
         });
     }
 
@@ -101,10 +101,10 @@ public:
     /// result. A range with settings for reading, such as a limit, is refused. Empty on an error.
     [[nodiscard]] std::optional<KvView> view(const Range &range, Error &error) const noexcept
     {
-        const gocore_etcd_range_options options = detail::plain(range);
+        const gocore_etcd_range_options options = detail::to_c(range);
         gocore_etcd_kv_view *handle = nullptr;
         gocore_etcd_kv_view_new(static_cast<const Kv *>(this)->get(), range.key.data(), range.key.size(), &options,
-                                &handle, detail::Slot(error));
+                                &handle, detail::ErrorOut(error));
         return detail::adopt<KvView>(handle);
     }
 

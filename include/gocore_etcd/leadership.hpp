@@ -38,7 +38,7 @@ public:
     {
         return detail::catch_oom(error, [&] {
             char *text = nullptr;
-            gocore_etcd_leadership_identity(handle_.get(), &text, detail::Slot(error));
+            gocore_etcd_leadership_identity(handle_.get(), &text, detail::ErrorOut(error));
             const detail::Handle<char, gocore_etcd_string_free> held(text);
             return std::string(detail::view(text));
         });
@@ -48,12 +48,12 @@ public:
     {
         const char *text = detail::text(identity, "invalid argument: identity: must not contain NUL", error);
         return text != nullptr && gocore_etcd_leadership_proclaim(handle_.get(), text, timeout.for_request(),
-                                                                  detail::Slot(error)) == GOCORE_ETCD_STATUS_OK;
+                                                                  detail::ErrorOut(error)) == GOCORE_ETCD_STATUS_OK;
     }
     /// Releases the leadership. False on an error.
     bool resign(Timeout timeout, Error &error) const noexcept
     {
-        return gocore_etcd_leadership_resign(handle_.get(), timeout.for_request(), detail::Slot(error)) ==
+        return gocore_etcd_leadership_resign(handle_.get(), timeout.for_request(), detail::ErrorOut(error)) ==
                GOCORE_ETCD_STATUS_OK;
     }
     /// As resign, without blocking. `handler(Error)` runs exactly once with the result, possibly before this returns.
@@ -62,14 +62,14 @@ public:
     {
         return detail::call_async(std::forward<Handler>(handler), error, [&](auto... callback) {
             return gocore_etcd_leadership_resign_async(handle_.get(), timeout.for_request(), callback...,
-                                                       detail::Slot(error));
+                                                       detail::ErrorOut(error));
         });
     }
     /// Writes a key if this leadership is still held when etcd applies the write. Returns the revision.
     int64_t put(std::string_view key, std::string_view value, const PutOptions &options, Error &error) const noexcept
     {
         return detail::put(key, value, options, [&](auto... args) {
-            gocore_etcd_leadership_put(handle_.get(), args..., detail::Slot(error));
+            gocore_etcd_leadership_put(handle_.get(), args..., detail::ErrorOut(error));
         });
     }
     /// Returns the current leader of this election, which may be this or another candidate. It also works after the
@@ -77,14 +77,14 @@ public:
     std::optional<Leader> leader(Timeout timeout, Error &error) const noexcept
     {
         gocore_etcd_leader *leader = nullptr;
-        gocore_etcd_leadership_leader(handle_.get(), timeout.for_request(), &leader, detail::Slot(error));
+        gocore_etcd_leadership_leader(handle_.get(), timeout.for_request(), &leader, detail::ErrorOut(error));
         return detail::adopt<Leader>(leader);
     }
     /// Observes this election as Client::observe does, also after the leadership has ended. Empty on an error.
     template <typename Handler> Subscription observe(Handler &&handler, Error &error) const noexcept
     {
         return detail::observe_leaders(std::forward<Handler>(handler), error, [&](auto... args) {
-            gocore_etcd_leadership_observe(handle_.get(), args..., detail::Slot(error));
+            gocore_etcd_leadership_observe(handle_.get(), args..., detail::ErrorOut(error));
         });
     }
 

@@ -27,7 +27,7 @@ public:
     /// Revokes the lease, which deletes its keys. False on an error.
     bool release(Timeout timeout, Error &error) const noexcept
     {
-        return gocore_etcd_lease_release(handle_.get(), timeout.for_request(), detail::Slot(error)) ==
+        return gocore_etcd_lease_release(handle_.get(), timeout.for_request(), detail::ErrorOut(error)) ==
                GOCORE_ETCD_STATUS_OK;
     }
     /// As release, without blocking. `handler(Error)` runs exactly once with the result, possibly before this returns.
@@ -36,7 +36,7 @@ public:
     {
         return detail::call_async(std::forward<Handler>(handler), error, [&](auto... callback) {
             return gocore_etcd_lease_release_async(handle_.get(), timeout.for_request(), callback...,
-                                                   detail::Slot(error));
+                                                   detail::ErrorOut(error));
         });
     }
 
@@ -64,7 +64,7 @@ public:
     [[nodiscard]] std::optional<Lease> lease(Milliseconds ttl, Timeout timeout, Error &error) const noexcept
     {
         gocore_etcd_lease *lease = nullptr;
-        gocore_etcd_lease_grant(client(), ttl.count(), timeout.for_request(), &lease, detail::Slot(error));
+        gocore_etcd_lease_grant(client(), ttl.count(), timeout.for_request(), &lease, detail::ErrorOut(error));
         return detail::adopt<Lease>(lease);
     }
     /// As lease, without blocking. `handler(std::optional<Lease>, Error)` runs exactly once with the result, possibly
@@ -75,7 +75,7 @@ public:
         return detail::call_async<Lease, gocore_etcd_lease>(
             std::forward<Handler>(handler), error, [&](auto... callback) {
                 return gocore_etcd_lease_grant_async(client(), ttl.count(), timeout.for_request(), callback...,
-                                                     detail::Slot(error));
+                                                     detail::ErrorOut(error));
             });
     }
 

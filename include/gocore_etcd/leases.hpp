@@ -71,7 +71,7 @@ public:
     int64_t grant(Milliseconds ttl, Timeout timeout, Error &error) const noexcept
     {
         int64_t id = 0;
-        gocore_etcd_leases_grant(client_, ttl.count(), timeout.for_request(), &id, detail::Slot(error));
+        gocore_etcd_leases_grant(client_, ttl.count(), timeout.for_request(), &id, detail::ErrorOut(error));
         return id;
     }
     template <typename Handler>
@@ -79,7 +79,7 @@ public:
     {
         return detail::number_async<int64_t>(std::forward<Handler>(handler), error, [&](auto... callback) {
             return gocore_etcd_leases_grant_async(client_, ttl.count(), timeout.for_request(), callback...,
-                                                  detail::Slot(error));
+                                                  detail::ErrorOut(error));
         });
     }
     /// Renews a lease, so that its whole TTL begins again, and returns that TTL. The error is NOT_FOUND if the lease
@@ -87,7 +87,7 @@ public:
     Milliseconds renew(int64_t id, Timeout timeout, Error &error) const noexcept
     {
         int64_t ttl = 0;
-        gocore_etcd_leases_renew(client_, id, timeout.for_request(), &ttl, detail::Slot(error));
+        gocore_etcd_leases_renew(client_, id, timeout.for_request(), &ttl, detail::ErrorOut(error));
         return Milliseconds(ttl);
     }
     template <typename Handler>
@@ -99,7 +99,7 @@ public:
             detail::run_handler([&] { Data::of(data)(Milliseconds(ttl), Error(err)); });
         };
         return detail::start_async(std::forward<Handler>(handler), error, callback, [&](auto... args) {
-            return gocore_etcd_leases_renew_async(client_, id, timeout.for_request(), args..., detail::Slot(error));
+            return gocore_etcd_leases_renew_async(client_, id, timeout.for_request(), args..., detail::ErrorOut(error));
         });
     }
     /// How long a lease still lives, and its keys if `keys` is set. Empty if the lease does not exist (any more), and
@@ -109,7 +109,8 @@ public:
         const gocore_etcd_time_to_live_options options = detail::time_to_live_options(keys);
         return detail::catch_oom(error, [&] {
             gocore_etcd_lease_info *found = nullptr;
-            gocore_etcd_leases_time_to_live(client_, id, &options, timeout.for_request(), &found, detail::Slot(error));
+            gocore_etcd_leases_time_to_live(client_, id, &options, timeout.for_request(), &found,
+                                            detail::ErrorOut(error));
             const detail::Handle<gocore_etcd_lease_info, gocore_etcd_lease_info_free> info(found);
             return detail::copy_lease(info.get());
         });
@@ -120,7 +121,7 @@ public:
         const gocore_etcd_time_to_live_options options = detail::time_to_live_options(keys);
         const auto start = [&](auto... callback) {
             return gocore_etcd_leases_time_to_live_async(client_, id, &options, timeout.for_request(), callback...,
-                                                         detail::Slot(error));
+                                                         detail::ErrorOut(error));
         };
         return detail::copy_async<std::optional<LeaseInfo>, gocore_etcd_lease_info, gocore_etcd_lease_info_free,
                                  detail::copy_lease>(std::forward<Handler>(handler), error, start);
@@ -129,7 +130,7 @@ public:
     /// more).
     bool revoke(int64_t id, Timeout timeout, Error &error) const noexcept
     {
-        return gocore_etcd_leases_revoke(client_, id, timeout.for_request(), detail::Slot(error)) ==
+        return gocore_etcd_leases_revoke(client_, id, timeout.for_request(), detail::ErrorOut(error)) ==
                GOCORE_ETCD_STATUS_OK;
     }
     /// The handler is `handler(Error)`.
@@ -137,7 +138,8 @@ public:
     bool revoke_async(int64_t id, Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
         return detail::call_async(std::forward<Handler>(handler), error, [&](auto... callback) {
-            return gocore_etcd_leases_revoke_async(client_, id, timeout.for_request(), callback..., detail::Slot(error));
+            return gocore_etcd_leases_revoke_async(client_, id, timeout.for_request(), callback...,
+                                                   detail::ErrorOut(error));
         });
     }
     /// The ids of all leases of all clients, in ascending order. A lease that was just granted at another member may be
@@ -146,7 +148,7 @@ public:
     {
         return detail::catch_oom(error, [&] {
             gocore_etcd_lease_listing *result = nullptr;
-            gocore_etcd_leases_list(client_, timeout.for_request(), &result, detail::Slot(error));
+            gocore_etcd_leases_list(client_, timeout.for_request(), &result, detail::ErrorOut(error));
             const detail::Handle<gocore_etcd_lease_listing, gocore_etcd_lease_listing_free> owned(result);
             return detail::copy_ids(owned.get());
         });
@@ -155,7 +157,7 @@ public:
     bool list_async(Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
         const auto start = [&](auto... callback) {
-            return gocore_etcd_leases_list_async(client_, timeout.for_request(), callback..., detail::Slot(error));
+            return gocore_etcd_leases_list_async(client_, timeout.for_request(), callback..., detail::ErrorOut(error));
         };
         return detail::copy_async<std::vector<int64_t>, gocore_etcd_lease_listing, gocore_etcd_lease_listing_free,
                                  detail::copy_ids>(std::forward<Handler>(handler), error, start);

@@ -52,7 +52,7 @@ public:
     /// Releases the lock. False on an error.
     bool unlock(Timeout timeout, Error &error) const noexcept
     {
-        return gocore_etcd_lock_unlock(handle_.get(), timeout.for_request(), detail::Slot(error)) ==
+        return gocore_etcd_lock_unlock(handle_.get(), timeout.for_request(), detail::ErrorOut(error)) ==
                GOCORE_ETCD_STATUS_OK;
     }
     /// As unlock, without blocking. `handler(Error)` runs exactly once with the result, possibly before this returns.
@@ -61,14 +61,14 @@ public:
     {
         return detail::call_async(std::forward<Handler>(handler), error, [&](auto... callback) {
             return gocore_etcd_lock_unlock_async(handle_.get(), timeout.for_request(), callback...,
-                                                 detail::Slot(error));
+                                                 detail::ErrorOut(error));
         });
     }
     /// Writes a key if the lock is still held when etcd applies the write. Returns the revision.
     int64_t put(std::string_view key, std::string_view value, const PutOptions &options, Error &error) const noexcept
     {
         return detail::put(key, value, options,
-                           [&](auto... args) { gocore_etcd_lock_put(handle_.get(), args..., detail::Slot(error)); });
+                           [&](auto... args) { gocore_etcd_lock_put(handle_.get(), args..., detail::ErrorOut(error)); });
     }
 
     // The same calls with default arguments.
@@ -96,20 +96,20 @@ public:
 
 namespace detail {
 
-GOCORE_ETCD_CHANGED inline gocore_etcd_lock_options plain(const LockOptions &options) noexcept
+GOCORE_ETCD_CHANGED inline gocore_etcd_lock_options to_c(const LockOptions &options) noexcept
 {
-    gocore_etcd_lock_options plain = GOCORE_ETCD_LOCK_OPTIONS_INIT;
-    plain.ttl_ms = options.ttl.count();
-    plain.once = options.timeout.is_single_try() ? 1 : 0;
-    return plain;
+    gocore_etcd_lock_options c_value = GOCORE_ETCD_LOCK_OPTIONS_INIT;
+    c_value.ttl_ms = options.ttl.count();
+    c_value.once = options.timeout.is_single_try() ? 1 : 0;
+    return c_value;
 }
 
-inline gocore_etcd_lock_options plain(const SharedLockOptions &options) noexcept
+inline gocore_etcd_lock_options to_c(const SharedLockOptions &options) noexcept
 {
-    gocore_etcd_lock_options plain = detail::plain(static_cast<const LockOptions &>(options));
-    plain.shared = options.shared ? 1 : 0;
-    plain.limit = options.limit;
-    return plain;
+    gocore_etcd_lock_options c_value = detail::to_c(static_cast<const LockOptions &>(options));
+    c_value.shared = options.shared ? 1 : 0;
+    c_value.limit = options.limit;
+    return c_value;
 }
 
 /// The name of a lock as a string for C.
@@ -128,13 +128,13 @@ public:
     [[nodiscard]] std::optional<Lock> lock(const std::string &key, const Options &options,
                                            Error &error) const noexcept
     {
-        const gocore_etcd_lock_options given = detail::plain(options);
+        const gocore_etcd_lock_options given = detail::to_c(options);
         const char *name = detail::lock_name(key, error);
         if (name == nullptr)
             return {};
         gocore_etcd_lock *lock = nullptr;
         gocore_etcd_lock_acquire(client(), name, &given, detail::wait_ms(given, options.timeout),
-                                 detail::handle_of(options.cancel), &lock, detail::Slot(error));
+                                 detail::handle_of(options.cancel), &lock, detail::ErrorOut(error));
         return detail::adopt<Lock>(lock);
     }
     /// Acquires a lock if that needs no waiting. Empty otherwise, and on an error.
@@ -142,12 +142,13 @@ public:
     [[nodiscard]] std::optional<Lock> try_lock(const std::string &key, const Options &options,
                                                Error &error) const noexcept
     {
-        const gocore_etcd_lock_options given = detail::plain(options);
+        const gocore_etcd_lock_options given = detail::to_c(options);
         const char *name = detail::lock_name(key, error);
         if (name == nullptr)
             return {};
         gocore_etcd_lock *lock = nullptr;
-        gocore_etcd_lock_try_acquire(client(), name, &given, options.timeout.for_request(), &lock, detail::Slot(error));
+        gocore_etcd_lock_try_acquire(client(), name, &given, options.timeout.for_request(), &lock,
+                                     detail::ErrorOut(error));
         return detail::adopt<Lock>(lock);
     }
     /// As lock, without blocking. `handler(std::optional<Lock>, Error)` runs exactly once with the result, possibly
@@ -155,13 +156,13 @@ public:
     template <typename Handler, typename Options = LockOptions>
     bool lock_async(const std::string &key, const Options &options, Handler &&handler, Error &error) const noexcept
     {
-        const gocore_etcd_lock_options given = detail::plain(options);
+        const gocore_etcd_lock_options given = detail::to_c(options);
         const char *name = detail::lock_name(key, error);
         if (name == nullptr)
             return false;
         return detail::call_async<Lock, gocore_etcd_lock>(std::forward<Handler>(handler), error, [&](auto... callback) {
             return gocore_etcd_lock_acquire_async(client(), name, &given, detail::wait_ms(given, options.timeout),
-                                                  detail::handle_of(options.cancel), callback..., detail::Slot(error));
+                                                  detail::handle_of(options.cancel), callback..., detail::ErrorOut(error));
         });
     }
 

@@ -36,7 +36,7 @@ template <typename Handler> Subscription subscribe_log(LogLevel level, Handler &
         detail::run_handler([&] { Data::of(data)(converted); }, detail::ErrorSink::standard_error);
     };
     return detail::subscribe(std::forward<Handler>(handler), error, [&](auto... args) {
-        gocore_etcd_log_subscribe(static_cast<int32_t>(level), callback, args..., detail::Slot(error));
+        gocore_etcd_log_subscribe(static_cast<int32_t>(level), callback, args..., detail::ErrorOut(error));
     });
 }
 

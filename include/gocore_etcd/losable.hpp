@@ -10,23 +10,23 @@
 GOCORE_ETCD_BEGIN
 
 /// The base of Lock, Leadership and Lease. Its parameters are their handle and their functions in the C interface.
-template <typename Plain, auto Reason, auto WaitLost, auto OnLost, void (*Free)(Plain *)> class Losable {
+template <typename CType, auto Reason, auto WaitLost, auto OnLost, void (*Free)(CType *)> class Losable {
 public:
     /// The handle, for functions of the C interface.
-    const Plain *get() const noexcept { return handle_.get(); }
+    const CType *get() const noexcept { return handle_.get(); }
     /// Why it was lost. `none` while it is held, and after it was released.
     LossReason loss_reason() const noexcept { return static_cast<LossReason>(Reason(handle_.get())); }
     /// Waits until it is no longer held. False if it still is after `timeout` (zero: no timeout), and on an error.
     bool wait_lost(Timeout timeout, const CancelToken *cancel, Error &error) const noexcept
     {
-        return WaitLost(handle_.get(), timeout.for_wait(), detail::handle_of(cancel), detail::Slot(error)) ==
+        return WaitLost(handle_.get(), timeout.for_wait(), detail::handle_of(cancel), detail::ErrorOut(error)) ==
                GOCORE_ETCD_STATUS_OK;
     }
     /// Runs `handler()` once when it is lost, but not when it is released. Empty on an error.
     template <typename Handler> Subscription on_lost(Handler &&handler, Error &error) const noexcept
     {
         return detail::subscribe(std::forward<Handler>(handler), error, [&](auto... args) {
-            OnLost(handle_.get(), detail::UserData<Handler>::call, args..., detail::Slot(error));
+            OnLost(handle_.get(), detail::UserData<Handler>::call, args..., detail::ErrorOut(error));
         });
     }
 
@@ -46,9 +46,9 @@ public:
 #endif
 
 protected:
-    explicit Losable(Plain *handle = nullptr) noexcept : handle_(handle) {}
+    explicit Losable(CType *handle = nullptr) noexcept : handle_(handle) {}
 
-    detail::Handle<Plain, Free> handle_;
+    detail::Handle<CType, Free> handle_;
 };
 
 GOCORE_ETCD_END

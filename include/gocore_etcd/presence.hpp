@@ -18,7 +18,8 @@ public:
     int64_t put_if_absent(std::string_view key, std::string_view value, const PutOptions &options,
                           Error &error) const noexcept
     {
-        const auto write = [&](auto... args) { gocore_etcd_kv_put_if_absent(client(), args..., detail::Slot(error)); };
+        const auto write =
+            [&](auto... args) { gocore_etcd_kv_put_if_absent(client(), args..., detail::ErrorOut(error)); };
         return detail::put(key, value, options, write);
     }
     /// As put_if_absent, without blocking. `handler(int64_t revision, Error)` runs exactly once with the result,
@@ -27,11 +28,11 @@ public:
     bool put_if_absent_async(std::string_view key, std::string_view value, const PutOptions &options, Handler &&handler,
                              Error &error) const noexcept
     {
-        const gocore_etcd_put_options given = detail::plain(options);
+        const gocore_etcd_put_options given = detail::to_c(options);
         return detail::number_async<int64_t>(std::forward<Handler>(handler), error, [&](auto... callback) {
             return gocore_etcd_kv_put_if_absent_async(client(), key.data(), key.size(), value.data(), value.size(),
                                                       &given, options.timeout.for_request(), callback...,
-                                                      detail::Slot(error));
+                                                      detail::ErrorOut(error));
         });
     }
     /// Returns a key as soon as it exists. It keeps waiting while etcd is unavailable. `timeout`: by default there is
@@ -42,7 +43,7 @@ public:
         return detail::catch_oom(error, [&] {
             gocore_etcd_kv_entry *found = nullptr;
             gocore_etcd_kv_wait_for(client(), key.data(), key.size(), timeout.for_wait(), detail::handle_of(cancel),
-                                    &found, detail::Slot(error));
+                                    &found, detail::ErrorOut(error));
             return detail::take_entry(found);
         });
     }
@@ -53,7 +54,7 @@ public:
     {
         const auto start = [&](auto... callback) {
             return gocore_etcd_kv_wait_for_async(client(), key.data(), key.size(), timeout.for_wait(),
-                                                 detail::handle_of(cancel), callback..., detail::Slot(error));
+                                                 detail::handle_of(cancel), callback..., detail::ErrorOut(error));
         };
         return detail::copy_async<std::optional<Entry>, gocore_etcd_kv_entry, gocore_etcd_kv_entry_free,
                                   detail::copy_of>(

@@ -42,7 +42,7 @@ public:
     {
         gocore_etcd_kv_entry *prev = nullptr;
         const int64_t revision = detail::put(key, value, options, [&](auto... args) {
-            gocore_etcd_kv_put_with_prev(client(), args..., &prev, detail::Slot(error));
+            gocore_etcd_kv_put_with_prev(client(), args..., &prev, detail::ErrorOut(error));
         });
         return detail::put_result(revision, prev, error);
     }
@@ -53,7 +53,7 @@ public:
                              Error &error) const noexcept
     {
         using Data = detail::UserData<Handler>;
-        const gocore_etcd_put_options given = detail::plain(options);
+        const gocore_etcd_put_options given = detail::to_c(options);
         const gocore_etcd_kv_put_with_prev_callback callback =
             [](void *data, gocore_etcd_status, int64_t revision, gocore_etcd_kv_entry *prev, gocore_etcd_error *err) {
                 Error problem(err);
@@ -63,17 +63,17 @@ public:
         return detail::start_async(std::forward<Handler>(handler), error, callback, [&](auto... args) {
             return gocore_etcd_kv_put_with_prev_async(client(), key.data(), key.size(), value.data(), value.size(),
                                                       &given, options.timeout.for_request(), args...,
-                                                      detail::Slot(error));
+                                                      detail::ErrorOut(error));
         });
     }
     /// Deletes a key or a range, and returns the deleted keys with their last values. The revision of the result is
     /// that of the deletion.
     Listing remove_with_prev(const Range &range, Timeout timeout, Error &error) const noexcept
     {
-        const gocore_etcd_range_options options = detail::plain(range);
+        const gocore_etcd_range_options options = detail::to_c(range);
         gocore_etcd_kv_listing *deleted = nullptr;
         gocore_etcd_kv_delete_with_prev(client(), range.key.data(), range.key.size(), &options, timeout.for_request(),
-                                        &deleted, detail::Slot(error));
+                                        &deleted, detail::ErrorOut(error));
         const detail::Handle<gocore_etcd_kv_listing, gocore_etcd_kv_listing_free> listing(deleted);
         // The keys were deleted, even if there is no memory for the copy.
         return error ? Listing() : detail::catch_oom(error, [&] { return Listing(listing.get()); }, true);
@@ -82,10 +82,10 @@ public:
     template <typename Handler>
     bool remove_with_prev_async(const Range &range, Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
-        const gocore_etcd_range_options options = detail::plain(range);
+        const gocore_etcd_range_options options = detail::to_c(range);
         const auto start = [&](auto... callback) {
             return gocore_etcd_kv_delete_with_prev_async(client(), range.key.data(), range.key.size(), &options,
-                                                         timeout.for_request(), callback..., detail::Slot(error));
+                                                         timeout.for_request(), callback..., detail::ErrorOut(error));
         };
         return detail::copy_async<Listing, gocore_etcd_kv_listing, gocore_etcd_kv_listing_free, copy_of, true>(
             std::forward<Handler>(handler), error, start);

@@ -34,7 +34,7 @@ public:
     bool update(std::string_view value, Timeout timeout, Error &error) const noexcept
     {
         return gocore_etcd_publication_update(handle_.get(), value.data(), value.size(), timeout.for_request(),
-                                              detail::Slot(error)) == GOCORE_ETCD_STATUS_OK;
+                                              detail::ErrorOut(error)) == GOCORE_ETCD_STATUS_OK;
     }
     /// As update, without blocking. `handler(Error)` runs exactly once with the result, possibly before this returns.
     /// False on an error; then the handler never runs.
@@ -42,15 +42,16 @@ public:
     bool update_async(std::string_view value, Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
         return detail::call_async(std::forward<Handler>(handler), error, [&](auto... callback) {
-            return gocore_etcd_publication_update_async(handle_.get(), value.data(), value.size(), timeout.for_request(),
-                                                        callback..., detail::Slot(error));
+            return gocore_etcd_publication_update_async(handle_.get(), value.data(), value.size(),
+                                                        timeout.for_request(),
+                                                        callback..., detail::ErrorOut(error));
         });
     }
     /// Deletes the key until resume, and keeps its lease. False on an error.
     bool pause(Timeout timeout, Error &error) const noexcept
     {
         return gocore_etcd_publication_pause(handle_.get(), timeout.for_request(),
-                                             detail::Slot(error)) == GOCORE_ETCD_STATUS_OK;
+                                             detail::ErrorOut(error)) == GOCORE_ETCD_STATUS_OK;
     }
     /// As pause, without blocking. See update_async.
     template <typename Handler>
@@ -58,14 +59,14 @@ public:
     {
         return detail::call_async(std::forward<Handler>(handler), error, [&](auto... callback) {
             return gocore_etcd_publication_pause_async(handle_.get(), timeout.for_request(),
-                                                       callback..., detail::Slot(error));
+                                                       callback..., detail::ErrorOut(error));
         });
     }
     /// Ends the effect of pause. False on an error: CONFLICT if another process has written the key meanwhile.
     bool resume(Timeout timeout, Error &error) const noexcept
     {
         return gocore_etcd_publication_resume(handle_.get(), timeout.for_request(),
-                                              detail::Slot(error)) == GOCORE_ETCD_STATUS_OK;
+                                              detail::ErrorOut(error)) == GOCORE_ETCD_STATUS_OK;
     }
     /// As resume, without blocking. See update_async.
     template <typename Handler>
@@ -73,14 +74,14 @@ public:
     {
         return detail::call_async(std::forward<Handler>(handler), error, [&](auto... callback) {
             return gocore_etcd_publication_resume_async(handle_.get(), timeout.for_request(),
-                                                        callback..., detail::Slot(error));
+                                                        callback..., detail::ErrorOut(error));
         });
     }
     /// Removes the key. False on an error. A later call returns the result of the first.
     bool unpublish(Timeout timeout, Error &error) const noexcept
     {
         return gocore_etcd_publication_unpublish(handle_.get(), timeout.for_request(),
-                                                 detail::Slot(error)) == GOCORE_ETCD_STATUS_OK;
+                                                 detail::ErrorOut(error)) == GOCORE_ETCD_STATUS_OK;
     }
     /// As unpublish, without blocking. See update_async.
     template <typename Handler>
@@ -88,7 +89,7 @@ public:
     {
         return detail::call_async(std::forward<Handler>(handler), error, [&](auto... callback) {
             return gocore_etcd_publication_unpublish_async(handle_.get(), timeout.for_request(),
-                                                           callback..., detail::Slot(error));
+                                                           callback..., detail::ErrorOut(error));
         });
     }
     /// Runs `handler(RegistrationState)` with the current state, and then at every change, until the key is
@@ -97,7 +98,7 @@ public:
     {
         return detail::subscribe(std::forward<Handler>(handler), error, [&](auto... args) {
             gocore_etcd_publication_on_state(handle_.get(), detail::report_state<Handler>, args...,
-                                             detail::Slot(error));
+                                             detail::ErrorOut(error));
         });
     }
 

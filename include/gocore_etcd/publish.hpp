@@ -20,13 +20,13 @@ struct PublishOptions {
 
 namespace detail {
 
-inline gocore_etcd_publish_options plain(const PublishOptions &options) noexcept
+inline gocore_etcd_publish_options to_c(const PublishOptions &options) noexcept
 {
-    gocore_etcd_publish_options plain = GOCORE_ETCD_PUBLISH_OPTIONS_INIT;
-    plain.ttl_ms = options.ttl.count();
-    plain.exclusive = options.exclusive ? 1 : 0;
-    plain.background = options.background ? 1 : 0;
-    return plain;
+    gocore_etcd_publish_options c_value = GOCORE_ETCD_PUBLISH_OPTIONS_INIT;
+    c_value.ttl_ms = options.ttl.count();
+    c_value.exclusive = options.exclusive ? 1 : 0;
+    c_value.background = options.background ? 1 : 0;
+    return c_value;
 }
 
 } // namespace detail
@@ -39,10 +39,10 @@ public:
     [[nodiscard]] std::optional<Publication> publish(std::string_view key, std::string_view value,
                                                      const PublishOptions &options, Error &error) const noexcept
     {
-        const gocore_etcd_publish_options given = detail::plain(options);
+        const gocore_etcd_publish_options given = detail::to_c(options);
         gocore_etcd_publication *publication = nullptr;
         gocore_etcd_kv_publish(static_cast<const Kv *>(this)->get(), key.data(), key.size(), value.data(), value.size(),
-                               &given, options.timeout.for_request(), &publication, detail::Slot(error));
+                               &given, options.timeout.for_request(), &publication, detail::ErrorOut(error));
         return detail::adopt<Publication>(publication);
     }
     /// As publish, without blocking. `handler(std::optional<Publication>, Error)` runs exactly once with the result,
@@ -51,11 +51,11 @@ public:
     bool publish_async(std::string_view key, std::string_view value, const PublishOptions &options, Handler &&handler,
                        Error &error) const noexcept
     {
-        const gocore_etcd_publish_options given = detail::plain(options);
+        const gocore_etcd_publish_options given = detail::to_c(options);
         const auto start = [&](auto... callback) {
             return gocore_etcd_kv_publish_async(static_cast<const Kv *>(this)->get(), key.data(), key.size(),
                                                 value.data(), value.size(), &given, options.timeout.for_request(),
-                                                callback..., detail::Slot(error));
+                                                callback..., detail::ErrorOut(error));
         };
         return detail::call_async<Publication, gocore_etcd_publication>(std::forward<Handler>(handler), error, start);
     }

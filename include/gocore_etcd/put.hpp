@@ -16,11 +16,11 @@ struct PutOptions {
 
 namespace detail {
 
-inline gocore_etcd_put_options plain(const PutOptions &options) noexcept
+inline gocore_etcd_put_options to_c(const PutOptions &options) noexcept
 {
-    gocore_etcd_put_options plain = GOCORE_ETCD_PUT_OPTIONS_INIT;
-    plain.lease = options.lease;
-    return plain;
+    gocore_etcd_put_options c_value = GOCORE_ETCD_PUT_OPTIONS_INIT;
+    c_value.lease = options.lease;
+    return c_value;
 }
 
 /// Writes a key. `write(key, key_len, value, value_len, options, timeout_ms, revision)` calls the C function. Returns
@@ -28,7 +28,7 @@ inline gocore_etcd_put_options plain(const PutOptions &options) noexcept
 template <typename Write>
 int64_t put(std::string_view key, std::string_view value, const PutOptions &options, Write &&write) noexcept
 {
-    const gocore_etcd_put_options given = plain(options);
+    const gocore_etcd_put_options given = to_c(options);
     int64_t revision = 0;
     write(key.data(), key.size(), value.data(), value.size(), &given, options.timeout.for_request(), &revision);
     return revision;

@@ -34,7 +34,7 @@ namespace detail {
 // below zero, which no revision has.
 inline constexpr int64_t serializable_marker = std::numeric_limits<int64_t>::min();
 constexpr bool is_serializable(int64_t revision) noexcept { return revision < serializable_marker / 2; }
-constexpr int64_t plain_revision(int64_t revision) noexcept
+constexpr int64_t c_revision(int64_t revision) noexcept
 {
     return is_serializable(revision) ? revision - serializable_marker : revision;
 }
@@ -90,7 +90,7 @@ struct Range {
     /// while the cluster has no quorum, and the response may be older than the last write.
     Range &serializable() noexcept
     {
-        revision = detail::serializable_marker + detail::plain_revision(revision);
+        revision = detail::serializable_marker + detail::c_revision(revision);
         return *this;
     }
     /// The range of the next page, after `page` was read with this range and a limit. Empty after the last page, and on
@@ -123,7 +123,7 @@ struct Range {
                 next.prefix_len = -2 - len;
                 next.key = last + '\0';
             }
-            if (detail::plain_revision(revision) == 0)
+            if (detail::c_revision(revision) == 0)
                 next.revision += page.revision;
             return next;
         });
@@ -147,21 +147,21 @@ struct Range {
 namespace detail {
 
 /// The range without its key, as a C struct. It borrows the strings.
-GOCORE_ETCD_CHANGED inline gocore_etcd_range_options plain(const Range &range) noexcept
+GOCORE_ETCD_CHANGED inline gocore_etcd_range_options to_c(const Range &range) noexcept
 {
-    gocore_etcd_range_options plain = GOCORE_ETCD_RANGE_OPTIONS_INIT;
-    plain.scope = static_cast<int32_t>(range.scope);
-    plain.content = static_cast<int32_t>(range.content);
-    plain.end = range.end.data();
-    plain.end_len = range.end.size();
-    plain.order = static_cast<int32_t>(range.order);
-    plain.limit = range.limit;
-    plain.revision = plain_revision(range.revision);
-    plain.serializable = is_serializable(range.revision) ? 1 : 0;
+    gocore_etcd_range_options c_value = GOCORE_ETCD_RANGE_OPTIONS_INIT;
+    c_value.scope = static_cast<int32_t>(range.scope);
+    c_value.content = static_cast<int32_t>(range.content);
+    c_value.end = range.end.data();
+    c_value.end_len = range.end.size();
+    c_value.order = static_cast<int32_t>(range.order);
+    c_value.limit = range.limit;
+    c_value.revision = c_revision(range.revision);
+    c_value.serializable = is_serializable(range.revision) ? 1 : 0;
     if (range.is_continued())
-        plain.prefix_len = length_of(range.prefix_len) == 0 ? -1 : length_of(range.prefix_len);
-    plain.max_create_revision = range.max_create_revision;
-    return plain;
+        c_value.prefix_len = length_of(range.prefix_len) == 0 ? -1 : length_of(range.prefix_len);
+    c_value.max_create_revision = range.max_create_revision;
+    return c_value;
 }
 
 } // namespace detail

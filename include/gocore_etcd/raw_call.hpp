@@ -36,7 +36,7 @@ public:
         return detail::catch_oom(error, [&] {
             gocore_etcd_raw_response *result = nullptr;
             gocore_etcd_client_raw_call(client(), method.c_str(), request.data(), request.size(),
-                                        timeout.for_request(), &result, detail::Slot(error));
+                                        timeout.for_request(), &result, detail::ErrorOut(error));
             const detail::Handle<gocore_etcd_raw_response, gocore_etcd_raw_response_free> owned(result);
             return detail::copy_response(owned.get());
         }, true);
@@ -49,7 +49,7 @@ public:
             return {};
         const auto start = [&](auto... callback) {
             return gocore_etcd_client_raw_call_async(client(), method.c_str(), request.data(), request.size(),
-                                                     timeout.for_request(), callback..., detail::Slot(error));
+                                                     timeout.for_request(), callback..., detail::ErrorOut(error));
         };
         return detail::copy_async<std::string, gocore_etcd_raw_response, gocore_etcd_raw_response_free,
                                  detail::copy_response, true>(std::forward<Handler>(handler), error, start);

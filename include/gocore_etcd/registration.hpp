@@ -33,9 +33,9 @@ struct DescriptorUpdate {
 namespace detail {
 
 /// A DescriptorUpdate as a C struct. It borrows the strings, and sets `error` if one of them contains NUL.
-class PlainUpdate {
+class CUpdate {
 public:
-    PlainUpdate(const DescriptorUpdate &update, Error &error)
+    CUpdate(const DescriptorUpdate &update, Error &error)
     {
         if (update.address)
             plain_.address = text(*update.address, "invalid argument: address: must not contain NUL", error);
@@ -45,12 +45,12 @@ public:
             plain_.metadata_len = metadata_->size();
         }
     }
-    PlainUpdate(const PlainUpdate &) = delete;
-    PlainUpdate &operator=(const PlainUpdate &) = delete;
+    CUpdate(const CUpdate &) = delete;
+    CUpdate &operator=(const CUpdate &) = delete;
     const gocore_etcd_descriptor_update *get() const noexcept { return &plain_; }
 
 private:
-    std::optional<PlainMetadata> metadata_;
+    std::optional<CMetadata> metadata_;
     gocore_etcd_descriptor_update plain_ = GOCORE_ETCD_DESCRIPTOR_UPDATE_INIT;
 };
 
@@ -101,9 +101,9 @@ public:
     bool update(const DescriptorUpdate &change, Timeout timeout, Error &error) const noexcept
     {
         return detail::catch_oom(error, [&] {
-            const detail::PlainUpdate plain(change, error);
-            return !error && gocore_etcd_registration_update(handle_.get(), plain.get(), timeout.for_request(),
-                                                             detail::Slot(error)) == GOCORE_ETCD_STATUS_OK;
+            const detail::CUpdate c_value(change, error);
+            return !error && gocore_etcd_registration_update(handle_.get(), c_value.get(), timeout.for_request(),
+                                                             detail::ErrorOut(error)) == GOCORE_ETCD_STATUS_OK;
         });
     }
     /// As update, without blocking. `handler(Error)` runs exactly once with the result, possibly before this returns.
@@ -112,10 +112,10 @@ public:
     bool update_async(const DescriptorUpdate &change, Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
         return detail::catch_oom(error, [&] {
-            const detail::PlainUpdate plain(change, error);
+            const detail::CUpdate c_value(change, error);
             const auto start = [&](auto... callback) {
-                return gocore_etcd_registration_update_async(handle_.get(), plain.get(), timeout.for_request(),
-                                                             callback..., detail::Slot(error));
+                return gocore_etcd_registration_update_async(handle_.get(), c_value.get(), timeout.for_request(),
+                                                             callback..., detail::ErrorOut(error));
             };
             return !error && detail::call_async(std::forward<Handler>(handler), error, start);
         });
@@ -125,7 +125,7 @@ public:
     /// etcd answers.
     bool pause(Timeout timeout, Error &error) const noexcept
     {
-        return gocore_etcd_registration_pause(handle_.get(), timeout.for_request(), detail::Slot(error)) ==
+        return gocore_etcd_registration_pause(handle_.get(), timeout.for_request(), detail::ErrorOut(error)) ==
                GOCORE_ETCD_STATUS_OK;
     }
     /// As pause, without blocking; see update_async.
@@ -133,13 +133,13 @@ public:
     {
         return detail::call_async(std::forward<Handler>(handler), error, [&](auto... callback) {
             return gocore_etcd_registration_pause_async(handle_.get(), timeout.for_request(), callback...,
-                                                        detail::Slot(error));
+                                                        detail::ErrorOut(error));
         });
     }
     /// Ends the effect of pause. False on an error: CONFLICT if another process has registered the id meanwhile.
     bool resume(Timeout timeout, Error &error) const noexcept
     {
-        return gocore_etcd_registration_resume(handle_.get(), timeout.for_request(), detail::Slot(error)) ==
+        return gocore_etcd_registration_resume(handle_.get(), timeout.for_request(), detail::ErrorOut(error)) ==
                GOCORE_ETCD_STATUS_OK;
     }
     /// As resume, without blocking; see update_async.
@@ -147,13 +147,13 @@ public:
     {
         return detail::call_async(std::forward<Handler>(handler), error, [&](auto... callback) {
             return gocore_etcd_registration_resume_async(handle_.get(), timeout.for_request(), callback...,
-                                                         detail::Slot(error));
+                                                         detail::ErrorOut(error));
         });
     }
     /// Removes the instance from etcd. False on an error. A later call returns the result of the first.
     bool deregister(Timeout timeout, Error &error) const noexcept
     {
-        return gocore_etcd_registration_deregister(handle_.get(), timeout.for_request(), detail::Slot(error)) ==
+        return gocore_etcd_registration_deregister(handle_.get(), timeout.for_request(), detail::ErrorOut(error)) ==
                GOCORE_ETCD_STATUS_OK;
     }
     /// As deregister, without blocking; see update_async.
@@ -161,7 +161,7 @@ public:
     {
         return detail::call_async(std::forward<Handler>(handler), error, [&](auto... callback) {
             return gocore_etcd_registration_deregister_async(handle_.get(), timeout.for_request(), callback...,
-                                                             detail::Slot(error));
+                                                             detail::ErrorOut(error));
         });
     }
     /// Runs `handler(RegistrationState)` with the current state, and then at every change, until the instance is
@@ -170,7 +170,7 @@ public:
     {
         return detail::subscribe(std::forward<Handler>(handler), error, [&](auto... args) {
             gocore_etcd_registration_on_state(handle_.get(), detail::report_state<Handler>, args...,
-                                              detail::Slot(error));
+                                              detail::ErrorOut(error));
         });
     }
 

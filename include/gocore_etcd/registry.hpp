@@ -50,22 +50,22 @@ inline bool run_check(void *function, char *why, size_t why_len) noexcept
 }
 
 /// The options as a C struct. It owns a copy of the check's function, so it must be passed to the library.
-inline gocore_etcd_register_options plain(const RegisterOptions &options, const HealthCheck &health)
+inline gocore_etcd_register_options to_c(const RegisterOptions &options, const HealthCheck &health)
 {
-    gocore_etcd_register_options plain = GOCORE_ETCD_REGISTER_OPTIONS_INIT;
-    plain.ttl_ms = options.ttl.count();
-    plain.exclusive = options.exclusive ? 1 : 0;
-    plain.background = options.background ? 1 : 0;
-    plain.check_interval_ms = health.interval.count();
-    plain.check_timeout_ms = health.timeout.count();
-    plain.check_failures = health.failure_threshold;
+    gocore_etcd_register_options c_value = GOCORE_ETCD_REGISTER_OPTIONS_INIT;
+    c_value.ttl_ms = options.ttl.count();
+    c_value.exclusive = options.exclusive ? 1 : 0;
+    c_value.background = options.background ? 1 : 0;
+    c_value.check_interval_ms = health.interval.count();
+    c_value.check_timeout_ms = health.timeout.count();
+    c_value.check_failures = health.failure_threshold;
     if (health.check) {
         using Data = UserData<const std::function<bool()> &>;
-        plain.check = run_check;
-        plain.check_user_data = Data::make(health.check);
-        plain.check_user_free = Data::free;
+        c_value.check = run_check;
+        c_value.check_user_data = Data::make(health.check);
+        c_value.check_user_free = Data::free;
     }
-    return plain;
+    return c_value;
 }
 
 } // namespace detail
@@ -83,11 +83,11 @@ public:
     {
         return detail::catch_oom(error, [&] {
             gocore_etcd_registration *registration = nullptr;
-            const detail::PlainDescriptor plain(descriptor, error);
+            const detail::CDescriptor c_value(descriptor, error);
             if (!error) {
-                const gocore_etcd_register_options given = detail::plain(options, health);
-                gocore_etcd_registry_register(client(), plain.get(), &given, options.timeout.for_request(),
-                                              &registration, detail::Slot(error));
+                const gocore_etcd_register_options given = detail::to_c(options, health);
+                gocore_etcd_registry_register(client(), c_value.get(), &given, options.timeout.for_request(),
+                                              &registration, detail::ErrorOut(error));
             }
             return detail::adopt<Registration>(registration);
         });
@@ -99,16 +99,17 @@ public:
                                 Handler &&handler, Error &error) const noexcept
     {
         return detail::catch_oom(error, [&] {
-            const detail::PlainDescriptor plain(descriptor, error);
+            const detail::CDescriptor c_value(descriptor, error);
             if (error)
                 return false;
-            const gocore_etcd_register_options given = detail::plain(options, health);
+            const gocore_etcd_register_options given = detail::to_c(options, health);
             // Frees the check's function if there is no memory for the handler.
             std::unique_ptr<void, gocore_etcd_user_free> unsent(given.check_user_data, given.check_user_free);
             const auto start = [&](auto... callback) {
                 static_cast<void>(unsent.release());
-                return gocore_etcd_registry_register_async(client(), plain.get(), &given, options.timeout.for_request(),
-                                                           callback..., detail::Slot(error));
+                return gocore_etcd_registry_register_async(client(), c_value.get(), &given,
+                                                           options.timeout.for_request(),
+                                                           callback..., detail::ErrorOut(error));
             };
             return detail::call_async<Registration, gocore_etcd_registration>(std::forward<Handler>(handler), error,
                                                                              start);

@@ -38,9 +38,9 @@ struct PickOptions {
 namespace detail {
 
 /// PickOptions as a C struct. It borrows the strings and the filter, and sets `error` if a string contains NUL.
-class GOCORE_ETCD_CHANGED PlainPickOptions {
+class GOCORE_ETCD_CHANGED CPickOptions {
 public:
-    PlainPickOptions(const PickOptions &options, const Metadata &prefer, Error &error)
+    CPickOptions(const PickOptions &options, const Metadata &prefer, Error &error)
         : metadata_(options.metadata, error), prefer_(prefer, error)
     {
         plain_.prefer = prefer_.data();
@@ -55,8 +55,8 @@ public:
             plain_.key = text(*options.key, "invalid argument: key: must not contain NUL", error);
         plain_.weighted = options.weighted ? 1 : 0;
     }
-    PlainPickOptions(const PlainPickOptions &) = delete;
-    PlainPickOptions &operator=(const PlainPickOptions &) = delete;
+    CPickOptions(const CPickOptions &) = delete;
+    CPickOptions &operator=(const CPickOptions &) = delete;
     const gocore_etcd_pick_options *get() const noexcept { return &plain_; }
 
 private:
@@ -67,7 +67,7 @@ private:
         return accepted;
     }
 
-    PlainMetadata metadata_, prefer_;
+    CMetadata metadata_, prefer_;
     gocore_etcd_pick_options plain_ = GOCORE_ETCD_PICK_OPTIONS_INIT;
 };
 
@@ -128,7 +128,7 @@ public:
         return detail::catch_oom(error, [&] {
             gocore_etcd_instance *instance = nullptr;
             if (handle_)
-                gocore_etcd_service_view_pick_with(handle_.get(), nullptr, &instance, detail::Slot(error));
+                gocore_etcd_service_view_pick_with(handle_.get(), nullptr, &instance, detail::ErrorOut(error));
             return take_instance(instance);
         });
     }
@@ -140,11 +140,11 @@ public:
     std::optional<Descriptor> pick_with(const PickOptions &options, const Metadata &prefer, Error &error) const noexcept
     {
         return detail::catch_oom(error, [&]() -> std::optional<Descriptor> {
-            const detail::PlainPickOptions plain(options, prefer, error);
+            const detail::CPickOptions c_value(options, prefer, error);
             if (error)
                 return std::nullopt;
             gocore_etcd_instance *instance = nullptr;
-            gocore_etcd_service_view_pick_with(handle_.get(), plain.get(), &instance, detail::Slot(error));
+            gocore_etcd_service_view_pick_with(handle_.get(), c_value.get(), &instance, detail::ErrorOut(error));
             return take_instance(instance);
         });
     }
@@ -153,10 +153,10 @@ public:
                                                   Error &error) const noexcept
     {
         return detail::catch_oom(error, [&] {
-            const detail::PlainPickOptions plain(options, prefer, error);
+            const detail::CPickOptions c_value(options, prefer, error);
             gocore_etcd_service_call *started = nullptr;
             if (!error)
-                gocore_etcd_service_view_call(handle_.get(), plain.get(), &started, detail::Slot(error));
+                gocore_etcd_service_view_call(handle_.get(), c_value.get(), &started, detail::ErrorOut(error));
             return started == nullptr ? std::nullopt : std::optional<ServiceCall>(std::in_place, started);
         });
     }
@@ -180,7 +180,7 @@ public:
     {
         return gocore_etcd_service_view_wait_synced(handle_.get(), min_instances, timeout.for_wait(),
                                                     detail::handle_of(cancel),
-                                                    detail::Slot(error)) == GOCORE_ETCD_STATUS_OK;
+                                                    detail::ErrorOut(error)) == GOCORE_ETCD_STATUS_OK;
     }
     /// Runs `handler(std::vector<Descriptor>, Error problem)` with the instances as soon as they were read, and then
     /// whenever they have changed. `problem` says why they cannot be read, and otherwise converts to false. The
@@ -194,7 +194,7 @@ public:
                 [&] { Data::of(data)(detail::descriptors_of(instances), Error(gocore_etcd_error_clone(problem))); });
         };
         return detail::subscribe(std::forward<Handler>(handler), error, [&](auto... args) {
-            gocore_etcd_service_view_on_change(handle_.get(), callback, args..., detail::Slot(error));
+            gocore_etcd_service_view_on_change(handle_.get(), callback, args..., detail::ErrorOut(error));
         });
     }
 
@@ -263,10 +263,10 @@ private:
         Error error;
         detail::catch_oom(error, [&] {
             const Descriptor without_metadata{instance.name, instance.id, instance.address};
-            const detail::PlainDescriptor plain(without_metadata, error);
+            const detail::CDescriptor c_value(without_metadata, error);
             gocore_etcd_instance *handle = nullptr;
             if (!error)
-                gocore_etcd_instance_new(plain.get(), &handle, nullptr);
+                gocore_etcd_instance_new(c_value.get(), &handle, nullptr);
             const detail::Handle<gocore_etcd_instance, gocore_etcd_instance_free> owned(handle);
             report_to_view(handle_.get(), handle);
             return !error;

@@ -122,12 +122,12 @@ bool start_async(Handler &&handler, Error &error, Callback callback, Start &&sta
 }
 
 /// As start_async. The handler receives the result, whose handle `Plain` becomes a T, and the error.
-template <typename T, typename Plain, typename Handler, typename Start>
+template <typename T, typename CType, typename Handler, typename Start>
 bool call_async(Handler &&handler, Error &error, Start &&start) noexcept
 {
     using Data = UserData<Handler>;
-    using Callback = void (*)(void *, gocore_etcd_status, Plain *, gocore_etcd_error *);
-    const Callback callback = [](void *data, gocore_etcd_status, Plain *handle, gocore_etcd_error *failure) {
+    using Callback = void (*)(void *, gocore_etcd_status, CType *, gocore_etcd_error *);
+    const Callback callback = [](void *data, gocore_etcd_status, CType *handle, gocore_etcd_error *failure) {
         std::optional<T> result = adopt<T>(handle);
         run_handler([&] { Data::of(data)(std::move(result), Error(failure)); });
     };
@@ -159,18 +159,18 @@ bool number_async(Handler &&handler, Error &error, Start &&start) noexcept
 /// As start_async, for a call whose result must be freed with `Free`. The handler receives a copy, which `MakeCopy`
 /// makes, and the error. `writes`: whether the call writes. If there is no memory for the copy, the error then says
 /// that the write may have been applied.
-template <typename Copy, typename Plain, void (*Free)(Plain *), Copy (*MakeCopy)(const Plain *), bool writes = false,
+template <typename Copy, typename CType, void (*Free)(CType *), Copy (*MakeCopy)(const CType *), bool writes = false,
           typename Handler, typename Start>
 bool copy_async(Handler &&handler, Error &error, Start &&start) noexcept
 {
     using Data = UserData<Handler>;
-    using Callback = void (*)(void *, gocore_etcd_status, Plain *, gocore_etcd_error *);
-    const Callback callback = [](void *data, gocore_etcd_status, Plain *plain, gocore_etcd_error *failure) {
-        const Handle<Plain, Free> held(plain);
+    using Callback = void (*)(void *, gocore_etcd_status, CType *, gocore_etcd_error *);
+    const Callback callback = [](void *data, gocore_etcd_status, CType *c_value, gocore_etcd_error *failure) {
+        const Handle<CType, Free> held(c_value);
         Error problem(failure);
         Copy copy{};
         if (!problem)
-            copy = catch_oom(problem, [&] { return MakeCopy(plain); }, writes);
+            copy = catch_oom(problem, [&] { return MakeCopy(c_value); }, writes);
         run_handler([&] { Data::of(data)(std::move(copy), std::move(problem)); });
     };
     return start_async(std::forward<Handler>(handler), error, callback, std::forward<Start>(start));

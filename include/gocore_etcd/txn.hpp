@@ -139,20 +139,20 @@ inline Op Op::txn(Txn inner)
 namespace detail {
 
 /// A Txn as a C struct. It borrows the strings, and sets `error` if a guard is empty.
-class GOCORE_ETCD_CHANGED PlainTxn {
+class GOCORE_ETCD_CHANGED CTxn {
 public:
-    PlainTxn(const Txn &txn, Error &error) : error_(error)
+    CTxn(const Txn &txn, Error &error) : error_(error)
     {
         for (const Compare &compare : txn.compares()) {
             if (compare.target == empty_guard)
                 error = Error(GOCORE_ETCD_STATUS_INVALID_ARGUMENT,
                               "invalid argument: txn.guarded_by: the lock or leadership is empty");
-            compares_.push_back(plain(compare));
+            compares_.push_back(to_c(compare));
         }
         for (const Op &op : txn.then_ops())
-            then_.push_back(plain(op));
+            then_.push_back(to_c(op));
         for (const Op &op : txn.else_ops())
-            else_.push_back(plain(op));
+            else_.push_back(to_c(op));
         plain_.compares = compares_.data();
         plain_.compares_len = compares_.size();
         plain_.then_ops = then_.data();
@@ -160,12 +160,12 @@ public:
         plain_.else_ops = else_.data();
         plain_.else_ops_len = else_.size();
     }
-    PlainTxn(const PlainTxn &) = delete;
-    PlainTxn &operator=(const PlainTxn &) = delete;
+    CTxn(const CTxn &) = delete;
+    CTxn &operator=(const CTxn &) = delete;
     const gocore_etcd_txn *get() const noexcept { return &plain_; }
 
 private:
-    static gocore_etcd_compare plain(const Compare &compare) noexcept
+    static gocore_etcd_compare to_c(const Compare &compare) noexcept
     {
         return {compare.key.data(), compare.key.size(),
                 compare.end.data(), compare.end.size(),
@@ -174,18 +174,18 @@ private:
                 compare.bytes.size()};
     }
 
-    gocore_etcd_op plain(const Op &op)
+    gocore_etcd_op to_c(const Op &op)
     {
-        gocore_etcd_op plain = {};
-        plain.kind = op.kind;
-        plain.key = op.range.key.data();
-        plain.key_len = op.range.key.size();
-        plain.value = op.bytes.data();
-        plain.value_len = op.bytes.size();
-        plain.lease = op.under;
-        plain.range = &ranges_.emplace_back(detail::plain(op.range));
-        plain.txn = op.inner ? inner_.emplace_back(*op.inner, error_).get() : nullptr;
-        return plain;
+        gocore_etcd_op c_value = {};
+        c_value.kind = op.kind;
+        c_value.key = op.range.key.data();
+        c_value.key_len = op.range.key.size();
+        c_value.value = op.bytes.data();
+        c_value.value_len = op.bytes.size();
+        c_value.lease = op.under;
+        c_value.range = &ranges_.emplace_back(detail::to_c(op.range));
+        c_value.txn = op.inner ? inner_.emplace_back(*op.inner, error_).get() : nullptr;
+        return c_value;
     }
 
     Error &error_;
@@ -194,7 +194,7 @@ private:
     std::vector<gocore_etcd_op> then_, else_;
     // Lists, because pointers to their elements stay valid.
     std::list<gocore_etcd_range_options> ranges_;
-    std::list<PlainTxn> inner_;
+    std::list<CTxn> inner_;
 };
 
 } // namespace detail

@@ -38,7 +38,7 @@ public:
     Subscription watch(const Range &range, const WatchOptions &how, Handler &&handler, Error &error) const noexcept
     {
         using Data = detail::UserData<Handler>;
-        gocore_etcd_range_options options = detail::plain(range);
+        gocore_etcd_range_options options = detail::to_c(range);
         options.start_revision = how.start_revision;
         options.prev_kv = how.prev_kv ? 1 : 0;
         options.no_put = how.no_put ? 1 : 0;
@@ -49,7 +49,7 @@ public:
         };
         return detail::subscribe(std::forward<Handler>(handler), error, [&](auto... args) {
             gocore_etcd_kv_watch(static_cast<const Kv *>(this)->get(), range.key.data(), range.key.size(), &options,
-                                 callback, args..., detail::Slot(error));
+                                 callback, args..., detail::ErrorOut(error));
         });
     }
 

@@ -267,7 +267,7 @@ class _Losable:
     def wait_lost(self, timeout_ns: _Timeout) -> Operation: ...
     def release(self, timeout_ns: _Timeout) -> Operation: ...
 
-class _Owned(_Losable):
+class _LockLike(_Losable):
     @property
     def key(self) -> str: ...
     @property
@@ -277,10 +277,10 @@ class _Owned(_Losable):
     def put(self, timeout_ns: _Timeout, key: bytes, value: bytes, lease: int) -> Operation: ...
 
 @final
-class Lock(_Owned): ...
+class Lock(_LockLike): ...
 
 @final
-class Run(_Owned):
+class Run(_LockLike):
     @property
     def due(self) -> int: ...
     @property
@@ -288,7 +288,7 @@ class Run(_Owned):
     def fail(self, timeout_ns: _Timeout, reason: str) -> Operation: ...
 
 @final
-class Leadership(_Owned):
+class Leadership(_LockLike):
     @property
     def identity(self) -> str: ...
 

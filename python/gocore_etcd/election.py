@@ -10,7 +10,7 @@ from ._internal.election import calls
 from ._internal.election.run_sync import run
 from ._internal.shared.call import run_sync
 from ._internal.shared.handlers import IN_THREAD, is_async
-from ._internal.shared.held_sync import Owned
+from ._internal.shared.held_sync import LockLike
 from ._time import DEFAULT, Seconds, Timeout
 from .watch import Watch
 
@@ -34,7 +34,7 @@ def _deliver(
     return Observation(events) if handler is None else calls.Observer(events, handler, IN_THREAD).begin()
 
 
-class Leadership(calls.LeadershipBase, Owned):
+class Leadership(calls.LeadershipBase, LockLike):
     """A leadership. It lives until it is resigned, lost, or no longer referenced. Any thread may use it.
 
     A leadership is reported as lost before the server can elect the next leader, under the conditions that

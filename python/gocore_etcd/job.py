@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from ._internal.client import ClientBase
 from ._internal.lock import job as calls
 from ._internal.shared.call import run_sync
-from ._internal.shared.held_sync import Owned
+from ._internal.shared.held_sync import LockLike
 from ._time import DEFAULT, Seconds, Timeout
 
 if TYPE_CHECKING:
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from ._job import Job
 
 
-class Run(calls.RunBase, Owned):
+class Run(calls.RunBase, LockLike):
     """A started run of a job. It holds the job's lock: as a :class:`Lock`, it has a token and can be lost.
 
     As a context manager it is finished at the end, or recorded as failed with the name of the exception. If it is lost

@@ -7,14 +7,14 @@ from typing import TYPE_CHECKING
 from ._internal.client import ClientBase
 from ._internal.lock import calls
 from ._internal.shared.call import run_sync
-from ._internal.shared.held_sync import Owned
+from ._internal.shared.held_sync import LockLike
 from ._time import DEFAULT, Seconds, Timeout
 
 if TYPE_CHECKING:
     from ._contender import Contender
 
 
-class Lock(calls.LockBase, Owned):
+class Lock(calls.LockBase, LockLike):
     """A held lock. It lives until it is unlocked, lost, or no longer referenced. Any thread may use it.
 
     A lock is reported as lost before the server can give it to the next contender, if clocks run at nearly the same

@@ -13,7 +13,7 @@ use pyo3::pybacked::PyBackedBytes;
 use pyo3::types::PyDict;
 
 use crate::config::document;
-use crate::shared::call::{Call, DEFAULT_TIMEOUT, enter, timeout_of};
+use crate::shared::call::{Call, DEFAULT_TIMEOUT, catch_errors, timeout_of};
 use crate::shared::operation::Operation;
 
 /// What all handles of a client share.
@@ -62,18 +62,18 @@ impl Client {
 
     /// The state of the client: dicts, lists and plain values.
     fn status<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyDict>> {
-        enter(py, "client.status", || CoreDocument::from_serialize(&self.connection("client.status")?.client.status()))
+        catch_errors(py, "client.status", || CoreDocument::from_serialize(&self.connection("client.status")?.client.status()))
             .and_then(|status| document::dict(py, &status))
     }
 
     /// The metrics of the client, for Prometheus.
     fn metrics(&self, py: Python<'_>) -> PyResult<String> {
-        enter(py, "client.metrics", || Ok(self.connection("client.metrics")?.client.metrics()))
+        catch_errors(py, "client.metrics", || Ok(self.connection("client.metrics")?.client.metrics()))
     }
 
     /// Replaces the user's password.
     fn set_password(&self, py: Python<'_>, password: String) -> PyResult<()> {
-        enter(py, "client.set_password", || self.connection("client.set_password")?.client.set_password(password))
+        catch_errors(py, "client.set_password", || self.connection("client.set_password")?.client.set_password(password))
     }
 
     /// Joins `parts` to a key below the prefix.
@@ -173,7 +173,7 @@ impl From<Settings> for ClientConfig {
 #[pyfunction]
 pub(crate) fn client_connect(py: Python<'_>, settings: Settings) -> PyResult<Operation> {
     let op = "client.connect";
-    enter(py, op, || {
+    catch_errors(py, op, || {
         let runtime = Runtime::shared(op)?;
         let connecting = runtime.clone().connect(settings.into());
         let running = runtime.clone();
@@ -195,5 +195,5 @@ pub(crate) fn client_close(py: Python<'_>, client: &Client, timeout_ns: Option<i
             Timeout::Default | Timeout::Never => client.close().await,
         }
     };
-    enter(py, op, || Ok(client.begin(Call::read(op, None), close, |py, ()| Ok(py.None()))?.detached()))
+    catch_errors(py, op, || Ok(client.begin(Call::read(op, None), close, |py, ()| Ok(py.None()))?.detached()))
 }

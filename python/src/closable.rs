@@ -10,7 +10,7 @@ use gocore_etcd_core::{Error, ErrorKind, Result};
 use pyo3::prelude::*;
 
 use crate::client::Connection;
-use crate::shared::call::{Call, enter};
+use crate::shared::call::{Call, catch_errors};
 use crate::shared::event_stream::EventStream;
 use crate::shared::operation::Operation;
 
@@ -48,7 +48,7 @@ impl<V: Clone> Closable<V> {
 
     /// As [`Closable::get`], with the errors as exceptions.
     pub(crate) fn view(&self, py: Python<'_>) -> PyResult<V> {
-        enter(py, self.0.peek().op, || self.get())
+        catch_errors(py, self.0.peek().op, || self.get())
     }
 
     /// Does nothing in a forked child, where the view belongs to the parent.
@@ -67,7 +67,7 @@ impl<V: Clone> Closable<V> {
         call: Call<'_>,
         wait: impl FnOnce(V) -> F,
     ) -> PyResult<Operation> {
-        enter(py, call.op, || {
+        catch_errors(py, call.op, || {
             let Inner { op, key, connection, closed: token, .. } = self.0.get(call.op)?;
             let (op, wait, token) = (*op, wait(self.get()?), token.clone());
             let wait = async move {
@@ -88,7 +88,7 @@ impl<V: Clone> Closable<V> {
         convert: fn(Python<'_>, E) -> PyResult<Py<PyAny>>,
     ) -> PyResult<EventStream> {
         let Inner { op, connection, closed: token, .. } = self.0.peek();
-        enter(py, op, || {
+        catch_errors(py, op, || {
             let (source, token) = (source(self.get()?), token.clone());
             let events = source.take_until(async move { token.cancelled().await });
             Ok(EventStream::new(&connection.runtime, op, events, convert))

@@ -7,7 +7,7 @@ use pyo3::prelude::*;
 use pyo3::types::PyBytes;
 
 use crate::client::Client;
-use crate::shared::call::{Call, enter};
+use crate::shared::call::{Call, catch_errors};
 use crate::shared::operation::Operation;
 
 /// Starts a request. The timeout applies to the request itself, because a status request returns a result even when it
@@ -25,7 +25,7 @@ where
     let request = |client: CoreClient| {
         Box::pin(request(call.timeout.for_request().into_iter().fold(client.cluster(), Cluster::with_timeout)))
     };
-    enter(py, call.op, || {
+    catch_errors(py, call.op, || {
         client.begin(Call { timeout: Timeout::Never, ..call }, request, |py, answer| answer.into_py_any(py))
     })
 }
@@ -97,7 +97,7 @@ pub(crate) fn client_raw_call(
             }
         })
     };
-    enter(py, call.op, || {
+    catch_errors(py, call.op, || {
         client.begin(Call { timeout: Timeout::Never, ..call }, send, |py, response| {
             PyBytes::new(py, &response).into_py_any(py)
         })

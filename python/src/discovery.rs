@@ -8,7 +8,7 @@ use pyo3::prelude::*;
 
 use crate::client::Client;
 use crate::registry::descriptor::descriptor;
-use crate::shared::call::{Call, enter};
+use crate::shared::call::{Call, catch_errors};
 use crate::shared::error::exception;
 use crate::shared::event_stream::{EventStream, until_closed};
 use crate::shared::operation::Operation;
@@ -23,7 +23,7 @@ pub(crate) fn discovery_discover(
 ) -> PyResult<Operation> {
     let op = "discovery.discover";
     let call = Call::read(op, timeout_ns);
-    enter(py, op, || client.begin(call, |client| async move { client.discover(&name).await }, instances))
+    catch_errors(py, op, || client.begin(call, |client| async move { client.discover(&name).await }, instances))
 }
 
 /// Starts listing the names of all services; the result is a list.
@@ -32,14 +32,14 @@ pub(crate) fn discovery_services(py: Python<'_>, client: &Client, timeout_ns: Op
     let op = "discovery.services";
     let call = Call::read(op, timeout_ns);
     let services = |client: CoreClient| async move { client.services().await };
-    enter(py, op, || client.begin(call, services, |py, names| names.into_py_any(py)))
+    catch_errors(py, op, || client.begin(call, services, |py, names| names.into_py_any(py)))
 }
 
 /// Starts watching a service. It yields (event kind, instance, previous instance or None, revision).
 #[pyfunction]
 pub(crate) fn discovery_watch(py: Python<'_>, client: &Client, name: &str) -> PyResult<EventStream> {
     let op = "discovery.watch";
-    enter(py, op, || {
+    catch_errors(py, op, || {
         let connection = client.connection(op)?;
         let watch = connection.client.watch_service(name)?;
         Ok(EventStream::new(&connection.runtime, op, until_closed!(watch), event))

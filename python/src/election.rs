@@ -13,7 +13,7 @@ use pyo3::prelude::*;
 
 use crate::client::{Client, Connection};
 use crate::election::leadership::Leadership;
-use crate::shared::call::{Call, DEFAULT_TIMEOUT, enter};
+use crate::shared::call::{Call, DEFAULT_TIMEOUT, catch_errors};
 use crate::shared::event_stream::{EventStream, until_closed};
 use crate::shared::operation::Operation;
 
@@ -30,7 +30,7 @@ pub(crate) fn election_campaign(
     let op = "election.campaign";
     let call = Call::read(op, timeout_ns).with_key(key.as_bytes());
     let (key, ttl) = (key.to_owned(), Duration::from_nanos(ttl));
-    enter(py, op, || {
+    catch_errors(py, op, || {
         let owner = client.connection(op)?.clone();
         let campaign = |client: CoreClient| async move { client.campaign(&key, &identity, ttl).await };
         client.begin(call, campaign, |py, leadership| Leadership::new(owner, Arc::new(leadership)).into_py_any(py))
@@ -49,7 +49,7 @@ pub(crate) fn election_try_campaign(
     let op = "election.campaign";
     let call = Call::read(op, DEFAULT_TIMEOUT).with_key(key.as_bytes());
     let (key, ttl) = (key.to_owned(), Duration::from_nanos(ttl));
-    enter(py, op, || {
+    catch_errors(py, op, || {
         let owner = client.connection(op)?.clone();
         let campaign = |client: CoreClient| async move { client.try_campaign(&key, &identity, ttl).await };
         client.begin(call, campaign, |py, leadership| {
@@ -69,14 +69,14 @@ pub(crate) fn election_leader(
     let op = "election.leader";
     let call = Call::read(op, timeout_ns).with_key(key.as_bytes());
     let key = key.to_owned();
-    enter(py, op, || client.begin(call, |client| async move { client.leader(&key).await }, leader))
+    catch_errors(py, op, || client.begin(call, |client| async move { client.leader(&key).await }, leader))
 }
 
 /// Starts observing an election. It yields values like the result of `election_leader`.
 #[pyfunction]
 pub(crate) fn election_observe(py: Python<'_>, client: &Client, key: &str) -> PyResult<EventStream> {
     let op = "election.observe";
-    enter(py, op, || {
+    catch_errors(py, op, || {
         let connection = client.connection(op)?;
         Ok(leader_stream(connection, connection.client.observe(key)?))
     })

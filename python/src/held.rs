@@ -10,7 +10,7 @@ use gocore_etcd_core::bridge::ForkGuarded;
 use pyo3::prelude::*;
 
 use crate::client::Connection;
-use crate::shared::call::{Call, enter};
+use crate::shared::call::{Call, catch_errors};
 use crate::shared::operation::Operation;
 
 /// A held object with its client. The Python object and the operations in flight share it. When the last of them is
@@ -74,6 +74,6 @@ impl<T> Releasable<T> {
         call: Call<'_>,
         release: impl FnOnce(Arc<T>) -> F,
     ) -> PyResult<Operation> {
-        enter(py, call.op, || Ok(self.begin(call, release, |py, ()| Ok(py.None()))?.detached()))
+        catch_errors(py, call.op, || Ok(self.begin(call, release, |py, ()| Ok(py.None()))?.detached()))
     }
 }

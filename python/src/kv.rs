@@ -6,7 +6,7 @@ pub(crate) mod view;
 
 use std::time::Duration;
 
-use gocore_etcd_core::bridge::{Timeout, invalid, renamed};
+use gocore_etcd_core::bridge::{Timeout, invalid, with_op_name};
 use gocore_etcd_core::{
     Client as CoreClient, Cmp, Compare, KeyValue, Kv, Listing, Op, OpResult, Order, Range, Result, Txn, TxnResult,
 };
@@ -17,7 +17,7 @@ use pyo3::types::PyList;
 
 use crate::client::Client;
 use crate::held::methods::Guard;
-use crate::shared::call::{Call, enter};
+use crate::shared::call::{Call, catch_errors};
 use crate::shared::operation::Operation;
 
 /// How deep transactions may be nested. Deeper nesting is a mistake. Without this limit, it could exhaust the stack.
@@ -202,7 +202,7 @@ pub(crate) fn kv_get(
     let op = "kv.get";
     let call = Call::read(op, timeout_ns).with_key(key);
     let wanted = key.to_vec();
-    enter(py, op, || {
+    catch_errors(py, op, || {
         begin(
             client,
             call,
@@ -212,7 +212,7 @@ pub(crate) fn kv_get(
                 }
                 let range = Range::key(wanted).at_revision(revision);
                 let listing = kv.list(if serializable { range.serializable() } else { range }).await;
-                Ok(listing.map_err(|error| renamed(error, op))?.kvs.pop())
+                Ok(listing.map_err(|error| with_op_name(error, op))?.kvs.pop())
             },
             |py, found| found.map(|kv| values::KeyValue::of(py, kv)).transpose()?.into_py_any(py),
         )
@@ -230,7 +230,7 @@ pub(crate) fn kv_list(
     let op = "kv.list";
     let first = wanted.first.to_vec();
     let call = Call::read(op, timeout_ns).with_key(&first);
-    enter(py, op, || {
+    catch_errors(py, op, || {
         let range = wanted.into_range(op)?;
         begin(client, call, |kv| async move { kv.list(range).await }, listing_tuple)
     })
@@ -255,7 +255,7 @@ pub(crate) fn kv_put(
     let op = "kv.put";
     let call = Call::write(op, timeout_ns).with_key(key);
     let (wanted, value) = (key.to_vec(), value.to_vec());
-    enter(py, op, || {
+    catch_errors(py, op, || {
         begin(
             client,
             call,
@@ -277,7 +277,7 @@ pub(crate) fn kv_put_if_absent(
 ) -> PyResult<Operation> {
     let (call, key, value) = (Call::write("kv.put_if_absent", timeout_ns).with_key(key), key.to_vec(), value.to_vec());
     let put = |kv: Kv| async move { kv.put_if_absent(key, value, lease).await };
-    enter(py, call.op, || begin(client, call, put, |py, revision| revision.into_py_any(py)))
+    catch_errors(py, call.op, || begin(client, call, put, |py, revision| revision.into_py_any(py)))
 }
 
 /// Starts waiting until a key exists; the result is its `KeyValue`.
@@ -290,7 +290,7 @@ pub(crate) fn kv_wait_for(py: Python<'_>, client: &Client, timeout_ns: Option<i6
     };
     let (call, wait) =
         (Call { timeout: Timeout::Default, ..call }, |kv: Kv| async move { kv.wait_for(key, timeout).await });
-    enter(py, call.op, || begin(client, call, wait, |py, kv| values::KeyValue::of(py, kv)?.into_py_any(py)))
+    catch_errors(py, call.op, || begin(client, call, wait, |py, kv| values::KeyValue::of(py, kv)?.into_py_any(py)))
 }
 
 /// Starts a put; the result is (its revision, the previous `KeyValue` or None).
@@ -306,7 +306,7 @@ pub(crate) fn kv_put_with_prev(
     let op = "kv.put_with_prev";
     let call = Call::write(op, timeout_ns).with_key(key);
     let (wanted, value) = (key.to_vec(), value.to_vec());
-    enter(py, op, || {
+    catch_errors(py, op, || {
         begin(
             client,
             call,
@@ -330,7 +330,7 @@ pub(crate) fn kv_delete_with_prev(
     let op = "kv.delete_with_prev";
     let first = wanted.first.to_vec();
     let call = Call::write(op, timeout_ns).with_key(&first);
-    enter(py, op, || {
+    catch_errors(py, op, || {
         let range = wanted.into_range(op)?;
         begin(client, call, |kv| async move { kv.delete_with_prev(range).await }, listing_tuple)
     })
@@ -347,7 +347,7 @@ pub(crate) fn kv_delete(
     let op = "kv.delete";
     let first = wanted.first.to_vec();
     let call = Call::write(op, timeout_ns).with_key(&first);
-    enter(py, op, || {
+    catch_errors(py, op, || {
         let range = wanted.into_range(op)?;
         begin(client, call, |kv| async move { kv.delete(range).await }, |py, count| count.into_py_any(py))
     })
@@ -366,7 +366,7 @@ pub(crate) fn kv_txn(
     let op = "kv.commit";
     let converted = convert_txn(op, &transaction.extract()?, 0)?;
     let call = Call::write(op, timeout_ns);
-    enter(py, op, || {
+    catch_errors(py, op, || {
         let txn = guards.iter().fold(converted?, |txn, guard| txn.guarded_by(guard.0.clone()));
         begin(client, call, |kv| async move { kv.commit(txn).await }, txn_result)
     })

@@ -12,7 +12,7 @@ use pyo3::prelude::*;
 use crate::client::Client;
 use crate::held::Releasable;
 use crate::held::methods::losable_methods;
-use crate::shared::call::{Call, enter};
+use crate::shared::call::{Call, catch_errors};
 use crate::shared::operation::Operation;
 
 /// A lease that is kept alive. When its last reference is dropped, it is revoked in the background.
@@ -30,7 +30,7 @@ losable_methods! { Lease, "lease", is_alive, release as "lease.release", {
 #[pyfunction]
 pub(crate) fn lease_grant(py: Python<'_>, client: &Client, timeout_ns: Option<i64>, ttl: u64) -> PyResult<Operation> {
     let op = "lease.grant";
-    enter(py, op, || {
+    catch_errors(py, op, || {
         let owner = client.connection(op)?.clone();
         let grant = |client: CoreClient| async move { client.lease(Duration::from_nanos(ttl)).await };
         client.begin(Call::read(op, timeout_ns), grant, |py, lease| {

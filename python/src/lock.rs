@@ -13,7 +13,7 @@ use pyo3::prelude::*;
 use crate::client::{Client, Connection};
 use crate::held::Releasable;
 use crate::held::methods::owned_methods;
-use crate::shared::call::{Call, enter};
+use crate::shared::call::{Call, catch_errors};
 use crate::shared::operation::Operation;
 
 /// A held lock. If it is dropped without having been unlocked, it is released in the background.
@@ -43,7 +43,7 @@ pub(crate) fn lock_acquire(
     let call = Call::read(op, timeout_ns).with_key(key.as_bytes());
     let (key, ttl) = (key.to_owned(), Duration::from_nanos(ttl));
     let options = LockOptions::new().shared(sharing.0).limit(sharing.1);
-    enter(py, op, || {
+    catch_errors(py, op, || {
         let owner = client.connection(op)?.clone();
         let acquire = |client: CoreClient| async move { client.lock_with(&key, ttl, options).await };
         client.begin(call, acquire, |py, lock| Lock::new(owner, lock).into_py_any(py))
@@ -64,7 +64,7 @@ pub(crate) fn lock_try_acquire(
     let call = Call::read(op, timeout_ns).with_key(key.as_bytes());
     let (key, ttl) = (key.to_owned(), Duration::from_nanos(ttl));
     let options = LockOptions::new().shared(sharing.0).limit(sharing.1);
-    enter(py, op, || {
+    catch_errors(py, op, || {
         let owner = client.connection(op)?.clone();
         let acquire = |client: CoreClient| async move { client.try_lock_with(&key, ttl, options).await };
         client.begin(call, acquire, |py, lock| lock.map(|lock| Lock::new(owner, lock)).into_py_any(py))
@@ -86,7 +86,7 @@ pub(crate) fn contenders_list(
         let kind = if kind == ContenderKind::Election { "election" } else { "lock" };
         (kind, holds, shared, limit, identity, token, lease, host, program, pid, since.map(unix_millis))
     };
-    enter(py, op, || {
+    catch_errors(py, op, || {
         let list = |client: CoreClient| async move { client.contenders(&name).await };
         client.begin(call, list, move |py, found| found.into_iter().map(fields).collect::<Vec<_>>().into_py_any(py))
     })

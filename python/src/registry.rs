@@ -16,7 +16,7 @@ use crate::client::{Client, Connection};
 use crate::held::Releasable;
 use crate::registry::descriptor::{DescriptorArgument, descriptor};
 use crate::registry::health_check::HealthCheck;
-use crate::shared::call::{Call, enter, timeout_of};
+use crate::shared::call::{Call, catch_errors, timeout_of};
 use crate::shared::error::{raise, unknown};
 use crate::shared::event_stream::EventStream;
 use crate::shared::operation::Operation;
@@ -29,20 +29,20 @@ macro_rules! published_methods {
             #[getter]
             fn lease_id(&self, py: Python<'_>) -> PyResult<i64> {
                 let op = concat!($op, ".lease_id");
-                enter(py, op, || Ok(self.0.get(op)?.lease_id()))
+                catch_errors(py, op, || Ok(self.0.get(op)?.lease_id()))
             }
 
             /// The name of its state.
             #[getter]
             fn state(&self, py: Python<'_>) -> PyResult<Py<PyAny>> {
                 let op = concat!($op, ".state");
-                crate::registry::state(py, enter(py, op, || Ok(self.0.get(op)?.state()))?)
+                crate::registry::state(py, catch_errors(py, op, || Ok(self.0.get(op)?.state()))?)
             }
 
             /// The name of the current state, then of each new one. The stream does not keep the key in etcd.
             fn changes(&self, py: Python<'_>) -> PyResult<EventStream> {
                 let op = concat!($op, ".on_state");
-                enter(py, op, || {
+                catch_errors(py, op, || {
                     let states = futures_util::stream::unfold(self.0.get(op)?.changes(), |mut changes| async move {
                         Some((Ok(changes.next().await?), changes))
                     });
@@ -53,7 +53,7 @@ macro_rules! published_methods {
             /// Starts pausing or resuming; the result is None.
             fn pause(&self, py: Python<'_>, timeout_ns: Option<i64>, is_paused: bool) -> PyResult<Operation> {
                 let call = Call::write(if is_paused { concat!($op, ".pause") } else { concat!($op, ".resume") }, timeout_ns);
-                enter(py, call.op, || self.0.begin(call, |held| $start_pause(&held, is_paused), |py, ()| Ok(py.None())))
+                catch_errors(py, call.op, || self.0.begin(call, |held| $start_pause(&held, is_paused), |py, ()| Ok(py.None())))
             }
 
             /// Starts removing the key; the result is None.
@@ -89,7 +89,7 @@ published_methods! { Registration, "registration", start_pause, deregister, {
     #[getter]
     fn info(&self, py: Python<'_>) -> PyResult<Py<PyAny>> {
         let op = "registration.info";
-        descriptor(py, enter(py, op, || Ok(self.0.get(op)?.info()))?)
+        descriptor(py, catch_errors(py, op, || Ok(self.0.get(op)?.info()))?)
     }
 } }
 
@@ -105,7 +105,7 @@ pub(crate) fn registry_register(
     check: Option<&HealthCheck>,
 ) -> PyResult<Operation> {
     let (op, (exclusive, background)) = ("registry.register", flags);
-    enter(py, op, || {
+    catch_errors(py, op, || {
         let owner = client.connection(op)?.clone();
         // The core applies the timeout itself. If it expires, the error reports what has prevented the registration.
         let options = RegisterOptions { exclusive, timeout: timeout_of(timeout_ns).for_request() };
@@ -129,7 +129,7 @@ pub(crate) fn registration_update(
     let update = DescriptorUpdate { address, metadata };
     let update = |registration: Arc<CoreRegistration>| async move { registration.update(update).await };
     let call = Call::write(op, timeout_ns);
-    enter(py, op, || registration.0.begin(call, update, |py, ()| Ok(py.None())))
+    catch_errors(py, op, || registration.0.begin(call, update, |py, ()| Ok(py.None())))
 }
 
 pub(crate) fn state(py: Python<'_>, state: RegistrationState) -> PyResult<Py<PyAny>> {

@@ -8,7 +8,7 @@ use pyo3::types::{PyBytes, PyTuple};
 use crate::client::Client;
 use crate::kv::RangeArgument;
 use crate::kv::values::{Changes, Connected, Delete, DeleteWithPrev, KeyValue, Put, PutWithPrev, Snapshot, untracked};
-use crate::shared::call::enter;
+use crate::shared::call::catch_errors;
 use crate::shared::error::{raise, unknown};
 use crate::shared::event_stream::{EventStream, until_closed};
 
@@ -22,7 +22,7 @@ pub(crate) fn kv_watch(
     flags: (bool, bool, bool),
 ) -> PyResult<EventStream> {
     let op = "kv.watch";
-    enter(py, op, || {
+    catch_errors(py, op, || {
         let connection = client.connection(op)?;
         let (prev_kv, no_put, no_delete) = flags;
         let options =

@@ -8,7 +8,7 @@ use std::future::pending;
 use std::pin::pin;
 use std::time::Duration;
 
-use gocore_etcd_core::held::Owned;
+use gocore_etcd_core::held::LockLike;
 use tokio::time::{sleep, timeout};
 
 pub(crate) use self::state::Outcome;
@@ -42,7 +42,7 @@ impl Supervisor {
     }
 
     /// Runs a command under a lock or leadership, and kills it when that is lost. Otherwise like [`Supervisor::run`].
-    pub(crate) async fn run_exclusive(&mut self, program: Program, owned: &impl Owned) -> CliResult<Outcome> {
+    pub(crate) async fn run_exclusive(&mut self, program: Program, owned: &impl LockLike) -> CliResult<Outcome> {
         self.supervise(program, || Some(owned.remaining()), owned.loss(), async {}).await
     }
 

@@ -32,7 +32,7 @@ pub fn failed(kind: ErrorKind, op: &'static str, detail: impl Into<String>) -> E
 }
 
 /// The same error with the name of the operation that the user called.
-pub fn renamed(error: Error, op: &'static str) -> Error {
+pub fn with_op_name(error: Error, op: &'static str) -> Error {
     error.with_op(op)
 }
 

@@ -3,6 +3,9 @@
 //! Plain values without I/O. Invalid ones are refused before anything is sent. [`crate::kv::Kv`] executes transactions,
 //! and its module describes their cost.
 
+mod lock_guard;
+
+pub use self::lock_guard::Guard;
 use super::range::check_end;
 use super::{KeyValue, Range, check_key, check_lease};
 use crate::error::Result;
@@ -276,27 +279,6 @@ impl Txn {
             success: self.then.into_iter().map(Op::into_request).collect(),
             failure: self.otherwise.into_iter().map(Op::into_request).collect(),
         }
-    }
-}
-
-/// The fencing condition of a lock or leadership. It holds in etcd for as long as the owner holds the lock or
-/// leadership.
-#[derive(Clone, Debug)]
-pub struct Guard(pub(crate) Compare);
-
-/// For C, where a guard is the key of the owner and its fencing token.
-#[doc(hidden)]
-impl From<(&[u8], i64)> for Guard {
-    fn from((key, token): (&[u8], i64)) -> Self {
-        Self(Compare::create_revision(key, Cmp::Equal, token))
-    }
-}
-
-/// The key of the owner.
-#[doc(hidden)]
-impl From<Guard> for Vec<u8> {
-    fn from(guard: Guard) -> Self {
-        guard.0.key
     }
 }
 

@@ -6,7 +6,7 @@ use std::ffi::{c_char, c_void};
 use std::ptr;
 
 use gocore_etcd_core::Result;
-use gocore_etcd_core::bridge::{Timeout, renamed};
+use gocore_etcd_core::bridge::{Timeout, with_op_name};
 
 use crate::client::gocore_etcd_client;
 use crate::common::args::{bytes, getter, handle, parse_timeout, string};
@@ -49,7 +49,7 @@ fn prepare(
             Some(timeout) => client.raw_call_within(&method, request, timeout).await,
             None => client.raw_call(&method, request).await,
         };
-        response.map(gocore_etcd_raw_response).map_err(|error| renamed(error, op))
+        response.map(gocore_etcd_raw_response).map_err(|error| with_op_name(error, op))
     }))
 }
 

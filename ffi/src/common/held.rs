@@ -2,11 +2,11 @@
 //! published keys.
 //!
 //! - `loss`: locks, leaderships and leases can be lost
-//! - `owned`: locks and leaderships have one owner at a time
+//! - `lock_like`: locks and leaderships have one owner at a time
 //! - `state`: registrations and published keys are restored instead, and report their state
 
 pub mod loss;
-pub mod owned;
+pub mod lock_like;
 pub mod state;
 
 use std::sync::Arc;

@@ -19,7 +19,7 @@ use crate::common::client_shared::ClientShared;
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::held;
 use crate::common::held::loss::{self, gocore_etcd_lost_callback};
-use crate::common::held::owned::gocore_etcd_leadership;
+use crate::common::held::lock_like::gocore_etcd_leadership;
 use crate::common::out::Out;
 use crate::common::subscription::{gocore_etcd_done_callback, gocore_etcd_subscription, gocore_etcd_user_free};
 use crate::election::leader::gocore_etcd_leader;

@@ -11,7 +11,7 @@ use crate::common::cancel::gocore_etcd_cancel_token;
 use crate::common::entry_point::{OK, enter};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::held::loss;
-use crate::common::held::owned::gocore_etcd_leadership;
+use crate::common::held::lock_like::gocore_etcd_leadership;
 use crate::common::held::{self};
 use crate::common::out::{self, Out, OutValue};
 use crate::election::leader::gocore_etcd_leader;

@@ -7,7 +7,7 @@ use std::ffi::c_void;
 use std::future::ready;
 
 use gocore_etcd_core::Result;
-use gocore_etcd_core::bridge::{Timeout, invalid, renamed};
+use gocore_etcd_core::bridge::{Timeout, invalid, with_op_name};
 
 use crate::client::gocore_etcd_client;
 use crate::common::args::{getter, handle, parse_timeout};
@@ -31,7 +31,7 @@ fn next_page(
 ) -> Result<Request<Option<gocore_etcd_kv_listing>>> {
     let next = getter(page, Err(invalid(op, "page", "must not be NULL")), gocore_etcd_kv_listing::next_page);
     let timeout = parse_timeout(op, timeout_ms)?;
-    Ok(match next.map_err(|error| renamed(error, op))? {
+    Ok(match next.map_err(|error| with_op_name(error, op))? {
         None => Box::pin(ready(Ok(None))),
         Some(range) => {
             let request = list_range(op, client, range, timeout);

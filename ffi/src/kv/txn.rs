@@ -5,20 +5,18 @@
 
 pub mod result;
 
-use std::ffi::{CString, c_char, c_void};
-use std::ptr;
+use std::ffi::{c_char, c_void};
 
 use gocore_etcd_core::bridge::{Timeout, checked_txn, invalid};
 use gocore_etcd_core::{Cmp, Compare, Guard, Op, Result, Txn};
 
 use crate::client::gocore_etcd_client;
 use crate::common::args::{
-    Handle, Input, array, bytes, choice, getter, handle, input, must_be_zero, optional_handle, parse_timeout,
+    Input, array, bytes, choice, handle, input, must_be_zero, optional_handle, parse_timeout,
 };
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, enter};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::common::held::owned::{gocore_etcd_leadership, gocore_etcd_lock};
 use crate::common::out::Out;
 use crate::common::request::Request;
 use crate::kv::range::{self, RangeUsage, gocore_etcd_range_options};
@@ -168,31 +166,6 @@ pub extern "C" fn gocore_etcd_kv_txn(
     })
 }
 
-/// The key for a condition with GOCORE_ETCD_TARGET_GUARD, which holds for as long as this lock is held. Its `number`
-/// is gocore_etcd_lock_token.
-///
-/// Ownership: the caller frees the result with gocore_etcd_string_free; NULL if `lock` is NULL. Threads: any; never
-/// waits. Errors: none. Since 0.3.
-#[unsafe(no_mangle)]
-pub extern "C" fn gocore_etcd_lock_guard_key(lock: *const gocore_etcd_lock) -> *mut c_char {
-    getter(lock, ptr::null_mut(), |lock| guard_key(lock.shared().peek().held.guard()))
-}
-
-/// The key for a condition with GOCORE_ETCD_TARGET_GUARD, which holds for as long as this leadership is held. Its
-/// `number` is gocore_etcd_leadership_token.
-///
-/// Ownership: the caller frees the result with gocore_etcd_string_free; NULL if `leadership` is NULL. Threads: any;
-/// never waits. Errors: none. Since 0.3.
-#[unsafe(no_mangle)]
-pub extern "C" fn gocore_etcd_leadership_guard_key(leadership: *const gocore_etcd_leadership) -> *mut c_char {
-    getter(leadership, ptr::null_mut(), |leadership| guard_key(leadership.shared().peek().held.guard()))
-}
-
-fn guard_key(guard: Guard) -> *mut c_char {
-    // Cannot fail: the core refuses names with NUL.
-    CString::new(guard).unwrap_or_default().into_raw()
-}
-
 /// Checks a transaction and prepares its request.
 pub(crate) fn commit(
     op: &'static str,
@@ -200,42 +173,42 @@ pub(crate) fn commit(
     txn: *const gocore_etcd_txn,
     timeout_ms: i64,
 ) -> Result<Request<gocore_etcd_txn_result>> {
-    let (timeout, plan) = (parse_timeout(op, timeout_ms)?, checked_txn(op, plan(op, txn, 0)?)?);
-    Ok(request(op, client, timeout, |kv| async move { kv.commit(plan).await.map(Into::into) }))
+    let (timeout, txn) = (parse_timeout(op, timeout_ms)?, checked_txn(op, to_txn(op, txn, 0)?)?);
+    Ok(request(op, client, timeout, |kv| async move { kv.commit(txn).await.map(Into::into) }))
 }
 
 /// Converts a C transaction to the core's `Txn`. `depth` is its nesting level.
-fn plan(op: &'static str, txn: *const gocore_etcd_txn, depth: usize) -> Result<Txn> {
+fn to_txn(op: &'static str, txn: *const gocore_etcd_txn, depth: usize) -> Result<Txn> {
     if depth > MAX_DEPTH {
         return Err(invalid(op, "txn", format!("is nested deeper than {MAX_DEPTH}")));
     }
     let given = input(op, "txn", txn)?.ok_or_else(|| invalid(op, "txn", "must not be NULL"))?;
-    let mut plan = Txn::new();
+    let mut to_txn = Txn::new();
     for one in array(op, "txn.compares", given.compares, given.compares_len)? {
-        plan = match one.target {
+        to_txn = match one.target {
             // With 0, the condition would hold as soon as the lock is lost.
             GOCORE_ETCD_TARGET_GUARD if one.number <= 0 => {
                 return Err(invalid(op, "txn.compares.number", "must be the fencing token of the guard"));
             }
             GOCORE_ETCD_TARGET_GUARD => {
-                plan.guarded_by((bytes(op, "txn.compares.key", one.key, one.key_len)?, one.number))
+                to_txn.guarded_by((bytes(op, "txn.compares.key", one.key, one.key_len)?, one.number))
             }
-            _ => plan.when(condition(op, one)?),
+            _ => to_txn.when(condition(op, one)?),
         };
     }
     if let Some(lock) = optional_handle(op, given.guard)? {
-        plan = plan.guarded_by(&*lock.held);
+        to_txn = to_txn.guarded_by(&*lock.held);
     }
     if let Some(leader) = optional_handle(op, given.leadership)? {
-        plan = plan.guarded_by(&*leader.held);
+        to_txn = to_txn.guarded_by(&*leader.held);
     }
     for one in array(op, "txn.then_ops", given.then_ops, given.then_ops_len)? {
-        plan = plan.then(operation(op, one, depth)?);
+        to_txn = to_txn.then(operation(op, one, depth)?);
     }
     for one in array(op, "txn.else_ops", given.else_ops, given.else_ops_len)? {
-        plan = plan.otherwise(operation(op, one, depth)?);
+        to_txn = to_txn.otherwise(operation(op, one, depth)?);
     }
-    Ok(plan)
+    Ok(to_txn)
 }
 
 fn condition(op: &'static str, given: &gocore_etcd_compare) -> Result<Compare> {
@@ -273,7 +246,7 @@ fn operation(op: &'static str, given: &gocore_etcd_op, depth: usize) -> Result<O
         }
         GOCORE_ETCD_OP_GET => range(RangeUsage::Read).map(Op::Get),
         GOCORE_ETCD_OP_DELETE => range(RangeUsage::Delete).map(Op::Delete),
-        GOCORE_ETCD_OP_TXN => plan(op, given.txn, depth + 1).map(Op::Txn),
+        GOCORE_ETCD_OP_TXN => to_txn(op, given.txn, depth + 1).map(Op::Txn),
         unknown => Err(invalid(op, "txn.ops.kind", format!("{unknown} is not a valid value"))),
     }
 }

@@ -10,7 +10,7 @@ use std::ffi::c_void;
 use std::ptr;
 use std::time::Duration;
 
-use gocore_etcd_core::bridge::{Timeout, invalid, renamed};
+use gocore_etcd_core::bridge::{Timeout, invalid, with_op_name};
 use gocore_etcd_core::{LeaseInfo, Leases, Result};
 
 use crate::client::gocore_etcd_client;
@@ -73,7 +73,7 @@ pub(crate) fn request<T, F: Future<Output = Result<T>> + Send>(
         Some(timeout) => leases.with_timeout(timeout),
         None => leases,
     };
-    Ok(Box::pin(async move { send(leases).await.map_err(|error| renamed(error, op)) }))
+    Ok(Box::pin(async move { send(leases).await.map_err(|error| with_op_name(error, op)) }))
 }
 
 fn checked_id(op: &'static str, id: i64) -> Result<i64> {

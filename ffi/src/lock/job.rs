@@ -24,7 +24,7 @@ use crate::common::callback::completion::{AsyncCall, Callback, begin};
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, enter, mark_timed_out_write};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::common::held::owned::gocore_etcd_lock;
+use crate::common::held::lock_like::gocore_etcd_lock;
 use crate::common::held::{self, HeldShared};
 use crate::common::out::{self, Out};
 use crate::common::subscription::{gocore_etcd_done_callback, gocore_etcd_user_free};

@@ -10,7 +10,7 @@ from gocore_etcd._internal.election import calls
 from gocore_etcd._internal.election.run_async import run
 from gocore_etcd._internal.shared.call_async import run_async
 from gocore_etcd._internal.shared.handlers_async import IN_LOOP
-from gocore_etcd._internal.shared.held_async import Owned
+from gocore_etcd._internal.shared.held_async import LockLike
 from gocore_etcd._internal.shared.pending import Pending
 from gocore_etcd._time import DEFAULT, Seconds, Timeout
 
@@ -36,7 +36,7 @@ def _deliver(
     return Observation(events) if handler is None else calls.Observer(events, handler, IN_LOOP).begin()
 
 
-class Leadership(calls.LeadershipBase, Owned):
+class Leadership(calls.LeadershipBase, LockLike):
     """A leadership, as :class:`gocore_etcd.Leadership`, with coroutines for the methods that wait, and ``async with``.
 
     It lives until it is resigned, lost, or no longer referenced. It outlives the task and the loop that won it.

@@ -12,7 +12,7 @@ use pyo3::prelude::*;
 
 use crate::config::document::Document;
 use crate::config::source::ConfigSource;
-use crate::shared::call::enter;
+use crate::shared::call::catch_errors;
 use crate::shared::event_stream::EventStream;
 
 /// Makes the watches of a source load the document now.
@@ -81,7 +81,7 @@ pub(crate) fn config_custom_source(
     trigger: Option<&ConfigSource>,
 ) -> PyResult<(ConfigSource, EventStream, ConfigNotifier)> {
     let op = "config.custom_source";
-    enter(py, op, || {
+    catch_errors(py, op, || {
         let trigger = trigger.map(|source| source.source(op)).transpose()?;
         let (timeout, poll_interval) = (Duration::from_nanos(timeout), Duration::from_nanos(poll_interval));
         let (source, requests) =

@@ -14,7 +14,7 @@ use pyo3::prelude::*;
 use tokio::sync::broadcast;
 
 use self::setup::SetupArgument;
-use crate::shared::call::enter;
+use crate::shared::call::catch_errors;
 use crate::shared::error::exception;
 
 /// How many problems are kept for a slow handler. The log contains all of them.
@@ -55,7 +55,7 @@ impl ConfigManager {
     #[new]
     fn new(py: Python<'_>, setup: SetupArgument<'_>, defaults: Py<PyAny>) -> PyResult<Self> {
         let op = "config.manager";
-        enter(py, op, || {
+        catch_errors(py, op, || {
             Ok(Self(ForkGuarded::new(Arc::new(Shared {
                 engine: Engine::new(setup.into_setup(op)?, Arc::new(defaults))?,
                 problems: Mutex::new(broadcast::Sender::new(MAX_PROBLEMS)),
@@ -73,20 +73,20 @@ impl ConfigManager {
     /// Why the active configuration may not be the newest, as an exception; None if nothing is known to be wrong.
     fn last_error(&self, py: Python<'_>) -> PyResult<Option<Py<PyAny>>> {
         let op = "config.last_error";
-        let error = enter(py, op, || Ok(self.0.get(op)?.engine.last_error()))?;
+        let error = catch_errors(py, op, || Ok(self.0.get(op)?.engine.last_error()))?;
         error.map(|error| exception(py, &error)).transpose()
     }
 
     /// For how many seconds there may have been a newer configuration than the active one; None before the first read.
     fn age(&self, py: Python<'_>) -> PyResult<Option<f64>> {
         let op = "config.age";
-        enter(py, op, || Ok(self.0.get(op)?.engine.age().map(|age| age.as_secs_f64())))
+        catch_errors(py, op, || Ok(self.0.get(op)?.engine.age().map(|age| age.as_secs_f64())))
     }
 
     /// The active configuration, as the start of a change.
     fn snapshot(&self, py: Python<'_>) -> PyResult<ConfigSnapshot> {
         let op = "config.write";
-        enter(py, op, || Ok(ConfigSnapshot(Arc::new(self.0.get(op)?.engine.snapshot()))))
+        catch_errors(py, op, || Ok(ConfigSnapshot(Arc::new(self.0.get(op)?.engine.snapshot()))))
     }
 
     /// The command-line flags. The arguments describe some paths, and name those of secrets.
@@ -97,7 +97,7 @@ impl ConfigManager {
         secrets: Vec<String>,
     ) -> PyResult<Vec<ConfigFlag>> {
         let op = "config.flags";
-        enter(py, op, || {
+        catch_errors(py, op, || {
             let engine = &self.0.get(op)?.engine;
             // Fields of the type may have no value in the defaults, for example those of an optional part.
             let paths: Vec<_> = engine
@@ -116,7 +116,7 @@ impl ConfigManager {
     /// Sets the value of a flag, for all later reads.
     fn set_flag(&self, py: Python<'_>, flag: &ConfigFlag, value: &str) -> PyResult<()> {
         let op = "config.flags";
-        enter(py, op, || self.0.get(op)?.engine.set_flag(&flag.0, value))
+        catch_errors(py, op, || self.0.get(op)?.engine.set_flag(&flag.0, value))
     }
 
     /// Reports that a change handler has raised an exception.
@@ -129,7 +129,7 @@ impl ConfigManager {
     /// Activates the defaults again and ends watches and listeners.
     fn reset(&self, py: Python<'_>) -> PyResult<()> {
         let op = "config.reset";
-        enter(py, op, || {
+        catch_errors(py, op, || {
             self.0.get(op)?.reset();
             Ok(())
         })

@@ -15,7 +15,7 @@ use pyo3::prelude::*;
 
 use crate::client::Client;
 use crate::config::document::Document;
-use crate::shared::call::{Call, enter, timeout_of};
+use crate::shared::call::{Call, catch_errors, timeout_of};
 use crate::shared::event_stream::{EventStream, until_closed};
 use crate::shared::operation::Operation;
 
@@ -84,14 +84,14 @@ impl ConfigSource {
             };
         let convert =
             move |py: Python<'_>, all: Vec<_>| all.into_iter().map(fields).collect::<Vec<_>>().into_py_any(py);
-        enter(py, op, || self.begin(Call::read(op, timeout_ns), list, convert))
+        catch_errors(py, op, || self.begin(Call::read(op, timeout_ns), list, convert))
     }
 
     /// Starts reading the document of a version, or the one before the last change; the result is a `Document`.
     fn load_version(&self, py: Python<'_>, timeout_ns: Option<i64>, version: Option<i64>) -> PyResult<Operation> {
         let op = "config.load_version";
         let load = |location: Location| async move { location.in_etcd(op)?.load_version(version).await };
-        enter(py, op, || self.begin(Call::read(op, timeout_ns), load, document))
+        catch_errors(py, op, || self.begin(Call::read(op, timeout_ns), load, document))
     }
 
     /// Starts saving a version again, or undoing the last change; the result is the new revision.
@@ -111,14 +111,14 @@ impl ConfigSource {
                 None => source.rollback(version).await,
             }
         };
-        enter(py, op, || self.begin(Call::write(op, timeout_ns), save, |py, revision| revision.into_py_any(py)))
+        catch_errors(py, op, || self.begin(Call::write(op, timeout_ns), save, |py, revision| revision.into_py_any(py)))
     }
 
     /// Starts deleting all recorded versions; the result is None.
     fn forget_history(&self, py: Python<'_>, timeout_ns: Option<i64>) -> PyResult<Operation> {
         let op = "config.forget_history";
         let forget = |location: Location| async move { location.in_etcd(op)?.forget_history().await };
-        enter(py, op, || self.begin(Call::write(op, timeout_ns), forget, |py, ()| Ok(py.None())))
+        catch_errors(py, op, || self.begin(Call::write(op, timeout_ns), forget, |py, ()| Ok(py.None())))
     }
 }
 
@@ -168,7 +168,7 @@ pub(crate) fn config_source(
     timeout_ns: Option<i64>,
 ) -> PyResult<ConfigSource> {
     let op = "config.source";
-    enter(py, op, || {
+    catch_errors(py, op, || {
         let connection = client.connection(op)?;
         let mut source = connection.client.config_source_with(name, ConfigSourceOptions { allow_nested_name })?;
         if let Some((versions, bytes)) = history {
@@ -185,7 +185,7 @@ pub(crate) fn config_source(
 #[pyfunction]
 pub(crate) fn config_file(py: Python<'_>, path: PathBuf, name: &str) -> PyResult<ConfigSource> {
     let op = "config.file";
-    enter(py, op, || {
+    catch_errors(py, op, || {
         let location = Location::File(FileSource::new(path, name)?);
         Ok(ConfigSource(ForkGuarded::new(Inner { location, runtime: Runtime::shared(op)? })))
     })
@@ -196,7 +196,7 @@ pub(crate) fn config_file(py: Python<'_>, path: PathBuf, name: &str) -> PyResult
 pub(crate) fn config_load(py: Python<'_>, source: &ConfigSource, timeout_ns: Option<i64>) -> PyResult<Operation> {
     let op = "config.load";
     let call = Call::read(op, timeout_ns);
-    enter(py, op, || source.begin(call, |location| async move { location.source().load().await }, document))
+    catch_errors(py, op, || source.begin(call, |location| async move { location.source().load().await }, document))
 }
 
 /// Starts replacing the document, with `if_revision` only if it still has that revision; the result is the new
@@ -221,14 +221,14 @@ pub(crate) fn config_save(
             None => location.source().save(&document).await,
         }
     };
-    enter(py, op, || source.begin(call, save, |py, revision| revision.into_py_any(py)))
+    catch_errors(py, op, || source.begin(call, save, |py, revision| revision.into_py_any(py)))
 }
 
 /// Starts watching the document; it yields (`Document` or None, revision, changed paths).
 #[pyfunction]
 pub(crate) fn config_watch(py: Python<'_>, source: &ConfigSource) -> PyResult<EventStream> {
     let op = "config.watch";
-    enter(py, op, || {
+    catch_errors(py, op, || {
         let Inner { location, runtime } = source.0.get(op)?;
         let watch = location.source().watch()?;
         Ok(EventStream::new(runtime, op, until_closed!(watch), change))

@@ -13,7 +13,7 @@ use crate::client::Client;
 use crate::closable::Closable;
 use crate::discovery::descriptors;
 use crate::registry::descriptor::descriptor;
-use crate::shared::call::{Call, enter};
+use crate::shared::call::{Call, catch_errors};
 use crate::shared::event_stream::{EventStream, until_closed};
 use crate::shared::operation::Operation;
 
@@ -124,7 +124,7 @@ impl ServiceCall {
 /// Starts a view of a service.
 #[pyfunction]
 pub(crate) fn discovery_view(py: Python<'_>, client: &Client, name: &str, keep_last: u64) -> PyResult<ServiceView> {
-    enter(py, OP, || {
+    catch_errors(py, OP, || {
         let connection = client.connection(OP)?.clone();
         let options = ViewOptions { keep_last: Duration::from_nanos(keep_last) };
         let view = connection.client.service_view_with(name, options)?;

@@ -10,7 +10,7 @@ use pyo3::prelude::*;
 use crate::client::Client;
 use crate::election::leadership::Leadership;
 use crate::held::Releasable;
-use crate::shared::call::{Call, enter};
+use crate::shared::call::{Call, catch_errors};
 use crate::shared::error::{raise, unknown};
 use crate::shared::event_stream::EventStream;
 use crate::shared::operation::Operation;
@@ -30,7 +30,7 @@ impl Candidacy {
     #[getter]
     fn state(&self, py: Python<'_>) -> PyResult<Py<PyAny>> {
         let op = "candidacy.state";
-        state(py, enter(py, op, || Ok(self.0.get(op)?.state()))?)
+        state(py, catch_errors(py, op, || Ok(self.0.get(op)?.state()))?)
     }
 
     /// Whether it leads now. Always false in a forked child, where the candidacy belongs to the parent.
@@ -42,7 +42,7 @@ impl Candidacy {
     #[getter]
     fn leadership(&self, py: Python<'_>) -> PyResult<Option<Leadership>> {
         let op = "candidacy.leadership";
-        enter(py, op, || {
+        catch_errors(py, op, || {
             let connection = self.0.connection(op)?;
             let leadership = self.0.get(op)?.leadership();
             Ok(leadership.map(|leadership| Leadership::new(connection.clone(), leadership)))
@@ -66,7 +66,7 @@ pub(crate) fn election_candidacy(
     ttl: u64,
 ) -> PyResult<Candidacy> {
     let op = "election.candidacy";
-    enter(py, op, || {
+    catch_errors(py, op, || {
         let connection = client.connection(op)?.clone();
         let started = connection.client.candidacy(key, identity, Duration::from_nanos(ttl))?;
         let key = started.key().to_owned();
@@ -78,7 +78,7 @@ pub(crate) fn election_candidacy(
 #[pyfunction]
 pub(crate) fn candidacy_states(py: Python<'_>, candidacy: &Candidacy) -> PyResult<EventStream> {
     let op = "election.candidacy";
-    enter(py, op, || {
+    catch_errors(py, op, || {
         let states = bridge::candidacy_states(candidacy.0.get(op)?);
         Ok(EventStream::new(&candidacy.0.connection(op)?.runtime, op, states, state))
     })

@@ -10,7 +10,7 @@ use crate::client::Connection;
 use crate::election::{leader, leader_stream};
 use crate::held::Releasable;
 use crate::held::methods::owned_methods;
-use crate::shared::call::{Call, enter};
+use crate::shared::call::{Call, catch_errors};
 use crate::shared::event_stream::EventStream;
 use crate::shared::operation::Operation;
 
@@ -30,7 +30,7 @@ owned_methods! { Leadership, "election", is_leader, resign as "election.resign",
     #[getter]
     fn identity(&self, py: Python<'_>) -> PyResult<String> {
         let op = "election.identity";
-        enter(py, op, || Ok(self.0.get(op)?.identity().as_ref().to_owned()))
+        catch_errors(py, op, || Ok(self.0.get(op)?.identity().as_ref().to_owned()))
     }
 } }
 
@@ -45,7 +45,7 @@ pub(crate) fn leadership_proclaim(
     let op = "election.proclaim";
     let proclaim = |leadership: Arc<CoreLeadership>| async move { leadership.proclaim(&identity).await };
     let call = Call::write(op, timeout_ns);
-    enter(py, op, || leadership.0.begin(call, proclaim, |py, ()| Ok(py.None())))
+    catch_errors(py, op, || leadership.0.begin(call, proclaim, |py, ()| Ok(py.None())))
 }
 
 /// Starts reading who leads this election; the result is that of `election_leader`.
@@ -58,12 +58,12 @@ pub(crate) fn leadership_leader(
     let op = "election.leader";
     let read = |leadership: Arc<CoreLeadership>| async move { leadership.leader().await };
     let call = Call::read(op, timeout_ns);
-    enter(py, op, || leadership.0.begin(call, read, leader))
+    catch_errors(py, op, || leadership.0.begin(call, read, leader))
 }
 
 /// Starts observing this election. It yields values like the result of `election_leader`.
 #[pyfunction]
 pub(crate) fn leadership_observe(py: Python<'_>, leadership: &Leadership) -> PyResult<EventStream> {
     let op = "election.observe";
-    enter(py, op, || Ok(leader_stream(leadership.0.connection(op)?, leadership.0.get(op)?.observe()?)))
+    catch_errors(py, op, || Ok(leader_stream(leadership.0.connection(op)?, leadership.0.get(op)?.observe()?)))
 }

@@ -22,14 +22,14 @@ macro_rules! losable_methods {
             #[getter]
             fn loss_reason(&self, py: Python<'_>) -> PyResult<Option<&'static str>> {
                 let op = concat!($op, ".loss_reason");
-                crate::shared::call::enter(py, op, || crate::held::methods::reason_name(op, self.0.get(op)?.loss_reason()))
+                crate::shared::call::catch_errors(py, op, || crate::held::methods::reason_name(op, self.0.get(op)?.loss_reason()))
             }
 
             /// Starts waiting until it is no longer held; the result is true if it was lost, false if it was released.
             /// The wait does not keep it held.
             fn wait_lost(&self, py: Python<'_>, timeout_ns: Option<i64>) -> PyResult<Operation> {
                 let call = crate::shared::call::Call::read(concat!($op, ".wait_lost"), timeout_ns);
-                crate::shared::call::enter(py, call.op, || {
+                crate::shared::call::catch_errors(py, call.op, || {
                     let loss = self.0.get(call.op)?.loss();
                     self.0.begin(call, |_| async move { Ok(loss.await) }, |py, lost| lost.into_py_any(py))
                 })
@@ -82,7 +82,7 @@ macro_rules! owned_methods {
                 let call = crate::shared::call::Call::write(concat!($op, ".put"), timeout_ns);
                 let (key, value) = (key.to_vec(), value.to_vec());
                 let options = gocore_etcd_core::PutOptions { lease, ..gocore_etcd_core::PutOptions::default() };
-                crate::shared::call::enter(py, call.op, || {
+                crate::shared::call::catch_errors(py, call.op, || {
                     self.0.begin(
                         call,
                         |held| async move { held.put_with(key, value, options).await },

@@ -12,7 +12,7 @@ use crate::client::Client;
 use crate::held::Releasable;
 use crate::kv::begin;
 use crate::registry::published_methods;
-use crate::shared::call::{Call, enter};
+use crate::shared::call::{Call, catch_errors};
 use crate::shared::event_stream::EventStream;
 use crate::shared::operation::Operation;
 
@@ -30,7 +30,7 @@ published_methods! { Publication, "publication", start_publication_pause, unpubl
     fn update(&self, py: Python<'_>, timeout_ns: Option<i64>, value: &[u8]) -> PyResult<Operation> {
         let (call, value) = (Call::write("publication.update", timeout_ns), value.to_vec());
         let update = |publication: Arc<CorePublication>| async move { publication.update(value).await };
-        enter(py, call.op, || self.0.begin(call, update, |py, ()| Ok(py.None())))
+        catch_errors(py, call.op, || self.0.begin(call, update, |py, ()| Ok(py.None())))
     }
 } }
 
@@ -48,7 +48,7 @@ pub(crate) fn kv_publish(
     let (call, (exclusive, background)) = (Call::write("kv.publish", timeout_ns).with_key(key), flags);
     let options = PublishOptions::new().exclusive(exclusive).background(background);
     let (key, value, ttl) = (key.to_vec(), value.to_vec(), Duration::from_nanos(ttl));
-    enter(py, call.op, || {
+    catch_errors(py, call.op, || {
         let (owner, name) = (client.connection(call.op)?.clone(), String::from_utf8_lossy(&key).into_owned());
         let publish = |kv: Kv| async move { kv.publish_with(key, value, ttl, options).await };
         begin(client, call, publish, |py, held| {

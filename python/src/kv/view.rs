@@ -8,7 +8,7 @@ use crate::client::Client;
 use crate::closable::Closable;
 use crate::kv::values::KeyValue;
 use crate::kv::{RangeArgument, listing_tuple};
-use crate::shared::call::{Call, enter};
+use crate::shared::call::{Call, catch_errors};
 use crate::shared::event_stream::{EventStream, until_closed};
 use crate::shared::operation::Operation;
 
@@ -63,7 +63,7 @@ impl KvView {
 /// Starts a view of a range.
 #[pyfunction]
 pub(crate) fn kv_view(py: Python<'_>, client: &Client, wanted: RangeArgument) -> PyResult<KvView> {
-    enter(py, OP, || {
+    catch_errors(py, OP, || {
         let (connection, first) = (client.connection(OP)?.clone(), wanted.first.to_vec());
         let view = connection.client.kv().view(wanted.into_range(OP)?)?;
         Ok(KvView(Closable::new(OP, first, connection, view)))

@@ -9,7 +9,7 @@ use pyo3::prelude::*;
 use pyo3::types::{PyBytes, PyList};
 
 use crate::client::Client;
-use crate::shared::call::{Call, enter};
+use crate::shared::call::{Call, catch_errors};
 use crate::shared::operation::Operation;
 
 /// Starts a request. The timeout is passed to the request, so that a timeout error can report whether the request may
@@ -40,7 +40,7 @@ where
 #[pyfunction]
 pub(crate) fn leases_grant(py: Python<'_>, client: &Client, timeout_ns: Option<i64>, ttl: u64) -> PyResult<Operation> {
     let op = "leases.grant";
-    enter(py, op, || {
+    catch_errors(py, op, || {
         let grant = |leases: Leases| async move { leases.grant(Duration::from_nanos(ttl)).await };
         begin(client, Call::write(op, timeout_ns), grant, |py, id| id.into_py_any(py))
     })
@@ -55,7 +55,7 @@ pub(crate) fn leases_renew(
     lease: i64,
 ) -> PyResult<Operation> {
     let op = "leases.renew";
-    enter(py, op, || {
+    catch_errors(py, op, || {
         let renew = |leases: Leases| async move { leases.renew(lease).await };
         begin(client, Call::write(op, timeout_ns), renew, |py, ttl| ttl.as_secs_f64().into_py_any(py))
     })
@@ -71,7 +71,7 @@ pub(crate) fn leases_time_to_live(
     keys: bool,
 ) -> PyResult<Operation> {
     let op = "leases.time_to_live";
-    enter(py, op, || {
+    catch_errors(py, op, || {
         let read = |leases: Leases| async move { leases.time_to_live(lease, keys).await };
         begin(client, Call::read(op, timeout_ns), read, |py, info| {
             let Some(info) = info else { return Ok(py.None()) };
@@ -85,7 +85,7 @@ pub(crate) fn leases_time_to_live(
 #[pyfunction]
 pub(crate) fn leases_list(py: Python<'_>, client: &Client, timeout_ns: Option<i64>) -> PyResult<Operation> {
     let op = "leases.list";
-    enter(py, op, || {
+    catch_errors(py, op, || {
         let list = |leases: Leases| async move { leases.list().await };
         begin(client, Call::read(op, timeout_ns), list, |py, ids| ids.into_py_any(py))
     })
@@ -100,7 +100,7 @@ pub(crate) fn leases_revoke(
     lease: i64,
 ) -> PyResult<Operation> {
     let op = "leases.revoke";
-    enter(py, op, || {
+    catch_errors(py, op, || {
         let revoke = |leases: Leases| async move { leases.revoke(lease).await };
         begin(client, Call::write(op, timeout_ns), revoke, |py, ()| Ok(py.None()))
     })

@@ -11,7 +11,7 @@ use pyo3::prelude::*;
 use crate::client::Client;
 use crate::held::Releasable;
 use crate::held::methods::owned_methods;
-use crate::shared::call::{Call, enter};
+use crate::shared::call::{Call, catch_errors};
 use crate::shared::operation::Operation;
 
 /// A started run. Releasing it records a success. If it is dropped before, it counts as interrupted.
@@ -50,7 +50,7 @@ pub(crate) fn job_once(
 ) -> PyResult<Operation> {
     let op = "job.once";
     let (call, name) = (Call::write(op, timeout_ns).with_key(name.as_bytes()), name.to_owned());
-    enter(py, op, || {
+    catch_errors(py, op, || {
         let options = match schedule {
             (_, Some(due)) => OnceOptions::due(SystemTime::UNIX_EPOCH + Duration::from_millis(due)),
             (every, None) => OnceOptions::every(Duration::from_nanos(every)),
@@ -71,7 +71,7 @@ pub(crate) fn job_list(py: Python<'_>, client: &Client, timeout_ns: Option<i64>)
         let seconds = duration.map(|duration| duration.as_secs_f64());
         (name, unix_millis(due), state.as_str(), reason, attempt, host, pid, unix_millis(started), seconds, token)
     };
-    enter(py, op, || {
+    catch_errors(py, op, || {
         let list = |client: CoreClient| async move { client.jobs().await };
         client.begin(Call::read(op, timeout_ns), list, move |py, jobs| {
             jobs.into_iter().map(fields).collect::<Vec<_>>().into_py_any(py)

@@ -27,7 +27,7 @@ impl From<DescriptorArgument> for Descriptor {
 /// Raises InvalidArgumentError if the instance could not be registered.
 #[pyfunction]
 pub(crate) fn descriptor_validate(py: Python<'_>, info: DescriptorArgument) -> PyResult<()> {
-    crate::shared::call::enter(py, "descriptor.validate", || Descriptor::from(info).validate())
+    crate::shared::call::catch_errors(py, "descriptor.validate", || Descriptor::from(info).validate())
 }
 
 /// Creates a Python `Descriptor` without calling its constructor, which would take more time than all the rest of

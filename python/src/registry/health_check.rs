@@ -9,7 +9,7 @@ use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
 
 use crate::client::Client;
-use crate::shared::call::enter;
+use crate::shared::call::catch_errors;
 use crate::shared::event_stream::EventStream;
 
 const OP: &str = "registration.check";
@@ -60,7 +60,7 @@ pub(crate) fn registry_health_check(
     timeout: u64,
     failures: u32,
 ) -> PyResult<(HealthCheck, EventStream)> {
-    enter(py, "registry.register", || {
+    catch_errors(py, "registry.register", || {
         let runtime = &client.connection("registry.register")?.runtime;
         let (check, requests) = bridge::health_check();
         let check = check.interval(Duration::from_nanos(interval)).timeout(Duration::from_nanos(timeout));

@@ -9,7 +9,7 @@ use gocore_etcd_core::Result;
 use gocore_etcd_core::bridge::ForkGuarded;
 use pyo3::prelude::*;
 
-use crate::shared::call::enter;
+use crate::shared::call::catch_errors;
 use crate::shared::error::exception;
 
 /// Converts a result to a Python object. This happens on the thread that takes the answer, not on the dispatcher's.
@@ -31,7 +31,7 @@ impl Answer {
     /// The result, or an exception for the caller to raise.
     fn take(&self, py: Python<'_>) -> PyResult<Py<PyAny>> {
         let op = "answer.take";
-        let answer = enter(py, op, || Ok(self.0.get(op)?.lock().unwrap_or_else(PoisonError::into_inner).take()))?;
+        let answer = catch_errors(py, op, || Ok(self.0.get(op)?.lock().unwrap_or_else(PoisonError::into_inner).take()))?;
         match answer {
             Some(Ok(convert)) => convert(py),
             Some(Err(error)) => exception(py, &error),

@@ -47,7 +47,7 @@ pub(crate) fn timeout_of(nanos: Option<i64>) -> Timeout {
 }
 
 /// Runs the body of a function that Python calls. Panics and errors of the library become exceptions.
-pub(crate) fn enter<T>(py: Python<'_>, op: &'static str, work: impl FnOnce() -> Result<T>) -> PyResult<T> {
+pub(crate) fn catch_errors<T>(py: Python<'_>, op: &'static str, work: impl FnOnce() -> Result<T>) -> PyResult<T> {
     let work = || {
         panic_for_a_test(op, "entry");
         work()

@@ -8,7 +8,7 @@ use gocore_etcd_core::bridge::CompletionQueue;
 use pyo3::prelude::*;
 
 use crate::shared::answer::{Answer, Waiters};
-use crate::shared::call::enter;
+use crate::shared::call::catch_errors;
 use crate::shared::interpreter_gate::{InterpreterGate, without_gil};
 use crate::shared::operation::Operation;
 
@@ -37,7 +37,7 @@ impl Queue {
     /// within `nanos` nanoseconds. Signals are not handled meanwhile. If the wait ends after `abandon_waiters`, this
     /// call never returns.
     fn wait(&self, py: Python<'_>, operation: &Operation, nanos: u64) -> PyResult<Option<Answer>> {
-        let mut waiting = enter(py, "operation.wait", || operation.blocking_wait("operation.wait"))?;
+        let mut waiting = catch_errors(py, "operation.wait", || operation.blocking_wait("operation.wait"))?;
         let timeout = Duration::from_nanos(nanos);
         let pending = waiting.pending();
         // The answer will not be taken, whether it has arrived or not.
@@ -51,7 +51,7 @@ impl Queue {
     /// Starts an operation if it has not started, and sends its answer to the waiter with this number.
     fn post(&self, py: Python<'_>, operation: &Operation, waiter: u64) -> PyResult<()> {
         let op = "operation.post";
-        enter(py, op, || {
+        catch_errors(py, op, || {
             if let Some((runtime, work)) = operation.send(op, self.answers.clone(), waiter)? {
                 runtime.spawn(work);
             }

@@ -12,7 +12,7 @@ use pyo3::prelude::*;
 use pyo3::types::PyList;
 
 use crate::shared::answer::Convert;
-use crate::shared::call::{Call, enter};
+use crate::shared::call::{Call, catch_errors};
 use crate::shared::dispatcher_queue::Queue;
 use crate::shared::error::Failure;
 use crate::shared::interpreter_gate::without_gil;
@@ -84,7 +84,7 @@ impl EventStream {
     /// it. This method runs no Python code, because a signal handler could raise an exception there and an event would
     /// be lost. It also keeps the GIL: a daemon thread that released it could return to a finalized interpreter.
     fn take(&self, py: Python<'_>, into: &Bound<'_, PyList>, most: usize) -> PyResult<bool> {
-        let taken = enter(py, self.0.peek().op, || Ok(self.inner()?.events()?.take(most)))?;
+        let taken = catch_errors(py, self.0.peek().op, || Ok(self.inner()?.events()?.take(most)))?;
         for event in taken.events.into_iter().rev() {
             // If one event cannot be converted, the others must still arrive.
             let object = event.map_or_else(|error| Failure(error).into_py_any(py), |convert| convert(py));
@@ -95,7 +95,7 @@ impl EventStream {
 
     /// Starts a call that ends when there is something to take, when nothing will ever follow, or when this is closed.
     fn ready(&self, py: Python<'_>, timeout_ns: Option<i64>) -> PyResult<Operation> {
-        enter(py, self.0.peek().op, || {
+        catch_errors(py, self.0.peek().op, || {
             let inner = self.inner()?;
             let events = inner.events()?;
             let ready = async move {
@@ -110,7 +110,7 @@ impl EventStream {
     /// nanoseconds. Returns whether that is so. Signals are not handled meanwhile. If the wait ends after the queue's
     /// `abandon_waiters`, this call never returns.
     fn wait_timeout(&self, py: Python<'_>, queue: &Queue, nanos: u64) -> PyResult<bool> {
-        let events = enter(py, self.0.peek().op, || self.inner()?.events())?;
+        let events = catch_errors(py, self.0.peek().op, || self.inner()?.events())?;
         Ok(without_gil(py, &queue.gate, move || events.wait_timeout(Duration::from_nanos(nanos)), drop))
     }
 

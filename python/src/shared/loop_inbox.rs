@@ -13,7 +13,7 @@ use pyo3::prelude::*;
 use pyo3::types::PyList;
 
 use crate::shared::answer::{Answer, Waiters};
-use crate::shared::call::enter;
+use crate::shared::call::catch_errors;
 use crate::shared::operation::Operation;
 
 /// Answers that the loop has not taken, and work that it has not started. `read_end` is readable while there are any.
@@ -172,6 +172,6 @@ impl Inbox {
         op: &'static str,
         work: impl FnOnce(&Arc<Shared>) -> Result<T>,
     ) -> PyResult<T> {
-        enter(py, op, || work(self.0.get(op)?))
+        catch_errors(py, op, || work(self.0.get(op)?))
     }
 }

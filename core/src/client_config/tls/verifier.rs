@@ -94,7 +94,7 @@ impl ServerCertVerifier for ServerVerifier {
     ) -> Result<ServerCertVerified, Error> {
         match self.webpki.verify_server_cert(server, intermediates, name, ocsp_response, now) {
             // webpki reports this error only after it has checked the certificate's validity period.
-            Err(error) if is_authority(&error) && self.configured.iter().any(|configured| configured == server) => {
+            Err(error) if is_ca_used_as_end_entity(&error) && self.configured.iter().any(|configured| configured == server) => {
                 verify_server_name(&ParsedCertificate::try_from(server)?, name)?;
                 Ok(ServerCertVerified::assertion())
             }
@@ -126,7 +126,7 @@ impl ServerCertVerifier for ServerVerifier {
 }
 
 /// Whether the certificate was refused only because it is marked as a CA.
-fn is_authority(error: &Error) -> bool {
+fn is_ca_used_as_end_entity(error: &Error) -> bool {
     let Error::InvalidCertificate(CertificateError::Other(other)) = error else { return false };
     matches!(other.0.downcast_ref(), Some(webpki::Error::CaUsedAsEndEntity))
 }

@@ -11,7 +11,7 @@ pub(crate) fn any_text() -> impl Strategy<Value = String> {
         "\\PC{0,12}",
         any::<String>(),
         "[ \t\r\n\u{85}\u{2028}\u{2029}\u{feff}'\"#\\\\a]{0,6}",
-        // Too long for a key without a question mark.
+        // Too long for an implicit key of YAML, which then needs the indicator `?`.
         Just("long ".repeat(220)),
         prop::sample::select(special.to_vec()).prop_map(str::to_owned),
     ]

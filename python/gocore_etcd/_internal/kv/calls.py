@@ -9,7 +9,7 @@ from gocore_etcd import _native
 from gocore_etcd._internal.shared.arguments import Key, Value, key_bytes, lease_id, value_bytes
 from gocore_etcd._internal.shared.call import Call, keep_result
 from gocore_etcd._internal.shared.events import Events
-from gocore_etcd._internal.shared.held import OwnedBase
+from gocore_etcd._internal.shared.held import LockLikeBase
 from gocore_etcd._time import Seconds, Timeout, nanoseconds, request_timeout_ns, wait_timeout_ns
 from gocore_etcd._txn import (
     Listing,
@@ -117,11 +117,11 @@ class KvBase:
         when: Sequence[Compare],
         then: Sequence[Op],
         otherwise: Sequence[Op],
-        guard: OwnedBase | _native.Guard | None,
+        guard: LockLikeBase | _native.Guard | None,
         timeout: Timeout,
     ) -> Call[TxnResult]:
         native, txn, nanos = self._native, Op.txn(when, then, otherwise), request_timeout_ns("kv.commit", timeout)
-        if not isinstance(guard, OwnedBase | _native.Guard | None):
+        if not isinstance(guard, LockLikeBase | _native.Guard | None):
             raise TypeError(f"guard must be a Lock, a Leadership or a Guard, not {type(guard).__name__}")
         guards = [] if guard is None else [guard if isinstance(guard, _native.Guard) else guard.guard()]
         return Call("kv.commit", lambda: _native.kv_txn(native, nanos, txn, guards), read_txn)

@@ -10,7 +10,7 @@ from gocore_etcd._errors import invalid
 from gocore_etcd._internal.shared import lazy
 from gocore_etcd._internal.shared.arguments import string
 from gocore_etcd._internal.shared.call import Call
-from gocore_etcd._internal.shared.held import OwnedBase, single_attempt
+from gocore_etcd._internal.shared.held import LockLikeBase, single_attempt
 from gocore_etcd._time import Seconds, Timeout, from_unix_millis, nanoseconds, request_timeout_ns, wait_timeout_ns
 
 if TYPE_CHECKING:
@@ -24,12 +24,12 @@ L = TypeVar("L", bound="LockBase")
 MAX_LIMIT: Final = 2**32 - 1
 
 
-class LockBase(OwnedBase):
+class LockBase(LockLikeBase):
     """What blocking and asyncio locks share."""
 
     _op = "lock"
     _release_op = "lock.unlock"
-    _states = ("held", "not held")
+    _state_labels = ("held", "not held")
 
     def is_held(self) -> bool:
         """Return whether the lock is held. Compares clocks, sends nothing and never waits.

@@ -9,7 +9,7 @@ from gocore_etcd._errors import invalid
 from gocore_etcd._internal.shared import lazy
 from gocore_etcd._internal.shared.arguments import string
 from gocore_etcd._internal.shared.call import Call, discard_result
-from gocore_etcd._internal.shared.held import OwnedBase
+from gocore_etcd._internal.shared.held import LockLikeBase
 from gocore_etcd._time import Seconds, Timeout, from_unix_millis, nanoseconds, request_timeout_ns, unix_millis
 
 if TYPE_CHECKING:
@@ -22,12 +22,12 @@ if TYPE_CHECKING:
 R = TypeVar("R", bound="RunBase")
 
 
-class RunBase(OwnedBase):
+class RunBase(LockLikeBase):
     """What blocking and asyncio runs share."""
 
     _op = "job"
     _release_op = "job.finish"
-    _states = ("held", "not held")
+    _state_labels = ("held", "not held")
     _native: _native.Run
 
     @property

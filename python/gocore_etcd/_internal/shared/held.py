@@ -2,7 +2,7 @@
 
 - ``ReleasableBase``: registrations, published keys and candidacies
 - ``LosableBase``: leases
-- ``OwnedBase``: locks, runs of jobs and leaderships
+- ``LockLikeBase``: locks, runs of jobs and leaderships
 
 ``held_sync.py`` and ``held_async.py`` add the methods that wait.
 """
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from gocore_etcd._native import Candidacy, Guard, Leadership, Lease, Lock, Publication, Registration, Run
 
 N = TypeVar("N")
-W = TypeVar("W", bound="OwnedBase")
+W = TypeVar("W", bound="LockLikeBase")
 
 
 class ReleasableBase:
@@ -116,10 +116,10 @@ class LosableBase(ReleasableBase):
         return Call(op, lambda: native.wait_lost(nanos), keep_result)
 
 
-class OwnedBase(LosableBase):
+class LockLikeBase(LosableBase):
     """What locks and leaderships share: they have one owner at a time."""
 
-    _states: ClassVar[tuple[str, str]]
+    _state_labels: ClassVar[tuple[str, str]]
     """How ``repr`` shows that it is held, and that it is not."""
     _native: Lock | Leadership | Run
 
@@ -148,7 +148,7 @@ class OwnedBase(LosableBase):
         return self._native.guard()
 
     def _describe(self) -> str:
-        return f"{self.key!r} token={self.token} {self._states[0 if self._holds() else 1]}"
+        return f"{self.key!r} token={self.token} {self._state_labels[0 if self._holds() else 1]}"
 
     def _put(self, key: Key, value: Value, lease: LeaseArgument | int, timeout: Timeout) -> Call[int]:
         op, native = f"{self._op}.put", self._native
@@ -159,7 +159,7 @@ class OwnedBase(LosableBase):
     def _check_entry(self) -> None:
         if not self._holds():
             op = f"{self._op}.enter"
-            raise LostError(f"{op}: lost: it is {self._states[1]} any more key={self.key}", op=op, key=self.key)
+            raise LostError(f"{op}: lost: it is {self._state_labels[1]} any more key={self.key}", op=op, key=self.key)
 
 
 def single_attempt(op: str, key: str, taken_by: str, make: Callable[[N], W]) -> Callable[[N | None], W]:

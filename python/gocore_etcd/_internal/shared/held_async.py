@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Self
 from gocore_etcd._errors import DeadlineExceededError
 from gocore_etcd._internal.shared.call_async import run_async
 from gocore_etcd._internal.shared.handlers_async import IN_LOOP
-from gocore_etcd._internal.shared.held import LosableBase, OwnedBase, ReleasableBase
+from gocore_etcd._internal.shared.held import LosableBase, LockLikeBase, ReleasableBase
 from gocore_etcd._time import DEFAULT, Timeout
 
 if TYPE_CHECKING:
@@ -50,7 +50,7 @@ class Losable(LosableBase, Releasable):
         return True
 
 
-class Owned(OwnedBase, Losable):
+class LockLike(LockLikeBase, Losable):
     """What asyncio's locks and leaderships share."""
 
     async def put(self, key: Key, value: Value, *, lease: Lease | int = 0, timeout: Timeout = DEFAULT) -> int:

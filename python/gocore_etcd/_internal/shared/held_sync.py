@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Self
 from gocore_etcd._errors import DeadlineExceededError
 from gocore_etcd._internal.shared.call import run_sync
 from gocore_etcd._internal.shared.handlers import IN_THREAD
-from gocore_etcd._internal.shared.held import LosableBase, OwnedBase, ReleasableBase
+from gocore_etcd._internal.shared.held import LosableBase, LockLikeBase, ReleasableBase
 from gocore_etcd._time import DEFAULT, Timeout
 
 if TYPE_CHECKING:
@@ -55,7 +55,7 @@ class Losable(LosableBase, Releasable):
         return True
 
 
-class Owned(OwnedBase, Losable):
+class LockLike(LockLikeBase, Losable):
     """What blocking locks and leaderships share."""
 
     def put(self, key: Key, value: Value, *, lease: Lease | int = 0, timeout: Timeout = DEFAULT) -> int:

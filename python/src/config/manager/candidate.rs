@@ -10,7 +10,7 @@ use pyo3::prelude::*;
 
 use super::{ConfigManager, ConfigSnapshot, Shared, Value};
 use crate::config::document::Document;
-use crate::shared::call::{Call, enter};
+use crate::shared::call::{Call, catch_errors};
 use crate::shared::error::exception;
 use crate::shared::operation::Operation;
 
@@ -52,7 +52,7 @@ impl ConfigCandidate {
     #[getter]
     fn document(&self, py: Python<'_>) -> PyResult<Document> {
         let op = "config.candidate";
-        enter(py, op, || {
+        catch_errors(py, op, || {
             let candidate = self.0.get(op)?.candidate.lock().unwrap_or_else(PoisonError::into_inner);
             Ok(Document(candidate.as_ref().map(|candidate| candidate.document().clone()).unwrap_or_default()))
         })
@@ -62,7 +62,7 @@ impl ConfigCandidate {
     /// `config_write`, or the candidate to decide on instead: the last accepted configuration.
     fn refuse(&self, py: Python<'_>, why: String) -> PyResult<Py<PyAny>> {
         let op = "config.refuse";
-        let (next, pending) = enter(py, op, || {
+        let (next, pending) = catch_errors(py, op, || {
             let pending = self.0.get(op)?;
             let next = pending.take(op)?.fall_back(why);
             if let (Err(error), true) = (&next, pending.watched) {
@@ -90,7 +90,7 @@ pub(crate) fn config_read(
 ) -> PyResult<Operation> {
     let op = "config.read";
     let call = Call::read(op, timeout_ns);
-    enter(py, op, || {
+    catch_errors(py, op, || {
         let shared = manager.0.get(op)?.clone();
         let engine = shared.engine.clone();
         let read = async move { if watches { engine.read_to_watch(waits).await } else { engine.read().await } };
@@ -116,7 +116,7 @@ pub(crate) fn config_write(
     let op = "config.write";
     let call = Call::read(op, timeout_ns);
     let (document, snapshot) = (document.0.clone(), snapshot.0.clone());
-    enter(py, op, || {
+    catch_errors(py, op, || {
         let shared = manager.0.get(op)?.clone();
         let engine = shared.engine.clone();
         let write = async move { engine.write_to(&snapshot, document, is_strict).await };
@@ -140,7 +140,7 @@ pub(crate) fn config_accept(
     let op = "config.write";
     let call = Call::write(op, timeout_ns);
     let document = document.0.clone();
-    enter(py, op, || {
+    catch_errors(py, op, || {
         let pending = candidate.0.get(op)?;
         let accept = pending.take(op)?.accept(document, Arc::new(value));
         Ok(Operation::prepare(&pending.shared.runtime, call, accept, |py, ()| Ok(py.None())))

@@ -9,7 +9,7 @@ use tokio::sync::broadcast::error::RecvError;
 
 use super::candidate::ConfigCandidate;
 use super::{ConfigManager, Value};
-use crate::shared::call::enter;
+use crate::shared::call::catch_errors;
 use crate::shared::error::Failure;
 use crate::shared::event_stream::EventStream;
 
@@ -18,7 +18,7 @@ use crate::shared::event_stream::EventStream;
 #[pyfunction]
 pub(crate) fn config_follow(py: Python<'_>, manager: &ConfigManager) -> PyResult<EventStream> {
     let op = "config.watch";
-    enter(py, op, || {
+    catch_errors(py, op, || {
         let shared = manager.0.get(op)?;
         let owner = shared.clone();
         let candidates = stream::unfold((shared.engine.watch()?, shared.clone()), |(mut watch, shared)| async move {
@@ -39,7 +39,7 @@ pub(crate) fn config_follow(py: Python<'_>, manager: &ConfigManager) -> PyResult
 #[pyfunction]
 pub(crate) fn config_changes(py: Python<'_>, manager: &ConfigManager) -> PyResult<EventStream> {
     let op = "config.on_change";
-    enter(py, op, || {
+    catch_errors(py, op, || {
         let shared = manager.0.get(op)?;
         let changes = stream::unfold(shared.engine.changes(), |mut changes| async move {
             let change = changes.next().await?;
@@ -55,7 +55,7 @@ pub(crate) fn config_changes(py: Python<'_>, manager: &ConfigManager) -> PyResul
 #[pyfunction]
 pub(crate) fn config_problems(py: Python<'_>, manager: &ConfigManager) -> PyResult<EventStream> {
     let op = "config.on_error";
-    enter(py, op, || {
+    catch_errors(py, op, || {
         let shared = manager.0.get(op)?;
         let problems = stream::unfold(shared.problems().subscribe(), |mut problems| async move {
             loop {

@@ -19,7 +19,7 @@ struct LockOptions {
 
 namespace detail {
 
-inline gocore_etcd_lock_options plain(const LockOptions &options) noexcept
+inline gocore_etcd_lock_options to_c(const LockOptions &options) noexcept
 {
     gocore_etcd_lock_options plain = GOCORE_ETCD_LOCK_OPTIONS_INIT;
     plain.ttl_ms = options.ttl.count();
@@ -33,7 +33,7 @@ int64_t older_part()
 {
     gocore::etcd::LockOptions options;
     options.ttl = std::chrono::seconds(3);
-    return gocore::etcd::detail::plain(options).ttl_ms;
+    return gocore::etcd::detail::to_c(options).ttl_ms;
 }
 #else
 namespace gocore::etcd {
@@ -81,7 +81,7 @@ int main()
     CHECK(older_part() == 3000);
     etcd::LockOptions options;
     options.timeout = std::chrono::steady_clock::now();
-    CHECK(etcd::detail::plain(options).once == 1);
+    CHECK(etcd::detail::to_c(options).once == 1);
     return 0;
 }
 #endif

@@ -5,7 +5,7 @@ use std::ffi::CString;
 use std::sync::Arc;
 
 use gocore_etcd_core::bridge::{ForkGuarded, failed};
-use gocore_etcd_core::held::Owned;
+use gocore_etcd_core::held::LockLike;
 use gocore_etcd_core::{ErrorKind, Leadership, Lock, Result};
 
 use super::HeldShared;
@@ -15,13 +15,13 @@ use crate::common::request::Request;
 
 /// The content of the handle of a lock or a leadership. The key and the token are copies, so that they can be read in a
 /// forked child too.
-pub(crate) struct OwnedHandle<T> {
+pub(crate) struct LockLikeHandle<T> {
     pub(crate) shared: ForkGuarded<Arc<HeldShared<T>>>,
     pub(crate) key: CString,
     pub(crate) token: i64,
 }
 
-impl<T: Owned> OwnedHandle<T> {
+impl<T: LockLike> LockLikeHandle<T> {
     pub(crate) fn new(held: Arc<T>, client: Arc<ClientShared>) -> Self {
         // Cannot fail: the core refuses names with NUL.
         let key = CString::new(held.key()).unwrap_or_default();
@@ -43,7 +43,7 @@ impl<T: Owned> OwnedHandle<T> {
 /// A held lock. It lives until it is unlocked, freed or lost; the timeout of the call that acquired it does not matter.
 ///
 /// Ownership: freed with gocore_etcd_lock_free; it keeps its client alive. Threads: any number at once.
-pub struct gocore_etcd_lock(pub(crate) OwnedHandle<Lock>);
+pub struct gocore_etcd_lock(pub(crate) LockLikeHandle<Lock>);
 
 impl Handle for gocore_etcd_lock {
     type Shared = HeldShared<Lock>;
@@ -59,14 +59,14 @@ impl gocore_etcd_lock {
 
     /// A handle of a lock that is shared with the run of a job.
     pub(crate) fn from_shared(lock: Arc<Lock>, client: Arc<ClientShared>) -> Self {
-        Self(OwnedHandle::new(lock, client))
+        Self(LockLikeHandle::new(lock, client))
     }
 }
 
 /// A leadership. It lives until it is resigned, freed or lost; the timeout of the call that won it does not matter.
 ///
 /// Ownership: freed with gocore_etcd_leadership_free; it keeps its client alive. Threads: any number at once.
-pub struct gocore_etcd_leadership(pub(crate) OwnedHandle<Leadership>);
+pub struct gocore_etcd_leadership(pub(crate) LockLikeHandle<Leadership>);
 
 impl Handle for gocore_etcd_leadership {
     type Shared = HeldShared<Leadership>;
@@ -77,7 +77,7 @@ impl Handle for gocore_etcd_leadership {
 
 impl gocore_etcd_leadership {
     pub(crate) fn new(leadership: impl Into<Arc<Leadership>>, client: Arc<ClientShared>) -> Self {
-        Self(OwnedHandle::new(leadership.into(), client))
+        Self(LockLikeHandle::new(leadership.into(), client))
     }
 }
 

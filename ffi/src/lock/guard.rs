@@ -1,0 +1,36 @@
+//! Guards
+//!
+//! A transaction with a guard as its condition writes only while the lock or leadership is held.
+
+use std::ffi::{CString, c_char};
+use std::ptr;
+
+use gocore_etcd_core::Guard;
+
+use crate::common::args::{Handle, getter};
+use crate::common::held::lock_like::{gocore_etcd_leadership, gocore_etcd_lock};
+
+/// The key for a condition with GOCORE_ETCD_TARGET_GUARD, which holds for as long as this lock is held. Its `number`
+/// is gocore_etcd_lock_token.
+///
+/// Ownership: the caller frees the result with gocore_etcd_string_free; NULL if `lock` is NULL. Threads: any; never
+/// waits. Errors: none. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_lock_guard_key(lock: *const gocore_etcd_lock) -> *mut c_char {
+    getter(lock, ptr::null_mut(), |lock| guard_key(lock.shared().peek().held.guard()))
+}
+
+/// The key for a condition with GOCORE_ETCD_TARGET_GUARD, which holds for as long as this leadership is held. Its
+/// `number` is gocore_etcd_leadership_token.
+///
+/// Ownership: the caller frees the result with gocore_etcd_string_free; NULL if `leadership` is NULL. Threads: any;
+/// never waits. Errors: none. Since 0.3.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_leadership_guard_key(leadership: *const gocore_etcd_leadership) -> *mut c_char {
+    getter(leadership, ptr::null_mut(), |leadership| guard_key(leadership.shared().peek().held.guard()))
+}
+
+fn guard_key(guard: Guard) -> *mut c_char {
+    // Cannot fail: the core refuses names with NUL.
+    CString::new(guard).unwrap_or_default().into_raw()
+}
