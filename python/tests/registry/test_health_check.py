@@ -123,6 +123,7 @@ FAILED = subprocess.CalledProcessError(3, ["ping", "-a", "s3cret"])
         (FileNotFoundError(2, "No such file", "ping -a s3cret"), "No such file: 'ping ***'"),
         (ExceptionGroup("tasks", [ConnectionError("refused")]), "ConnectionError: refused"),
         (subprocess.CompletedProcess(["ping", "s3cret"], 3), "its command exited with 3"),
+        ((healthy for healthy in [False]), "has returned a generator"),
     ],
 )
 def test_the_reason_names_the_error_and_no_command(client, caplog, until, result, reason):

@@ -34,7 +34,7 @@ def fold(name: str) -> str:
 
 
 def match_fields(kinds: Kinds, value: Any, path: str = "") -> Any:
-    """Return a value of a document with the names that its possible types expect, and with exact decimals."""
+    """Return a value with the names that its possible types expect, and with exact strings and decimals."""
     kinds = list(_members(kinds))
     if isinstance(value, list):
         return [match_fields(_item_kinds(kinds, index), item, f"{path}[{index}]") for index, item in enumerate(value)]
@@ -42,6 +42,9 @@ def match_fields(kinds: Kinds, value: Any, path: str = "") -> Any:
         # pydantic would convert the float, which has lost digits.
         exact = parse_value(Decimal, value.text)
         return value if exact is None else exact
+    if isinstance(value, RawScalar) and value.value is not None and _is_string(kinds):
+        # A validator, or `coerce_numbers_to_str`, would convert the number, and no error would ask for the source text.
+        return value.text
     if not isinstance(value, RawMap):
         return value
     entries: dict[str, Any] = {}
@@ -69,6 +72,11 @@ def _item_kinds(kinds: Kinds, index: int) -> Kinds:
         is_fixed = origin is tuple and Ellipsis not in args
         found += args[index : index + 1] if is_fixed else args
     return found
+
+
+def _is_string(kinds: Kinds) -> bool:
+    """Return whether a value that is not null must be a string."""
+    return str in kinds and all(kind in (str, types.NoneType) for kind in kinds)
 
 
 def _is_decimal(kinds: Kinds, value: object) -> bool:
@@ -162,17 +170,17 @@ def _fields(kinds: Iterable[Any]) -> dict[str, Kinds]:
 @functools.lru_cache(maxsize=1024)
 def _fields_of(kind: Any) -> list[tuple[str, Any]]:
     if hasattr(kind, "model_fields"):
-        return [(name, info.annotation) for key, info in kind.model_fields.items() for name in _aliases(key, info)]
+        return [(name, info.annotation) for key, info in kind.model_fields.items() for name in aliases(key, info)]
     if not isinstance(kind, type) or not dataclasses.is_dataclass(kind):
         return []
     hints = typing.get_type_hints(kind)
     return [(field.name, hints[field.name]) for field in dataclasses.fields(kind) if field.init]
 
 
-def _aliases(name: str, info: Any) -> list[str]:
+def aliases(name: str, info: Any) -> list[str]:
     """Return the names of a model's field, the preferred one first."""
     choices = getattr(info.validation_alias, "choices", [info.validation_alias])
-    return [alias for alias in dict.fromkeys([*choices, info.alias, name]) if isinstance(alias, str)]
+    return list(dict.fromkeys(alias for alias in [*choices, info.alias, name] if isinstance(alias, str)))
 
 
 def _members(kinds: Iterable[Any]) -> Iterator[Any]:

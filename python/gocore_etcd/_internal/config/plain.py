@@ -73,11 +73,11 @@ def _environment_fields(value: Any) -> Any:
     if isinstance(value, list | tuple | set | frozenset):
         # A list is one value.
         return any(map(_environment_fields, value))
-    entries = _entries(value)
-    local = {key: below for key, entry in entries.items() if (below := _environment_fields(entry))}
+    fields = entries(value)
+    local = {key: below for key, entry in fields.items() if (below := _environment_fields(entry))}
     if hasattr(type(value), "settings_customise_sources") and value.model_fields_set:
         # The model does not remember which source has set a field, and validators may compute others from it.
-        local |= {name: True for name, entry in entries.items() if not _has_class_default(value, name, entry)}
+        local |= {name: True for name, entry in fields.items() if not _has_class_default(value, name, entry)}
     return local
 
 
@@ -88,8 +88,8 @@ def _has_class_default(model: Any, name: str, value: object) -> bool:
     return bool(value == info.get_default(call_default_factory=True))
 
 
-def _without_secrets(entries: Any) -> Any:
-    return {key: public_part(value) for key, value in entries.items() if not _is_secret(value)}
+def _without_secrets(values: Any) -> Any:
+    return {key: public_part(value) for key, value in values.items() if not _is_secret(value)}
 
 
 def _is_secret(value: Any) -> bool:
@@ -102,11 +102,11 @@ def _is_secret(value: Any) -> bool:
 def parts(value: Any) -> Iterator[Any]:
     """Yield a value and everything inside it."""
     yield value
-    for entry in value if isinstance(value, list | tuple | set | frozenset) else _entries(value).values():
+    for entry in value if isinstance(value, list | tuple | set | frozenset) else entries(value).values():
         yield from parts(entry)
 
 
-def _entries(value: Any) -> dict[Any, Any]:
+def entries(value: Any) -> dict[Any, Any]:
     """Return the entries of a mapping, a model or a dataclass. Other values have none."""
     if isinstance(value, Mapping):
         return dict(value)

@@ -3,19 +3,22 @@
 from __future__ import annotations
 
 import inspect
+import logging
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
 from gocore_etcd._errors import invalid
 from gocore_etcd._internal.config.declared import all_fields, defaults_of, has_fields, own_values, without_paths
+from gocore_etcd._internal.config.lossy_fields import Shadowed, changed_by_serializer, dotted, shadowed, value_at
 from gocore_etcd._internal.config.plain import dump_model, parts, public_part
 from gocore_etcd._internal.config.pydantic_model import add_excluded, validate_model
 from gocore_etcd._internal.config.raw_value import unwrap_deep
 from gocore_etcd._internal.config.typed import Annotation
+from gocore_etcd._internal.shared.log import emit
 from gocore_etcd._native import Document
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Iterable
 
     from gocore_etcd._internal.config.plain import Settings
 
@@ -41,6 +44,7 @@ class SettingsConverter(Generic[T]):
         """Has the values of fields that pydantic does not write: the defaults, or the settings last written."""
         shown = self.public_defaults().flat()
         self._local = {path: value for path, value in self.defaults.flat().items() if path not in shown}
+        self._logged: set[Shadowed] = set()
         if not required and (problem := self._problem_of_defaults()):
             raise invalid(op, "defaults", problem)
 
@@ -77,6 +81,43 @@ class SettingsConverter(Generic[T]):
             if keys:
                 raise ValueError(f"{kind.__name__}.{keys[0]} has its value from the environment, which is never stored")
 
+    def check_aliases(self, written: Document, before: Document, merged: Document, settings: T) -> None:
+        """Raise ValueError if a write changes a value that the model would ignore.
+
+        Args:
+            written: the settings that are written.
+            before: the settings that they were made from.
+            merged: all layers after the write.
+            settings: what ``merged`` was converted to.
+
+        """
+        for path, alias in self._shadowed(settings, merged):
+            new, *others = (value_at(each.nested(), path) for each in (written, before, Document(settings)))
+            if new not in others:
+                raise ValueError(f"{dotted(path)}: would have no effect, because the field is also set as {alias!r}")
+
+    def warn_of_aliases(self, merged: Document, settings: T) -> None:
+        """Log the values, other than defaults, that the model has ignored in favour of another alias."""
+        found = set(self._shadowed(settings, merged))
+        if found:
+            values, defaults = merged.nested(), self.defaults.nested()
+            found = {each for each in found if value_at(values, each.path) != value_at(defaults, each.path)}
+        for path, alias in found - self._logged:
+            emit(logging.WARNING, "%s is ignored, because the field is also set as %r", dotted(path), alias)
+        self._logged = found
+
+    def warn_of_serializers(self, settings: T, reread: T) -> None:
+        """Log the values that are not stored as they are."""
+        for path in changed_by_serializer(settings, reread):
+            emit(
+                logging.WARNING,
+                "%s: the serializer of the field changes its value, also where it is stored",
+                dotted(path),
+            )
+
+    def _shadowed(self, settings: T, merged: Document) -> Iterable[Shadowed]:
+        return shadowed(settings, merged.nested()) if self.is_typed else ()
+
     def _replaced_by_environment(self, settings: Any, current: Any, before: Document, after: Document) -> list[str]:
         """Return the paths of the strings and lists that have changed to a value from the class's own sources."""
         # All fields are set in a copy of the current settings. There, such a value is the program's choice, unless it
@@ -97,6 +138,7 @@ class SettingsConverter(Generic[T]):
             settings: Any = self.settings(self.defaults)
         except ValueError as error:
             return reason(error)
+        self.warn_of_serializers(self.initial, settings)
         if hasattr(settings, "model_dump"):
             unread = self.defaults.flat().keys() - Document(dump_model(settings, exclude_unset=True)).flat().keys()
             if unread:

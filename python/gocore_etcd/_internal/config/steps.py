@@ -47,6 +47,16 @@ class ActiveSettings(Generic[T]):
     """The merged layers that the settings were read from. None for the defaults."""
 
 
+@dataclass(frozen=True, slots=True)
+class _Write(Generic[T]):
+    """The settings that a program writes."""
+
+    settings: T
+    document: Document
+    before: Document
+    """The document of the settings that were active when the program began to change them."""
+
+
 class ManagerSteps(Generic[T]):
     """The active settings, and the steps that replace them."""
 
@@ -120,30 +130,23 @@ class ManagerSteps(Generic[T]):
         candidate = yield Call(
             op, lambda: _native.config_write(native, left(), written, snapshot, is_strict), keep_result
         )
-        # If another layer overrides a written value, the settings to be stored differ from the merged ones: check
-        # both.
-        yield from self._accept_or_refuse(candidate, left, None if written == candidate.document else written, settings)
+        yield from self._accept_or_refuse(candidate, left, _Write(settings, written, snapshot.value.document))
         self._converter.template = settings
 
     def _accept_or_refuse(
         self,
         candidate: ConfigCandidate,
         left: RemainingTimeout = NO_TOTAL_TIMEOUT,
-        written: Document | None = None,
-        template: T | None = None,
+        write: _Write[T] | None = None,
     ) -> Steps[None]:
         """Activate the candidate, or refuse it and raise the reason."""
         try:
-            if written is not None:
-                self._convert_and_validate(written, template)
-            accepted = self._convert_and_validate(candidate.document, template)
-            if template is not None:
-                active = self._active()
-                before = self._converter.defaults if active.merged is None else active.merged
-                self._converter.check_written(template, active.settings, before, candidate.document)
+            merged = candidate.document
+            accepted = self._convert_and_validate(merged, None) if write is None else self._check_write(write, merged)
         except Exception as error:  # noqa: BLE001 - the program's type or validator may raise anything
             why, cause = reason(error), None if has_values(error) else error
         else:
+            self._converter.warn_of_aliases(merged, accepted.settings)
             document = accepted.document
             yield Call(
                 "config.write",
@@ -161,6 +164,17 @@ class ManagerSteps(Generic[T]):
         finally:
             # Their tracebacks refer to this frame, see `call.result`.
             del cause, refusal
+
+    def _check_write(self, write: _Write[T], merged: Document) -> ActiveSettings[T]:
+        """Return the settings that are active after a write, or raise the reason to refuse it."""
+        # If another layer overrides a written value, the settings to be stored differ from the merged ones: check both.
+        stored = None if write.document == merged else self._convert_and_validate(write.document, write.settings)
+        accepted, active = self._convert_and_validate(merged, write.settings), self._active()
+        before = self._converter.defaults if active.merged is None else active.merged
+        self._converter.check_written(write.settings, active.settings, before, merged)
+        self._converter.check_aliases(write.document, write.before, merged, accepted.settings)
+        self._converter.warn_of_serializers(write.settings, (stored or accepted).settings)
+        return accepted
 
     def _convert_and_validate(self, document: Document, template: T | None) -> ActiveSettings[T]:
         settings = self._converter.settings(document, template)

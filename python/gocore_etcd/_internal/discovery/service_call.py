@@ -31,6 +31,7 @@ FAILURES: Final = {
     "socket": ("gaierror",),
     "ssl": ("SSLEOFError", "SSLZeroReturnError"),
     "http.client": ("IncompleteRead",),
+    "urllib3.exceptions": ("ProtocolError",),
     "aiohttp": ("ClientConnectionError", "ClientPayloadError"),
     "httpx": ("NetworkError", "RemoteProtocolError", "TimeoutException"),
 }

@@ -10,6 +10,7 @@ import logging
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Coroutine
 from functools import partial
+from types import AsyncGeneratorType, GeneratorType
 from typing import TYPE_CHECKING, Any, Final, Self, TypeVar
 
 from gocore_etcd._errors import ClosedError, EtcdError, WrongContextError
@@ -82,12 +83,14 @@ def predicate_result(answer: T) -> T:
     """Return the result of a predicate of the application.
 
     Raises:
-        TypeError: it is a coroutine, which would count as true whatever the function decides.
+        TypeError: it is a coroutine or a generator, which would count as true whatever the function decides.
 
     """
     if isinstance(answer, Coroutine):
         answer.close()
         raise TypeError("a predicate has returned a coroutine, which is never awaited")
+    if isinstance(answer, GeneratorType | AsyncGeneratorType):
+        raise TypeError("a predicate has returned a generator, which is never run")
     return answer
 
 

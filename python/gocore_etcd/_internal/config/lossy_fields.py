@@ -1,0 +1,80 @@
+"""Finds the fields of pydantic models in which a value would be lost without an error.
+
+The core merges documents by their keys. It does not know that two aliases are one field, or what a serializer does.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias
+
+from gocore_etcd._internal.config.names import aliases, fold
+from gocore_etcd._internal.config.plain import entries, key_of
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+Path: TypeAlias = tuple[str | int, ...]
+"""The keys and list indexes that lead to a value."""
+
+
+class Shadowed(NamedTuple):
+    """A value that a model ignores, because the document has the same field under another alias too."""
+
+    path: Path
+    alias: str
+    """The key whose value the model takes."""
+
+
+def shadowed(settings: Any, values: Any, path: Path = ()) -> Iterator[Shadowed]:
+    """Yield the values of a nested document that were ignored when it was converted to these settings."""
+    if isinstance(values, list) and isinstance(settings, list | tuple):
+        for index, (item, value) in enumerate(zip(settings, values, strict=False)):
+            yield from shadowed(item, value, (*path, index))
+    if not isinstance(values, dict):
+        return
+    keys = {fold(key): key for key in values}
+    infos = getattr(type(settings), "model_fields", {})
+    for name, entry in entries(settings).items():
+        names = aliases(name, infos[name]) if name in infos else [str(name)]
+        used, *ignored = [keys[each] for each in dict.fromkeys(map(fold, names)) if each in keys] or [None]
+        if used is not None:
+            yield from (Shadowed((*path, key), used) for key in ignored if key and values[key] != values[used])
+            yield from shadowed(entry, values[used], (*path, used))
+
+
+def changed_by_serializer(settings: Any, reread: Any, path: Path = ()) -> Iterator[Path]:
+    """Yield the fields with a serializer that have another value after the settings were written and read again."""
+    if isinstance(settings, list | tuple) and isinstance(reread, list | tuple):
+        for index, pair in enumerate(zip(settings, reread, strict=False)):
+            yield from changed_by_serializer(*pair, path=(*path, index))
+    infos, after = getattr(type(settings), "model_fields", {}), entries(reread)
+    for name, entry in entries(settings).items():
+        if name in after and entry != after[name]:
+            below = (*path, key_of(name, infos[name]) if name in infos else name)
+            if name in infos and _has_serializer(type(settings), name):
+                yield below
+            else:
+                yield from changed_by_serializer(entry, after[name], below)
+
+
+def _has_serializer(kind: Any, name: str) -> bool:
+    decorators = kind.__pydantic_decorators__.field_serializers.values()
+    annotations = (type(each).__name__ for each in kind.model_fields[name].metadata)
+    return any({name, "*"} & set(each.info.fields) for each in decorators) or any(
+        each in {"PlainSerializer", "WrapSerializer"} for each in annotations
+    )
+
+
+def value_at(values: Any, path: Path) -> Any:
+    """Return a value of a nested document, whose names may have another spelling; None if there is none."""
+    for part in path:
+        if isinstance(values, dict):
+            values = next((value for key, value in values.items() if fold(key) == fold(str(part))), None)
+        else:
+            values = values[part] if isinstance(values, list) and isinstance(part, int) and part < len(values) else None
+    return values
+
+
+def dotted(path: Path) -> str:
+    """Return a path as messages show it."""
+    return ".".join(map(str, path))
