@@ -1391,22 +1391,6 @@ gocore_etcd_status gocore_etcd_kv_txn(gocore_etcd_client *client,
                                       gocore_etcd_txn_result **result,
                                       gocore_etcd_error **err);
 
-/* The key for a condition with GOCORE_ETCD_TARGET_GUARD, which holds for as long as this lock is held. Its `number`
- * is gocore_etcd_lock_token.
- *
- * Ownership: the caller frees the result with gocore_etcd_string_free; NULL if `lock` is NULL. Threads: any; never
- * waits. Errors: none. Since 0.3.
- */
-char *gocore_etcd_lock_guard_key(const gocore_etcd_lock *lock);
-
-/* The key for a condition with GOCORE_ETCD_TARGET_GUARD, which holds for as long as this leadership is held. Its
- * `number` is gocore_etcd_leadership_token.
- *
- * Ownership: the caller frees the result with gocore_etcd_string_free; NULL if `leadership` is NULL. Threads: any;
- * never waits. Errors: none. Since 0.3.
- */
-char *gocore_etcd_leadership_guard_key(const gocore_etcd_leadership *leadership);
-
 /* =================================================================================================================
  * Results of transactions
  *
@@ -3088,6 +3072,28 @@ gocore_etcd_status gocore_etcd_lock_on_lost(gocore_etcd_lock *lock,
                                             gocore_etcd_error **err);
 
 /* =================================================================================================================
+ * Guards
+ *
+ * A transaction with a guard as its condition writes only while the lock or leadership is held.
+ */
+
+/* The key for a condition with GOCORE_ETCD_TARGET_GUARD, which holds for as long as this lock is held. Its `number`
+ * is gocore_etcd_lock_token.
+ *
+ * Ownership: the caller frees the result with gocore_etcd_string_free; NULL if `lock` is NULL. Threads: any; never
+ * waits. Errors: none. Since 0.3.
+ */
+char *gocore_etcd_lock_guard_key(const gocore_etcd_lock *lock);
+
+/* The key for a condition with GOCORE_ETCD_TARGET_GUARD, which holds for as long as this leadership is held. Its
+ * `number` is gocore_etcd_leadership_token.
+ *
+ * Ownership: the caller frees the result with gocore_etcd_string_free; NULL if `leadership` is NULL. Threads: any;
+ * never waits. Errors: none. Since 0.3.
+ */
+char *gocore_etcd_leadership_guard_key(const gocore_etcd_leadership *leadership);
+
+/* =================================================================================================================
  * Contenders
  *
  * Who holds a lock or leads an election, and who waits. Listings are plain values: they belong to no client and
@@ -4710,6 +4716,7 @@ const gocore_etcd_instance *gocore_etcd_service_call_instance(const gocore_etcd_
 void gocore_etcd_service_call_succeeded(const gocore_etcd_service_call *call);
 
 /* Reports that the call has failed, as gocore_etcd_service_view_report_failure does.
+ * Has no effect if the instance was registered again or resumed after the call began.
  *
  * Ownership: borrows `call`; does nothing if it is NULL. Threads: any; never waits. Errors: none; in a forked child it
  * does nothing. Since 0.3.
@@ -6478,7 +6485,7 @@ typedef void (*gocore_etcd_run_stop_callback)(void *user_data, int64_t token);
  * The run is ended by the functions for its subscription, which call `stop` if the work is running, and by
  * gocore_etcd_client_close, which waits for the work to return (but not for a client that dispatches). The leadership
  * is kept until the work has returned. Only closing the client releases it at once. `user_free` runs when everything
- * has ended.
+ * has ended. The run leaves the election in the background, so a try to campaign right afterwards may still find it.
  *
  * `start` and `stop` run on threads of the library, also for clients that dispatch, because work that blocks does not
  * belong in an event loop. A program with an event loop uses gocore_etcd_election_candidacy. A process that they start

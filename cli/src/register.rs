@@ -84,17 +84,19 @@ impl Arguments {
         let instance = Descriptor { name: self.name, id: self.id, address: self.address, metadata };
         let id = instance.id.clone();
         let options = RegisterOptions::default();
-        let registration = if let Some(check) = check {
-            // A registration that fails is retried in the background, so the command keeps running.
+        // A registration in the background is retried after every error, so only the log shows why it fails.
+        if check.is_some() || self.lazy {
             checks::show_log();
-            client.register_checked_in_background(instance, self.ttl, options, check)?
-        } else {
-            let registration = match self.lazy {
-                true => client.register_in_background(instance, self.ttl, options)?,
-                false => supervisor.interruptible(register(client, instance, self.ttl, self.wait_for_etcd)).await?,
-            };
-            tokio::spawn(report_conflict(registration.changes(), id));
-            registration
+        }
+        let registration = match check {
+            Some(check) => client.register_checked_in_background(instance, self.ttl, options, check)?,
+            None if self.lazy => client.register_in_background(instance, self.ttl, options)?,
+            None => {
+                let registered = register(client, instance, self.ttl, self.wait_for_etcd);
+                let registration = supervisor.interruptible(registered).await?;
+                tokio::spawn(report_conflict(registration.changes(), id));
+                registration
+            }
         };
         let program = Program { command: self.command, ..Program::default() };
         // If deregistering fails, closing the client reports the error.

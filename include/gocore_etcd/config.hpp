@@ -59,37 +59,37 @@ class GOCORE_ETCD_CHANGED CConfig {
 public:
     CConfig(const Config &config, const ConnectOptions &options, Error &error)
     {
-        plain_.cache_dir = optional_text(options.cache_dir, "invalid argument: cache_dir: must not contain NUL", error);
-        plain_.password_file =
+        c_value_.cache_dir = optional_text(options.cache_dir, "invalid argument: cache_dir: must not contain NUL", error);
+        c_value_.password_file =
             optional_text(options.password_file, "invalid argument: password_file: must not contain NUL", error);
         const char *const message = "invalid argument: metric_labels: must not contain NUL";
         for (const auto &label : options.metric_labels)
             labels_.push_back({text(label.first, message, error), text(label.second, message, error)});
-        plain_.metric_labels = labels_.data();
-        plain_.metric_labels_len = labels_.size();
+        c_value_.metric_labels = labels_.data();
+        c_value_.metric_labels_len = labels_.size();
         for (const std::string &endpoint : config.endpoints)
             endpoints_.push_back(text(endpoint, "invalid argument: config.endpoints: must not contain NUL", error));
-        plain_.endpoints = endpoints_.data();
-        plain_.endpoints_len = endpoints_.size();
-        plain_.prefix = optional_text(config.prefix, "invalid argument: config.prefix: must not contain NUL", error);
-        plain_.username =
+        c_value_.endpoints = endpoints_.data();
+        c_value_.endpoints_len = endpoints_.size();
+        c_value_.prefix = optional_text(config.prefix, "invalid argument: config.prefix: must not contain NUL", error);
+        c_value_.username =
             optional_text(config.username, "invalid argument: config.username: must not contain NUL", error);
-        plain_.password =
+        c_value_.password =
             optional_text(config.password, "invalid argument: config.password: must not contain NUL", error);
         if (config.tls)
             use(*config.tls, error);
-        plain_.dial_timeout_ms = config.dial_timeout.count();
-        plain_.request_timeout_ms = config.request_timeout.count();
-        plain_.auto_sync_interval_ms = config.auto_sync_interval.count();
-        plain_.keep_alive_interval_ms = config.keep_alive_interval.count();
-        plain_.keep_alive_timeout_ms = config.keep_alive_timeout.count();
-        plain_.callbacks = config.dispatch ? GOCORE_ETCD_CALLBACKS_DISPATCH : GOCORE_ETCD_CALLBACKS_THREADS;
-        plain_.lazy = config.lazy ? 1 : 0;
-        plain_.close_timeout_ms = config.close_timeout.count();
+        c_value_.dial_timeout_ms = config.dial_timeout.count();
+        c_value_.request_timeout_ms = config.request_timeout.count();
+        c_value_.auto_sync_interval_ms = config.auto_sync_interval.count();
+        c_value_.keep_alive_interval_ms = config.keep_alive_interval.count();
+        c_value_.keep_alive_timeout_ms = config.keep_alive_timeout.count();
+        c_value_.callbacks = config.dispatch ? GOCORE_ETCD_CALLBACKS_DISPATCH : GOCORE_ETCD_CALLBACKS_THREADS;
+        c_value_.lazy = config.lazy ? 1 : 0;
+        c_value_.close_timeout_ms = config.close_timeout.count();
     }
     CConfig(const CConfig &) = delete;
     CConfig &operator=(const CConfig &) = delete;
-    const gocore_etcd_client_config *get() const noexcept { return &plain_; }
+    const gocore_etcd_client_config *get() const noexcept { return &c_value_; }
 
 private:
     void use(const Tls &tls, Error &error) noexcept
@@ -108,13 +108,13 @@ private:
         pem(tls.ca_pem, tls_.ca_pem, tls_.ca_pem_len);
         pem(tls.cert_pem, tls_.cert_pem, tls_.cert_pem_len);
         pem(tls.key_pem, tls_.key_pem, tls_.key_pem_len);
-        plain_.tls = &tls_;
+        c_value_.tls = &tls_;
     }
 
     std::vector<const char *> endpoints_;
     std::vector<gocore_etcd_metadata> labels_;
     gocore_etcd_tls_config tls_ = GOCORE_ETCD_TLS_CONFIG_INIT;
-    gocore_etcd_client_config plain_ = GOCORE_ETCD_CLIENT_CONFIG_INIT;
+    gocore_etcd_client_config c_value_ = GOCORE_ETCD_CLIENT_CONFIG_INIT;
 };
 
 } // namespace detail

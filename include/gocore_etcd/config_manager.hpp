@@ -14,6 +14,8 @@
 #include <mutex>
 #include <utility>
 
+#include <unistd.h>
+
 #if __cplusplus >= 201703L
 GOCORE_ETCD_BEGIN
 
@@ -58,37 +60,37 @@ class GOCORE_ETCD_CHANGED CSettings {
 public:
     CSettings(const ConfigManagerSettings &settings, const std::string &environment_prefix, Error &error)
     {
-        plain_.environment_prefix =
+        c_value_.environment_prefix =
             optional_text(environment_prefix, "invalid argument: environment_prefix: must not contain NUL", error);
-        plain_.name = optional_text(settings.name, "invalid argument: settings.name: must not contain NUL", error);
-        plain_.path = optional_text(settings.path, "invalid argument: settings.path: must not contain NUL", error);
-        plain_.defaults =
+        c_value_.name = optional_text(settings.name, "invalid argument: settings.name: must not contain NUL", error);
+        c_value_.path = optional_text(settings.path, "invalid argument: settings.path: must not contain NUL", error);
+        c_value_.defaults =
             optional_text(settings.defaults, "invalid argument: settings.defaults: must not contain NUL", error);
-        plain_.overrides =
+        c_value_.overrides =
             optional_text(settings.overrides, "invalid argument: settings.overrides: must not contain NUL", error);
         if (settings.source != nullptr) {
-            plain_.source = settings.source->get();
+            c_value_.source = settings.source->get();
             // In C, a source that is NULL selects the file.
-            if (plain_.source == nullptr)
+            if (c_value_.source == nullptr)
                 error =
                     Error(GOCORE_ETCD_STATUS_INVALID_ARGUMENT, "invalid argument: settings.source: must not be empty");
         }
         for (const ConfigSource *overlay : settings.overlays)
             overlays_.push_back(overlay == nullptr ? nullptr : overlay->get());
-        plain_.overlays = overlays_.data();
-        plain_.overlays_len = overlays_.size();
-        plain_.environment = settings.environment ? 1 : 0;
-        plain_.save_defaults = settings.save_defaults ? 0 : -1;
-        plain_.strict = settings.strict ? 1 : 0;
-        plain_.start_with_last_accepted = settings.start_with_last_accepted ? 1 : 0;
+        c_value_.overlays = overlays_.data();
+        c_value_.overlays_len = overlays_.size();
+        c_value_.environment = settings.environment ? 1 : 0;
+        c_value_.save_defaults = settings.save_defaults ? 0 : -1;
+        c_value_.strict = settings.strict ? 1 : 0;
+        c_value_.start_with_last_accepted = settings.start_with_last_accepted ? 1 : 0;
     }
     CSettings(const CSettings &) = delete;
     CSettings &operator=(const CSettings &) = delete;
-    const gocore_etcd_config_manager_settings *get() const noexcept { return &plain_; }
+    const gocore_etcd_config_manager_settings *get() const noexcept { return &c_value_; }
 
 private:
     std::vector<const gocore_etcd_config_source *> overlays_;
-    gocore_etcd_config_manager_settings plain_ = GOCORE_ETCD_CONFIG_MANAGER_SETTINGS_INIT;
+    gocore_etcd_config_manager_settings c_value_ = GOCORE_ETCD_CONFIG_MANAGER_SETTINGS_INIT;
 };
 
 /// The program's function that changes a configuration. If it fails, it sets no draft, so that the update stores
@@ -248,7 +250,11 @@ public:
                 return Data::of(data)->accepts(json, why, why_len);
             };
             const Shared validator = std::make_shared<detail::Validator>(settings.validate);
-            std::shared_ptr<void> closes(nullptr, [validator](void *) { validator->close(); });
+            std::shared_ptr<void> closes(nullptr, [validator, pid = getpid()](void *) {
+                // A forked child does not have the thread that may be running the validator.
+                if (getpid() == pid)
+                    validator->close();
+            });
             gocore_etcd_config_manager_new(c_value.get(), callback, Data::make(Shared(validator)), Data::free, &manager,
                                            detail::ErrorOut(error));
             std::optional<ConfigManager> created = detail::adopt<ConfigManager>(manager);
@@ -271,8 +277,8 @@ public:
     ConfigSnapshot snapshot(Error &error) const noexcept
     {
         return detail::catch_oom(error, [&] {
-            return ConfigSnapshot({detail::or_error(gocore_etcd_config_manager_snapshot(handle_.get()), handle_.get(), error),
-                                   gocore_etcd_config_snapshot_free});
+            auto *taken = detail::or_error(gocore_etcd_config_manager_snapshot(handle_.get()), handle_.get(), error);
+            return ConfigSnapshot({taken, gocore_etcd_config_snapshot_free});
         });
     }
     /// Takes the flags of the configuration, such as `--server.max-conns 10`, out of the arguments of `main`. Returns

@@ -53,14 +53,14 @@ public:
     {
         const char *message = "invalid argument: metadata: must not contain NUL";
         for (const auto &[key, value] : metadata)
-            plain_.push_back({text(key, message, error), text(value, message, error)});
+            c_value_.push_back({text(key, message, error), text(value, message, error)});
     }
     /// Not NULL even if there are no entries, because in an update NULL means no change.
-    const gocore_etcd_metadata *data() const noexcept { return plain_.empty() ? &none_ : plain_.data(); }
-    size_t size() const noexcept { return plain_.size(); }
+    const gocore_etcd_metadata *data() const noexcept { return c_value_.empty() ? &none_ : c_value_.data(); }
+    size_t size() const noexcept { return c_value_.size(); }
 
 private:
-    std::vector<gocore_etcd_metadata> plain_;
+    std::vector<gocore_etcd_metadata> c_value_;
     gocore_etcd_metadata none_ = {nullptr, nullptr};
 };
 
@@ -69,19 +69,19 @@ class CDescriptor {
 public:
     CDescriptor(const Descriptor &descriptor, Error &error) : metadata_(descriptor.metadata, error)
     {
-        plain_.name = text(descriptor.name, "invalid argument: name: must not contain NUL", error);
-        plain_.id = text(descriptor.id, "invalid argument: id: must not contain NUL", error);
-        plain_.address = text(descriptor.address, "invalid argument: address: must not contain NUL", error);
-        plain_.metadata = metadata_.data();
-        plain_.metadata_len = metadata_.size();
+        c_value_.name = text(descriptor.name, "invalid argument: name: must not contain NUL", error);
+        c_value_.id = text(descriptor.id, "invalid argument: id: must not contain NUL", error);
+        c_value_.address = text(descriptor.address, "invalid argument: address: must not contain NUL", error);
+        c_value_.metadata = metadata_.data();
+        c_value_.metadata_len = metadata_.size();
     }
     CDescriptor(const CDescriptor &) = delete;
     CDescriptor &operator=(const CDescriptor &) = delete;
-    const gocore_etcd_descriptor *get() const noexcept { return &plain_; }
+    const gocore_etcd_descriptor *get() const noexcept { return &c_value_; }
 
 private:
     CMetadata metadata_;
-    gocore_etcd_descriptor plain_ = GOCORE_ETCD_DESCRIPTOR_INIT;
+    gocore_etcd_descriptor c_value_ = GOCORE_ETCD_DESCRIPTOR_INIT;
 };
 
 } // namespace detail

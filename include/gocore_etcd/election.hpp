@@ -155,8 +155,9 @@ public:
     /// thread of its own. `start` returns whether to campaign again. When the leadership is lost or the run is to end,
     /// `stop(int64_t token)` is called on another thread, with the token of the leadership, so that the work returns.
     /// `stop` may run while the work returns, so it must not use anything that is local to the work. If the work
-    /// throws, the run campaigns again. If the work ends within 2 s, there is a pause of at most 2 s before that. Empty
-    /// on an error.
+    /// throws, the run campaigns again. If the work ends within 2 s, there is a pause of at most 2 s before that. A
+    /// run that has ended leaves the election in the background, so try_campaign right afterwards may still find it.
+    /// Empty on an error.
     template <typename Start, typename Stop>
     Subscription run_as_leader(const std::string &key, const std::string &identity, const ElectionOptions &options,
                                Start &&start, Stop &&stop, Error &error) const noexcept

@@ -38,20 +38,20 @@ public:
     CUpdate(const DescriptorUpdate &update, Error &error)
     {
         if (update.address)
-            plain_.address = text(*update.address, "invalid argument: address: must not contain NUL", error);
+            c_value_.address = text(*update.address, "invalid argument: address: must not contain NUL", error);
         if (update.metadata) {
             metadata_.emplace(*update.metadata, error);
-            plain_.metadata = metadata_->data();
-            plain_.metadata_len = metadata_->size();
+            c_value_.metadata = metadata_->data();
+            c_value_.metadata_len = metadata_->size();
         }
     }
     CUpdate(const CUpdate &) = delete;
     CUpdate &operator=(const CUpdate &) = delete;
-    const gocore_etcd_descriptor_update *get() const noexcept { return &plain_; }
+    const gocore_etcd_descriptor_update *get() const noexcept { return &c_value_; }
 
 private:
     std::optional<CMetadata> metadata_;
-    gocore_etcd_descriptor_update plain_ = GOCORE_ETCD_DESCRIPTOR_UPDATE_INIT;
+    gocore_etcd_descriptor_update c_value_ = GOCORE_ETCD_DESCRIPTOR_UPDATE_INIT;
 };
 
 /// A C callback that passes a state to a handler.

@@ -25,7 +25,8 @@ struct RegisterOptions {
 /// each change is logged with its reason.
 struct HealthCheck {
     /// Returns whether the program can serve. If it throws, the check has failed, and the exception is the reason. It
-    /// runs like any handler, and may block. Empty: no check.
+    /// runs like any handler, and may block. A string or an exit code other than 0 converts to true, so compare those.
+    /// Empty: no check.
     std::function<bool()> check = {};
     /// The time from the end of one check to the start of the next. 0 is the default of 5 s.
     Milliseconds interval{0};

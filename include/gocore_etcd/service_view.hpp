@@ -43,21 +43,21 @@ public:
     CPickOptions(const PickOptions &options, const Metadata &prefer, Error &error)
         : metadata_(options.metadata, error), prefer_(prefer, error)
     {
-        plain_.prefer = prefer_.data();
-        plain_.prefer_len = prefer_.size();
-        plain_.metadata = metadata_.data();
-        plain_.metadata_len = metadata_.size();
+        c_value_.prefer = prefer_.data();
+        c_value_.prefer_len = prefer_.size();
+        c_value_.metadata = metadata_.data();
+        c_value_.metadata_len = metadata_.size();
         if (options.filter) {
-            plain_.filter = accepts;
-            plain_.user_data = const_cast<PickOptions *>(&options);
+            c_value_.filter = accepts;
+            c_value_.user_data = const_cast<PickOptions *>(&options);
         }
         if (options.key)
-            plain_.key = text(*options.key, "invalid argument: key: must not contain NUL", error);
-        plain_.weighted = options.weighted ? 1 : 0;
+            c_value_.key = text(*options.key, "invalid argument: key: must not contain NUL", error);
+        c_value_.weighted = options.weighted ? 1 : 0;
     }
     CPickOptions(const CPickOptions &) = delete;
     CPickOptions &operator=(const CPickOptions &) = delete;
-    const gocore_etcd_pick_options *get() const noexcept { return &plain_; }
+    const gocore_etcd_pick_options *get() const noexcept { return &c_value_; }
 
 private:
     static bool accepts(void *options, const gocore_etcd_instance *instance)
@@ -68,7 +68,7 @@ private:
     }
 
     CMetadata metadata_, prefer_;
-    gocore_etcd_pick_options plain_ = GOCORE_ETCD_PICK_OPTIONS_INIT;
+    gocore_etcd_pick_options c_value_ = GOCORE_ETCD_PICK_OPTIONS_INIT;
 };
 
 } // namespace detail
@@ -87,7 +87,8 @@ public:
     /// Reports that the call has succeeded. The instance is no longer avoided, unless a failure of it was reported
     /// after this call began.
     void succeeded() const noexcept { gocore_etcd_service_call_succeeded(handle_.get()); }
-    /// Reports that the call has failed, as ServiceView::report_failure does.
+    /// Reports that the call has failed, as ServiceView::report_failure does. Has no effect if the instance was
+    /// registered again or resumed after the call began.
     void failed() const noexcept { gocore_etcd_service_call_failed(handle_.get()); }
 
 private:

@@ -79,7 +79,8 @@ struct Op {
     }
     static Op get(Range range) { return {GOCORE_ETCD_OP_GET, std::move(range), {}, 0, nullptr}; }
     static Op remove(Range range) { return {GOCORE_ETCD_OP_DELETE, std::move(range), {}, 0, nullptr}; }
-    /// A nested transaction. If its conditions do not hold, the outer transaction still continues.
+    /// A nested transaction. If its conditions do not hold, the outer transaction still continues. That
+    /// applies to its guards too, so put guards on the outer one.
     static Op txn(Txn inner);
 };
 
@@ -153,16 +154,16 @@ public:
             then_.push_back(to_c(op));
         for (const Op &op : txn.else_ops())
             else_.push_back(to_c(op));
-        plain_.compares = compares_.data();
-        plain_.compares_len = compares_.size();
-        plain_.then_ops = then_.data();
-        plain_.then_ops_len = then_.size();
-        plain_.else_ops = else_.data();
-        plain_.else_ops_len = else_.size();
+        c_value_.compares = compares_.data();
+        c_value_.compares_len = compares_.size();
+        c_value_.then_ops = then_.data();
+        c_value_.then_ops_len = then_.size();
+        c_value_.else_ops = else_.data();
+        c_value_.else_ops_len = else_.size();
     }
     CTxn(const CTxn &) = delete;
     CTxn &operator=(const CTxn &) = delete;
-    const gocore_etcd_txn *get() const noexcept { return &plain_; }
+    const gocore_etcd_txn *get() const noexcept { return &c_value_; }
 
 private:
     static gocore_etcd_compare to_c(const Compare &compare) noexcept
@@ -189,7 +190,7 @@ private:
     }
 
     Error &error_;
-    gocore_etcd_txn plain_ = GOCORE_ETCD_TXN_INIT;
+    gocore_etcd_txn c_value_ = GOCORE_ETCD_TXN_INIT;
     std::vector<gocore_etcd_compare> compares_;
     std::vector<gocore_etcd_op> then_, else_;
     // Lists, because pointers to their elements stay valid.

@@ -62,8 +62,10 @@ impl Client {
 
     /// The state of the client: dicts, lists and plain values.
     fn status<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyDict>> {
-        catch_errors(py, "client.status", || CoreDocument::from_serialize(&self.connection("client.status")?.client.status()))
-            .and_then(|status| document::dict(py, &status))
+        catch_errors(py, "client.status", || {
+            CoreDocument::from_serialize(&self.connection("client.status")?.client.status())
+        })
+        .and_then(|status| document::dict(py, &status))
     }
 
     /// The metrics of the client, for Prometheus.
@@ -73,7 +75,9 @@ impl Client {
 
     /// Replaces the user's password.
     fn set_password(&self, py: Python<'_>, password: String) -> PyResult<()> {
-        catch_errors(py, "client.set_password", || self.connection("client.set_password")?.client.set_password(password))
+        catch_errors(py, "client.set_password", || {
+            self.connection("client.set_password")?.client.set_password(password)
+        })
     }
 
     /// Joins `parts` to a key below the prefix.

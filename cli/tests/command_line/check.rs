@@ -66,3 +66,12 @@ async fn missing_permissions_are_named_and_a_wrong_password_is_77() {
     assert!(parse_json(&wrong.out)["error"].is_string() && !wrong.out.contains("a-secret"), "{wrong:?}");
     assert!(wrong.code == 77 && !wrong.err.contains("a-secret"), "{wrong:?}");
 }
+
+#[tokio::test]
+async fn a_lazy_registration_that_etcd_refuses_is_reported() {
+    let server = Server::start(ServerOptions::new().auth(Auth::simple(Duration::from_secs(300)))).await;
+    let shell = Shell::open().await.set("ETCDCTL_ENDPOINTS", server.endpoint()).set("ETCDCTL_USER", "nobody:wrong");
+    let mut job = shell.start(&["register", "api", "one", "10.0.0.1:80", "--lazy", "--", "sleep", "1000"]);
+    let message = job.message().await;
+    assert!(message.contains("unauthenticated"), "{message}");
+}

@@ -291,3 +291,36 @@ async fn json_output_names_the_values_whose_written_form_it_changes() {
     assert_eq!(named(&["a.zip", "--json"]).await, ["a.zip"]);
     assert!(named(&["a.port", "--json"]).await.is_empty() && named(&[]).await.is_empty());
 }
+
+#[tokio::test]
+async fn set_keeps_or_protects_what_it_does_not_name() {
+    let shell = Shell::open().await;
+    let (kv, key) = (shell.client.kv(), |name| shell.client.key(["config", "app", name]));
+    for (name, value) in
+        [("env", "[{proxy: a, PROXY: b}]"), ("m.hosts", "[a]"), ("P", "1"), ("p", "2"), ("tags", "[!vault a, b]")]
+    {
+        kv.put(key(name), value).await.unwrap();
+    }
+    for (path, value, why) in [
+        ("env.0", "{proxy: a}", "PROXY would be lost"),
+        ("m", "{hosts: x}", "hosts would be lost"),
+        ("tags.1", "c", "would drop a part"),
+    ] {
+        let refused = shell.run(&["config", "set", "app", path, value]).await;
+        assert!(refused.code == 64 && refused.err.contains(why), "{refused:?}");
+    }
+    assert_success(&shell.run(&["config", "set", "app", "env.0.proxy", "new"]).await);
+    let read = shell.run(&["config", "get", "app", "env"]).await;
+    assert_eq!(read.out, "[{\"PROXY\":\"b\",\"proxy\":\"new\"}]\n");
+    assert!(read.err.contains("P: is ignored, because it differs from p only in case"), "{read:?}");
+}
+
+#[tokio::test]
+async fn a_watch_prints_a_value_that_is_written_in_another_way() {
+    let shell = Shell::open().await;
+    assert_success(&shell.run(&["config", "set", "app", "version", "1.10"]).await);
+    let mut watch = shell.start(&["config", "watch", "app"]);
+    assert!(watch.line().await.ends_with("  version = 1.10"));
+    assert_success(&shell.run(&["config", "set", "app", "version", "1.1"]).await);
+    assert!(watch.line().await.ends_with("  version = 1.1"));
+}

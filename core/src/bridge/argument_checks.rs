@@ -2,7 +2,6 @@
 //! and get the result later. An error that can be detected without a request (an invalid name or identity, a closed
 //! client) is returned at once.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use crate::client::Client;

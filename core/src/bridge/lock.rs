@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use crate::lock::{Lock, Run};
+use crate::{Lock, Run};
 
 /// Returns the lock that a run of a job holds, so that it can have a separate handle.
 pub fn lock_of_run(run: &Run) -> Arc<Lock> {

@@ -38,12 +38,11 @@ mod thread_sanitizer;
 
 pub use argument_checks::{
     check_key, check_lease, checked_campaign, checked_contenders, checked_discover, checked_jobs, checked_lock,
-    checked_once, checked_range, checked_register, checked_services, checked_txn, checked_update,
-    start_pause,
+    checked_once, checked_range, checked_register, checked_services, checked_txn, checked_update, start_pause,
 };
 pub use argument_checks::{checked_publication_update, checked_publish, start_publication_pause};
 pub use event_stream::{EventBatch, EventStream};
-pub use failure::{failed, invalid, maybe_applied, or_key, reason, with_op_name, unreadable};
+pub use failure::{failed, invalid, maybe_applied, or_key, reason, unreadable, with_op_name};
 pub use fork::{ForkGuarded, Generation};
 pub use health_check::{CheckRequest, health_check};
 pub use lock::{lock_of_run, unix_millis};

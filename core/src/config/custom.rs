@@ -12,7 +12,11 @@ use futures_util::stream::{self, BoxStream, Stream, StreamExt};
 use tokio::sync::{mpsc, oneshot, watch};
 
 use super::document::Document;
+use super::flatten::flat;
+use super::json;
+use super::raw_value::RawValue;
 use super::source::{ConfigChange, PendingLoad, Source, SourceWatch, changed_paths};
+use super::value::Map;
 use crate::error::{Error, ErrorKind, Result};
 use crate::time::{Backoff, Deadline};
 
@@ -85,6 +89,16 @@ impl SourceRequest {
         self.document.as_ref()
     }
 
+    /// The document to save as JSON, with numbers as they were written. Logs the values for which JSON cannot do that.
+    pub fn json(&self) -> Option<String> {
+        let mut paths = Vec::new();
+        let json = json_as_written(&RawValue::Map((*self.document()?.raw()).clone()), "", &mut paths);
+        if !paths.is_empty() {
+            tracing::warn!(?paths, "JSON changes how these values are written; if they are strings, quote them");
+        }
+        Some(json)
+    }
+
     /// Whether its caller has given up, so that it must not start any more.
     pub fn is_abandoned(&self) -> bool {
         self.reply.is_closed()
@@ -101,6 +115,33 @@ impl SourceRequest {
         });
         if let Err(Err(error)) = self.reply.send(result) {
             tracing::debug!(%error, "a source has failed after its caller had given up");
+        }
+    }
+}
+
+/// Writes JSON. Adds the paths of the values whose text is not JSON, such as `01234` and `NO`, to `changed`.
+fn json_as_written(value: &RawValue, path: &str, changed: &mut Vec<String>) -> String {
+    let mut below = |key: &str, value| {
+        json_as_written(value, &if path.is_empty() { key.to_owned() } else { format!("{path}.{key}") }, changed)
+    };
+    match value {
+        RawValue::Scalar { value, text: Some(text) } if json::parse(text).is_ok_and(|parsed| parsed == *value) => {
+            text.clone()
+        }
+        RawValue::List(items) => {
+            let items: Vec<_> = items.iter().enumerate().map(|(at, item)| below(&at.to_string(), item)).collect();
+            format!("[{}]", items.join(","))
+        }
+        // A key with `$` may need an escape, see `json`.
+        RawValue::Map(map) if !map.is_cleared && !map.entries.keys().all(|key| key.starts_with('$')) => {
+            let entry = |(key, value): (&String, _)| {
+                format!("{}:{}", json::write_value(&key.as_str().into()), below(key, value))
+            };
+            format!("{{{}}}", map.entries.iter().map(entry).collect::<Vec<_>>().join(","))
+        }
+        _ => {
+            changed.extend(value.changed_by_json(path));
+            json::write_value(&value.value())
         }
     }
 }
@@ -202,7 +243,7 @@ impl Source for CustomSource {
             trigger,
             notified: self.0.notifier.watches.subscribe(),
             reported: None,
-            values: Document::default(),
+            values: Map::new(),
             pending_load: pending_load.clone(),
             retry: Backoff::new(MIN_RETRY_INTERVAL, MAX_RETRY_INTERVAL),
         };
@@ -228,7 +269,7 @@ impl SourceWatch for CustomWatch {
 }
 
 /// What a load has found: a document, none, or the message of an error.
-type Outcome = Result<Option<Document>, String>;
+type Outcome = Result<Option<Map>, String>;
 
 struct Poller {
     source: CustomSource,
@@ -237,8 +278,8 @@ struct Poller {
     /// What was reported last, and the number of other uses of the source before it. After another use, the consumer
     /// may know a different document, so the same outcome is reported again.
     reported: Option<(Outcome, u64)>,
-    /// The last document that was reported.
-    values: Document,
+    /// The last document that was reported, as `Document::comparable` returns it.
+    values: Map,
     pending_load: PendingLoad,
     retry: Backoff,
 }
@@ -259,14 +300,16 @@ impl Poller {
                 self.pending_load.succeed();
                 self.retry.reset();
             }
-            let outcome = Some((loaded.clone().map_err(|error| error.to_string()), uses));
+            let values = loaded.as_ref().map(|document| document.as_ref().map(Document::comparable));
+            let outcome = Some((values.map_err(ToString::to_string), uses));
             if outcome == self.reported {
                 continue;
             }
             self.reported = outcome;
             let document = loaded?;
-            let before = std::mem::replace(&mut self.values, document.clone().unwrap_or_default());
-            let changed = changed_paths(&before.flat(), &self.values.flat());
+            let before =
+                std::mem::replace(&mut self.values, document.as_ref().map(Document::comparable).unwrap_or_default());
+            let changed = changed_paths(&flat(&before), &flat(&self.values));
             return Ok(ConfigChange { document, revision: 0, changed });
         }
     }

@@ -157,11 +157,26 @@ impl Document {
         Some(document.with_warnings(parsed.warnings.iter().map(ToString::to_string).collect()))
     }
 
+    /// Remembers how the numbers are written in `json`, from which this document was made.
+    #[doc(hidden)]
+    pub fn with_texts_of_json(self, json: &str) -> Self {
+        // YAML can read nearly all JSON, and keeps the texts.
+        let Ok(original) = Self::from_yaml(json) else { return self };
+        let mut raw = RawMap::from(&self.root);
+        raw.keep_texts_of(&original.raw());
+        Self::from_raw(raw).with_warnings(original.warnings)
+    }
+
     /// Sets what [`Document::warnings`] returns.
     #[doc(hidden)]
     pub fn with_warnings(mut self, warnings: Vec<String>) -> Self {
         self.warnings = warnings;
         self
+    }
+
+    /// The values in a form that only serves to find changes, also those of how a value is written.
+    pub(super) fn comparable(&self) -> Map {
+        self.raw.as_deref().map_or_else(|| self.root.clone(), RawMap::with_texts)
     }
 
     /// The leaves as they are stored in etcd.

@@ -1,6 +1,8 @@
 //! Finds, sets and removes one value by a path that a person has typed, such as `servers.0.port`.
 //!
-//! Case does not matter, keys may contain dots, and an item of a list is `.0` or `[0]`.
+//! Case does not matter, but an exact match wins. Keys may contain dots, and an item of a list is `.0` or `[0]`.
+
+use std::collections::BTreeMap;
 
 use super::flatten::flat;
 use super::letter_case::{fold, lower};
@@ -32,9 +34,10 @@ fn follow_map<'a>(map: &RawMap, path: &'a str) -> Option<(Vec<Step>, &'a str)> {
         // If `a` is a scalar and keys such as `a.b` exist, `a.c` is another such key, not a path into `a`.
         let has_siblings = || map.entries.keys().any(|other| other.starts_with(&format!("{key}.")));
         let is_sibling = rest.starts_with('.') && matches!(value, RawValue::Scalar { .. }) && has_siblings();
-        (!is_sibling).then(|| follow_after(Step::Key(key.clone()), value, rest))
+        (!is_sibling).then(|| (follow_after(Step::Key(key.clone()), value, rest), path[1..].starts_with(key)))
     });
-    entries.min_by_key(|(_, rest)| rest.len())
+    // An item of a list may have keys that differ only in case.
+    entries.min_by_key(|((_, rest), is_exact)| (rest.len(), !is_exact)).map(|(found, _)| found)
 }
 
 /// As [`follow`], after a first step to `value`.
@@ -76,9 +79,27 @@ fn wrap_in_maps(rest: &str, value: RawValue) -> RawValue {
     keys.fold(value, |value, key| RawValue::map([(key.to_owned(), value)].into()))
 }
 
-/// The path of a value that `old` has and `new` lacks.
+/// The path of a value that `old` has and `new` lacks, or of a list that `new` replaces by something else.
 fn lost_value(old: &RawMap, new: &RawMap) -> Option<String> {
-    flat(&old.values()).into_keys().find(|path| new.find(path).is_none())
+    let is_lost = |(path, value): &(String, Value)| match new.find(path) {
+        Some(RawValue::List(_)) => false,
+        Some(_) => value.as_list().is_some_and(|items| !items.is_empty()),
+        None => true,
+    };
+    flat(&old.values()).into_iter().find(is_lost).map(|(path, _)| path).or_else(|| lost_case_variant(old, new))
+}
+
+/// The path of a key that `new` lacks, and that differs only in case from another key of `old`.
+fn lost_case_variant(old: &RawMap, new: &RawMap) -> Option<String> {
+    let mut counts = BTreeMap::<String, usize>::new();
+    old.entries.keys().for_each(|key| *counts.entry(lower(key)).or_default() += 1);
+    old.entries.iter().find_map(|(key, value)| match (value, new.entries.get(key)) {
+        (RawValue::Map(old), Some(RawValue::Map(new))) => {
+            lost_case_variant(old, new).map(|rest| format!("{key}.{rest}"))
+        }
+        (_, None) if counts[&lower(key)] > 1 => Some(key.clone()),
+        _ => None,
+    })
 }
 
 impl RawMap {

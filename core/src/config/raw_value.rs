@@ -139,6 +139,19 @@ impl RawValue {
         }
     }
 
+    /// The value, with each number or boolean that is not written as usual paired with its text. So `1.10` differs
+    /// from `1.1`, as it does for a program that expects a string.
+    fn with_texts(&self) -> Value {
+        match self {
+            Self::Scalar { value, text: Some(text) } if !value.is_null() && *text != json::write_value(value) => {
+                Value::List(vec![value.clone(), text.as_str().into()])
+            }
+            Self::List(items) => Value::List(items.iter().map(Self::with_texts).collect()),
+            Self::Map(map) if !map.is_cleared => Value::Map(map.with_texts()),
+            _ => self.value(),
+        }
+    }
+
     /// What kind of value this is, for messages.
     pub fn kind(&self) -> &'static str {
         match self {
@@ -197,6 +210,11 @@ impl RawMap {
                 value.keep_texts_of(before);
             }
         }
+    }
+
+    /// See [`RawValue::with_texts`].
+    pub(super) fn with_texts(&self) -> Map {
+        self.entries.iter().map(|(key, value)| (key.clone(), value.with_texts())).collect()
     }
 
     /// See [`RawValue::is_stored_as`].

@@ -103,6 +103,11 @@ impl Client {
                 () = client.tasks().closing() => {}
                 () = campaign_and_lead(&client, &candidate, status) => {}
             }
+            // It may have won after it was dropped. Consumers of its states must not keep that leadership.
+            if withdrawal_of_task.get().is_some() {
+                let mut leadership = None;
+                status.send_modify(|status| leadership = status.take_leadership());
+            }
             drop(resign_on_drop);
             drop(withdrawal_of_task);
         });

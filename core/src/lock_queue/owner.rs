@@ -252,6 +252,8 @@ impl Owner {
         if self.contenders.tasks.is_closing() {
             return Err(Error::closed(op).with_key(&self.key));
         }
+        // Declared before the entry, so that it lasts until dropping the entry has started a withdrawal of its own.
+        let _leaving = self.contenders.announce_withdrawal(&self.key, format!("release of {}", self.contender));
         let Some(mut entry) = release.entry.take() else {
             drop(release);
             return self.until_withdrawn(op, deadline).await;

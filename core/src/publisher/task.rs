@@ -234,7 +234,7 @@ impl Task {
         let address = address_of(key_kind, other);
         let why = address.as_ref().map_or(what.to_owned(), |address| format!("{what}, with the address {address}"));
         let error = Error::new(kind, key_kind.op()).with_key(&self.shared.key).with_detail(why);
-        tracing::warn!(target: LOG, key = self.shared.printable_key(), address, "{what}; this one stops");
+        tracing::warn!(target: LOG, key = self.shared.printable_key(), address, "{what}; this client no longer writes it");
         self.watch = None;
         for lease in self.earlier.drain(..).chain(self.lease.take()) {
             self.leases.end_in_background(lease, what);

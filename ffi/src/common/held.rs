@@ -5,8 +5,8 @@
 //! - `lock_like`: locks and leaderships have one owner at a time
 //! - `state`: registrations and published keys are restored instead, and report their state
 
-pub mod loss;
 pub mod lock_like;
+pub mod loss;
 pub mod state;
 
 use std::sync::Arc;

@@ -8,7 +8,7 @@
 //! UNAVAILABLE if the store cannot be reached: a manager then continues without the overlay, or with its last known
 //! values.
 
-use std::ffi::{CStr, c_char, c_void};
+use std::ffi::{CStr, CString, c_char, c_void};
 use std::sync::Arc;
 
 use gocore_etcd_core::bridge::{Runtime, invalid};
@@ -25,7 +25,7 @@ use crate::common::executor::CallbackExecutor;
 use crate::common::out::Out;
 use crate::common::subscription::gocore_etcd_user_free;
 use crate::config::manager::gocore_etcd_config_draft;
-use crate::config::source::{Location, gocore_etcd_config_source, json};
+use crate::config::source::{Location, gocore_etcd_config_source};
 
 /// Loads the document: passes it to gocore_etcd_config_draft_set and returns GOCORE_ETCD_STATUS_OK. If it passes none,
 /// nothing is stored. `draft` is borrowed for the call.
@@ -95,9 +95,10 @@ pub extern "C" fn gocore_etcd_config_source_open_custom(
         });
         let respond = move |user_data, request: Result<SourceRequest>| {
             let Some(request) = request.ok().filter(|request| !request.is_abandoned()) else { return };
-            let result = match request.document().zip(save) {
-                Some((document, save)) => run_callback(|why, len| save(user_data, json(document).as_ptr(), why, len))
-                    .map(|()| Document::default()),
+            let result = match request.json().map(|json| CString::new(json).unwrap_or_default()).zip(save) {
+                Some((json, save)) => {
+                    run_callback(|why, len| save(user_data, json.as_ptr(), why, len)).map(|()| Document::default())
+                }
                 None => run_load(|draft, why, len| load(user_data, draft, why, len)),
             };
             request.reply(result);
@@ -126,9 +127,9 @@ fn run_callback(callback: impl FnOnce(*mut c_char, usize) -> i32) -> Result<(), 
 
 /// Runs the load callback and returns the document that it has set in the draft.
 fn run_load(load: impl FnOnce(*mut gocore_etcd_config_draft, *mut c_char, usize) -> i32) -> Result<Document, Failure> {
-    let mut draft = gocore_etcd_config_draft(None);
+    let mut draft = gocore_etcd_config_draft { document: None, keeps_texts: true };
     run_callback(|why, len| load(&mut draft, why, len))?;
-    match draft.0 {
+    match draft.document {
         Some(document) => document.map_err(|error| (ErrorKind::Malformed, gocore_etcd_core::bridge::reason(&error))),
         None => Err((ErrorKind::NotFound, "nothing is stored".to_owned())),
     }

@@ -28,7 +28,7 @@ use gocore_etcd_core::{Document, ErrorKind, Result};
 use self::inner::Validator;
 pub(crate) use self::inner::{ManagerInner, ManagerShared};
 pub(crate) use self::update_callback::{CompletionCallback, UpdateCallback};
-use crate::common::args::{Handle, Input, handle, optional_handle, parse_timeout, shared_getter};
+use crate::common::args::{Handle, Input, handle, optional_handle, parse_timeout, shared_getter, string};
 use crate::common::background::{Background, RuntimeGuard};
 use crate::common::callback::user_data::UserData;
 use crate::common::entry_point::{OK, enter, enter_without_status};
@@ -216,7 +216,11 @@ pub extern "C" fn gocore_etcd_config_manager_write(
 }
 
 /// The document that a gocore_etcd_config_update_callback or a gocore_etcd_config_custom_load_callback returns.
-pub struct gocore_etcd_config_draft(pub(crate) Option<Result<Document>>);
+pub struct gocore_etcd_config_draft {
+    pub(crate) document: Option<Result<Document>>,
+    /// Whether numbers stay as they are written in the JSON. Not in an update, whose JSON has already changed them.
+    pub(crate) keeps_texts: bool,
+}
 
 /// Changes a configuration: passes the whole new one to gocore_etcd_config_draft_set. If it does not, the update ends
 /// and changes nothing. `json` is the newest configuration. It and `draft` are borrowed for the call.
@@ -232,7 +236,10 @@ pub type gocore_etcd_config_update_callback =
 pub extern "C" fn gocore_etcd_config_draft_set(draft: *mut gocore_etcd_config_draft, json: *const c_char) {
     let op = "config.update";
     if let Some(draft) = borrow_draft(draft) {
-        draft.0 = Some(enter_without_status(op, || document(op, "json", json)));
+        draft.document = Some(enter_without_status(op, || {
+            let parsed = document(op, "json", json)?;
+            Ok(if draft.keeps_texts { parsed.with_texts_of_json(string(op, "json", json)?) } else { parsed })
+        }));
     }
 }
 
@@ -240,9 +247,9 @@ type Change = extern "C" fn(*mut c_void, *const c_char, *mut gocore_etcd_config_
 
 /// Lets the application change a configuration. None if it has set nothing.
 fn draft_of(change: Change, user_data: *mut c_void, json: &CStr) -> Option<Result<Document>> {
-    let mut draft = gocore_etcd_config_draft(None);
+    let mut draft = gocore_etcd_config_draft { document: None, keeps_texts: false };
     allow_signals(|| change(user_data, json.as_ptr(), &mut draft));
-    draft.0
+    draft.document
 }
 
 /// Borrows the draft that a callback has received. None for NULL.

@@ -163,6 +163,7 @@ pub extern "C" fn gocore_etcd_service_call_succeeded(call: *const gocore_etcd_se
 }
 
 /// Reports that the call has failed, as gocore_etcd_service_view_report_failure does.
+/// Has no effect if the instance was registered again or resumed after the call began.
 ///
 /// Ownership: borrows `call`; does nothing if it is NULL. Threads: any; never waits. Errors: none; in a forked child it
 /// does nothing. Since 0.3.

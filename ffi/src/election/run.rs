@@ -59,7 +59,7 @@ pub type gocore_etcd_run_stop_callback = Option<extern "C" fn(user_data: *mut c_
 /// The run is ended by the functions for its subscription, which call `stop` if the work is running, and by
 /// gocore_etcd_client_close, which waits for the work to return (but not for a client that dispatches). The leadership
 /// is kept until the work has returned. Only closing the client releases it at once. `user_free` runs when everything
-/// has ended.
+/// has ended. The run leaves the election in the background, so a try to campaign right afterwards may still find it.
 ///
 /// `start` and `stop` run on threads of the library, also for clients that dispatch, because work that blocks does not
 /// belong in an event loop. A program with an event loop uses gocore_etcd_election_candidacy. A process that they start

@@ -5,18 +5,17 @@
 
 pub mod result;
 
-use std::ffi::{c_char, c_void};
+use std::ffi::c_void;
 
 use gocore_etcd_core::bridge::{Timeout, checked_txn, invalid};
-use gocore_etcd_core::{Cmp, Compare, Guard, Op, Result, Txn};
+use gocore_etcd_core::{Cmp, Compare, Op, Result, Txn};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{
-    Input, array, bytes, choice, handle, input, must_be_zero, optional_handle, parse_timeout,
-};
+use crate::common::args::{Input, array, bytes, choice, handle, input, must_be_zero, optional_handle, parse_timeout};
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, enter};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
+use crate::common::held::lock_like::{gocore_etcd_leadership, gocore_etcd_lock};
 use crate::common::out::Out;
 use crate::common::request::Request;
 use crate::kv::range::{self, RangeUsage, gocore_etcd_range_options};

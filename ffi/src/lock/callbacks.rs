@@ -11,8 +11,8 @@ use crate::common::callback::stream::listen;
 use crate::common::cancel::{cancel_token, gocore_etcd_cancel_token};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::held;
-use crate::common::held::loss::{self, gocore_etcd_lost_callback};
 use crate::common::held::lock_like::gocore_etcd_lock;
+use crate::common::held::loss::{self, gocore_etcd_lost_callback};
 use crate::common::subscription::{gocore_etcd_done_callback, gocore_etcd_subscription, gocore_etcd_user_free};
 use crate::lock::{LockRequest, gocore_etcd_lock_options};
 

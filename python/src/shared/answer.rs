@@ -31,7 +31,8 @@ impl Answer {
     /// The result, or an exception for the caller to raise.
     fn take(&self, py: Python<'_>) -> PyResult<Py<PyAny>> {
         let op = "answer.take";
-        let answer = catch_errors(py, op, || Ok(self.0.get(op)?.lock().unwrap_or_else(PoisonError::into_inner).take()))?;
+        let answer =
+            catch_errors(py, op, || Ok(self.0.get(op)?.lock().unwrap_or_else(PoisonError::into_inner).take()))?;
         match answer {
             Some(Ok(convert)) => convert(py),
             Some(Err(error)) => exception(py, &error),

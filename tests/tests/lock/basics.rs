@@ -86,6 +86,21 @@ async fn a_try_succeeds_right_after_the_same_client_has_dropped_its_own() {
 }
 
 #[tokio::test]
+async fn a_try_waits_for_a_release_of_the_same_client_that_is_in_flight() {
+    let server = Server::plain().await;
+    let client = client_of(&server).await;
+    for_both(async |kind| {
+        let mut owner = kind.acquire(&client, "k", TTL).await.expect("free");
+        for round in 0..30 {
+            let (released, next) = tokio::join!(biased; owner.release(), kind.try_acquire(&client, "k", TTL));
+            released.expect("release");
+            owner = next.expect("try").unwrap_or_else(|| panic!("refused in round {round}"));
+        }
+    })
+    .await;
+}
+
+#[tokio::test]
 async fn a_guarded_write_of_an_earlier_owner_is_refused() {
     let server = Server::plain().await;
     let client = client_of(&server).await;

@@ -94,7 +94,10 @@ impl ServerCertVerifier for ServerVerifier {
     ) -> Result<ServerCertVerified, Error> {
         match self.webpki.verify_server_cert(server, intermediates, name, ocsp_response, now) {
             // webpki reports this error only after it has checked the certificate's validity period.
-            Err(error) if is_ca_used_as_end_entity(&error) && self.configured.iter().any(|configured| configured == server) => {
+            Err(error)
+                if is_ca_used_as_end_entity(&error)
+                    && self.configured.iter().any(|configured| configured == server) =>
+            {
                 verify_server_name(&ParsedCertificate::try_from(server)?, name)?;
                 Ok(ServerCertVerified::assertion())
             }

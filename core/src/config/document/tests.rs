@@ -110,3 +110,9 @@ fn a_number_with_a_tag_is_written_as_in_a_copy_of_its_document() {
     let document = Document::from_yaml("a: !!float 1\nb: !!int '5'\nc: !!int 010\n").unwrap();
     assert_eq!(Document::from_yaml(&document.to_yaml()).unwrap().raw(), document.raw());
 }
+
+#[test]
+fn keys_that_look_like_null_or_are_aliases_keep_their_names() {
+    let document = Document::from_yaml("v: &v 1.10\nm: {NULL: a, ~: b, *v : c}").unwrap();
+    assert_eq!(document.to_json(), r#"{"m":{"1.10":"c","NULL":"a","~":"b"},"v":1.1}"#);
+}

@@ -183,21 +183,41 @@ impl Editor<'_> {
         if path.split('.').nth(MAX_DEPTH).is_some() {
             return Err(Error::invalid(op, "path", "is nested too deeply"));
         }
-        let (path, mut unreadable) = (lower(path), Leaves::new());
+        let (path, mut kept_as_stored) = (lower(path), Leaves::new());
         for (key, error) in stored.malformed() {
             let other = path_of(key);
             if is_inside(&path, &other) {
                 return Err(malformed(op, &self.0.prefix, key, error));
             }
             if other != path && !is_inside(&other, &path) {
-                unreadable.extend(stored.leaves.get(key).map(|leaf| (key.clone(), leaf.clone())));
+                kept_as_stored.extend(stored.leaves.get(key).map(|leaf| (key.clone(), leaf.clone())));
             }
         }
+        // So do keys that readers ignore, because another one has the same path.
+        let is_shadowed = |key: &[u8], other: String| {
+            other.as_bytes() != key
+                && stored.leaves.contains_key(other.as_bytes())
+                && !is_inside(&other, &path)
+                && other != path
+        };
+        let shadowed = stored.leaves.iter().filter(|(key, _)| is_shadowed(key, path_of(key)));
+        kept_as_stored.extend(shadowed.map(|(key, leaf)| (key.clone(), leaf.clone())));
         let stored = with_null_for_malformed(stored);
         let mut root = (*stored.readable_document(&self.0.prefix).raw()).clone();
         let result = change(&mut root)?;
         let mut leaves = plan::leaves(&Document::from_raw(root).leaves(op)?, &stored.leaves);
-        leaves.extend(unreadable);
+        leaves.extend(kept_as_stored);
+        // The rest of a list is written again, without what the reader has ignored.
+        let is_rewritten = |key: &[u8], old: &Leaf| {
+            is_inside(&path, &path_of(key)) && leaves.get(key).is_none_or(|new| new.text != old.text)
+        };
+        let lossy = |(key, old): (&Vec<u8>, &Leaf)| {
+            Some((printable(key), old.warnings.first().filter(|_| is_rewritten(key, old))?.to_string()))
+        };
+        if let Some((key, warning)) = stored.leaves.iter().find_map(lossy) {
+            let why = format_args!("changing {key} would drop a part of it ({warning}): set the whole value");
+            return Err(Error::invalid(op, "path", why));
+        }
         Ok((leaves, result))
     }
 }

@@ -105,11 +105,14 @@ impl StoredState {
         for (key, leaf) in self.values() {
             let problems = leaf.warnings.iter().chain(leaf.value.as_ref().err());
             warnings.extend(problems.map(|problem| format!("{prefix}{}: {problem}", printable(key))));
-            if let Ok(value) = &leaf.value {
-                flat.insert(path_of(key), (leaf.name.clone(), value.clone()));
+            if let Ok(value) = &leaf.value
+                && let Some((other, ..)) = flat.insert(path_of(key), (key, leaf.name.clone(), value.clone()))
+            {
+                let (other, key) = (printable(other), printable(key));
+                warnings.push(format!("{prefix}{other}: is ignored, because it differs from {key} only in case"));
             }
         }
-        let root = unflatten(flat.into_iter().map(|(path, (name, value))| (path, name, value)));
+        let root = unflatten(flat.into_iter().map(|(path, (_, name, value))| (path, name, value)));
         Document::from_raw(root).with_revision(self.revision).with_warnings(warnings)
     }
 

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::leaves::{Leaf, StoredState, malformed, without_prefix};
+use crate::config::flatten::flat;
 use crate::config::source::{ConfigChange, changed_paths};
 use crate::config::value::Map;
 use crate::error::{Error, Result};
@@ -109,7 +110,7 @@ impl Tracker {
         self.changed = false;
         // Fails only for a malformed value that was already reported. Then the last document remains valid.
         let Ok(Some(document)) = self.stored.document(self.op, &self.prefix) else { return Ok(None) };
-        let change = self.report(Some(document.flat()));
+        let change = self.report(Some(flat(&document.comparable())));
         Ok(Some(ConfigChange { document: Some(document), ..change }))
     }
 
@@ -137,11 +138,11 @@ impl Tracker {
         self.was_refused = true;
     }
 
-    fn report(&mut self, flat: Option<Map>) -> ConfigChange {
+    fn report(&mut self, leaves: Option<Map>) -> ConfigChange {
         let none = Map::new();
         let before = self.reported.as_ref().and_then(Option::as_ref).unwrap_or(&none);
-        let changed = changed_paths(before, flat.as_ref().unwrap_or(&none));
-        self.reported = Some(flat);
+        let changed = changed_paths(before, leaves.as_ref().unwrap_or(&none));
+        self.reported = Some(leaves);
         self.was_refused = false;
         ConfigChange { document: None, revision: self.stored.revision, changed }
     }

@@ -101,7 +101,7 @@ impl FileWatch {
             self.missing_since = None;
         }
         let report = match &found {
-            Ok(Some(document)) => Report::Document(document.nested().clone()),
+            Ok(Some(document)) => Report::Document(document.comparable()),
             Ok(None) => Report::Nothing,
             Err(error) => Report::Error(error.to_string()),
         };
@@ -114,7 +114,7 @@ impl FileWatch {
 
     fn change(&mut self, document: Option<Document>) -> ConfigChange {
         let before = flat(&self.document);
-        self.document = document.as_ref().map(|document| document.nested().clone()).unwrap_or_default();
+        self.document = document.as_ref().map(Document::comparable).unwrap_or_default();
         let after = flat(&self.document);
         ConfigChange { document, revision: 0, changed: changed_paths(&before, &after) }
     }

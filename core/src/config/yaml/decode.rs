@@ -142,7 +142,10 @@ impl<'a> Decoder<'a> {
                 self.merge(map, value, depth + 1)?;
                 continue;
             }
-            let name = key_text(self.value(key, depth + 1)?.value());
+            let name = match (self.value(key, depth + 1)?, &key.kind) {
+                (RawValue::Scalar { text: Some(text), .. }, Kind::Alias(_)) if !text.is_empty() => Some(text),
+                (name, _) => key_text(name.value()),
+            };
             let name = name.ok_or_else(|| key.error("a list or a map cannot be a key"))?;
             let value = self.value(value, depth + 1)?;
             map.insert(name, value);

@@ -245,6 +245,7 @@ impl Reader<'_> {
             // In `{x: 1, y: 2}`, `y` is a boolean. As a key it stays the text that was written, as yaml.v2 does it in
             // maps with string keys.
             Value::Bool(_) | Value::Int(_) | Value::Uint(_) | Value::Float(_) if as_key => text.as_ref().into(),
+            Value::Null if as_key && plain && !text.is_empty() => text.as_ref().into(),
             value => value,
         }))
     }

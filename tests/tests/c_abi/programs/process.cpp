@@ -30,11 +30,11 @@ static void a_burst_is_handled_by_few_threads(const etcd::Client &client)
 
 static void blocked_callbacks_do_not_keep_others_from_running(const etcd::Client &client)
 {
-    static Counter begun, done;
+    static Counter started, done;
     for (int n = 0; n < 100; ++n)
         client.kv().get_async("/burst", {}, [](const auto &, const auto &) {
-            begun.add();
-            begun.until(100);
+            started.add();
+            started.until(100);
             done.add();
         });
     done.until(100);
@@ -199,6 +199,28 @@ static void a_forked_child_gets_errors_instead_of_empty_results(const etcd::Clie
     CHECK(waitpid(child, &status, 0) == child && status == 0);
 }
 
+static void a_forked_child_destroys_a_manager_whose_validator_was_running(const etcd::Client &client)
+{
+    static Counter validating, forked;
+    const auto source = client.config_source("forked");
+    etcd::ConfigManagerSettings settings;
+    settings.source = &source;
+    settings.validate = [](std::string_view) { return validating.add(), forked.until(1), ""; };
+    auto manager = etcd::ConfigManager::create(settings);
+    std::thread reader([&] { manager.read(); });
+    validating.until(1);
+    const pid_t child = fork();
+    if (child == 0) {
+        alarm(60);
+        manager = {};
+        _exit(0);
+    }
+    int status = 1;
+    CHECK(waitpid(child, &status, 0) == child && status == 0);
+    forked.add();
+    reader.join();
+}
+
 int main(int, char **argv)
 {
     auto client = etcd::Client::connect(config_of(argv));
@@ -207,6 +229,7 @@ int main(int, char **argv)
     the_library_goes_on_while_a_signal_handler_interrupts_short_calls(client, argv);
     the_programs_functions_run_with_its_signal_mask(argv);
     a_forked_child_gets_errors_instead_of_empty_results(client);
+    a_forked_child_destroys_a_manager_whose_validator_was_running(client);
     every_callback_comes_with_an_edge(argv);
     a_burst_is_handled_by_few_threads(client);
     a_loss_does_not_wait_behind_a_burst(client);

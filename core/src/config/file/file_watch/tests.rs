@@ -33,6 +33,14 @@ async fn only_what_differs_is_reported_and_an_error_once() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_value_that_is_written_in_another_way_has_changed() {
+    let mut watch = watch();
+    assert!(watch.evaluate(Document::from_yaml("{v: 1.10, l: [01], same: NO}")).is_some());
+    let change = watch.evaluate(Document::from_yaml("{v: 1.1, l: [1], same: NO}"));
+    assert_eq!(change.unwrap().unwrap().changed, ["l", "v"]);
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_file_counts_as_deleted_only_if_it_stays_missing() {
     let mut watch = watch();
     assert!(watch.evaluate(port(1)).is_some());
