@@ -60,7 +60,7 @@
 #include "gocore_etcd/leases.hpp"
 #include "gocore_etcd/lock.hpp"
 #include "gocore_etcd/log.hpp"
-#include "gocore_etcd/losable.hpp"
+#include "gocore_etcd/lock_like.hpp"
 #include "gocore_etcd/loss.hpp"
 #include "gocore_etcd/member_listing.hpp"
 #include "gocore_etcd/presence.hpp"

@@ -71,8 +71,6 @@ mod descriptor;
 pub mod discovery;
 pub mod election;
 mod error;
-#[doc(hidden)]
-pub mod held;
 #[cfg(feature = "tls")]
 #[doc(hidden)]
 pub mod https;
@@ -82,14 +80,16 @@ mod kv_client;
 mod lease;
 mod lease_client;
 pub mod lock;
+#[doc(hidden)]
+pub mod lock_like;
 mod lock_queue;
+mod lock_session;
 mod loss_reason;
 mod monitoring;
 mod publication;
 mod publisher;
 mod raw_call;
 pub mod registry;
-mod session;
 #[cfg(simulation)]
 #[doc(hidden)]
 pub mod simulation;

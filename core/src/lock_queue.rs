@@ -11,7 +11,7 @@
 //!   is left. No contender becomes the owner without this check. A serializable read from the member that sent the
 //!   delete event is enough to confirm the turn. If it does not confirm it, a linearizable read decides.
 //! - An entry in the queue is an RAII guard. If it is dropped at any await, its key is deleted in the background. If a
-//!   response was lost, the session's record is first written again, which raises the fence ([`crate::session`]), so
+//!   response was lost, the session's record is first written again, which raises the fence ([`crate::lock_session`]), so
 //!   that no earlier request can put the key again.
 //!
 //! A contender of a lock may share it with others (`mode.rs`). Its key then has a marker. A reader waits for the newest
@@ -30,8 +30,8 @@ use tracing::Instrument;
 use crate::error::{Error, ErrorKind, Result};
 use crate::kv_client::{KeyValue, KvClient};
 use crate::lease_client::Ttl;
+use crate::lock_session::Sessions;
 use crate::monitoring::{Kind, operation_span};
-use crate::session::Sessions;
 use crate::tasks::Tasks;
 use crate::time::Deadline;
 use crate::transport::CallKind;

@@ -8,7 +8,7 @@
 //! - `background`: the runtime behind a handle, where its callbacks run, and what closing waits for
 //! - `callback`: completions and subscriptions
 //! - `client_shared`, `request`: the client behind a handle, and a request with it
-//! - [`held`]: locks, leaderships, leases and other objects that are held until they are released or lost
+//! - [`lock_like`]: locks, leaderships, leases and other objects that are held until they are released or lost
 
 pub(crate) mod args;
 pub(crate) mod background;
@@ -18,7 +18,7 @@ pub(crate) mod client_shared;
 pub(crate) mod entry_point;
 pub mod error;
 pub(crate) mod executor;
-pub mod held;
+pub mod lock_like;
 pub mod log;
 pub(crate) mod out;
 pub(crate) mod request;

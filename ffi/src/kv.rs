@@ -20,7 +20,7 @@ use std::ffi::c_void;
 use std::sync::Arc;
 
 use gocore_etcd_core::bridge::{Timeout, check_key, check_lease, checked_range, with_op_name};
-use gocore_etcd_core::held::LockLike;
+use gocore_etcd_core::lock_like::LockLike;
 use gocore_etcd_core::{Kv, PutOptions, Range, Result};
 
 use crate::client::gocore_etcd_client;
@@ -28,7 +28,7 @@ use crate::common::args::{Input, bytes, flag, handle, input, must_be_zero, parse
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, enter};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::common::held::HeldShared;
+use crate::common::lock_like::HeldShared;
 use crate::common::out::{Out, OutValue};
 use crate::common::request::Request;
 use crate::kv::entry::{gocore_etcd_kv_entry, gocore_etcd_kv_listing};

@@ -18,8 +18,8 @@ use crate::common::cancel::gocore_etcd_cancel_token;
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, enter};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::common::held::loss;
-use crate::common::held::{self, HeldShared};
+use crate::common::lock_like::loss;
+use crate::common::lock_like::{self, HeldShared};
 use crate::common::out::{self, Out};
 use crate::common::request::Request;
 
@@ -150,7 +150,7 @@ pub extern "C" fn gocore_etcd_lease_release(
     enter(op, err, || {
         let lease = handle(op, "lease", lease)?;
         let released = lease.held.clone();
-        held::change(op, &lease.client, "", timeout_ms, async move { released.release().await })
+        lock_like::change(op, &lease.client, "", timeout_ms, async move { released.release().await })
     })
 }
 

@@ -31,9 +31,9 @@ use crate::common::cancel::{cancel_token, gocore_etcd_cancel_token};
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, enter, wait};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::common::held::lock_like::{self, gocore_etcd_lock, read_once};
-use crate::common::held::loss;
-use crate::common::held::{self};
+use crate::common::lock_like::handles::{self, gocore_etcd_lock, read_once};
+use crate::common::lock_like::loss;
+use crate::common::lock_like::{self};
 use crate::common::out::{self, Out, OutValue};
 use crate::common::request::Request;
 use crate::kv::{Put, gocore_etcd_put_options};
@@ -93,7 +93,7 @@ impl LockRequest {
     /// Checks the name and prepares the requests.
     pub(crate) fn acquire(&self, op: &'static str, client: &ClientShared) -> Result<Request<Lock>> {
         let waiting = checked_lock(&client.client, &self.key, self.ttl, self.sharing)?;
-        Ok(lock_like::acquisition(op, self.once, waiting, self.try_acquire(client)))
+        Ok(handles::acquisition(op, self.once, waiting, self.try_acquire(client)))
     }
 
     fn try_acquire(
@@ -251,7 +251,7 @@ pub extern "C" fn gocore_etcd_lock_unlock(
     enter(op, err, || {
         let lock = handle(op, "lock", lock)?;
         let released = lock.held.clone();
-        held::change(op, &lock.client, lock.held.key(), timeout_ms, async move { released.unlock().await })
+        lock_like::change(op, &lock.client, lock.held.key(), timeout_ms, async move { released.unlock().await })
     })
 }
 

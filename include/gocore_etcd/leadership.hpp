@@ -3,7 +3,7 @@
 #define GOCORE_ETCD_LEADERSHIP_HPP
 
 #include "leader.hpp"
-#include "losable.hpp"
+#include "lock_like.hpp"
 #include "put.hpp"
 
 #if __cplusplus >= 201703L

@@ -3,7 +3,7 @@
 #define GOCORE_ETCD_LEASE_HPP
 
 #include "leases.hpp"
-#include "losable.hpp"
+#include "lock_like.hpp"
 
 #include <optional>
 

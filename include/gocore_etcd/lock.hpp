@@ -3,7 +3,7 @@
 #ifndef GOCORE_ETCD_LOCK_HPP
 #define GOCORE_ETCD_LOCK_HPP
 
-#include "losable.hpp"
+#include "lock_like.hpp"
 #include "put.hpp"
 
 #include <optional>

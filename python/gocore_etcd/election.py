@@ -10,7 +10,7 @@ from ._internal.election import calls
 from ._internal.election.run_sync import run
 from ._internal.shared.call import run_sync
 from ._internal.shared.handlers import IN_THREAD, is_async
-from ._internal.shared.held_sync import LockLike
+from ._internal.shared.lock_like_sync import LockLike
 from ._time import DEFAULT, Seconds, Timeout
 from .watch import Watch
 

@@ -8,7 +8,7 @@ from ._internal.client import ClientBase
 from ._internal.lease import calls
 from ._internal.shared import lazy
 from ._internal.shared.call import run_sync
-from ._internal.shared.held_sync import Losable
+from ._internal.shared.lock_like_sync import Losable
 from ._time import DEFAULT, Seconds, Timeout
 
 if TYPE_CHECKING:

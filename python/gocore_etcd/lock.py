@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from ._internal.client import ClientBase
 from ._internal.lock import calls
 from ._internal.shared.call import run_sync
-from ._internal.shared.held_sync import LockLike
+from ._internal.shared.lock_like_sync import LockLike
 from ._time import DEFAULT, Seconds, Timeout
 
 if TYPE_CHECKING:

@@ -10,7 +10,7 @@
 //! # Layout
 //! - [`shared`]: calls, operations, event streams, errors and the log
 //! - [`client`]: connecting and closing
-//! - [`held`]: what a client holds until it is released; [`closable`]: the handle of a view
+//! - [`lock_like`]: what a client holds until it is released; [`closable`]: the handle of a view
 //! - [`kv`], [`watch`], [`lease`], [`lock`], [`election`], [`registry`], [`discovery`], [`config`], [`cluster`]: the
 //!   capabilities, named as in the core
 
@@ -22,10 +22,10 @@ mod cluster;
 mod config;
 mod discovery;
 mod election;
-mod held;
 mod kv;
 mod lease;
 mod lock;
+mod lock_like;
 mod registry;
 mod shared;
 mod watch;
@@ -60,8 +60,6 @@ mod _native {
     #[pymodule_export]
     use crate::election::{election_campaign, election_leader, election_observe, election_try_campaign};
     #[pymodule_export]
-    use crate::held::methods::Guard;
-    #[pymodule_export]
     use crate::kv::publication::{Publication, kv_publish};
     #[pymodule_export]
     use crate::kv::values::{Changes, Connected, Delete, DeleteWithPrev, KeyValue, Put, PutWithPrev, Snapshot};
@@ -79,6 +77,8 @@ mod _native {
     use crate::lock::job::{Run, job_list, job_once};
     #[pymodule_export]
     use crate::lock::{Lock, contenders_list, lock_acquire, lock_try_acquire};
+    #[pymodule_export]
+    use crate::lock_like::methods::Guard;
     #[pymodule_export]
     use crate::registry::descriptor::descriptor_validate;
     #[pymodule_export]

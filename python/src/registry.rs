@@ -13,7 +13,7 @@ use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
 
 use crate::client::{Client, Connection};
-use crate::held::Releasable;
+use crate::lock_like::Releasable;
 use crate::registry::descriptor::{DescriptorArgument, descriptor};
 use crate::registry::health_check::HealthCheck;
 use crate::shared::call::{Call, catch_errors, timeout_of};

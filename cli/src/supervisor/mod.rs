@@ -8,7 +8,7 @@ use std::future::pending;
 use std::pin::pin;
 use std::time::Duration;
 
-use gocore_etcd_core::held::LockLike;
+use gocore_etcd_core::lock_like::LockLike;
 use tokio::time::{sleep, timeout};
 
 pub(crate) use self::state::Outcome;

@@ -11,9 +11,6 @@ use crate::election::Leadership;
 use crate::error::Result;
 use crate::kv::{Kv, Publication, PublishOptions};
 use crate::kv_client::{self, Range, Txn};
-use crate::lock::job::{Job, OnceOptions, Run};
-use crate::lock::{Lock, LockOptions};
-use crate::lock_queue::Contender;
 use crate::registry::{DescriptorUpdate, HealthCheck, RegisterOptions, Registration};
 
 /// Returns the range if it is valid.
@@ -48,55 +45,6 @@ pub fn check_key(op: &'static str, key: &[u8]) -> Result<()> {
 /// InvalidArgument.
 pub fn check_lease(op: &'static str, lease: i64) -> Result<()> {
     kv_client::check_lease(op, lease)
-}
-
-/// [`Client::lock_with`]. Arguments are checked now; the future does the rest.
-///
-/// # Errors
-/// InvalidArgument, Closed.
-pub fn checked_lock(
-    client: &Client,
-    key: &str,
-    ttl: Duration,
-    options: LockOptions,
-) -> Result<impl Future<Output = Result<Lock>> + Send + 'static + use<>> {
-    client.prepare_lock(key, ttl, options)
-}
-
-/// [`Client::contenders`]. Arguments are checked now; the future does the rest.
-///
-/// # Errors
-/// InvalidArgument, Closed.
-pub fn checked_contenders(
-    client: &Client,
-    name: &str,
-) -> Result<impl Future<Output = Result<Vec<Contender>>> + Send + 'static + use<>> {
-    let op = "contenders.list";
-    let (client, name) = (client.clone(), crate::keyspace::name(op, "name", name)?.to_owned());
-    client.check_open(op)?;
-    Ok(async move { client.contenders(&name).await })
-}
-
-/// [`Client::once_with`]. Arguments are checked now; the future does the rest.
-///
-/// # Errors
-/// InvalidArgument, Closed.
-pub fn checked_once(
-    client: &Client,
-    name: &str,
-    options: OnceOptions,
-) -> Result<impl Future<Output = Result<Option<Run>>> + Send + 'static + use<>> {
-    client.prepare_once(name, options)
-}
-
-/// [`Client::jobs`]. Whether the client is open is checked now; the future does the rest.
-///
-/// # Errors
-/// Closed.
-pub fn checked_jobs(client: &Client) -> Result<impl Future<Output = Result<Vec<Job>>> + Send + 'static + use<>> {
-    client.check_open("job.list")?;
-    let client = client.clone();
-    Ok(async move { client.jobs().await })
 }
 
 /// [`Client::campaign`]. Arguments are checked now; the future does the rest.

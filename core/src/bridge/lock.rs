@@ -1,8 +1,62 @@
-//! Conversions for the locks and jobs of C and Python.
+//! Locks and jobs for C and Python. As in `argument_checks`, invalid arguments are refused before a call starts.
 
 use std::sync::Arc;
+use std::time::Duration;
 
-use crate::{Lock, Run};
+use crate::client::Client;
+use crate::error::Result;
+use crate::lock::job::{Job, OnceOptions, Run};
+use crate::lock::{Lock, LockOptions};
+use crate::lock_queue::Contender;
+
+/// [`Client::lock_with`]. Arguments are checked now; the future does the rest.
+///
+/// # Errors
+/// InvalidArgument, Closed.
+pub fn checked_lock(
+    client: &Client,
+    key: &str,
+    ttl: Duration,
+    options: LockOptions,
+) -> Result<impl Future<Output = Result<Lock>> + Send + 'static + use<>> {
+    client.prepare_lock(key, ttl, options)
+}
+
+/// [`Client::contenders`]. Arguments are checked now; the future does the rest.
+///
+/// # Errors
+/// InvalidArgument, Closed.
+pub fn checked_contenders(
+    client: &Client,
+    name: &str,
+) -> Result<impl Future<Output = Result<Vec<Contender>>> + Send + 'static + use<>> {
+    let op = "contenders.list";
+    let (client, name) = (client.clone(), crate::keyspace::name(op, "name", name)?.to_owned());
+    client.check_open(op)?;
+    Ok(async move { client.contenders(&name).await })
+}
+
+/// [`Client::once_with`]. Arguments are checked now; the future does the rest.
+///
+/// # Errors
+/// InvalidArgument, Closed.
+pub fn checked_once(
+    client: &Client,
+    name: &str,
+    options: OnceOptions,
+) -> Result<impl Future<Output = Result<Option<Run>>> + Send + 'static + use<>> {
+    client.prepare_once(name, options)
+}
+
+/// [`Client::jobs`]. Whether the client is open is checked now; the future does the rest.
+///
+/// # Errors
+/// Closed.
+pub fn checked_jobs(client: &Client) -> Result<impl Future<Output = Result<Vec<Job>>> + Send + 'static + use<>> {
+    client.check_open("job.list")?;
+    let client = client.clone();
+    Ok(async move { client.jobs().await })
+}
 
 /// Returns the lock that a run of a job holds, so that it can have a separate handle.
 pub fn lock_of_run(run: &Run) -> Arc<Lock> {

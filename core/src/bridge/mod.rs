@@ -6,7 +6,7 @@
 //! - `signal_mask`: blocks the application's signals where a handler could stop the runtime
 //! - `op`: operations, which start on any thread, complete exactly once and can be cancelled from any thread
 //! - `argument_checks`: blocking calls whose arguments are checked before they start
-//! - `lock`: conversions for locks and jobs
+//! - `lock`: the same for locks and jobs
 //! - `event_stream`: the events of a watch or an observation, for a consumer in C or Python
 //! - `health_check`: a health check whose function is written in C or Python
 //! - `restart_backoff`: pauses before restarting a task that exited quickly
@@ -37,15 +37,15 @@ mod signal_mask;
 mod thread_sanitizer;
 
 pub use argument_checks::{
-    check_key, check_lease, checked_campaign, checked_contenders, checked_discover, checked_jobs, checked_lock,
-    checked_once, checked_range, checked_register, checked_services, checked_txn, checked_update, start_pause,
+    check_key, check_lease, checked_campaign, checked_discover, checked_range, checked_register, checked_services,
+    checked_txn, checked_update, start_pause,
 };
 pub use argument_checks::{checked_publication_update, checked_publish, start_publication_pause};
 pub use event_stream::{EventBatch, EventStream};
 pub use failure::{failed, invalid, maybe_applied, or_key, reason, unreadable, with_op_name};
 pub use fork::{ForkGuarded, Generation};
 pub use health_check::{CheckRequest, health_check};
-pub use lock::{lock_of_run, unix_millis};
+pub use lock::{checked_contenders, checked_jobs, checked_lock, checked_once, lock_of_run, unix_millis};
 pub use log::{Log, LogLevel, LogRecord};
 pub use op::{CancelToken, Operation, Timeout};
 pub use panic_guard::{guarded, panic_for_a_test};

@@ -7,7 +7,7 @@ use super::Mode;
 use crate::error::{ErrorKind, Result};
 use crate::keyspace::Keyspace;
 use crate::kv_client::{KeyValue, KvClient, Op, Range, Txn};
-use crate::session::Process;
+use crate::lock_session::Process;
 use crate::transport::CallKind;
 
 /// How many session records one transaction reads. etcd allows 128 operations by default.

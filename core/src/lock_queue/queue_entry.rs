@@ -6,7 +6,7 @@ use super::withdrawal::{Presence, withdraw};
 use super::{AcquireRequest, ContenderQueue};
 use crate::error::{Error, ErrorKind, Result};
 use crate::kv_client::{KeyValue, KvClient, OpResult};
-use crate::session::{Name, Session, delete_created_until};
+use crate::lock_session::{Name, Session, delete_created_until};
 use crate::transport::CallKind;
 
 mod entering;

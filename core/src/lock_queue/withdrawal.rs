@@ -1,7 +1,7 @@
 //! Deletes a contender's key in the background and retries until the key is gone.
 //!
 //! The fence is the mod revision of the session's record. Raising it makes all earlier transactions of the session fail
-//! (see [`crate::session`]).
+//! (see [`crate::lock_session`]).
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex};
@@ -11,7 +11,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::error::{Error, ErrorKind};
 use crate::kv_client::KvClient;
-use crate::session::{Session, delete_created_until};
+use crate::lock_session::{Session, delete_created_until};
 use crate::sync::locked;
 use crate::time::{Backoff, BootTime, Deadline};
 use crate::transport::CallKind;

@@ -17,9 +17,9 @@ use crate::common::callback::user_data::UserData;
 use crate::common::cancel::{cancel_token, gocore_etcd_cancel_token};
 use crate::common::client_shared::ClientShared;
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::common::held;
-use crate::common::held::lock_like::gocore_etcd_leadership;
-use crate::common::held::loss::{self, gocore_etcd_lost_callback};
+use crate::common::lock_like;
+use crate::common::lock_like::handles::gocore_etcd_leadership;
+use crate::common::lock_like::loss::{self, gocore_etcd_lost_callback};
 use crate::common::out::Out;
 use crate::common::subscription::{gocore_etcd_done_callback, gocore_etcd_subscription, gocore_etcd_user_free};
 use crate::election::leader::gocore_etcd_leader;
@@ -108,7 +108,7 @@ pub extern "C" fn gocore_etcd_leadership_resign_async(
         let leadership = handle(op, "leadership", leadership)?;
         let (resigned, timeout) = (leadership.held.clone(), parse_timeout(op, timeout_ms)?);
         let work = async move { resigned.resign().await };
-        Ok(held::change_async(op, &leadership.client, leadership.held.key(), timeout, work))
+        Ok(lock_like::change_async(op, &leadership.client, leadership.held.key(), timeout, work))
     })
 }
 

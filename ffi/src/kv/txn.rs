@@ -15,7 +15,7 @@ use crate::common::args::{Input, array, bytes, choice, handle, input, must_be_ze
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, enter};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::common::held::lock_like::{gocore_etcd_leadership, gocore_etcd_lock};
+use crate::common::lock_like::handles::{gocore_etcd_leadership, gocore_etcd_lock};
 use crate::common::out::Out;
 use crate::common::request::Request;
 use crate::kv::range::{self, RangeUsage, gocore_etcd_range_options};

@@ -24,8 +24,8 @@ use crate::common::callback::completion::{AsyncCall, Callback, begin};
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, enter, mark_timed_out_write};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::common::held::lock_like::gocore_etcd_lock;
-use crate::common::held::{self, HeldShared};
+use crate::common::lock_like::handles::gocore_etcd_lock;
+use crate::common::lock_like::{self, HeldShared};
 use crate::common::out::{self, Out};
 use crate::common::subscription::{gocore_etcd_done_callback, gocore_etcd_user_free};
 
@@ -244,7 +244,7 @@ pub extern "C" fn gocore_etcd_run_finish(
     let op = "job.finish";
     enter(op, err, || {
         let run = handle(op, "run", run)?;
-        held::change(op, &run.client, run.held.key(), timeout_ms, finish(op, &run.held, failure)?)
+        lock_like::change(op, &run.client, run.held.key(), timeout_ms, finish(op, &run.held, failure)?)
     })
 }
 
@@ -270,7 +270,7 @@ pub extern "C" fn gocore_etcd_run_finish_async(
     begin("job.finish_async", callback, (user_data, user_free), err, |op| {
         let run = handle(op, "run", run)?;
         let (finish, timeout) = (finish(op, &run.held, failure)?, parse_timeout(op, timeout_ms)?);
-        Ok(held::change_async(op, &run.client, run.held.key(), timeout, finish))
+        Ok(lock_like::change_async(op, &run.client, run.held.key(), timeout, finish))
     })
 }
 

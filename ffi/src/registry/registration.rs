@@ -16,7 +16,7 @@ use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, enter};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::executor::events::Events;
-use crate::common::held::{self, HeldShared};
+use crate::common::lock_like::{self, HeldShared};
 use crate::common::out;
 use crate::descriptor::{self, gocore_etcd_instance, gocore_etcd_metadata};
 
@@ -166,7 +166,7 @@ pub extern "C" fn gocore_etcd_registration_update(
         let update = read_update(op, update)?;
         let updated = registration.held.clone();
         let updated = async move { updated.update(update).await };
-        held::change(op, &registration.client, registration.held.key(), timeout_ms, updated)
+        lock_like::change(op, &registration.client, registration.held.key(), timeout_ms, updated)
     })
 }
 
@@ -218,7 +218,7 @@ fn pause(
         // Check the timeout first, so that an invalid one changes nothing.
         parse_timeout(op, timeout_ms)?;
         let paused = start_pause(&registration.held, is_paused);
-        held::change(op, &registration.client, registration.held.key(), timeout_ms, paused)
+        lock_like::change(op, &registration.client, registration.held.key(), timeout_ms, paused)
     })
 }
 
@@ -241,7 +241,7 @@ pub extern "C" fn gocore_etcd_registration_deregister(
         let registration = handle(op, "registration", registration)?;
         let ended = registration.held.clone();
         let ended = async move { ended.deregister().await };
-        held::change(op, &registration.client, registration.held.key(), timeout_ms, ended)
+        lock_like::change(op, &registration.client, registration.held.key(), timeout_ms, ended)
     })
 }
 

@@ -10,7 +10,7 @@ from gocore_etcd._internal.election import calls
 from gocore_etcd._internal.election.run_async import run
 from gocore_etcd._internal.shared.call_async import run_async
 from gocore_etcd._internal.shared.handlers_async import IN_LOOP
-from gocore_etcd._internal.shared.held_async import LockLike
+from gocore_etcd._internal.shared.lock_like_async import LockLike
 from gocore_etcd._internal.shared.pending import Pending
 from gocore_etcd._time import DEFAULT, Seconds, Timeout
 

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from gocore_etcd._internal.client import ClientBase
 from gocore_etcd._internal.lock import calls
 from gocore_etcd._internal.shared.call_async import run_async
-from gocore_etcd._internal.shared.held_async import LockLike
+from gocore_etcd._internal.shared.lock_like_async import LockLike
 from gocore_etcd._internal.shared.pending import Pending
 from gocore_etcd._time import DEFAULT, Seconds, Timeout
 

@@ -11,7 +11,7 @@ from gocore_etcd._internal.registry import calls
 from gocore_etcd._internal.registry.health_check_async import HealthCheck
 from gocore_etcd._internal.shared.call_async import run_async
 from gocore_etcd._internal.shared.handlers_async import IN_LOOP
-from gocore_etcd._internal.shared.held_async import Releasable
+from gocore_etcd._internal.shared.lock_like_async import Releasable
 from gocore_etcd._internal.shared.pending import Pending
 from gocore_etcd._time import DEFAULT, Seconds, Timeout
 

@@ -8,8 +8,8 @@ use pyo3::prelude::*;
 
 use crate::client::Connection;
 use crate::election::{leader, leader_stream};
-use crate::held::Releasable;
-use crate::held::methods::owned_methods;
+use crate::lock_like::Releasable;
+use crate::lock_like::methods::owned_methods;
 use crate::shared::call::{Call, catch_errors};
 use crate::shared::event_stream::EventStream;
 use crate::shared::operation::Operation;

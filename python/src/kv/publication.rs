@@ -9,8 +9,8 @@ use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
 
 use crate::client::Client;
-use crate::held::Releasable;
 use crate::kv::begin;
+use crate::lock_like::Releasable;
 use crate::registry::published_methods;
 use crate::shared::call::{Call, catch_errors};
 use crate::shared::event_stream::EventStream;

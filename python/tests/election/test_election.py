@@ -1,4 +1,4 @@
-"""Elections: leaders and those who observe them. What leaderships share with locks is in test_held.py."""
+"""Elections: leaders and those who observe them. What leaderships share with locks is in test_lock_like.py."""
 
 import queue
 

@@ -1,4 +1,4 @@
-"""Locks. What they share with leaderships is in test_held.py."""
+"""Locks. What they share with leaderships is in test_lock_like.py."""
 
 import os
 

@@ -191,7 +191,7 @@ fn the_deepest_document_is_read() {
 
 #[test]
 fn keys_are_the_text_that_was_written() {
-    let keys = r#"{str:"0x10" => int:1, str:"1.50" => int:2, str:"null" => int:3, str:"y" => int:4}"#;
+    let keys = r#"{str:"0x10" => int:1, str:"1.50" => int:2, str:"y" => int:4, str:"~" => int:3}"#;
     assert_eq!(read("{0x10: 1, 1.50: 2, ~: 3, y: 4}"), keys);
     assert_eq!(read("[{? [a] : 1}]"), "ERROR");
 }

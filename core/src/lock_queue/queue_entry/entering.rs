@@ -1,7 +1,7 @@
 //! Enters a queue: puts the contender's key once, also if responses are lost.
 //!
 //! The fence is the mod revision of the session's record. Raising it makes all earlier transactions of the session fail
-//! (see [`crate::session`]).
+//! (see [`crate::lock_session`]).
 
 use super::{EnterResult, QueueEntry};
 use crate::error::{Error, ErrorKind, Result};
@@ -9,7 +9,7 @@ use crate::kv_client::{Cmp, Compare, KeyValue, Op, OpResult, Txn, WRITE_TIMEOUT}
 use crate::lease_client::LEASE_NOT_FOUND;
 use crate::lock_queue::AcquireRequest;
 use crate::lock_queue::withdrawal::Presence;
-use crate::session::Session;
+use crate::lock_session::Session;
 use crate::time::Deadline;
 use crate::transport::CallKind;
 

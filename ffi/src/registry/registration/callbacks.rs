@@ -10,8 +10,8 @@ use crate::common::args::{handle, parse_timeout};
 use crate::common::callback::completion::begin;
 use crate::common::callback::stream::listen;
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::common::held;
-use crate::common::held::state::{gocore_etcd_registration_state_callback, on_state};
+use crate::common::lock_like;
+use crate::common::lock_like::state::{gocore_etcd_registration_state_callback, on_state};
 use crate::common::subscription::{gocore_etcd_done_callback, gocore_etcd_subscription, gocore_etcd_user_free};
 use crate::registry::registration::{gocore_etcd_descriptor_update, gocore_etcd_registration, read_update};
 
@@ -71,7 +71,7 @@ pub extern "C" fn gocore_etcd_registration_update_async(
             drop(kept);
             updated
         };
-        Ok(held::change_async(op, &registration.client, registration.held.key(), timeout, work))
+        Ok(lock_like::change_async(op, &registration.client, registration.held.key(), timeout, work))
     })
 }
 
@@ -97,7 +97,7 @@ pub extern "C" fn gocore_etcd_registration_pause_async(
     begin("registration.pause_async", callback, (user_data, user_free), err, |op| {
         let (registration, timeout) = (handle(op, "registration", registration)?, parse_timeout(op, timeout_ms)?);
         let work = start_pause(&registration.held, true);
-        Ok(held::change_async(op, &registration.client, registration.held.key(), timeout, work))
+        Ok(lock_like::change_async(op, &registration.client, registration.held.key(), timeout, work))
     })
 }
 
@@ -121,7 +121,7 @@ pub extern "C" fn gocore_etcd_registration_resume_async(
     begin("registration.resume_async", callback, (user_data, user_free), err, |op| {
         let (registration, timeout) = (handle(op, "registration", registration)?, parse_timeout(op, timeout_ms)?);
         let work = start_pause(&registration.held, false);
-        Ok(held::change_async(op, &registration.client, registration.held.key(), timeout, work))
+        Ok(lock_like::change_async(op, &registration.client, registration.held.key(), timeout, work))
     })
 }
 
@@ -147,6 +147,6 @@ pub extern "C" fn gocore_etcd_registration_deregister_async(
         let registration = handle(op, "registration", registration)?;
         let (ended, timeout) = (registration.held.clone(), parse_timeout(op, timeout_ms)?);
         let work = async move { ended.deregister().await };
-        Ok(held::change_async(op, &registration.client, registration.held.key(), timeout, work))
+        Ok(lock_like::change_async(op, &registration.client, registration.held.key(), timeout, work))
     })
 }

@@ -11,7 +11,7 @@ from gocore_etcd._internal.shared.arguments import string
 from gocore_etcd._internal.shared.call import Call, discard_result
 from gocore_etcd._internal.shared.events import Events
 from gocore_etcd._internal.shared.handlers import Subscription
-from gocore_etcd._internal.shared.held import LockLikeBase, single_attempt
+from gocore_etcd._internal.shared.lock_like import LockLikeBase, single_attempt
 from gocore_etcd._time import Seconds, Timeout, nanoseconds, request_timeout_ns, wait_timeout_ns
 
 if TYPE_CHECKING:

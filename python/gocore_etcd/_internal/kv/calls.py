@@ -9,7 +9,7 @@ from gocore_etcd import _native
 from gocore_etcd._internal.shared.arguments import Key, Value, key_bytes, lease_id, value_bytes
 from gocore_etcd._internal.shared.call import Call, keep_result
 from gocore_etcd._internal.shared.events import Events
-from gocore_etcd._internal.shared.held import LockLikeBase
+from gocore_etcd._internal.shared.lock_like import LockLikeBase
 from gocore_etcd._time import Seconds, Timeout, nanoseconds, request_timeout_ns, wait_timeout_ns
 from gocore_etcd._txn import (
     Listing,

@@ -9,7 +9,7 @@ from gocore_etcd import _native
 from gocore_etcd._errors import LostError
 from gocore_etcd._internal.shared.arguments import LeaseArgument
 from gocore_etcd._internal.shared.call import Call
-from gocore_etcd._internal.shared.held import LosableBase
+from gocore_etcd._internal.shared.lock_like import LosableBase
 from gocore_etcd._time import Seconds, Timeout, nanoseconds, request_timeout_ns
 
 if TYPE_CHECKING:

@@ -10,7 +10,7 @@ from gocore_etcd._errors import invalid
 from gocore_etcd._internal.shared import lazy
 from gocore_etcd._internal.shared.arguments import string
 from gocore_etcd._internal.shared.call import Call
-from gocore_etcd._internal.shared.held import LockLikeBase, single_attempt
+from gocore_etcd._internal.shared.lock_like import LockLikeBase, single_attempt
 from gocore_etcd._time import Seconds, Timeout, from_unix_millis, nanoseconds, request_timeout_ns, wait_timeout_ns
 
 if TYPE_CHECKING:

@@ -9,7 +9,7 @@ from gocore_etcd._errors import invalid
 from gocore_etcd._internal.shared import lazy
 from gocore_etcd._internal.shared.arguments import string
 from gocore_etcd._internal.shared.call import Call, discard_result
-from gocore_etcd._internal.shared.held import LockLikeBase
+from gocore_etcd._internal.shared.lock_like import LockLikeBase
 from gocore_etcd._time import Seconds, Timeout, from_unix_millis, nanoseconds, request_timeout_ns, unix_millis
 
 if TYPE_CHECKING:

@@ -37,7 +37,7 @@ pub const ALL: &[Mutation] = &[
     Mutation {
         name: "any-incarnation-deleted",
         scenario: "late",
-        file: "session/deletion.rs",
+        file: "lock_session/deletion.rs",
         old: "revision.saturating_add(1)",
         new: "if MUTATED { i64::MAX } else { revision.saturating_add(1) }",
     },
@@ -107,7 +107,7 @@ pub const ALL: &[Mutation] = &[
     Mutation {
         name: "fence-not-raised",
         scenario: "late",
-        file: "session.rs",
+        file: "lock_session.rs",
         old: "let revision = put_record(&kv_client, &self.0",
         new: "if MUTATED { return Ok(()); } let revision = put_record(&kv_client, &self.0",
     },
@@ -239,7 +239,7 @@ pub const ALL: &[Mutation] = &[
     Mutation {
         name: "one-name-for-all-contenders",
         scenario: "lock",
-        file: "session/names.rs",
+        file: "lock_session/names.rs",
         old: "taken.insert(number);",
         new: "let number = if MUTATED { 0 } else { number }; taken.insert(number);",
     },

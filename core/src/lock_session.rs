@@ -62,6 +62,9 @@ struct State {
 
 const RETIRED: usize = usize::MAX;
 
+/// The target of the log records, which programs filter by.
+const LOG: &str = "gocore_etcd_core::session";
+
 /// Puts the session's record. Returns its mod revision. The request may be sent twice, because a second put only raises
 /// the fence.
 async fn put_record(kv_client: &KvClient, record: &str, value: Vec<u8>, lease: i64) -> Result<i64> {
@@ -90,9 +93,9 @@ impl State {
         let id = self.lease.id();
         loop {
             self.lease.suspect().await;
-            tracing::warn!(lease = format_args!("{id:x}"), "a session is suspect: a renewal is overdue");
+            tracing::warn!(target: LOG, lease = format_args!("{id:x}"), "a session is suspect: a renewal is overdue");
             self.lease.renewed().await;
-            tracing::info!(lease = format_args!("{id:x}"), "a session is held: it was renewed after all");
+            tracing::info!(target: LOG, lease = format_args!("{id:x}"), "a session is held: it was renewed after all");
         }
     }
 

@@ -22,7 +22,7 @@ macro_rules! losable_methods {
             #[getter]
             fn loss_reason(&self, py: Python<'_>) -> PyResult<Option<&'static str>> {
                 let op = concat!($op, ".loss_reason");
-                crate::shared::call::catch_errors(py, op, || crate::held::methods::reason_name(op, self.0.get(op)?.loss_reason()))
+                crate::shared::call::catch_errors(py, op, || crate::lock_like::methods::reason_name(op, self.0.get(op)?.loss_reason()))
             }
 
             /// Starts waiting until it is no longer held; the result is true if it was lost, false if it was released.
@@ -49,7 +49,7 @@ macro_rules! losable_methods {
 /// Defines the methods of a class that has one owner at a time: those of [`losable_methods`], and guarded writes.
 macro_rules! owned_methods {
     ($class:ident, $op:literal, $is_held:ident, $release:ident as $release_op:literal, { $($own:tt)* }) => {
-        crate::held::methods::losable_methods! { $class, $op, $is_held, $release as $release_op, {
+        crate::lock_like::methods::losable_methods! { $class, $op, $is_held, $release as $release_op, {
             #[getter]
             fn key(&self) -> &str {
                 self.0.key()
@@ -66,8 +66,8 @@ macro_rules! owned_methods {
             }
 
             /// A condition for transactions: this owner still holds it.
-            fn guard(&self) -> crate::held::methods::Guard {
-                crate::held::methods::Guard(self.0.peek().guard())
+            fn guard(&self) -> crate::lock_like::methods::Guard {
+                crate::lock_like::methods::Guard(self.0.peek().guard())
             }
 
             /// Starts a put that etcd applies only if it is still held; the result is its revision.

@@ -7,7 +7,7 @@ use std::ffi::c_void;
 use std::sync::Arc;
 
 use gocore_etcd_core::bridge::ForkGuarded;
-use gocore_etcd_core::held::Losable;
+use gocore_etcd_core::lock_like::Losable;
 use gocore_etcd_core::{ErrorKind, LossReason, Result};
 
 use super::HeldShared;

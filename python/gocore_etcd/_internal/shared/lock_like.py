@@ -4,7 +4,7 @@
 - ``LosableBase``: leases
 - ``LockLikeBase``: locks, runs of jobs and leaderships
 
-``held_sync.py`` and ``held_async.py`` add the methods that wait.
+``lock_like_sync.py`` and ``lock_like_async.py`` add the methods that wait.
 """
 
 from __future__ import annotations

@@ -2,10 +2,10 @@
 //! published keys.
 //!
 //! - `loss`: locks, leaderships and leases can be lost
-//! - `lock_like`: locks and leaderships have one owner at a time
+//! - `handles`: locks and leaderships have one owner at a time
 //! - `state`: registrations and published keys are restored instead, and report their state
 
-pub mod lock_like;
+pub mod handles;
 pub mod loss;
 pub mod state;
 

@@ -1,6 +1,6 @@
 // What locks, leaderships and leases have in common: they can be lost.
-#ifndef GOCORE_ETCD_LOSABLE_HPP
-#define GOCORE_ETCD_LOSABLE_HPP
+#ifndef GOCORE_ETCD_LOCK_LIKE_HPP
+#define GOCORE_ETCD_LOCK_LIKE_HPP
 
 #include "cancel.hpp"
 #include "loss.hpp"
@@ -54,4 +54,4 @@ protected:
 GOCORE_ETCD_END
 #endif
 
-#endif // GOCORE_ETCD_LOSABLE_HPP
+#endif // GOCORE_ETCD_LOCK_LIKE_HPP

@@ -5,7 +5,7 @@ use std::ffi::CString;
 use std::sync::Arc;
 
 use gocore_etcd_core::bridge::{ForkGuarded, failed};
-use gocore_etcd_core::held::LockLike;
+use gocore_etcd_core::lock_like::LockLike;
 use gocore_etcd_core::{ErrorKind, Leadership, Lock, Result};
 
 use super::HeldShared;

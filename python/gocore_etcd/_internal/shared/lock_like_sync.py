@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Self
 from gocore_etcd._errors import DeadlineExceededError
 from gocore_etcd._internal.shared.call import run_sync
 from gocore_etcd._internal.shared.handlers import IN_THREAD
-from gocore_etcd._internal.shared.held import LockLikeBase, LosableBase, ReleasableBase
+from gocore_etcd._internal.shared.lock_like import LockLikeBase, LosableBase, ReleasableBase
 from gocore_etcd._time import DEFAULT, Timeout
 
 if TYPE_CHECKING:

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Self
 from gocore_etcd._errors import DeadlineExceededError
 from gocore_etcd._internal.shared.call_async import run_async
 from gocore_etcd._internal.shared.handlers_async import IN_LOOP
-from gocore_etcd._internal.shared.held import LockLikeBase, LosableBase, ReleasableBase
+from gocore_etcd._internal.shared.lock_like import LockLikeBase, LosableBase, ReleasableBase
 from gocore_etcd._time import DEFAULT, Timeout
 
 if TYPE_CHECKING:
