@@ -8,8 +8,8 @@ use serde::Serialize;
 
 use crate::failure::{self, CliResult, Failure, print_message};
 use crate::http::get;
-use crate::output::{Output, json};
-use crate::settings::{Connect, Settings};
+use crate::output::{Output, print_json};
+use crate::settings::{ConnectMode, Settings};
 
 /// How many reads each endpoint gets. The fastest counts, because the first one includes connecting.
 const READS: u32 = 5;
@@ -51,7 +51,7 @@ pub(crate) async fn run(settings: &Settings, output: Output) -> CliResult<ExitCo
     let result = fill(&mut report, settings).await;
     report.error = result.as_ref().err().map(|failure| failure.why.clone());
     if output.json {
-        json(&report)?;
+        print_json(&report)?;
     } else if report.endpoints.iter().any(|endpoint| endpoint.latency_ms.is_some()) {
         show(&report, output)?;
     }
@@ -67,7 +67,7 @@ pub(crate) async fn run(settings: &Settings, output: Output) -> CliResult<ExitCo
 
 /// Adds the findings to the report, until one step fails.
 async fn fill(report: &mut Report, settings: &Settings) -> CliResult<()> {
-    report.prefix = settings.connect(Connect::Lazy).await?.prefix().to_owned();
+    report.prefix = settings.connect(ConnectMode::Lazy).await?.prefix().to_owned();
     for endpoint in settings.endpoints()? {
         report.endpoints.push(examine(settings, endpoint).await?);
     }
@@ -94,7 +94,7 @@ fn compare_clusters(endpoints: &mut [Endpoint]) {
 }
 
 fn show(report: &Report, output: Output) -> CliResult<()> {
-    output.list(&report.endpoints, ["ENDPOINT", "VERSION", "LATENCY", "LEADER", "CLOCK", "PROBLEMS"], |it| {
+    output.print_list(&report.endpoints, ["ENDPOINT", "VERSION", "LATENCY", "LEADER", "CLOCK", "PROBLEMS"], |it| {
         let latency = it.latency_ms.map_or(String::new(), |latency| format!("{latency:.1} ms"));
         let leader = it.is_leader.map_or("", |leads| if leads { "yes" } else { "no" });
         let clock = it.clock_offset_s.map_or(String::new(), |offset| format!("{:+.0} s", offset.round() + 0.0));
@@ -103,7 +103,7 @@ fn show(report: &Report, output: Output) -> CliResult<()> {
     })?;
     let Report { prefix, denied, error: None, .. } = report else { return Ok(()) };
     let permissions = if denied.is_empty() { "may read and write".to_owned() } else { denied.join("; ") };
-    output.event(&(), |()| format!("\nPermissions below {prefix}: {permissions}").trim_start_matches('\n').to_owned())
+    output.print_event(&(), |()| format!("\nPermissions below {prefix}: {permissions}").trim_start_matches('\n').to_owned())
 }
 
 /// Checks one member. Its problems are part of the result; only bad settings are an error.

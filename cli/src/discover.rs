@@ -20,7 +20,7 @@ pub(crate) struct Arguments {
 }
 
 pub(crate) async fn services(client: &Client, output: Output) -> CliResult<()> {
-    output.list(&client.services().await?, ["SERVICE"], |name| [name.clone()])
+    output.print_list(&client.services().await?, ["SERVICE"], |name| [name.clone()])
 }
 
 pub(crate) async fn run(client: &Client, arguments: Arguments, output: Output) -> CliResult<()> {
@@ -30,7 +30,7 @@ pub(crate) async fn run(client: &Client, arguments: Arguments, output: Output) -
     }
     let found = client.discover(&name).await?;
     let instances: Vec<Instance<'_>> = found.instances.iter().map(Instance).collect();
-    output.list(&instances, ["ID", "ADDRESS", "METADATA"], |Instance(instance)| {
+    output.print_list(&instances, ["ID", "ADDRESS", "METADATA"], |Instance(instance)| {
         [instance.id.clone(), instance.address.clone(), metadata(instance)]
     })?;
     for problem in found.problems {
@@ -52,7 +52,7 @@ async fn follow(client: &Client, name: &str, output: Output) -> CliResult<()> {
         value["event"] = kind.into();
         value["revision"] = event.revision.into();
         let Descriptor { id, address, .. } = &event.info;
-        output.event(&value, |_| {
+        output.print_event(&value, |_| {
             format!("{kind:<8}  {id}  {address}  {}", metadata(&event.info)).trim_end().to_owned()
         })?;
     }

@@ -67,7 +67,7 @@ impl From<Error> for Failure {
 }
 
 /// The exit code of a process, as a shell gives it.
-pub(crate) fn code_of(status: ExitStatus) -> u8 {
+pub(crate) fn exit_code_of(status: ExitStatus) -> u8 {
     status.code().or(status.signal().map(|signal| 128 + signal)).map_or(OTHER, |code| code as u8)
 }
 

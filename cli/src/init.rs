@@ -7,14 +7,14 @@ use std::os::unix::process::ExitStatusExt;
 use std::process::{self, ExitStatus};
 
 use crate::failure::{self, CliResult, Failure};
-use crate::signals::{FORWARDED, set_mask, set_of};
+use crate::signals::{FORWARDED_SIGNALS, set_mask, signal_set};
 
 /// As process 1, returns in a child and exits with the child's exit code. This process must have only one thread.
 pub(crate) fn fork_if_process_1() -> CliResult<()> {
     if process::id() != 1 {
         return Ok(());
     }
-    let awaited = set_of(FORWARDED.into_iter().chain([libc::SIGCHLD]));
+    let awaited = signal_set(FORWARDED_SIGNALS.into_iter().chain([libc::SIGCHLD]));
     let before = set_mask(libc::SIG_BLOCK, &awaited);
     // SAFETY: plain system calls. There is only one thread, so the child may do everything that this process may.
     let forked = unsafe {
@@ -28,7 +28,7 @@ pub(crate) fn fork_if_process_1() -> CliResult<()> {
             set_mask(libc::SIG_SETMASK, &before);
             Ok(())
         }
-        child => process::exit(failure::code_of(serve(child, &awaited)).into()),
+        child => process::exit(failure::exit_code_of(serve(child, &awaited)).into()),
     }
 }
 

@@ -39,9 +39,9 @@ async fn follow(client: &Client, name: &str, output: Output) -> CliResult<()> {
         match observation.next().await {
             Ok(Some(Leader { identity, token, revision, .. })) => {
                 let leader = json!({"identity": identity, "token": token, "revision": revision});
-                output.event(&leader, |_| format!("{identity} leads with token {token}"))?;
+                output.print_event(&leader, |_| format!("{identity} leads with token {token}"))?;
             }
-            Ok(None) => output.event(&None::<()>, |_| "nobody leads".to_owned())?,
+            Ok(None) => output.print_event(&None::<()>, |_| "nobody leads".to_owned())?,
             Err(error) if error.kind() == ErrorKind::Malformed => print_message(&error.to_string()),
             Err(error) => return Err(error.into()),
         }

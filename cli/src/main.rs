@@ -38,7 +38,7 @@ use gocore_etcd_core::Client;
 use crate::failure::{CliResult, Failure};
 use crate::lock::{jobs, lock_and_lead};
 use crate::output::Output;
-use crate::settings::{Connect, Settings};
+use crate::settings::{ConnectMode, Settings};
 use crate::supervisor::Supervisor;
 
 /// How long to wait for etcd when the client is closed.
@@ -109,37 +109,37 @@ fn run(arguments: Arguments) -> CliResult<ExitCode> {
     init::fork_if_process_1()?;
     match command {
         Command::Lock(arguments) => {
-            let forked = watchdog::ForkedWatchdog::new(arguments.options()?)?;
-            with_supervisor(&settings, arguments.connect(), forked, async |client, supervisor| {
+            let forked = watchdog::ForkedWatchdog::new(arguments.watchdog_options()?)?;
+            with_supervisor(&settings, arguments.connect_mode(), forked, async |client, supervisor| {
                 arguments.run(client, supervisor).await
             })
         }
         Command::Lead(arguments) => {
-            let forked = watchdog::ForkedWatchdog::new(arguments.options()?)?;
-            with_supervisor(&settings, arguments.connect(), forked, async |client, supervisor| {
+            let forked = watchdog::ForkedWatchdog::new(arguments.watchdog_options()?)?;
+            with_supervisor(&settings, arguments.connect_mode(), forked, async |client, supervisor| {
                 arguments.run(client, supervisor).await
             })
         }
         Command::Once(arguments) => {
-            let forked = watchdog::ForkedWatchdog::new(arguments.options()?)?;
-            with_supervisor(&settings, arguments.connect(), forked, async |client, supervisor| {
+            let forked = watchdog::ForkedWatchdog::new(arguments.watchdog_options()?)?;
+            with_supervisor(&settings, arguments.connect_mode(), forked, async |client, supervisor| {
                 arguments.run(client, supervisor).await
             })
         }
         Command::Register(arguments) => {
             let check = arguments.health_check()?;
-            let forked = watchdog::ForkedWatchdog::new(arguments.options())?;
-            with_supervisor(&settings, arguments.connect(), forked, async |client, supervisor| {
+            let forked = watchdog::ForkedWatchdog::new(arguments.watchdog_options())?;
+            with_supervisor(&settings, arguments.connect_mode(), forked, async |client, supervisor| {
                 arguments.run(check, client, supervisor).await
             })
         }
         Command::TestServer(arguments) => {
             let prepared = arguments.prepare()?;
-            settings.log();
+            settings.init_logging();
             block_on(prepared.run(output))
         }
         Command::Check => {
-            settings.log();
+            settings.init_logging();
             block_on(check::run(&settings, output))
         }
         Command::Completion { shell } => {
@@ -174,9 +174,9 @@ fn exit_success((): ()) -> ExitCode {
 
 /// Runs a command that holds no lock, leadership or registration, so its client need not be closed.
 fn with_client(settings: &Settings, work: impl AsyncFnOnce(&Client) -> CliResult<ExitCode>) -> CliResult<ExitCode> {
-    settings.log();
+    settings.init_logging();
     block_on(async {
-        let client = settings.connect(Connect::Now).await?;
+        let client = settings.connect(ConnectMode::Now).await?;
         tokio::select! {
             outcome = work(&client) => outcome,
             never = staleness::report(&client) => match never {},
@@ -188,7 +188,7 @@ fn with_client(settings: &Settings, work: impl AsyncFnOnce(&Client) -> CliResult
 /// releases what is left.
 fn with_supervisor(
     settings: &Settings,
-    connect: Connect,
+    connect: ConnectMode,
     forked: watchdog::ForkedWatchdog,
     work: impl AsyncFnOnce(&Client, &mut Supervisor) -> CliResult<ExitCode>,
 ) -> CliResult<ExitCode> {
@@ -196,9 +196,9 @@ fn with_supervisor(
     let mask = signals::block_all();
     let _stderr = stderr::BackgroundWriter::start();
     signals::set_mask(libc::SIG_SETMASK, &mask);
-    settings.log();
+    settings.init_logging();
     let outcome = block_on(async {
-        let mut supervisor = Supervisor::new(forked, signals::Signals::receive()?)?;
+        let mut supervisor = Supervisor::new(forked, signals::Signals::listen()?)?;
         let client = supervisor.interruptible(Box::pin(settings.connect(connect))).await?;
         let result = work(&client, &mut supervisor).await;
         supervisor.finish().await;

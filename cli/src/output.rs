@@ -16,14 +16,14 @@ pub(crate) struct Output {
 
 impl Output {
     /// Prints a list as a JSON array, or as a table with one row for each entry.
-    pub(crate) fn list<T: Serialize, const N: usize>(
+    pub(crate) fn print_list<T: Serialize, const N: usize>(
         self,
         entries: &[T],
         header: [&str; N],
         row: impl Fn(&T) -> [String; N],
     ) -> CliResult<()> {
         if self.json {
-            return json(entries);
+            return print_json(entries);
         }
         let mut table = Table::new();
         table.load_preset(presets::NOTHING).set_header(header);
@@ -37,25 +37,25 @@ impl Output {
     }
 
     /// Prints one event as a JSON value, or as a line of text.
-    pub(crate) fn event<T: Serialize>(self, event: &T, line: impl FnOnce(&T) -> String) -> CliResult<()> {
-        if self.json { json(event) } else { print(&format!("{}\n", escape(&line(event)))) }
+    pub(crate) fn print_event<T: Serialize>(self, event: &T, line: impl FnOnce(&T) -> String) -> CliResult<()> {
+        if self.json { print_json(event) } else { print(&format!("{}\n", escape(&line(event)))) }
     }
 }
 
 /// Prints a value as JSON on one line.
-pub(crate) fn json<T: Serialize + ?Sized>(value: &T) -> CliResult<()> {
+pub(crate) fn print_json<T: Serialize + ?Sized>(value: &T) -> CliResult<()> {
     let text = serde_json::to_string(value).map_err(|error| Failure::new(failure::OTHER, error.to_string()))?;
-    json_text(&text)
+    print_json_text(&text)
 }
 
 /// Prints text that is already JSON, on one line.
-pub(crate) fn json_text(text: &str) -> CliResult<()> {
+pub(crate) fn print_json_text(text: &str) -> CliResult<()> {
     print(&(escape_json(text) + "\n"))
 }
 
 /// Prints text that the user has asked for, over several lines. A terminal gets no control characters; a file or
 /// another program gets exactly the text.
-pub(crate) fn text(text: &str) -> CliResult<()> {
+pub(crate) fn print_text(text: &str) -> CliResult<()> {
     if !io::stdout().is_terminal() {
         return print(text);
     }

@@ -10,7 +10,7 @@ use gocore_etcd_core::{Client, Descriptor, HealthCheck, RegisterOptions, Registr
 
 use self::checks::Checks;
 use crate::failure::{CliResult, print_message};
-use crate::settings::{Connect, RETRY_INTERVAL, duration};
+use crate::settings::{ConnectMode, RETRY_INTERVAL, parse_duration};
 use crate::supervisor::Supervisor;
 use crate::watchdog::{Options, Program};
 
@@ -35,10 +35,10 @@ pub(crate) struct Arguments {
     #[command(flatten)]
     checks: Checks,
     /// How long after a crash or a network failure others still see the instance
-    #[arg(long, value_name = "TIME", value_parser = duration, default_value = "15s")]
+    #[arg(long, value_name = "TIME", value_parser = parse_duration, default_value = "15s")]
     ttl: Duration,
     /// How long processes that the command leaves behind get between SIGTERM and SIGKILL
-    #[arg(long, value_name = "TIME", value_parser = duration, default_value = "10s")]
+    #[arg(long, value_name = "TIME", value_parser = parse_duration, default_value = "10s")]
     grace: Duration,
     /// If etcd is unavailable at the start, wait for it instead of exiting with 69
     #[arg(long)]
@@ -57,15 +57,15 @@ fn pair(text: &str) -> Result<(String, String), String> {
 }
 
 impl Arguments {
-    pub(crate) fn options(&self) -> Options {
-        Options { grace: self.grace, remove: None }
+    pub(crate) fn watchdog_options(&self) -> Options {
+        Options { grace: self.grace, cleanup_dir: None }
     }
 
-    pub(crate) fn connect(&self) -> Connect {
+    pub(crate) fn connect_mode(&self) -> ConnectMode {
         match (self.lazy, self.wait_for_etcd) {
-            (true, _) => Connect::Lazy,
-            (_, true) => Connect::Wait(None),
-            _ => Connect::Now,
+            (true, _) => ConnectMode::Lazy,
+            (_, true) => ConnectMode::Wait(None),
+            _ => ConnectMode::Now,
         }
     }
 
@@ -86,7 +86,7 @@ impl Arguments {
         let options = RegisterOptions::default();
         // A registration in the background is retried after every error, so only the log shows why it fails.
         if check.is_some() || self.lazy {
-            checks::show_log();
+            checks::enable_log_output();
         }
         let registration = match check {
             Some(check) => client.register_checked_in_background(instance, self.ttl, options, check)?,

@@ -25,7 +25,7 @@ const UNSUPPORTED: [&str; 4] = [
 
 /// What happens if etcd is unavailable at the start.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Connect {
+pub(crate) enum ConnectMode {
     /// An error, after the dial timeout.
     Now,
     /// Retries, until the deadline if there is one.
@@ -60,10 +60,10 @@ pub(crate) struct Settings {
     #[arg(long, global = true)]
     prefix: Option<String>,
     /// How long connecting may take, as in 5s [$ETCDCTL_DIAL_TIMEOUT]
-    #[arg(long, global = true, value_name = "TIME", value_parser = duration)]
+    #[arg(long, global = true, value_name = "TIME", value_parser = parse_duration)]
     dial_timeout: Option<Duration>,
     /// How long a request may take [$ETCDCTL_COMMAND_TIMEOUT]
-    #[arg(long, global = true, value_name = "TIME", value_parser = duration)]
+    #[arg(long, global = true, value_name = "TIME", value_parser = parse_duration)]
     command_timeout: Option<Duration>,
     /// Log to standard error; twice for more
     #[arg(long, short, global = true, action = clap::ArgAction::Count)]
@@ -71,7 +71,7 @@ pub(crate) struct Settings {
 }
 
 impl Settings {
-    pub(crate) fn log(&self) {
+    pub(crate) fn init_logging(&self) {
         let level = match self.verbose {
             0 => return,
             1 => tracing_subscriber::filter::LevelFilter::INFO,
@@ -80,9 +80,9 @@ impl Settings {
         tracing_subscriber::fmt().with_max_level(level).with_writer(|| Stderr).with_ansi(false).init();
     }
 
-    pub(crate) async fn connect(&self, how: Connect) -> CliResult<Client> {
-        let config = self.client_config(self.endpoints()?)?.lazy(matches!(how, Connect::Lazy));
-        let Connect::Wait(deadline) = how else { return Ok(Client::connect(config).await?) };
+    pub(crate) async fn connect(&self, how: ConnectMode) -> CliResult<Client> {
+        let config = self.client_config(self.endpoints()?)?.lazy(matches!(how, ConnectMode::Lazy));
+        let ConnectMode::Wait(deadline) = how else { return Ok(Client::connect(config).await?) };
         let mut last = None;
         let tries = Box::pin(async {
             loop {
@@ -217,7 +217,7 @@ fn is_false(value: &str) -> bool {
 }
 
 /// Parses `5s` and `1m30s`; a number alone is in seconds.
-pub(crate) fn duration(text: &str) -> Result<Duration, String> {
+pub(crate) fn parse_duration(text: &str) -> Result<Duration, String> {
     let seconds = text.parse::<f64>().ok().map(Duration::try_from_secs_f64);
     match seconds {
         Some(duration) => duration.map_err(|error| error.to_string()),
@@ -230,7 +230,7 @@ fn time(flag: Option<Duration>, name: &str) -> CliResult<Option<Duration>> {
     if flag.is_some() {
         return Ok(flag);
     }
-    variable(name)?.map(|text| duration(&text).map_err(|why| usage(format!("{name}: {why}")))).transpose()
+    variable(name)?.map(|text| parse_duration(&text).map_err(|why| usage(format!("{name}: {why}")))).transpose()
 }
 
 /// The value of a flag, or else that of the environment variable `name`.

@@ -10,7 +10,7 @@ use tokio::signal::unix::{Signal, SignalKind, signal};
 
 use crate::failure::{self, CliResult, Failure};
 
-pub(crate) const FORWARDED: [i32; 6] =
+pub(crate) const FORWARDED_SIGNALS: [i32; 6] =
     [libc::SIGINT, libc::SIGTERM, libc::SIGHUP, libc::SIGQUIT, libc::SIGUSR1, libc::SIGUSR2];
 
 /// Whether this program has received SIGINT.
@@ -36,14 +36,14 @@ pub(crate) struct Signals(Vec<(i32, Signal)>);
 
 impl Signals {
     /// Must be called once, within the runtime.
-    pub(crate) fn receive() -> CliResult<Self> {
+    pub(crate) fn listen() -> CliResult<Self> {
         if !is_ignored(libc::SIGINT) {
             // tokio's handler chains to this one. `next` would see SIGINT too late if the command exits first.
             // SAFETY: the handler only sets an atomic flag.
             unsafe { libc::signal(libc::SIGINT, note_interrupt as extern "C" fn(i32) as libc::sighandler_t) };
         }
         let listen = |number: i32| signal(SignalKind::from_raw(number)).map(|signal| (number, signal));
-        let signals: Result<_, _> = FORWARDED.into_iter().filter(|number| !is_ignored(*number)).map(listen).collect();
+        let signals: Result<_, _> = FORWARDED_SIGNALS.into_iter().filter(|number| !is_ignored(*number)).map(listen).collect();
         signals.map(Self).map_err(|error| Failure::new(failure::OTHER, format!("signals: {error}")))
     }
 
@@ -89,7 +89,7 @@ pub(crate) fn reraise_if_interrupted(code: ExitCode) -> ExitCode {
     code
 }
 
-pub(crate) fn set_of(signals: impl IntoIterator<Item = i32>) -> libc::sigset_t {
+pub(crate) fn signal_set(signals: impl IntoIterator<Item = i32>) -> libc::sigset_t {
     let mut set = MaybeUninit::zeroed();
     // SAFETY: the pointer is valid, and `sigemptyset` initializes the set.
     unsafe {
@@ -103,7 +103,7 @@ pub(crate) fn set_of(signals: impl IntoIterator<Item = i32>) -> libc::sigset_t {
 
 /// Changes the signal mask of this thread and returns the previous one. Async-signal-safe.
 pub(crate) fn set_mask(how: i32, set: &libc::sigset_t) -> libc::sigset_t {
-    let mut before = set_of([]);
+    let mut before = signal_set([]);
     // SAFETY: the pointers are valid.
     unsafe { libc::pthread_sigmask(how, set, &raw mut before) };
     before
@@ -111,7 +111,7 @@ pub(crate) fn set_mask(how: i32, set: &libc::sigset_t) -> libc::sigset_t {
 
 /// Blocks all signals in this thread and returns the previous mask.
 pub(crate) fn block_all() -> libc::sigset_t {
-    let mut all = set_of([]);
+    let mut all = signal_set([]);
     // SAFETY: the pointer is valid.
     unsafe { libc::sigfillset(&raw mut all) };
     set_mask(libc::SIG_SETMASK, &all)

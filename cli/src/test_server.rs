@@ -16,7 +16,7 @@ use gocore_etcd_core::{Client, ClientConfig};
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep};
 
-use self::launch::{Membership, Port, Timing, find_program, variables};
+use self::launch::{Membership, Port, Timing, find_program, env_var_names};
 use crate::failure::{self, CliResult, Failure};
 use crate::output::{Output, print};
 use crate::signals::{Signals, terminated_by};
@@ -58,11 +58,11 @@ impl Arguments {
         let directory = tempfile::Builder::new().prefix("gocore-etcd-test-server-").tempdir();
         let directory =
             directory.map_err(|error| server_failure(&format!("no directory for its data: {error}")))?.keep();
-        let server = ForkedWatchdog::new(Options { remove: Some(directory.clone()), ..Options::default() })?;
+        let server = ForkedWatchdog::new(Options { cleanup_dir: Some(directory.clone()), ..Options::default() })?;
         let command = if self.command.is_empty() {
             None
         } else {
-            Some((ForkedWatchdog::new(Options { grace: Duration::from_secs(10), remove: None })?, self.command))
+            Some((ForkedWatchdog::new(Options { grace: Duration::from_secs(10), cleanup_dir: None })?, self.command))
         };
         Ok(PreparedServer { etcd, directory, server, command })
     }
@@ -71,7 +71,7 @@ impl Arguments {
 impl PreparedServer {
     pub(crate) async fn run(self, output: Output) -> CliResult<ExitCode> {
         let mut server = self.server.connect()?;
-        let mut signals = Signals::receive()?;
+        let mut signals = Signals::listen()?;
         let started = start(&self.etcd, &self.directory, &mut server, &mut signals).await;
         let result = match (started, self.command) {
             (Err(failure), _) => Err(failure),
@@ -116,7 +116,7 @@ async fn start(
     flags.push("--log-level=error".to_owned());
     let address = client.address().to_string();
     let command = [etcd.as_os_str().to_owned()].into_iter().chain(flags.into_iter().map(OsString::from)).collect();
-    let variables = variables("ETCD_").map(|name| (name, None)).collect();
+    let variables = env_var_names("ETCD_").map(|name| (name, None)).collect();
     // On other systems, etcd can listen only once the sockets are closed.
     let ports = cfg!(target_os = "linux").then_some([client, peer]);
     server.start(Program { command, variables, log: Some(directory.join(LOG)) }, None).await?;
@@ -145,7 +145,7 @@ async fn with_command(
     address: &str,
 ) -> CliResult<ExitCode> {
     // Remove the inherited etcdctl variables: their users, certificates and other settings are for another etcd.
-    let others = variables("ETCDCTL_").map(|name| (name, None));
+    let others = env_var_names("ETCDCTL_").map(|name| (name, None));
     let variables = others.chain([("ETCDCTL_ENDPOINTS".to_owned(), Some(address.to_owned()))]).collect();
     let program = Program { command, variables, log: None };
     let result = tokio::select! {
@@ -163,7 +163,7 @@ async fn until_input_is_closed(
     signals: &mut Signals,
 ) -> CliResult<ExitCode> {
     if output.json {
-        output.event(&serde_json::json!({"endpoints": [address]}), |_| String::new())?;
+        output.print_event(&serde_json::json!({"endpoints": [address]}), |_| String::new())?;
     } else {
         print(&format!("{address}\n"))?;
     }

@@ -19,7 +19,7 @@ use crate::client_config::{Address, ClientConfig};
 use crate::error::{Error, ErrorKind};
 use crate::sync::locked;
 use crate::tasks::Tasks;
-use crate::time::{BootTime, Deadline};
+use crate::time::{SuspendAwareInstant, Deadline};
 
 mod fallback;
 mod file;
@@ -29,9 +29,9 @@ mod writer;
 
 pub(crate) use self::fallback::{CacheFallback, Cached, ResponseOrCached};
 use self::file::CacheFile;
-use self::format::{Owner, checksum};
-pub(crate) use self::stamp::Stamp;
-pub(crate) use self::writer::State;
+use self::format::{CacheIdentity, checksum};
+pub(crate) use self::stamp::ResponseStamp;
+pub(crate) use self::writer::LazySnapshot;
 use self::writer::Writer;
 
 /// How often the client checks whether its files still exist.
@@ -47,7 +47,7 @@ pub(crate) struct Cache(Option<Arc<Directory>>);
 #[derive(Debug)]
 struct Directory {
     path: PathBuf,
-    /// See [`Owner::cluster`].
+    /// See [`CacheIdentity::cluster`].
     cluster: String,
     is_lazy: bool,
     tasks: Tasks,
@@ -78,10 +78,10 @@ enum LatestResponse {
     #[default]
     Nothing,
     Received {
-        state: State,
-        stamp: Stamp,
+        state: LazySnapshot,
+        stamp: ResponseStamp,
         /// When it was last known to be the newest.
-        current_at: BootTime,
+        current_at: SuspendAwareInstant,
     },
     /// etcd has denied access, or its response was forgotten. So the files must not be used.
     Withheld,
@@ -131,7 +131,7 @@ impl Directory {
             });
         }
         let writer = |is_managed| {
-            let owner = Owner { cluster: self.cluster.clone(), prefix: prefix.to_owned(), is_managed };
+            let owner = CacheIdentity { cluster: self.cluster.clone(), prefix: prefix.to_owned(), is_managed };
             Writer::new(CacheFile::new(&self.path, owner), self.tasks.clone())
         };
         let newest = if forgotten.remove(&checksum(prefix.as_bytes())) {
@@ -196,13 +196,13 @@ impl CachedRange {
     }
 
     /// Whether the client has a cache directory.
-    pub(crate) fn is_used(&self) -> bool {
+    pub(crate) fn is_enabled(&self) -> bool {
         self.0.is_some()
     }
 
     /// Remembers a response of etcd, unless a newer one is known. From now on, no load, watch or view of this client
     /// starts with an older state.
-    pub(crate) fn answered(&self, stamp: Stamp, state: &State) {
+    pub(crate) fn record_response(&self, stamp: ResponseStamp, state: &LazySnapshot) {
         let Some(handle) = &self.0 else { return };
         let mut newest = locked(&handle.range.newest);
         if !matches!(&*newest, LatestResponse::Received { stamp: known, .. } if !stamp.supersedes(known)) {
@@ -211,14 +211,14 @@ impl CachedRange {
     }
 
     /// Writes a state to the file, unless that has a newer one. Returns at once.
-    pub(crate) fn keep(&self, stamp: Stamp, state: State) {
+    pub(crate) fn persist(&self, stamp: ResponseStamp, state: LazySnapshot) {
         if let Some(handle) = &self.0 {
-            handle.writer().keep(stamp, state);
+            handle.writer().persist(stamp, state);
         }
     }
 
     /// Removes the files if etcd has denied access to the keys, so that no program starts with them.
-    pub(crate) fn refused(&self, error: &Error) {
+    pub(crate) fn clear_if_denied(&self, error: &Error) {
         if let Some(handle) = self.0.as_ref().filter(|_| error.kind() == ErrorKind::PermissionDenied) {
             *locked(&handle.range.newest) = LatestResponse::Withheld;
             handle.range.writers().for_each(Writer::remove);
@@ -227,13 +227,13 @@ impl CachedRange {
 
     /// Records that the last stored state was still current `age` ago. Call this when a watch loses its connection or
     /// ends.
-    pub(crate) fn confirm(&self, age: Duration) {
+    pub(crate) fn confirm_current(&self, age: Duration) {
         let Some(handle) = &self.0 else { return };
-        let at = BootTime::now().minus(age);
+        let at = SuspendAwareInstant::now().minus(age);
         if let LatestResponse::Received { current_at, .. } = &mut *locked(&handle.range.newest) {
             *current_at = at.max(*current_at);
         }
-        handle.writer().confirm(at);
+        handle.writer().confirm_current(at);
     }
 
     /// What a manager has accepted last. None once etcd has answered, unless `after_a_response` allows it.
@@ -255,7 +255,7 @@ impl CachedRange {
 
 impl fmt::Debug for CachedRange {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("CachedRange").field("is_used", &self.is_used()).finish()
+        f.debug_struct("CachedRange").field("is_used", &self.is_enabled()).finish()
     }
 }
 

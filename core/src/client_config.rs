@@ -232,7 +232,7 @@ impl ClientConfig {
             None => None,
         };
         for address in addresses.iter().filter(|address| address.is_tls()) {
-            if let Some(Err(why)) = tls.as_ref().map(|tls| tls.to(address.host())) {
+            if let Some(Err(why)) = tls.as_ref().map(|tls| tls.for_host(address.host())) {
                 problems.push(format!("endpoints: {address}: {why}"));
             }
         }

@@ -48,7 +48,7 @@ impl Client {
 impl Cluster {
     /// Sets the timeout of each call, instead of the client's request timeout.
     pub fn with_timeout(mut self, timeout: Duration) -> Self {
-        self.kv_client = self.kv_client.within(Some(timeout));
+        self.kv_client = self.kv_client.with_request_timeout(Some(timeout));
         self
     }
 
@@ -62,7 +62,7 @@ impl Cluster {
     /// # Cancel safety
     /// Safe.
     pub async fn members(&self) -> Result<Vec<Member>> {
-        members(&self.kv_client.clone().named("cluster.members"), true).await
+        members(&self.kv_client.clone().with_op("cluster.members"), true).await
     }
 
     /// The status of each member, sorted by name. Works without a quorum.
@@ -80,7 +80,7 @@ impl Cluster {
     /// Safe.
     pub async fn status(&self) -> Result<Vec<MemberStatus>> {
         let deadline = self.kv_client.deadline();
-        let kv_client = self.kv_client.clone().named("cluster.status").until(deadline);
+        let kv_client = self.kv_client.clone().with_op("cluster.status").with_deadline(deadline);
         let members = members(&kv_client, false).await?;
         let asked: Vec<_> = members.iter().map(|member| (member.id, member.client_urls.as_slice())).collect();
         let asking = async { Ok(Box::pin(kv_client.transport().member_status(&asked, deadline)).await) };
@@ -98,8 +98,8 @@ impl Cluster {
     /// # Cancel safety
     /// Safe.
     pub async fn revision(&self) -> Result<i64> {
-        let probe = Range::key(self.client.keyspace().probe()).count_only();
-        Ok(self.kv_client.clone().named("cluster.revision").list(probe).await?.revision)
+        let probe = Range::key(self.client.keyspace().probe_key()).count_only();
+        Ok(self.kv_client.clone().with_op("cluster.revision").list(probe).await?.revision)
     }
 
     /// Removes the history before `revision`, for all keys of all users. The current values stay. No error if that
@@ -117,7 +117,7 @@ impl Cluster {
         if revision <= 0 {
             return Err(Error::invalid(OP, "revision", "must be above 0"));
         }
-        let kv_client = self.kv_client.clone().named(OP);
+        let kv_client = self.kv_client.clone().with_op(OP);
         match kv_client.call(&CompactionRequest { revision }, &[], CallKind::Repeatable).await {
             Err(error) if error.kind() != ErrorKind::Compacted => Err(error),
             _ => Ok(()),

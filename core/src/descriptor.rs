@@ -55,11 +55,11 @@ impl Descriptor {
 
     /// Checks the instance and trims slashes around its name. Fails with InvalidArgument, which names the field.
     pub(crate) fn check(mut self, op: &'static str) -> Result<Self> {
-        self.name = keyspace::name(op, "name", &self.name)?.to_owned();
+        self.name = keyspace::check_name(op, "name", &self.name)?.to_owned();
         if self.id.contains('/') {
             return Err(Error::invalid(op, "id", "must not contain '/'"));
         }
-        keyspace::name(op, "id", &self.id)?;
+        keyspace::check_name(op, "id", &self.id)?;
         if self.address.trim().is_empty() {
             return Err(Error::invalid(op, "address", "must not be empty or blank"));
         }
@@ -113,7 +113,7 @@ pub(crate) struct ServiceEntry {
 impl ServiceEntry {
     pub(crate) fn read(op: &'static str, keyspace: &Keyspace, key: &[u8], value: &[u8]) -> Self {
         let why = match Descriptor::from_value(value) {
-            Ok(found) if keyspace.service(&found.name, &found.id).as_bytes() == key => {
+            Ok(found) if keyspace.service_key(&found.name, &found.id).as_bytes() == key => {
                 let service = found.name.trim_matches('/').to_owned();
                 match (service.is_empty() || found.id.trim_matches('/').is_empty(), found.address.trim().is_empty()) {
                     (false, false) => return Self { service, instance: Ok(found) },
@@ -124,7 +124,7 @@ impl ServiceEntry {
             Ok(_) => "its name and id belong to another key".to_owned(),
             Err(why) => why,
         };
-        let root = keyspace.service("", "");
+        let root = keyspace.service_key("", "");
         let below = String::from_utf8_lossy(key.strip_prefix(root.as_bytes()).unwrap_or_default());
         let service = below.rsplit_once('/').map_or("", |(service, _)| service).trim_matches('/').to_owned();
         let error =

@@ -33,7 +33,7 @@ use crate::error::{Error, Result};
 use crate::keyspace;
 use crate::kv_client::{KeyValue, Range};
 use crate::monitoring::operation_span;
-use crate::time::BootTime;
+use crate::time::SuspendAwareInstant;
 
 mod cached_instances;
 mod candidates;
@@ -117,7 +117,7 @@ impl Client {
         &self,
         name: &str,
     ) -> Result<impl Future<Output = Result<Instances>> + Send + 'static + use<>> {
-        let name = keyspace::name(DISCOVER, "name", name)?.to_owned();
+        let name = keyspace::check_name(DISCOVER, "name", name)?.to_owned();
         self.check_open(DISCOVER)?;
         let client = self.clone();
         let span = operation_span(DISCOVER, &name);
@@ -138,13 +138,13 @@ impl Client {
                 }
             }
         };
-        let (cache, requested_at) = (CachedInstances::new(self, name), BootTime::now());
-        let read = self.kv_client().clone().named(DISCOVER).for_each_page(entries(self, name), take).await;
-        found.revision = read.inspect_err(|error| cache.refused(error))?.revision;
+        let (cache, requested_at) = (CachedInstances::new(self, name), SuspendAwareInstant::now());
+        let read = self.kv_client().clone().with_op(DISCOVER).for_each_page(service_range(self, name), take).await;
+        found.revision = read.inspect_err(|error| cache.clear_if_denied(error))?.revision;
         // Sorting is cheap: the entries were read in the order of their keys, so they are almost sorted by id.
         found.instances.sort_by(|a, b| a.id.cmp(&b.id));
         let listed = |instance: &Descriptor| Arc::new(ListedInstance::new(instance.clone()));
-        cache.keep(found.revision, requested_at, || found.instances.iter().map(listed).collect());
+        cache.persist(found.revision, requested_at, || found.instances.iter().map(listed).collect());
         Ok(found)
     }
 
@@ -159,7 +159,7 @@ impl Client {
     /// # Cancel safety
     /// Safe: it only reads.
     pub async fn services(&self) -> Result<Vec<String>> {
-        let listing = self.kv_client().clone().named(SERVICES).list_all(entries(self, "")).await?;
+        let listing = self.kv_client().clone().with_op(SERVICES).list_all(service_range(self, "")).await?;
         let entries = listing.kvs.iter().map(|kv| ServiceEntry::read(SERVICES, self.keyspace(), &kv.key, &kv.value));
         let mut names: Vec<String> = entries.map(|entry| entry.service).filter(|name| !name.is_empty()).collect();
         names.sort();
@@ -170,6 +170,6 @@ impl Client {
 
 /// The range of a service's entries, which includes those of nested names (`shop/cart` below `shop`). With an empty
 /// name, the entries of all services.
-fn entries(client: &Client, name: &str) -> Range {
-    Range::prefix(client.keyspace().service(name, "") + "/")
+fn service_range(client: &Client, name: &str) -> Range {
+    Range::prefix(client.keyspace().service_key(name, "") + "/")
 }

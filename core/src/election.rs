@@ -24,8 +24,8 @@ use crate::client::Client;
 use crate::error::{Error, Result};
 use crate::keyspace;
 use crate::lease_client::Ttl;
-use crate::lock_queue::{AcquireRequest, Mode};
-use crate::monitoring::Kind;
+use crate::lock_queue::{AcquireRequest, LockMode};
+use crate::monitoring::HoldingKind;
 use crate::time::Deadline;
 
 mod candidacy;
@@ -126,18 +126,18 @@ impl Client {
     }
 
     fn candidate(&self, op: &'static str, key: &str, identity: &str, ttl: Duration) -> Result<Candidate> {
-        let key = keyspace::name(op, "key", key)?;
+        let key = keyspace::check_name(op, "key", key)?;
         check_identity(op, identity)?;
         let ttl = Ttl::new(op, ttl, DEFAULT_ELECTION_TTL)?;
         self.check_open(op)?;
-        Ok(Candidate { op, key: self.keyspace().election(key), identity: identity.to_owned(), ttl })
+        Ok(Candidate { op, key: self.keyspace().election_key(key), identity: identity.to_owned(), ttl })
     }
 
     /// Checks the name of an election and returns its full key, for calls that only read.
-    fn election(&self, op: &'static str, key: &str) -> Result<String> {
-        let key = keyspace::name(op, "key", key)?;
+    fn checked_election_key(&self, op: &'static str, key: &str) -> Result<String> {
+        let key = keyspace::check_name(op, "key", key)?;
         self.check_open(op)?;
-        Ok(self.keyspace().election(key))
+        Ok(self.keyspace().election_key(key))
     }
 }
 
@@ -161,8 +161,8 @@ impl Candidate {
         let Self { op, key, identity, ttl } = self;
         AcquireRequest {
             op,
-            kind: Kind::Leadership,
-            mode: Mode::Exclusive,
+            kind: HoldingKind::Leadership,
+            mode: LockMode::Exclusive,
             key,
             value: identity.as_bytes(),
             ttl: *ttl,

@@ -14,7 +14,7 @@ use crate::client_config::{Pem, TlsConfig};
 /// Why the certificates cannot be used.
 pub fn connector(ca: Option<&Path>) -> Result<TlsConnector, String> {
     let settings = ca.map_or_else(TlsConfig::default, |file| TlsConfig::default().ca(Pem::File(file.to_owned())));
-    let mut config = ClientConfig::clone(settings.read_connector()?.config());
+    let mut config = ClientConfig::clone(settings.load_connector()?.config());
     config.alpn_protocols.clear();
     Ok(Arc::new(config).into())
 }

@@ -14,7 +14,7 @@ pub(crate) const MAX_NAME: usize = 1024;
 
 /// The prefix of the last key segment of a contender that shares its lock. Other clients start that segment with a hex
 /// digit.
-pub(crate) const SHARED_MARK: &str = "~";
+pub(crate) const SHARED_LOCK_MARKER: &str = "~";
 
 /// The prefix of all keys of a client. Clones share it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -48,47 +48,47 @@ impl Keyspace {
     }
 
     /// `{prefix}/locks/{name}`, without the contender's part.
-    pub(crate) fn lock(&self, name: &str) -> String {
+    pub(crate) fn lock_key(&self, name: &str) -> String {
         self.key(["locks", name])
     }
 
     /// `{prefix}/elections/{name}`, without the candidate's part.
-    pub(crate) fn election(&self, name: &str) -> String {
+    pub(crate) fn election_key(&self, name: &str) -> String {
         self.key(["elections", name])
     }
 
     /// `{prefix}/services/{name}/{id}`, the key of an instance. With an empty `id`, the key below which all instances
     /// of the service are stored. With an empty `name` too, the one below which all services are stored. Neither has a
     /// trailing slash.
-    pub(crate) fn service(&self, name: &str, id: &str) -> String {
+    pub(crate) fn service_key(&self, name: &str, id: &str) -> String {
         self.key(["services", name, id])
     }
 
     /// The prefix of the keys of a configuration's values.
-    pub(crate) fn config(&self, name: &str) -> String {
+    pub(crate) fn config_prefix(&self, name: &str) -> String {
         self.key(["config", name]) + "/"
     }
 
     /// The key of a session's record, which is put under the session's lease and serves as the fence of its
     /// transactions.
-    pub(crate) fn session(&self, lease: i64) -> String {
+    pub(crate) fn session_key(&self, lease: i64) -> String {
         self.key([".gocore", "sessions", &format!("{lease:x}")])
     }
 
     /// The key of the record of a job's last run.
-    pub(crate) fn job(&self, name: &str) -> String {
+    pub(crate) fn job_key(&self, name: &str) -> String {
         self.key([".gocore", "jobs", name])
     }
 
     /// A key that is never written. It is below the client's prefix, so that the user may read it. Reading it tests the
     /// connection.
-    pub(crate) fn probe(&self) -> String {
+    pub(crate) fn probe_key(&self) -> String {
         self.key([".gocore", "probe"])
     }
 }
 
 /// Checks a name that the user gave. Surrounding slashes are trimmed, inner ones are kept.
-pub(crate) fn name<'a>(op: &'static str, argument: &str, name: &'a str) -> Result<&'a str> {
+pub(crate) fn check_name<'a>(op: &'static str, argument: &str, name: &'a str) -> Result<&'a str> {
     let trimmed = name.trim_matches('/');
     if trimmed.chars().all(|c| c == '/' || c.is_whitespace()) {
         return Err(Error::invalid(op, argument, "must not be empty or blank"));
@@ -117,7 +117,7 @@ pub(crate) fn prefix_end(prefix: &[u8]) -> Vec<u8> {
 }
 
 /// The only segment of `key` after `prefix`. None if there is no segment or more than one.
-pub(crate) fn only_segment<'a>(prefix: &[u8], key: &'a [u8]) -> Option<&'a [u8]> {
+pub(crate) fn direct_child_name<'a>(prefix: &[u8], key: &'a [u8]) -> Option<&'a [u8]> {
     let rest = key.strip_prefix(prefix)?;
     (!rest.is_empty() && !rest.contains(&b'/')).then_some(rest)
 }

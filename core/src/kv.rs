@@ -56,7 +56,7 @@ impl Client {
 impl Kv {
     /// Sets the timeout of each request, instead of the client's request timeout.
     pub fn with_timeout(mut self, timeout: Duration) -> Self {
-        self.kv_client = self.kv_client.within(Some(timeout));
+        self.kv_client = self.kv_client.with_request_timeout(Some(timeout));
         self
     }
 
@@ -66,7 +66,7 @@ impl Kv {
     /// # Errors
     /// InvalidArgument for an empty key. Otherwise as described in the [module documentation](crate::kv).
     pub async fn get(&self, key: impl Into<Vec<u8>>) -> Result<Option<KeyValue>> {
-        self.client.get_batcher().get(self.kv_client.clone().named("kv.get"), self.client.tasks(), key.into()).await
+        self.client.get_batcher().get(self.kv_client.clone().with_op("kv.get"), self.client.tasks(), key.into()).await
     }
 
     /// Reads a range.
@@ -75,7 +75,7 @@ impl Kv {
     /// InvalidArgument for an empty key or an end that is not after the key. Compacted if the requested revision was
     /// compacted.
     pub async fn list(&self, range: Range) -> Result<Listing> {
-        self.kv_client.clone().named("kv.list").list(range).await
+        self.kv_client.clone().with_op("kv.list").list(range).await
     }
 
     /// Writes a key. Returns the revision of the write.
@@ -91,7 +91,7 @@ impl Kv {
     /// # Errors
     /// NotFound if the lease does not exist.
     pub async fn put_under(&self, key: impl Into<Vec<u8>>, value: impl Into<Vec<u8>>, lease: i64) -> Result<i64> {
-        self.kv_client.clone().named("kv.put").put(key.into(), value.into(), lease, CallKind::Write).await
+        self.kv_client.clone().with_op("kv.put").put(key.into(), value.into(), lease, CallKind::Write).await
     }
 
     /// Writes a key and returns its previous value too, as one atomic operation. `lease`: the id of the key's lease, 0
@@ -106,7 +106,7 @@ impl Kv {
         value: impl Into<Vec<u8>>,
         lease: i64,
     ) -> Result<PutResult> {
-        self.kv_client.clone().named("kv.put_with_prev").put_with_prev(key.into(), value.into(), lease).await
+        self.kv_client.clone().with_op("kv.put_with_prev").put_with_prev(key.into(), value.into(), lease).await
     }
 
     /// Deletes a key or a range. Returns the number of deleted keys.
@@ -115,7 +115,7 @@ impl Kv {
     /// InvalidArgument if the range has a limit, a revision, `created_until` or `count_only`: etcd would delete all its
     /// keys. Others as described in the [module documentation](crate::kv). Check [`Error::maybe_applied`].
     pub async fn delete(&self, range: impl Into<Range>) -> Result<u64> {
-        self.kv_client.clone().named("kv.delete").delete(range.into()).await
+        self.kv_client.clone().with_op("kv.delete").delete(range.into()).await
     }
 
     /// Deletes a key or a range and returns the deleted keys with their last values. [`Listing::revision`] is the
@@ -125,7 +125,7 @@ impl Kv {
     /// As for [`Kv::delete`]. PermissionDenied also if the user may write the keys but not read them; nothing is
     /// deleted then.
     pub async fn delete_with_prev(&self, range: impl Into<Range>) -> Result<Listing> {
-        self.kv_client.clone().named("kv.delete_with_prev").delete_with_prev(range.into()).await
+        self.kv_client.clone().with_op("kv.delete_with_prev").delete_with_prev(range.into()).await
     }
 
     /// Executes a transaction.
@@ -139,17 +139,17 @@ impl Kv {
     /// either branch; etcd does not say for which, so the error has a [key](Error::key) only if there is just one.
     /// A put under a lease also needs the permission for all other keys of that lease.
     pub async fn commit(&self, txn: Txn) -> Result<TxnResult> {
-        let kind = if txn.writes() { CallKind::Write } else { CallKind::Read };
-        let refusal_means_lost = txn.refusal_means_lost();
+        let kind = if txn.has_writes() { CallKind::Write } else { CallKind::Read };
+        let has_only_guard_conditions = txn.has_only_guard_conditions();
         let key = txn.first_key().to_vec();
         let mut keys = Vec::new();
         txn.collect_keys(&mut keys, MAX_NAMED_KEYS + 1);
-        let result = self.kv_client.clone().named("kv.commit").commit(txn, kind).await;
+        let result = self.kv_client.clone().with_op("kv.commit").commit(txn, kind).await;
         let result = result.map_err(|error| match error.kind() {
             ErrorKind::PermissionDenied if keys.len() > 1 => denied_for_one_of(&keys),
             _ => keys.iter().fold(error, |error, (key, end)| with_denied_range(error, key, end)),
         })?;
-        if refusal_means_lost && !result.succeeded {
+        if has_only_guard_conditions && !result.succeeded {
             let error = Error::new(ErrorKind::Lost, "kv.commit").with_key(key);
             return Err(error.with_detail("the lock or leadership of the guard is no longer held; nothing was written"));
         }

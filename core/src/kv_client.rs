@@ -34,11 +34,11 @@ const PAGE_BYTES: usize = 1 << 20;
 /// How long to wait for the response to a write before checking separately whether it was applied. A write is sent only
 /// once. If the member that received it is frozen, the response would not come until the request's own deadline,
 /// although the other members work.
-pub(crate) const WRITE_TIMEOUT: Duration = Duration::from_millis(1500);
+pub(crate) const FIRST_WRITE_TIMEOUT: Duration = Duration::from_millis(1500);
 
 /// The state of the store that was read.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Position {
+pub(crate) struct StoreRevision {
     pub(crate) revision: i64,
     /// The id of the cluster. 0 if unknown.
     pub(crate) cluster: u64,
@@ -65,19 +65,19 @@ impl KvClient {
     }
 
     /// Sets the operation's name, which errors contain.
-    pub(crate) fn named(mut self, op: &'static str) -> Self {
+    pub(crate) fn with_op(mut self, op: &'static str) -> Self {
         self.op = op;
         self
     }
 
     /// Sets the timeout of each request. None keeps the current one.
-    pub(crate) fn within(mut self, timeout: Option<Duration>) -> Self {
+    pub(crate) fn with_request_timeout(mut self, timeout: Option<Duration>) -> Self {
         self.request_timeout = timeout.unwrap_or(self.request_timeout);
         self
     }
 
     /// For an operation with several requests: all of them end by `deadline`, and each still has the request timeout.
-    pub(crate) fn until(mut self, deadline: Deadline) -> Self {
+    pub(crate) fn with_deadline(mut self, deadline: Deadline) -> Self {
         self.deadline = deadline;
         self
     }
@@ -139,11 +139,11 @@ impl KvClient {
 
     /// Sends one request, with the timeout that is set here.
     pub(crate) async fn call<R: Request>(&self, request: &R, key: &[u8], kind: CallKind) -> Result<R::Response> {
-        self.call_observed(request, key, kind, &AtomicBool::new(false)).await
+        self.call_tracking_sent(request, key, kind, &AtomicBool::new(false)).await
     }
 
     /// As [`KvClient::call`]. Sets `sent` once the request may have reached a server, also if the future is dropped.
-    pub(crate) async fn call_observed<R: Request>(
+    pub(crate) async fn call_tracking_sent<R: Request>(
         &self,
         request: &R,
         key: &[u8],
@@ -180,7 +180,7 @@ impl KvClient {
         &self,
         mut range: Range,
         mut take: impl FnMut(Vec<KeyValue>),
-    ) -> Result<Position> {
+    ) -> Result<StoreRevision> {
         let (mut page, cluster) = self.read(range.clone().limit(MIN_PAGE as u32)).await?;
         // The header of a response has the store's current revision, even if the range names an older one.
         let revision = if range.revision() == 0 { page.revision } else { range.revision() };
@@ -201,7 +201,7 @@ impl KvClient {
             }
         }
         take(page.kvs);
-        Ok(Position { revision, cluster })
+        Ok(StoreRevision { revision, cluster })
     }
 
     /// As [`KvClient::for_each_page`], but returns all keys at once.
@@ -248,15 +248,15 @@ impl KvClient {
 
     /// The caller sets `kind`, because only the caller knows whether the transaction may be sent twice.
     pub(crate) async fn commit(&self, txn: Txn, kind: CallKind) -> Result<TxnResult> {
-        self.commit_observed(txn, kind, &AtomicBool::new(false)).await
+        self.commit_tracking_sent(txn, kind, &AtomicBool::new(false)).await
     }
 
-    /// As [`KvClient::commit`]. Sets `sent` as [`KvClient::call_observed`] does.
-    pub(crate) async fn commit_observed(&self, txn: Txn, kind: CallKind, sent: &AtomicBool) -> Result<TxnResult> {
+    /// As [`KvClient::commit`]. Sets `sent` as [`KvClient::call_tracking_sent`] does.
+    pub(crate) async fn commit_tracking_sent(&self, txn: Txn, kind: CallKind, sent: &AtomicBool) -> Result<TxnResult> {
         txn.check(self.op)?;
-        let (writes, (then, otherwise)) = (!kind.is_read(), txn.branches());
+        let (writes, (then, otherwise)) = (!kind.is_read(), txn.branch_lengths());
         let key = txn.first_key().to_vec();
-        let response = self.call_observed(&txn.into_request(), &key, kind, sent).await?;
+        let response = self.call_tracking_sent(&txn.into_request(), &key, kind, sent).await?;
         // The request was executed, even if the response is malformed.
         let result = self.read_txn(response, 0).map_err(|error| error.with_maybe_applied(writes))?;
         // The caller must not mistake a missing result for an absent key.

@@ -9,9 +9,9 @@ use tokio_util::sync::CancellationToken;
 
 use crate::client::Client;
 use crate::error::{Error, ErrorKind, Result};
-use crate::lease_client::{self, CLOSED, Purpose, Ttl};
+use crate::lease_client::{self, CLIENT_CLOSED, LeasePurpose, Ttl};
 use crate::loss_reason::LossReason;
-use crate::monitoring::{Kind, StatusGuard};
+use crate::monitoring::{HoldingKind, StatusGuard};
 use crate::time::Deadline;
 
 mod by_id;
@@ -54,13 +54,13 @@ impl Client {
         }
         let ttl = Ttl::new(OP, ttl, ttl)?;
         self.check_open(OP)?;
-        let kv_client = self.kv_client().clone().named(OP);
-        let lease = self.lease_client().grant(&kv_client, ttl, Purpose::Own).await?;
-        let listed = self.monitor().list(Kind::Lease, Arc::new(lease.clone()));
+        let kv_client = self.kv_client().clone().with_op(OP);
+        let lease = self.lease_client().grant(&kv_client, ttl, LeasePurpose::UserKeys).await?;
+        let listed = self.monitor().add_status_entry(HoldingKind::Lease, Arc::new(lease.clone()));
         let (end, ended) = (CancellationToken::new(), watch::Sender::new(None));
         let handle =
             Lease { lease, end, ended, released: OnceCell::new(), _status_guard: listed, client: self.clone() };
-        self.tasks().spawn_plain(handle.revoke_on_release());
+        self.tasks().spawn_self_terminating(handle.revoke_on_release());
         Ok(handle)
     }
 }
@@ -88,13 +88,13 @@ impl Lease {
             let why = tokio::select! {
                 biased;
                 () = end.cancelled() => RELEASED,
-                () = tasks.closing() => CLOSED,
+                () = tasks.closing() => CLIENT_CLOSED,
                 () = lease.lost() => {
-                    monitor.metrics().lost(Kind::Lease, lease.loss_reason());
+                    monitor.metrics().record_loss(HoldingKind::Lease, lease.loss_reason());
                     "it was lost"
                 }
             };
-            let confirmed = tasks.cleanup(leases.end(&lease, why)).await.is_some();
+            let confirmed = tasks.run_cleanup(leases.end(&lease, why)).await.is_some();
             ended.send_replace(Some(confirmed));
         }
     }
@@ -119,7 +119,7 @@ impl Lease {
         let lease = self.lease.clone();
         async move {
             lease.lost().await;
-            !matches!(lease.why_lost(), Some(RELEASED | CLOSED))
+            !matches!(lease.why_lost(), Some(RELEASED | CLIENT_CLOSED))
         }
     }
 

@@ -23,7 +23,7 @@ pub(crate) use self::grants::{LeaseClient, revoke_once};
 use crate::error::{Error, Result};
 use crate::loss_reason::LossReason;
 use crate::monitoring::StatusSource;
-use crate::time::BootTime;
+use crate::time::SuspendAwareInstant;
 
 mod grants;
 mod random_id;
@@ -35,7 +35,7 @@ mod stream;
 const LOG: &str = "gocore_etcd_core::lease";
 
 /// Why a lease was lost when its client was closed.
-pub(crate) const CLOSED: &str = "the client was closed";
+pub(crate) const CLIENT_CLOSED: &str = "the client was closed";
 
 /// Why a lease was lost when the server said that it does not exist. It need not be revoked.
 pub(crate) const LEASE_NOT_FOUND: &str = "the server does not know the lease";
@@ -82,21 +82,21 @@ impl Ttl {
 /// What a lease is for. Leases for different purposes never share a stream, so that ten thousand registrations cannot
 /// delay a lock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Purpose {
+pub(crate) enum LeasePurpose {
     /// Locks and elections.
-    Exclusion,
+    LockSession,
     /// The user's own keys.
-    Own,
+    UserKeys,
     /// Registered instances.
     Registration,
 }
 
-impl Purpose {
+impl LeasePurpose {
     /// Whether the lease is lost at its local deadline. It does no harm if an instance stays registered too long, so
     /// its lease is lost only when the server says so. After an outage, one renewal then shows whether it must be
     /// registered again.
     fn ends_at_deadline(self) -> bool {
-        self != Purpose::Registration
+        self != LeasePurpose::Registration
     }
 }
 
@@ -107,14 +107,14 @@ pub(crate) struct Lease(Arc<State>);
 #[derive(Debug)]
 struct State {
     id: i64,
-    purpose: Purpose,
+    purpose: LeasePurpose,
     /// The granted TTL in seconds.
     ttl: AtomicU64,
     /// The local deadline, in nanoseconds of CLOCK_BOOTTIME. 0 once the lease is lost, which is final, see
-    /// [`Purpose::ends_at_deadline`].
+    /// [`LeasePurpose::ends_at_deadline`].
     held_until: AtomicU64,
     /// When a renewal becomes overdue, on the same clock.
-    suspect_from: AtomicU64,
+    overdue_at: AtomicU64,
     /// Fires when a renewal becomes overdue, when an overdue one was confirmed, and when the lease is lost.
     freshness: Notify,
     lost: CancellationToken,
@@ -129,19 +129,19 @@ struct Loss {
 }
 
 impl Lease {
-    fn new(id: i64, ttl: Ttl, sent: BootTime, purpose: Purpose) -> Self {
+    fn new(id: i64, ttl: Ttl, sent: SuspendAwareInstant, purpose: LeasePurpose) -> Self {
         let state = State {
             id,
             purpose,
             ttl: AtomicU64::new(0),
             held_until: AtomicU64::new(u64::MAX),
-            suspect_from: AtomicU64::new(0),
+            overdue_at: AtomicU64::new(0),
             freshness: Notify::new(),
             lost: CancellationToken::new(),
             loss: OnceLock::new(),
         };
         let lease = Self(Arc::new(state));
-        lease.confirm(ttl, sent, sent);
+        lease.record_renewal(ttl, sent, sent);
         lease
     }
 
@@ -149,7 +149,7 @@ impl Lease {
         self.0.id
     }
 
-    fn purpose(&self) -> Purpose {
+    fn purpose(&self) -> LeasePurpose {
         self.0.purpose
     }
 
@@ -158,17 +158,17 @@ impl Lease {
     }
 
     /// The local deadline, if no further renewal is confirmed.
-    fn held_until(&self) -> BootTime {
-        BootTime::from_nanos(self.0.held_until.load(Ordering::Acquire))
+    fn held_until(&self) -> SuspendAwareInstant {
+        SuspendAwareInstant::from_nanos(self.0.held_until.load(Ordering::Acquire))
     }
 
     /// How long the lease stays held if no further renewal is confirmed. Zero once it is lost.
     pub(crate) fn remaining(&self) -> Duration {
-        if self.is_held() { self.held_until().until(BootTime::now()) } else { Duration::ZERO }
+        if self.is_held() { self.held_until().duration_since(SuspendAwareInstant::now()) } else { Duration::ZERO }
     }
 
     /// When the last confirmed renewal, or the grant, was sent.
-    fn confirmed(&self) -> BootTime {
+    fn last_renewal_sent_at(&self) -> SuspendAwareInstant {
         let ttl = Ttl(u32::try_from(self.0.ttl.load(Ordering::Relaxed)).unwrap_or(u32::MAX));
         self.held_until().plus(ttl.margin()).minus(ttl.duration())
     }
@@ -182,7 +182,7 @@ impl Lease {
             if until == 0 {
                 return false;
             }
-            if BootTime::now().as_nanos() < until {
+            if SuspendAwareInstant::now().as_nanos() < until {
                 return true;
             }
             if !self.0.purpose.ends_at_deadline() {
@@ -198,13 +198,13 @@ impl Lease {
     }
 
     /// Whether the lease is held and no renewal is overdue.
-    pub(crate) fn is_fresh(&self) -> bool {
-        self.is_held() && BootTime::now().as_nanos() < self.0.suspect_from.load(Ordering::Acquire)
+    pub(crate) fn is_renewed_on_time(&self) -> bool {
+        self.is_held() && SuspendAwareInstant::now().as_nanos() < self.0.overdue_at.load(Ordering::Acquire)
     }
 
     /// When a renewal becomes overdue.
-    fn suspect_from(&self) -> BootTime {
-        BootTime::from_nanos(self.0.suspect_from.load(Ordering::Acquire))
+    fn overdue_at(&self) -> SuspendAwareInstant {
+        SuspendAwareInstant::from_nanos(self.0.overdue_at.load(Ordering::Acquire))
     }
 
     /// Wakes the tasks that wait for an overdue renewal. The task that renews the lease calls this, because a timer for
@@ -214,16 +214,16 @@ impl Lease {
     }
 
     /// Waits until a renewal is overdue, or the lease is lost.
-    pub(crate) async fn suspect(&self) {
+    pub(crate) async fn wait_until_overdue(&self) {
         self.until_fresh_is(false).await;
     }
 
     /// Waits until no renewal is overdue. Never returns if the lease is lost.
-    pub(crate) async fn renewed(&self) {
+    pub(crate) async fn wait_until_renewed(&self) {
         self.until_fresh_is(true).await;
     }
 
-    /// The next change of [`is_fresh`](Lease::is_fresh) or [`why_lost`](Lease::why_lost), from this call on.
+    /// The next change of [`is_renewed_on_time`](Lease::is_renewed_on_time) or [`why_lost`](Lease::why_lost), from this call on.
     pub(crate) fn changed(&self) -> Notified<'_> {
         self.0.freshness.notified()
     }
@@ -231,7 +231,7 @@ impl Lease {
     async fn until_fresh_is(&self, fresh: bool) {
         loop {
             let changed = self.changed();
-            if self.is_fresh() == fresh {
+            if self.is_renewed_on_time() == fresh {
                 return;
             }
             changed.await;
@@ -260,7 +260,7 @@ impl Lease {
     /// The reason why this lease, which is no longer held, was lost.
     pub(crate) fn loss_reason(&self) -> LossReason {
         match self.why_lost() {
-            Some(CLOSED) => LossReason::Closed,
+            Some(CLIENT_CLOSED) => LossReason::Closed,
             _ if self.has_expired() => LossReason::Expired,
             _ => LossReason::Deleted,
         }
@@ -268,7 +268,7 @@ impl Lease {
 
     /// Records the response to a renewal that was sent at `sent`. Returns false if the response came too late. A lost
     /// lease stays lost.
-    fn confirm(&self, ttl: Ttl, sent: BootTime, now: BootTime) -> bool {
+    fn record_renewal(&self, ttl: Ttl, sent: SuspendAwareInstant, now: SuspendAwareInstant) -> bool {
         let until = sent.plus(ttl.duration()).minus(ttl.margin()).as_nanos();
         let held = self.0.held_until.fetch_update(Ordering::AcqRel, Ordering::Acquire, |old| {
             let ended = self.0.purpose.ends_at_deadline() && old != u64::MAX && now.as_nanos() >= old;
@@ -277,9 +277,9 @@ impl Lease {
         });
         if held.is_ok() {
             self.0.ttl.store(u64::from(ttl.0), Ordering::Relaxed);
-            let before = self.0.suspect_from.swap(sent.plus(ttl.duration() / 2).as_nanos(), Ordering::AcqRel);
+            let before = self.0.overdue_at.swap(sent.plus(ttl.duration() / 2).as_nanos(), Ordering::AcqRel);
             // Not `now`, which is earlier: another thread may have seen since then that the renewal was overdue.
-            if before <= BootTime::now().as_nanos() {
+            if before <= SuspendAwareInstant::now().as_nanos() {
                 self.0.freshness.notify_waiters();
             }
         }
@@ -287,8 +287,8 @@ impl Lease {
     }
 
     /// Marks the lease as lost. The first reason is kept. Logs last, because a slow log must not delay the waiters.
-    pub(crate) fn lose(&self, why: &'static str) {
-        let expired = BootTime::now().as_nanos() >= self.0.held_until.load(Ordering::Acquire);
+    pub(crate) fn mark_lost(&self, why: &'static str) {
+        let expired = SuspendAwareInstant::now().as_nanos() >= self.0.held_until.load(Ordering::Acquire);
         // The reason is set first, because a task that sees the loss may ask for the reason.
         let is_first = self.0.loss.set(Loss { why, expired }).is_ok();
         self.0.held_until.store(0, Ordering::Release);
@@ -308,7 +308,7 @@ impl StatusSource for Lease {
 
     fn state(&self) -> &'static str {
         match self.is_held() {
-            true if self.is_fresh() => "held",
+            true if self.is_renewed_on_time() => "held",
             true => "suspect",
             false => "lost",
         }

@@ -19,9 +19,9 @@ use crate::error::Result;
 use crate::keyspace;
 use crate::kv_client::{Guard, PutOptions};
 use crate::lease_client::Ttl;
-use crate::lock_queue::{AcquireRequest, Mode, Owner};
+use crate::lock_queue::{AcquireRequest, LockMode, Owner};
 use crate::loss_reason::LossReason;
-use crate::monitoring::Kind;
+use crate::monitoring::HoldingKind;
 use crate::time::Deadline;
 
 mod contenders;
@@ -64,7 +64,7 @@ struct LockRequest {
     op: &'static str,
     key: String,
     ttl: Ttl,
-    mode: Mode,
+    mode: LockMode,
     value: Vec<u8>,
 }
 
@@ -72,7 +72,7 @@ impl LockRequest {
     /// The request for the contender queue, with this deadline.
     fn until(&self, deadline: Deadline) -> AcquireRequest<'_> {
         let Self { op, key, ttl, mode, value } = self;
-        AcquireRequest { op, kind: Kind::Lock, mode: *mode, key, value, ttl: *ttl, deadline, on_position: None }
+        AcquireRequest { op, kind: HoldingKind::Lock, mode: *mode, key, value, ttl: *ttl, deadline, on_position: None }
     }
 }
 
@@ -202,11 +202,11 @@ impl Client {
     }
 
     fn lock_request(&self, op: &'static str, key: &str, ttl: Duration, options: LockOptions) -> Result<LockRequest> {
-        let name = keyspace::name(op, "key", key)?;
+        let name = keyspace::check_name(op, "key", key)?;
         let ttl = Ttl::new(op, ttl, DEFAULT_LOCK_TTL)?;
-        let mode = Mode::new(op, options.shared, options.limit)?;
+        let mode = LockMode::new(op, options.shared, options.limit)?;
         self.check_open(op)?;
-        Ok(LockRequest { op, key: self.keyspace().lock(name), ttl, mode, value: mode.value() })
+        Ok(LockRequest { op, key: self.keyspace().lock_key(name), ttl, mode, value: mode.contender_value() })
     }
 }
 

@@ -31,7 +31,7 @@ use crate::error::{Error, ErrorKind, Result};
 use crate::kv_client::{KeyValue, KvClient};
 use crate::lease_client::Ttl;
 use crate::lock_session::Sessions;
-use crate::monitoring::{Kind, operation_span};
+use crate::monitoring::{HoldingKind, operation_span};
 use crate::tasks::Tasks;
 use crate::time::Deadline;
 use crate::transport::CallKind;
@@ -46,7 +46,7 @@ mod queue_entry;
 mod withdrawal;
 
 pub use self::listing::{Contender, ContenderKind};
-pub(crate) use self::mode::Mode;
+pub(crate) use self::mode::LockMode;
 pub(crate) use self::owner::Owner;
 use self::queue_entry::{EnterResult, QueueEntry};
 pub(crate) use self::withdrawal::Withdrawal;
@@ -66,11 +66,11 @@ pub(crate) struct ContenderQueue {
 #[derive(Clone, Copy)]
 pub(crate) struct AcquireRequest<'a> {
     pub(crate) op: &'static str,
-    pub(crate) kind: Kind,
-    pub(crate) mode: Mode,
+    pub(crate) kind: HoldingKind,
+    pub(crate) mode: LockMode,
     /// The lock's or election's key, without a trailing slash.
     pub(crate) key: &'a str,
-    /// The value of the contender's key: [`Mode::value`], or the candidate's identity.
+    /// The value of the contender's key: [`LockMode::contender_value`], or the candidate's identity.
     pub(crate) value: &'a [u8],
     pub(crate) ttl: Ttl,
     pub(crate) deadline: Deadline,
@@ -125,9 +125,9 @@ impl ContenderQueue {
     /// The current owner's key and value, whichever client wrote it. 1 request; more only if the prefix also has keys
     /// of nested names (`jobs/1` below `jobs`).
     pub(crate) async fn owner(&self, op: &'static str, key: &str, deadline: Deadline) -> Result<Option<KeyValue>> {
-        let kv_client = self.kv_client.clone().named(op).until(deadline);
+        let kv_client = self.kv_client.clone().with_op(op).with_deadline(deadline);
         loop {
-            match queue::first(&kv_client, &format!("{key}/")).await {
+            match queue::first_contender(&kv_client, &format!("{key}/")).await {
                 // The revision of the first read was compacted before the second.
                 Err(error) if error.kind() == ErrorKind::Compacted => {}
                 found => return found.map_err(|error| error.or_key(key)),
@@ -138,17 +138,17 @@ impl ContenderQueue {
     /// One attempt of `try_acquire`: enters the queue only if a read shows no contender to wait for.
     async fn queue_if_free(&self, request: AcquireRequest<'_>) -> Result<Option<Owner>> {
         let queue = format!("{}/", request.key);
-        let kv_client = self.kv_client.clone().named(request.op).until(request.deadline);
+        let kv_client = self.kv_client.clone().with_op(request.op).with_deadline(request.deadline);
         request.deadline.limit(self.withdrawals.finished(&queue)).await.map_err(|_| {
             let error = Error::new(ErrorKind::DeadlineExceeded, request.op).with_key(request.key);
-            kv_client.transport().expired(error.with_detail("this client is still releasing it"))
+            kv_client.transport().with_endpoint_failures(error.with_detail("this client is still releasing it"))
         })?;
-        if queue::is_taken(&kv_client, &queue, request.mode).await.map_err(|error| error.or_key(request.key))? {
+        if queue::would_wait(&kv_client, &queue, request.mode).await.map_err(|error| error.or_key(request.key))? {
             return Ok(None);
         }
         let (mut entry, entered) = self.enter(request).await?;
         let revision = entered.revision;
-        if entry.is_next(&kv_client, request, entered).await? {
+        if entry.has_turn(&kv_client, request, entered).await? {
             return Owner::new(entry, request, revision).map(Some);
         }
         // Another contender was faster. Wait for the delete, so that no key is left behind when this returns "not

@@ -28,7 +28,7 @@ use tokio::sync::{Notify, watch};
 
 use crate::error::{Error, ErrorKind, Result};
 use crate::kv_client::KvClient;
-use crate::lease_client::{CLOSED, Lease};
+use crate::lease_client::{CLIENT_CLOSED, Lease};
 use crate::time::Deadline;
 use crate::transport::CallKind;
 use crate::watch::{Update, Watches};
@@ -38,10 +38,10 @@ mod names;
 mod process;
 mod sessions;
 
-pub(crate) use self::deletion::delete_created_until;
-pub(crate) use self::names::Name;
-use self::names::Names;
-pub(crate) use self::process::{LAST_SECOND, Process};
+pub(crate) use self::deletion::delete_unless_recreated;
+pub(crate) use self::names::KeyReservation;
+use self::names::KeyReservations;
+pub(crate) use self::process::{MAX_UNIX_SECONDS, Process};
 pub(crate) use self::sessions::Sessions;
 
 #[derive(Debug)]
@@ -54,7 +54,7 @@ struct State {
     fence: AtomicI64,
     /// Notified when the watch of the record has reconnected.
     reconnected: Notify,
-    names: Arc<Names>,
+    names: Arc<KeyReservations>,
     /// The number of contenders that use the session, or [`RETIRED`] once the session accepts no more.
     users: watch::Sender<usize>,
     kv_client: KvClient,
@@ -81,7 +81,7 @@ impl State {
                 Update::Connected(true) if std::mem::replace(&mut was_connected, true) => self.reconnected.notify_one(),
                 // Only a delete counts, whatever the create revision. That revision is unknown, because the first put
                 // may have been sent twice and raising the fence puts the record again.
-                update if update.shows_end(None) => return,
+                update if update.shows_key_gone(None) => return,
                 _ => {}
             }
         }
@@ -92,9 +92,9 @@ impl State {
     async fn log_overdue_renewals(&self) -> Infallible {
         let id = self.lease.id();
         loop {
-            self.lease.suspect().await;
+            self.lease.wait_until_overdue().await;
             tracing::warn!(target: LOG, lease = format_args!("{id:x}"), "a session is suspect: a renewal is overdue");
-            self.lease.renewed().await;
+            self.lease.wait_until_renewed().await;
             tracing::info!(target: LOG, lease = format_args!("{id:x}"), "a session is held: it was renewed after all");
         }
     }
@@ -136,7 +136,7 @@ pub(crate) struct Session(Arc<State>);
 impl Session {
     /// None if the session is lost or retired, or, with `only_fresh`, if a renewal is overdue.
     fn join(state: Arc<State>, only_fresh: bool) -> Option<Self> {
-        if !state.lease.is_held() || (only_fresh && !state.lease.is_fresh()) {
+        if !state.lease.is_held() || (only_fresh && !state.lease.is_renewed_on_time()) {
             return None;
         }
         let joined = state.users.send_if_modified(|users| {
@@ -154,7 +154,7 @@ impl Session {
     }
 
     /// The key of the record, whose revision guards the transactions.
-    pub(crate) fn record(&self) -> &str {
+    pub(crate) fn record_key(&self) -> &str {
         &self.0.record
     }
 
@@ -164,7 +164,7 @@ impl Session {
     }
 
     /// Records that the record was seen at this revision: another contender of this session has raised the fence.
-    pub(crate) fn record_fence(&self, revision: i64) {
+    pub(crate) fn update_fence(&self, revision: i64) {
         self.0.fence.fetch_max(revision, Ordering::AcqRel);
     }
 
@@ -173,24 +173,24 @@ impl Session {
     /// # Errors
     /// The errors of a put. `NotFound` means that the lease is gone.
     pub(crate) async fn raise_fence(&self, deadline: Deadline) -> Result<()> {
-        let kv_client = self.0.kv_client.clone().for_cleanup().until(deadline);
+        let kv_client = self.0.kv_client.clone().for_cleanup().with_deadline(deadline);
         let revision = put_record(&kv_client, &self.0.record, self.0.value.clone(), self.0.lease.id()).await?;
-        self.record_fence(revision);
+        self.update_fence(revision);
         Ok(())
     }
 
     /// The error for operations that depended on this session.
-    pub(crate) fn lost(&self, op: &'static str, key: &str) -> Error {
+    pub(crate) fn lost_error(&self, op: &'static str, key: &str) -> Error {
         let why = self.0.lease.why_lost().unwrap_or("its TTL has passed");
-        if why == CLOSED {
+        if why == CLIENT_CLOSED {
             return Error::closed(op).with_key(key);
         }
         Error::new(ErrorKind::Lost, op).with_key(key).with_detail(format!("the session is lost: {why}"))
     }
 
     /// Returns a name to append to `queue` that no other contender of this session uses.
-    pub(crate) fn claim_name(&self, queue: &str) -> Name {
-        Names::claim(&self.0.names, queue)
+    pub(crate) fn reserve_key(&self, queue: &str) -> KeyReservation {
+        KeyReservations::reserve(&self.0.names, queue)
     }
 }
 

@@ -20,7 +20,7 @@ use self::activity::Activity;
 pub(crate) use self::metrics::{Metrics, WatchMetrics, check_label};
 pub use self::status::{ClientStatus, EndpointStatus, HoldingStatus, LastError};
 use self::status_entries::StatusEntries;
-pub(crate) use self::status_entries::{Kind, StatusGuard, StatusSource};
+pub(crate) use self::status_entries::{HoldingKind, StatusGuard, StatusSource};
 
 /// Collects what a client reports. Clones share it.
 #[derive(Clone, Debug, Default)]
@@ -44,12 +44,12 @@ impl Monitor {
     }
 
     /// Records that a request has failed.
-    pub(crate) fn failed(&self, error: &Error) {
+    pub(crate) fn record_error(&self, error: &Error) {
         *locked(&self.0.last_error) = Some(LastError::new(error, unix_seconds()));
     }
 
     /// Lists `holding` in the status of the client until the result is dropped.
-    pub(crate) fn list(&self, kind: Kind, holding: Arc<dyn StatusSource>) -> StatusGuard {
+    pub(crate) fn add_status_entry(&self, kind: HoldingKind, holding: Arc<dyn StatusSource>) -> StatusGuard {
         StatusGuard::new(self.clone(), kind, holding)
     }
 
@@ -58,7 +58,7 @@ impl Monitor {
     }
 
     /// What the client holds or watches, in the order in which it began.
-    pub(crate) fn status_entries(&self, kind: Kind) -> Vec<HoldingStatus> {
+    pub(crate) fn status_entries(&self, kind: HoldingKind) -> Vec<HoldingStatus> {
         self.0.status_entries.of(kind)
     }
 }

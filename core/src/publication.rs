@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use crate::client::Client;
 use crate::error::{Error, Result, printable};
-use crate::publisher::{Plan, Publisher, RegistrationChanges, RegistrationState, WriteFuture};
+use crate::publisher::{PublishSpec, Publisher, RegistrationChanges, RegistrationState, WriteFuture};
 
 /// A value that etcd refuses would prevent restoring the key after an outage. etcd's default limit is 1.5 MiB.
 const MAX_VALUE: usize = 1 << 20;
@@ -28,13 +28,13 @@ pub struct Publication {
 
 impl Publication {
     /// Starts to publish in the background.
-    pub(crate) fn start(client: Client, plan: Plan) -> Self {
+    pub(crate) fn start(client: Client, plan: PublishSpec) -> Self {
         Self { publisher: client.publishers().start(plan), _client: client }
     }
 
-    /// See [`Publisher::established`]. If the future is dropped, so is the publication, which removes what was written.
-    pub(crate) async fn established(self, timeout: Option<Duration>) -> Result<Self> {
-        self.publisher.established(timeout).await?;
+    /// See [`Publisher::wait_until_published`]. If the future is dropped, so is the publication, which removes what was written.
+    pub(crate) async fn wait_until_published(self, timeout: Option<Duration>) -> Result<Self> {
+        self.publisher.wait_until_published(timeout).await?;
         Ok(self)
     }
 

@@ -11,8 +11,8 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use self::removals::Removals;
-use self::status::Shared;
-pub(crate) use self::status::{KeyKind, Plan};
+use self::status::PublisherState;
+pub(crate) use self::status::{KeyKind, PublishSpec};
 pub use self::status::{RegistrationChanges, RegistrationState};
 use self::task::Task;
 use crate::error::{Error, ErrorKind, Result};
@@ -43,18 +43,18 @@ impl Publishers {
     }
 
     /// Starts to publish in the background.
-    pub(crate) fn start(&self, plan: Plan) -> Publisher {
-        let shared = Arc::new(Shared::new(&plan, self.kv_client.clone().named(plan.key_kind.op())));
+    pub(crate) fn start(&self, plan: PublishSpec) -> Publisher {
+        let shared = Arc::new(PublisherState::new(&plan, self.kv_client.clone().with_op(plan.key_kind.op())));
         let parts = (self.leases.clone(), self.watches.clone(), self.tasks.clone());
         let task = Task::new(shared.clone(), parts, self.removals.clone(), &plan);
-        self.tasks.spawn_plain(Box::new(task).run());
+        self.tasks.spawn_self_terminating(Box::new(task).run());
         Publisher { shared, is_background: plan.background, removals: self.removals.clone(), removed: OnceLock::new() }
     }
 }
 
 /// A key that is kept in etcd. Dropping it removes the key in the background.
 pub(crate) struct Publisher {
-    shared: Arc<Shared>,
+    shared: Arc<PublisherState>,
     removals: Arc<Removals>,
     is_background: bool,
     removed: OnceLock<Result<()>>,
@@ -67,7 +67,7 @@ impl Publisher {
     ///
     /// # Errors
     /// After an error, the publisher has ended.
-    pub(crate) async fn established(&self, timeout: Option<Duration>) -> Result<()> {
+    pub(crate) async fn wait_until_published(&self, timeout: Option<Duration>) -> Result<()> {
         if self.is_background {
             return Ok(());
         }
@@ -75,9 +75,9 @@ impl Publisher {
         let timeout = timeout.unwrap_or(shared.kv_client.request_timeout());
         let deadline = Deadline::after(timeout);
         // Wait at most half of the timeout for the health check, so that the rest is left for etcd.
-        let checked = shared.until(|status| (!status.awaits_check() || status.has_ended()).then_some(()));
+        let checked = shared.until(|status| (!status.awaits_health_check() || status.has_ended()).then_some(()));
         if Deadline::after(timeout / 2).limit(checked).await.is_err() {
-            shared.change(|status| status.stop_awaiting_check());
+            shared.change(|status| status.stop_awaiting_health_check());
         }
         let Err(error) = stored(shared, shared.key_kind.op(), 1, deadline).await else { return Ok(()) };
         // A request in flight is cancelled before the state changes. Then it is known whether it was sent.
@@ -125,8 +125,8 @@ impl Publisher {
     /// Pauses or resumes. The desired state changes before this returns; the future waits until etcd has it.
     pub(crate) fn pause(&self, is_paused: bool) -> WriteFuture {
         let op = match is_paused {
-            true => self.shared.key_kind.choose("registration.pause", "publication.pause"),
-            false => self.shared.key_kind.choose("registration.resume", "publication.resume"),
+            true => self.shared.key_kind.instance_or_key("registration.pause", "publication.pause"),
+            false => self.shared.key_kind.instance_or_key("registration.resume", "publication.resume"),
         };
         self.stored(op, self.shared.change(|status| status.pause(is_paused)))
     }
@@ -138,7 +138,7 @@ impl Publisher {
 
     /// Removes the key and revokes its lease. A later call returns the result of the first.
     pub(crate) async fn remove(&self) -> Result<()> {
-        let op = self.shared.key_kind.choose("registration.deregister", "publication.unpublish");
+        let op = self.shared.key_kind.instance_or_key("registration.deregister", "publication.unpublish");
         self.end();
         if let Some(result) = self.removed.get() {
             return result.clone();
@@ -176,7 +176,7 @@ impl Drop for Publisher {
 pub(crate) type WriteFuture = futures_util::future::BoxFuture<'static, Result<()>>;
 
 /// Waits until this version, or a newer one, is in etcd.
-async fn stored(shared: &Shared, op: &'static str, version: u64, deadline: Deadline) -> Result<()> {
+async fn stored(shared: &PublisherState, op: &'static str, version: u64, deadline: Deadline) -> Result<()> {
     if let Ok(outcome) = deadline.limit(shared.until(|status| status.outcome(shared.key_kind, version))).await {
         return outcome.map_err(|error| error.with_op(op).or_key(&shared.key));
     }
@@ -190,7 +190,7 @@ async fn stored(shared: &Shared, op: &'static str, version: u64, deadline: Deadl
 }
 
 /// Passes the results of a health check to a publisher. It does not keep the key published.
-pub(crate) struct HealthReporter(Arc<Shared>);
+pub(crate) struct HealthReporter(Arc<PublisherState>);
 
 impl HealthReporter {
     /// The key is in etcd while it is healthy and its owner has not paused it.

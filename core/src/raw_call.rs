@@ -52,7 +52,7 @@ impl Client {
     ) -> Result<Vec<u8>> {
         let why = "must be a unary method of etcd, such as /etcdserverpb.KV/Range";
         let request = RawMessage::request(method, request.into()).ok_or_else(|| Error::invalid(OP, "method", why))?;
-        let kv_client = self.kv_client().clone().named(OP).within(Some(timeout));
+        let kv_client = self.kv_client().clone().with_op(OP).with_request_timeout(Some(timeout));
         let response = kv_client.call(&request, &[], CallKind::Write).await;
         response.map(|response| response.bytes).map_err(map_decode_error)
     }

@@ -21,7 +21,7 @@ use crate::descriptor::Descriptor;
 use crate::error::Result;
 use crate::lease_client::Ttl;
 use crate::publication::Publication;
-use crate::publisher::{KeyKind, Plan, WriteFuture};
+use crate::publisher::{KeyKind, PublishSpec, WriteFuture};
 pub use crate::publisher::{RegistrationChanges, RegistrationState};
 
 mod health_check;
@@ -164,13 +164,13 @@ impl Client {
         RegisterOptions { exclusive, .. }: RegisterOptions,
         background: bool,
         check: Option<&HealthCheck>,
-    ) -> Result<Plan> {
+    ) -> Result<PublishSpec> {
         let (descriptor, ttl) = (descriptor.check(OP)?, Ttl::new(OP, ttl, DEFAULT_REGISTRATION_TTL)?);
         check.map(|check| check.validate(OP)).transpose()?;
         self.check_open(OP)?;
         descriptor.warn_if_unreachable();
-        let (key, value) = (self.keyspace().service(&descriptor.name, &descriptor.id).into(), descriptor.to_value());
-        Ok(Plan { key_kind: KeyKind::Instance, key, value, ttl, exclusive, background, is_checked: check.is_some() })
+        let (key, value) = (self.keyspace().service_key(&descriptor.name, &descriptor.id).into(), descriptor.to_value());
+        Ok(PublishSpec { key_kind: KeyKind::Instance, key, value, ttl, exclusive, background, has_health_check: check.is_some() })
     }
 
     /// [`Client::register_with`] in two steps: the arguments are checked before it returns, and the future sends the
@@ -185,12 +185,12 @@ impl Client {
     ) -> Result<impl Future<Output = Result<Registration>> + Send + 'static + use<>> {
         let plan = self.plan(descriptor, ttl, options, background, check.as_ref())?;
         let client = self.clone();
-        Ok(Box::pin(async move { start(client, plan, check).established(options.timeout).await.map(Registration) }))
+        Ok(Box::pin(async move { start(client, plan, check).wait_until_published(options.timeout).await.map(Registration) }))
     }
 }
 
 /// Starts to publish an instance and to run its health check.
-fn start(client: Client, plan: Plan, check: Option<HealthCheck>) -> Publication {
+fn start(client: Client, plan: PublishSpec, check: Option<HealthCheck>) -> Publication {
     let publication = Publication::start(client.clone(), plan);
     if let Some(check) = check {
         check.start(client.tasks(), publication.publisher());

@@ -64,12 +64,12 @@ impl Tasks {
     }
 
     /// Limits the writes of background tasks in flight. `awaited` says whether a caller waits for this one.
-    pub(crate) fn limit(&self, awaited: bool) -> &ConcurrencyLimit {
+    pub(crate) fn request_limit(&self, awaited: bool) -> &ConcurrencyLimit {
         if awaited { &self.0.awaited } else { &self.0.recoveries }
     }
 
     /// Limits the contenders that enter their queues at the same time.
-    pub(crate) fn entering(&self) -> &ConcurrencyLimit {
+    pub(crate) fn queue_entry_limit(&self) -> &ConcurrencyLimit {
         &self.0.entering
     }
 
@@ -78,13 +78,13 @@ impl Tasks {
         self.spawn_until(self.0.closing.clone(), task);
     }
 
-    /// Runs `read` until it ends or the client closes. The result is then None.
-    pub(crate) fn read<T: Send + 'static>(
+    /// Runs `task` until it ends or the client closes. The result is then None.
+    pub(crate) fn spawn_with_result<T: Send + 'static>(
         &self,
-        read: impl Future<Output = T> + Send + 'static,
+        task: impl Future<Output = T> + Send + 'static,
     ) -> JoinHandle<Option<T>> {
-        let read = self.0.closing.clone().run_until_cancelled_owned(Box::pin(read));
-        self.0.runtime.spawn(self.0.tracker.track_future(read))
+        let task = self.0.closing.clone().run_until_cancelled_owned(Box::pin(task));
+        self.0.runtime.spawn(self.0.tracker.track_future(task))
     }
 
     /// Runs `task` until it ends, also while the client closes. For tasks that release something.
@@ -98,13 +98,13 @@ impl Tasks {
     }
 
     /// Runs `task` until it ends. It must end by itself soon after closing begins, and release what it holds with
-    /// [`Tasks::cleanup`].
-    pub(crate) fn spawn_plain(&self, task: impl Future<Output = ()> + Send + 'static) {
+    /// [`Tasks::run_cleanup`].
+    pub(crate) fn spawn_self_terminating(&self, task: impl Future<Output = ()> + Send + 'static) {
         self.0.runtime.spawn(self.0.tracker.track_future(task));
     }
 
     /// Runs `release` until it ends, also while the client closes. Returns None if the client ran out of time.
-    pub(crate) async fn cleanup<T>(&self, release: impl Future<Output = T>) -> Option<T> {
+    pub(crate) async fn run_cleanup<T>(&self, release: impl Future<Output = T>) -> Option<T> {
         self.0.terminated.run_until_cancelled(release).await
     }
 

@@ -1,9 +1,9 @@
 //! Clocks and deadlines. Other files read a clock only to measure short waits: `transport/http2/liveness.rs`,
 //! `config/file/file_watch.rs` and `bridge/event_stream.rs`.
 //!
-//! There are two clocks. A [`Deadline`] limits the duration of a call and uses tokio's monotonic clock. A [`BootTime`]
-//! measures how long the server still keeps a lease. It uses CLOCK_BOOTTIME, because a lease also expires while this
-//! machine is suspended, and CLOCK_MONOTONIC stops then.
+//! There are two clocks. A [`Deadline`] limits the duration of a call and uses tokio's monotonic clock. A
+//! [`SuspendAwareInstant`] measures how long the server still keeps a lease. It uses CLOCK_BOOTTIME, because a lease
+//! also expires while this machine is suspended, and CLOCK_MONOTONIC stops then.
 
 use std::future::Future;
 use std::time::{Duration, SystemTime};
@@ -78,7 +78,7 @@ impl Deadline {
     }
 
     /// Waits until the deadline. Never returns if there is none.
-    pub(crate) async fn passed(self) {
+    pub(crate) async fn wait_until_passed(self) {
         match self.0 {
             Some(at) => tokio::time::sleep_until(at).await,
             None => std::future::pending().await,
@@ -88,13 +88,13 @@ impl Deadline {
 
 /// A point on CLOCK_BOOTTIME in nanoseconds: monotonic, and running while the machine is suspended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct BootTime(u64);
+pub(crate) struct SuspendAwareInstant(u64);
 
-impl BootTime {
+impl SuspendAwareInstant {
     /// Before every reading of the clock.
-    pub(crate) const ZERO: BootTime = BootTime(0);
+    pub(crate) const ZERO: SuspendAwareInstant = SuspendAwareInstant(0);
     /// After every reading of the clock.
-    pub(crate) const NEVER: BootTime = BootTime(u64::MAX);
+    pub(crate) const NEVER: SuspendAwareInstant = SuspendAwareInstant(u64::MAX);
 
     pub(crate) fn now() -> Self {
         let mut now = libc::timespec { tv_sec: 0, tv_nsec: 0 };
@@ -102,13 +102,13 @@ impl BootTime {
         let status = unsafe { libc::clock_gettime(CLOCK, &mut now) };
         // This fails only for an unknown clock. A lease must then count as expired, never as held.
         if status != 0 {
-            return BootTime(u64::MAX);
+            return SuspendAwareInstant(u64::MAX);
         }
-        BootTime((now.tv_sec as u64).saturating_mul(1_000_000_000).saturating_add(now.tv_nsec as u64))
+        SuspendAwareInstant((now.tv_sec as u64).saturating_mul(1_000_000_000).saturating_add(now.tv_nsec as u64))
     }
 
     pub(crate) fn from_nanos(nanos: u64) -> Self {
-        BootTime(nanos)
+        SuspendAwareInstant(nanos)
     }
 
     pub(crate) fn as_nanos(self) -> u64 {
@@ -117,22 +117,22 @@ impl BootTime {
 
     /// `duration` later, saturating at the end of the clock.
     pub(crate) fn plus(self, duration: Duration) -> Self {
-        BootTime(self.0.saturating_add(u64::try_from(duration.as_nanos()).unwrap_or(u64::MAX)))
+        SuspendAwareInstant(self.0.saturating_add(u64::try_from(duration.as_nanos()).unwrap_or(u64::MAX)))
     }
 
     /// `duration` earlier, saturating at zero.
     pub(crate) fn minus(self, duration: Duration) -> Self {
-        BootTime(self.0.saturating_sub(u64::try_from(duration.as_nanos()).unwrap_or(u64::MAX)))
+        SuspendAwareInstant(self.0.saturating_sub(u64::try_from(duration.as_nanos()).unwrap_or(u64::MAX)))
     }
 
     /// The time since then.
     pub(crate) fn elapsed(self) -> Duration {
-        BootTime::now().until(self)
+        SuspendAwareInstant::now().duration_since(self)
     }
 
-    /// The time from `now` until this point; zero if it has passed.
-    pub(crate) fn until(self, now: BootTime) -> Duration {
-        Duration::from_nanos(self.0.saturating_sub(now.0))
+    /// The time from `earlier` to this point; zero if `earlier` is later.
+    pub(crate) fn duration_since(self, earlier: SuspendAwareInstant) -> Duration {
+        Duration::from_nanos(self.0.saturating_sub(earlier.0))
     }
 }
 
@@ -145,10 +145,10 @@ const CLOCK: libc::clockid_t = libc::CLOCK_MONOTONIC;
 /// Sleeps until `at` on CLOCK_BOOTTIME.
 ///
 /// Timers stop while the machine is suspended, so this checks the clock at least once a second. After a suspension, it
-/// returns at most one second late. Code that must be exact compares [`BootTime::now`] itself.
-pub(crate) async fn sleep_until(at: BootTime) {
+/// returns at most one second late. Code that must be exact compares [`SuspendAwareInstant::now`] itself.
+pub(crate) async fn sleep_until(at: SuspendAwareInstant) {
     loop {
-        let left = at.until(BootTime::now());
+        let left = at.duration_since(SuspendAwareInstant::now());
         if left.is_zero() {
             return;
         }

@@ -45,7 +45,7 @@ mod target;
 const WATCHES_PER_STREAM: usize = 896;
 
 /// How long to wait before watching a key of our own. Many keys are deleted earlier, and then need no watch.
-pub(crate) const WATCH_DELAY: Duration = Duration::from_millis(20);
+pub(crate) const OWN_KEY_WATCH_DELAY: Duration = Duration::from_millis(20);
 
 /// One change of a key.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -73,7 +73,7 @@ impl Change {
     }
 
     /// The approximate memory that this change occupies.
-    fn weight(&self) -> usize {
+    fn memory_size(&self) -> usize {
         let weight = |kv: &KeyValue| kv.key.len() + kv.value.len();
         let (content, prev_kv) = match self {
             Change::Put { kv, prev_kv } => (weight(kv), prev_kv),
@@ -98,7 +98,7 @@ pub(crate) enum Update {
 
 /// Why the next changes are not available, so that a snapshot replaces them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Cause {
+enum ResyncCause {
     Compacted,
     OtherCluster,
     /// The store is behind what the watch has seen: it was restored from a backup, or the member lags.
@@ -132,14 +132,14 @@ impl Watches {
 
     /// Watches `range` (only its key and end matter). The first update is a snapshot.
     pub(crate) fn snapshot_and_watch(&self, range: Range) -> Watch {
-        self.watch(range, None, false).listed()
+        self.watch(range, None, false).listed_in_status()
     }
 
     /// Watches `range` from `start` on. A snapshot comes first only if the changes since then are not available.
     /// Without `start`, a snapshot always comes first. With `prev_kv`, each change contains the previous key-value
     /// pair. Sends no request.
     pub(crate) fn watch_from(&self, range: Range, start: Option<i64>, prev_kv: bool) -> Watch {
-        self.watch(range, start.map(Cursor::requested), prev_kv).listed()
+        self.watch(range, start.map(Cursor::at_user_revision), prev_kv).listed_in_status()
     }
 
     /// Watches `key` after the revision `seen`, without a snapshot first. Sends no request.
@@ -162,23 +162,23 @@ impl Watches {
     ///
     /// # Cancel safety
     /// Safe. Dropping the future ends the watch.
-    pub(crate) async fn gone(&self, key: &[u8], seen: i64, created: Option<i64>) {
+    pub(crate) async fn wait_until_gone(&self, key: &[u8], seen: i64, created: Option<i64>) {
         self.gone_after(Cursor::new(seen.saturating_add(1)), key, created).await;
     }
 
-    /// As [`Watches::gone`], for a key that may be deleted at any moment. [`Watches::gone`] starts in the past, and
+    /// As [`Watches::wait_until_gone`], for a key that may be deleted at any moment. [`Watches::wait_until_gone`] starts in the past, and
     /// etcd takes up to 100 ms to bring such a watch up to date. This one starts at the current revision. Sends one
     /// request if the store has changed between `seen` and the start of the watch.
     ///
     /// # Cancel safety
     /// Safe. Dropping the future ends the watch.
-    pub(crate) async fn gone_from_now(&self, key: &[u8], seen: i64, created: Option<i64>) {
-        self.gone_after(Cursor::now(seen), key, created).await;
+    pub(crate) async fn wait_until_gone_from_now(&self, key: &[u8], seen: i64, created: Option<i64>) {
+        self.gone_after(Cursor::at_current_revision(seen), key, created).await;
     }
 
     async fn gone_after(&self, cursor: Cursor, key: &[u8], created: Option<i64>) {
         let mut watch = self.from(key, cursor);
-        while !watch.next().await.shows_end(created) {}
+        while !watch.next().await.shows_key_gone(created) {}
     }
 
     /// A stream with room for another watch, or a new stream.
@@ -199,7 +199,7 @@ impl Update {
     /// revision `created` is gone. A put that changes only the mod revision belongs to the same generation. Neither a
     /// coalesced event nor a snapshot can hide a new generation, because it has another create revision. A member that
     /// lags may still report the end of an earlier generation, which is ignored.
-    pub(crate) fn shows_end(&self, created: Option<i64>) -> bool {
+    pub(crate) fn shows_key_gone(&self, created: Option<i64>) -> bool {
         match self {
             Update::Events { changes, .. } => changes.iter().any(|change| match change {
                 Change::Delete { revision, .. } => created.is_none_or(|created| *revision > created),

@@ -15,10 +15,10 @@ use gocore_etcd_core::Result;
 use gocore_etcd_core::bridge::{CancelToken, ForkGuarded, Runtime, Timeout};
 
 use crate::client::config::{Settings, gocore_etcd_client_config};
-use crate::common::args::{Handle, array, getter, handle, parse_timeout, shared_getter, string};
+use crate::common::args::{Handle, array, getter, handle, parse_timeout, getter_with_signals_blocked, string};
 use crate::common::background::Background;
 use crate::common::client_shared::ClientShared;
-use crate::common::entry_point::{OK, enter, wait};
+use crate::common::entry_point::{OK, ffi_call, wait};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::executor::CallbackExecutor;
 use crate::common::executor::dispatch::Queue;
@@ -71,7 +71,7 @@ pub extern "C" fn gocore_etcd_client_connect(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "client.connect";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let out = Out::new(op, "client", client)?;
         let Settings { core: config, dispatched, close_timeout } = config::read(op, config)?;
         config.validate()?;
@@ -107,7 +107,7 @@ pub extern "C" fn gocore_etcd_client_key(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "client.key";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let out = Out::new(op, "key", key)?;
         out.give_string(key_of(op, client, parts, parts_len, "")?);
         Ok(OK)
@@ -128,7 +128,7 @@ pub extern "C" fn gocore_etcd_client_below(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "client.below";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let out = Out::new(op, "prefix", prefix)?;
         out.give_string(key_of(op, client, parts, parts_len, "/")?);
         Ok(OK)
@@ -141,7 +141,7 @@ pub extern "C" fn gocore_etcd_client_below(
 /// child. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_client_is_connected(client: *const gocore_etcd_client) -> bool {
-    shared_getter(client, false, |client| {
+    getter_with_signals_blocked(client, false, |client| {
         client.shared.get("client.status").is_ok_and(|shared| shared.client.is_connected())
     })
 }
@@ -160,7 +160,7 @@ pub extern "C" fn gocore_etcd_client_status_json(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "client.status";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let out = Out::new(op, "json", json)?;
         // Cannot fail: JSON escapes NUL.
         out.give_string(CString::new(handle(op, "client", client)?.client.status().to_json()).unwrap_or_default());
@@ -180,7 +180,7 @@ pub extern "C" fn gocore_etcd_client_metrics(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "client.metrics";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let out = Out::new(op, "text", text)?;
         // The text contains no NUL: the keys in the labels are escaped.
         out.give_string(CString::new(handle(op, "client", client)?.client.metrics()).unwrap_or_default());
@@ -201,7 +201,7 @@ pub extern "C" fn gocore_etcd_client_set_password(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "client.set_password";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         handle(op, "client", client)?.client.set_password(string(op, "password", password)?)?;
         Ok(OK)
     })
@@ -242,7 +242,7 @@ pub extern "C" fn gocore_etcd_client_close(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "client.close";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let client = handle(op, "client", client)?;
         let until = client.set_close_deadline(parse_timeout(op, timeout_ms)?, CALLBACK_TIMEOUT);
         client.close(op, until).map(|()| OK)
@@ -255,7 +255,7 @@ pub extern "C" fn gocore_etcd_client_close(
 /// Ownership: takes `client`. Threads: any; never waits. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_client_free(client: *mut gocore_etcd_client) {
-    out::free_shared(client);
+    out::free_with_signals_blocked(client);
 }
 
 /// Frees a string that a function of this library returned to the caller. NULL is allowed.

@@ -14,9 +14,9 @@ use gocore_etcd_core::{Cluster, Result};
 use crate::client::gocore_etcd_client;
 use crate::cluster::members::gocore_etcd_member_listing;
 use crate::common::args::{handle, parse_timeout};
-use crate::common::callback::completion::begin;
+use crate::common::callback::completion::ffi_call_async;
 use crate::common::client_shared::ClientShared;
-use crate::common::entry_point::{OK, enter};
+use crate::common::entry_point::{OK, ffi_call};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::out::{Out, OutValue};
 use crate::common::request::{Request, async_call};
@@ -53,11 +53,11 @@ fn request<T, F: Future<Output = Result<T>> + Send>(
 }
 
 async fn members(cluster: Cluster) -> Result<gocore_etcd_member_listing> {
-    cluster.members().await.map(gocore_etcd_member_listing::of_members)
+    cluster.members().await.map(gocore_etcd_member_listing::from_members)
 }
 
 async fn status(cluster: Cluster) -> Result<gocore_etcd_member_listing> {
-    cluster.status().await.map(gocore_etcd_member_listing::of_status)
+    cluster.status().await.map(gocore_etcd_member_listing::from_status)
 }
 
 async fn current_revision(cluster: Cluster) -> Result<i64> {
@@ -86,7 +86,7 @@ pub extern "C" fn gocore_etcd_cluster_members(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "cluster.members";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let out = Out::new(op, "listing", listing)?;
         let client = handle(op, "client", client)?;
         let work = request(op, &client, timeout_ms, members)?;
@@ -113,7 +113,7 @@ pub extern "C" fn gocore_etcd_cluster_members_async(
     user_free: gocore_etcd_user_free,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    begin("cluster.members_async", callback, (user_data, user_free), err, |op| {
+    ffi_call_async("cluster.members_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let work = request(op, &client, timeout_ms, members)?;
         async_call(op, client, work)
@@ -140,7 +140,7 @@ pub extern "C" fn gocore_etcd_cluster_status(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "cluster.status";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let out = Out::new(op, "listing", listing)?;
         let client = handle(op, "client", client)?;
         let work = request(op, &client, timeout_ms, status)?;
@@ -167,7 +167,7 @@ pub extern "C" fn gocore_etcd_cluster_status_async(
     user_free: gocore_etcd_user_free,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    begin("cluster.status_async", callback, (user_data, user_free), err, |op| {
+    ffi_call_async("cluster.status_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let work = request(op, &client, timeout_ms, status)?;
         async_call(op, client, work)
@@ -189,7 +189,7 @@ pub extern "C" fn gocore_etcd_cluster_revision(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "cluster.revision";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let out = OutValue::new(revision);
         if revision.is_null() {
             return Err(invalid(op, "revision", "must not be NULL"));
@@ -219,7 +219,7 @@ pub extern "C" fn gocore_etcd_cluster_revision_async(
     user_free: gocore_etcd_user_free,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    begin("cluster.revision_async", callback, (user_data, user_free), err, |op| {
+    ffi_call_async("cluster.revision_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let work = request(op, &client, timeout_ms, current_revision)?;
         async_call(op, client, work)
@@ -242,7 +242,7 @@ pub extern "C" fn gocore_etcd_cluster_compact(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "cluster.compact";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let client = handle(op, "client", client)?;
         let work = compact(op, &client, revision, timeout_ms)?;
         client.wait(op, Timeout::Never, work)?;
@@ -269,7 +269,7 @@ pub extern "C" fn gocore_etcd_cluster_compact_async(
     user_free: gocore_etcd_user_free,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    begin("cluster.compact_async", callback, (user_data, user_free), err, |op| {
+    ffi_call_async("cluster.compact_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let work = compact(op, &client, revision, timeout_ms)?;
         async_call(op, client, work)

@@ -12,8 +12,8 @@ use std::sync::Arc;
 use gocore_etcd_core::bridge::invalid;
 use gocore_etcd_core::{Descriptor, Result};
 
-use crate::common::args::{Input, array, getter, input, string};
-use crate::common::entry_point::{OK, enter};
+use crate::common::args::{VersionedStruct, array, getter, versioned_struct, string};
+use crate::common::entry_point::{OK, ffi_call};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::out::{self, BorrowedString, Out, OutValue};
 
@@ -46,12 +46,12 @@ pub struct gocore_etcd_descriptor {
 }
 
 // SAFETY: repr(C), begins with the size; numbers and raw pointers.
-unsafe impl Input for gocore_etcd_descriptor {
+unsafe impl VersionedStruct for gocore_etcd_descriptor {
     const FIRST_SIZE: usize = std::mem::offset_of!(Self, metadata_len) + size_of::<usize>();
 }
 
 pub(crate) fn read(op: &'static str, descriptor: *const gocore_etcd_descriptor) -> Result<Descriptor> {
-    let given = input(op, "descriptor", descriptor)?.ok_or_else(|| invalid(op, "descriptor", "must not be NULL"))?;
+    let given = versioned_struct(op, "descriptor", descriptor)?.ok_or_else(|| invalid(op, "descriptor", "must not be NULL"))?;
     Ok(Descriptor {
         name: string(op, "descriptor.name", given.name)?.to_owned(),
         id: string(op, "descriptor.id", given.id)?.to_owned(),
@@ -120,7 +120,7 @@ pub extern "C" fn gocore_etcd_instance_new(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "instance.new";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let out = Out::new(op, "instance", instance)?;
         out.give(read(op, descriptor)?.into());
         Ok(OK)

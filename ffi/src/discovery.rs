@@ -21,9 +21,9 @@ use gocore_etcd_core::bridge::{CancelToken, checked_discover, checked_services};
 
 use crate::client::gocore_etcd_client;
 use crate::common::args::{handle, parse_timeout, string};
-use crate::common::callback::completion::{AsyncCall, begin};
-use crate::common::callback::stream::{listen, subscribe};
-use crate::common::entry_point::{OK, enter};
+use crate::common::callback::completion::{AsyncCall, ffi_call_async};
+use crate::common::callback::stream::{ffi_subscribe, subscribe};
+use crate::common::entry_point::{OK, ffi_call};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::out::Out;
 use crate::common::subscription::{gocore_etcd_subscription, gocore_etcd_user_free};
@@ -51,7 +51,7 @@ pub extern "C" fn gocore_etcd_discovery_discover(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "discovery.discover";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let out = Out::new(op, "instances", instances)?;
         let client = handle(op, "client", client)?;
         let name = string(op, "name", name)?.to_owned();
@@ -92,7 +92,7 @@ pub extern "C" fn gocore_etcd_discovery_discover_async(
     user_free: gocore_etcd_user_free,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    begin("discovery.discover_async", callback, (user_data, user_free), err, |op| {
+    ffi_call_async("discovery.discover_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let name = string(op, "name", name)?;
         let wait = (parse_timeout(op, timeout_ms)?, CancelToken::new());
@@ -126,7 +126,7 @@ pub extern "C" fn gocore_etcd_discovery_services(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "discovery.services";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let out = Out::new(op, "services", services)?;
         let client = handle(op, "client", client)?;
         let timeout = parse_timeout(op, timeout_ms)?;
@@ -164,7 +164,7 @@ pub extern "C" fn gocore_etcd_discovery_services_async(
     user_free: gocore_etcd_user_free,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    begin("discovery.services_async", callback, (user_data, user_free), err, |op| {
+    ffi_call_async("discovery.services_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let wait = (parse_timeout(op, timeout_ms)?, CancelToken::new());
         let work = checked_services(&client.client)?;
@@ -213,7 +213,7 @@ pub extern "C" fn gocore_etcd_discovery_watch(
     subscription: *mut *mut gocore_etcd_subscription,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    listen("discovery.watch", callback, (user_data, user_free), subscription, err, |op, callback, user, out| {
+    ffi_subscribe("discovery.watch", callback, (user_data, user_free), subscription, err, |op, callback, user, out| {
         let client = handle(op, "client", client)?;
         let name = string(op, "name", name)?;
         let events = stream::unfold(client.client.watch_service(name)?, |mut watch| async {
@@ -222,6 +222,6 @@ pub extern "C" fn gocore_etcd_discovery_watch(
         let call = move |user_data, event: Result<gocore_etcd_service_event>| {
             callback(user_data, &event.unwrap_or_else(Into::into));
         };
-        subscribe(op, &client, events, user, call, |events| out.give(events.into()))
+        subscribe(op, &client, events, user, call, |subscriber| out.give(subscriber.into()))
     })
 }

@@ -30,12 +30,12 @@ use gocore_etcd_core::bridge::{Timeout, checked_campaign, or_key};
 use gocore_etcd_core::{ErrorKind, Leadership, Result};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{Input, handle, input, milliseconds, parse_timeout, string};
+use crate::common::args::{VersionedStruct, handle, versioned_struct, milliseconds, parse_timeout, string};
 use crate::common::cancel::{cancel_token, gocore_etcd_cancel_token};
 use crate::common::client_shared::ClientShared;
-use crate::common::entry_point::{OK, enter, wait};
+use crate::common::entry_point::{OK, ffi_call, wait};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::common::lock_like::handles::{self, gocore_etcd_leadership, read_once};
+use crate::common::lock_like::handles::{self, gocore_etcd_leadership, read_once_option};
 use crate::common::out::Out;
 use crate::common::request::Request;
 use crate::election::leader::gocore_etcd_leader;
@@ -57,7 +57,7 @@ pub struct gocore_etcd_election_options {
 }
 
 // SAFETY: repr(C), begins with the size; numbers.
-unsafe impl Input for gocore_etcd_election_options {
+unsafe impl VersionedStruct for gocore_etcd_election_options {
     const FIRST_SIZE: usize = std::mem::offset_of!(Self, ttl_ms) + size_of::<i64>();
 }
 
@@ -78,8 +78,8 @@ impl Candidate {
         options: *const gocore_etcd_election_options,
     ) -> Result<Self> {
         let (key, identity) = (string(op, "key", key)?.to_owned(), string(op, "identity", identity)?.to_owned());
-        let (ttl_ms, once) = match input(op, "options", options)? {
-            Some(options) => (options.ttl_ms, read_once(op, options.once, options.reserved)?),
+        let (ttl_ms, once) = match versioned_struct(op, "options", options)? {
+            Some(options) => (options.ttl_ms, read_once_option(op, options.once, options.reserved)?),
             None => (0, false),
         };
         Ok(Self { key, identity, ttl: milliseconds(op, "options.ttl_ms", ttl_ms)?, once })
@@ -124,7 +124,7 @@ pub extern "C" fn gocore_etcd_election_campaign(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "election.campaign";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let out = Out::new(op, "leadership", leadership)?;
         let client = handle(op, "client", client)?;
         let candidate = Candidate::read(op, key, identity, options)?;
@@ -154,7 +154,7 @@ pub extern "C" fn gocore_etcd_election_try_campaign(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "election.try_campaign";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let out = Out::new(op, "leadership", leadership)?;
         let client = handle(op, "client", client)?;
         let candidate = Candidate::read(op, key, identity, options)?;
@@ -184,7 +184,7 @@ pub extern "C" fn gocore_etcd_election_leader(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "election.leader";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let out = Out::new(op, "leader", leader)?;
         let client = handle(op, "client", client)?;
         let key = string(op, "key", key)?.to_owned();

@@ -24,9 +24,9 @@ use gocore_etcd_core::lock_like::LockLike;
 use gocore_etcd_core::{Kv, PutOptions, Range, Result};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{Input, bytes, flag, handle, input, must_be_zero, parse_timeout};
+use crate::common::args::{VersionedStruct, bytes, flag, handle, versioned_struct, must_be_zero, parse_timeout};
 use crate::common::client_shared::ClientShared;
-use crate::common::entry_point::{OK, enter};
+use crate::common::entry_point::{OK, ffi_call};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::lock_like::HeldShared;
 use crate::common::out::{Out, OutValue};
@@ -49,7 +49,7 @@ pub struct gocore_etcd_get_options {
 }
 
 // SAFETY: repr(C), begins with the size; numbers.
-unsafe impl Input for gocore_etcd_get_options {
+unsafe impl VersionedStruct for gocore_etcd_get_options {
     const FIRST_SIZE: usize = std::mem::offset_of!(Self, revision) + size_of::<i64>();
 }
 
@@ -64,7 +64,7 @@ pub struct gocore_etcd_put_options {
 }
 
 // SAFETY: repr(C), begins with the size; numbers.
-unsafe impl Input for gocore_etcd_put_options {
+unsafe impl VersionedStruct for gocore_etcd_put_options {
     const FIRST_SIZE: usize = std::mem::offset_of!(Self, lease) + size_of::<i64>();
 }
 
@@ -85,7 +85,7 @@ impl Put {
         timeout_ms: i64,
     ) -> Result<Self> {
         let key = bytes(op, "key", key, key_len)?.to_vec();
-        let lease = input(op, "options", options)?.map_or(0, |options| options.lease);
+        let lease = versioned_struct(op, "options", options)?.map_or(0, |options| options.lease);
         check_key(op, &key)?;
         check_lease(op, lease)?;
         Ok(Self {
@@ -152,7 +152,7 @@ pub(crate) fn get(
 ) -> Result<Request<Option<gocore_etcd_kv_entry>>> {
     let key = bytes(op, "key", key, key_len)?.to_vec();
     check_key(op, &key)?;
-    let special = match input(op, "options", options)? {
+    let special = match versioned_struct(op, "options", options)? {
         None => None,
         Some(options) => range_for_options(op, &key, options)?,
     };
@@ -185,7 +185,7 @@ pub(crate) fn list_range(
 ) -> Request<gocore_etcd_kv_listing> {
     request(op, client, timeout, |kv| async move {
         let listing = kv.list(range.clone()).await?;
-        Ok(gocore_etcd_kv_listing::page(listing, &range))
+        Ok(gocore_etcd_kv_listing::from_page(listing, &range))
     })
 }
 
@@ -225,7 +225,7 @@ pub extern "C" fn gocore_etcd_kv_get(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "kv.get";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let out = Out::new(op, "entry", entry)?;
         let client = handle(op, "client", client)?;
         let found = get(op, &client, (key, key_len), options, timeout_ms)?;
@@ -254,7 +254,7 @@ pub extern "C" fn gocore_etcd_kv_list(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "kv.list";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let out = Out::new(op, "listing", listing)?;
         let client = handle(op, "client", client)?;
         let found = list(op, &client, (key, key_len), options, timeout_ms)?;
@@ -283,7 +283,7 @@ pub extern "C" fn gocore_etcd_kv_put(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "kv.put";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let out = OutValue::new(revision);
         let client = handle(op, "client", client)?;
         let written = put(op, &client, Put::read(op, (key, key_len), (value, value_len), options, timeout_ms)?);
@@ -311,7 +311,7 @@ pub extern "C" fn gocore_etcd_kv_delete(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "kv.delete";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let out = OutValue::new(deleted);
         let client = handle(op, "client", client)?;
         let gone = delete(op, &client, (key, key_len), options, timeout_ms)?;

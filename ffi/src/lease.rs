@@ -16,7 +16,7 @@ use crate::client::gocore_etcd_client;
 use crate::common::args::{Handle, getter, handle, milliseconds, parse_timeout};
 use crate::common::cancel::gocore_etcd_cancel_token;
 use crate::common::client_shared::ClientShared;
-use crate::common::entry_point::{OK, enter};
+use crate::common::entry_point::{OK, ffi_call};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::lock_like::loss;
 use crate::common::lock_like::{self, HeldShared};
@@ -75,7 +75,7 @@ pub extern "C" fn gocore_etcd_lease_grant(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "lease.grant";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let out = Out::new(op, "lease", lease)?;
         let client = handle(op, "client", client)?;
         let granted = grant(op, &client, ttl_ms)?;
@@ -129,7 +129,7 @@ pub extern "C" fn gocore_etcd_lease_wait_lost(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "lease.wait_lost";
-    enter(op, err, || loss::wait_lost(op, handle(op, "lease", lease)?, timeout_ms, cancel))
+    ffi_call(op, err, || loss::wait_lost(op, handle(op, "lease", lease)?, timeout_ms, cancel))
 }
 
 /// Revokes the lease, which deletes its keys. Idempotent: later calls return the result of the first. The handle must
@@ -147,10 +147,10 @@ pub extern "C" fn gocore_etcd_lease_release(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "lease.release";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let lease = handle(op, "lease", lease)?;
         let released = lease.held.clone();
-        lock_like::change(op, &lease.client, "", timeout_ms, async move { released.release().await })
+        lock_like::blocking_write(op, &lease.client, "", timeout_ms, async move { released.release().await })
     })
 }
 
@@ -160,5 +160,5 @@ pub extern "C" fn gocore_etcd_lease_release(
 /// Ownership: takes `lease`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lease_free(lease: *mut gocore_etcd_lease) {
-    out::free_shared(lease);
+    out::free_with_signals_blocked(lease);
 }

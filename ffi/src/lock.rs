@@ -26,12 +26,12 @@ use gocore_etcd_core::bridge::{checked_lock, invalid, or_key};
 use gocore_etcd_core::{ErrorKind, Lock, LockOptions, Result};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{Input, flag, getter, handle, input, milliseconds, must_be_zero, parse_timeout, string};
+use crate::common::args::{VersionedStruct, flag, getter, handle, versioned_struct, milliseconds, must_be_zero, parse_timeout, string};
 use crate::common::cancel::{cancel_token, gocore_etcd_cancel_token};
 use crate::common::client_shared::ClientShared;
-use crate::common::entry_point::{OK, enter, wait};
+use crate::common::entry_point::{OK, ffi_call, wait};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::common::lock_like::handles::{self, gocore_etcd_lock, read_once};
+use crate::common::lock_like::handles::{self, gocore_etcd_lock, read_once_option};
 use crate::common::lock_like::loss;
 use crate::common::lock_like::{self};
 use crate::common::out::{self, Out, OutValue};
@@ -62,7 +62,7 @@ pub struct gocore_etcd_lock_options {
 }
 
 // SAFETY: repr(C), begins with the size; numbers.
-unsafe impl Input for gocore_etcd_lock_options {
+unsafe impl VersionedStruct for gocore_etcd_lock_options {
     const FIRST_SIZE: usize = std::mem::offset_of!(Self, ttl_ms) + size_of::<i64>();
 }
 
@@ -77,10 +77,10 @@ pub(crate) struct LockRequest {
 impl LockRequest {
     pub(crate) fn read(op: &'static str, key: *const c_char, options: *const gocore_etcd_lock_options) -> Result<Self> {
         let key = string(op, "key", key)?.to_owned();
-        let Some(options) = input(op, "options", options)? else {
+        let Some(options) = versioned_struct(op, "options", options)? else {
             return Ok(Self { key, ttl: Duration::ZERO, once: false, sharing: LockOptions::new() });
         };
-        let once = read_once(op, options.once, options.reserved)?;
+        let once = read_once_option(op, options.once, options.reserved)?;
         must_be_zero(op, "options.reserved_2", options.reserved_2)?;
         let limit = u32::try_from(options.limit).map_err(|_| {
             invalid(op, "options.limit", format!("{} is out of range: 0 to {}", options.limit, u32::MAX))
@@ -125,7 +125,7 @@ pub extern "C" fn gocore_etcd_lock_acquire(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "lock.acquire";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let out = Out::new(op, "lock", lock)?;
         let client = handle(op, "client", client)?;
         let request = LockRequest::read(op, key, options)?;
@@ -153,7 +153,7 @@ pub extern "C" fn gocore_etcd_lock_try_acquire(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "lock.try_acquire";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let out = Out::new(op, "lock", lock)?;
         let client = handle(op, "client", client)?;
         let request = LockRequest::read(op, key, options)?;
@@ -230,7 +230,7 @@ pub extern "C" fn gocore_etcd_lock_wait_lost(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "lock.wait_lost";
-    enter(op, err, || loss::wait_lost(op, handle(op, "lock", lock)?, timeout_ms, cancel))
+    ffi_call(op, err, || loss::wait_lost(op, handle(op, "lock", lock)?, timeout_ms, cancel))
 }
 
 /// Releases the lock. It counts as not held as soon as the call begins. Idempotent: a second call returns the result of
@@ -248,10 +248,10 @@ pub extern "C" fn gocore_etcd_lock_unlock(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "lock.unlock";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let lock = handle(op, "lock", lock)?;
         let released = lock.held.clone();
-        lock_like::change(op, &lock.client, lock.held.key(), timeout_ms, async move { released.unlock().await })
+        lock_like::blocking_write(op, &lock.client, lock.held.key(), timeout_ms, async move { released.unlock().await })
     })
 }
 
@@ -276,7 +276,7 @@ pub extern "C" fn gocore_etcd_lock_put(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "lock.put";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let out = OutValue::new(revision);
         let lock = handle(op, "lock", lock)?;
         let put = Put::read(op, (key, key_len), (value, value_len), options, timeout_ms)?;
@@ -290,5 +290,5 @@ pub extern "C" fn gocore_etcd_lock_put(
 /// Ownership: takes `lock`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lock_free(lock: *mut gocore_etcd_lock) {
-    out::free_shared(lock);
+    out::free_with_signals_blocked(lock);
 }

@@ -17,18 +17,18 @@ use gocore_etcd_core::bridge::{BlockedSignals, CancelToken, CheckRequest, Timeou
 use gocore_etcd_core::{Descriptor, HealthCheck, RegisterOptions, Registration, Result};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{Input, flag, handle, input, milliseconds, must_be_zero, parse_timeout};
-use crate::common::callback::completion::{AsyncCall, begin};
+use crate::common::args::{VersionedStruct, flag, handle, versioned_struct, milliseconds, must_be_zero, parse_timeout};
+use crate::common::callback::completion::{AsyncCall, ffi_call_async};
 use crate::common::callback::stream::subscribe;
 use crate::common::callback::user_data::UserData;
 use crate::common::client_shared::ClientShared;
-use crate::common::entry_point::{OK, enter};
+use crate::common::entry_point::{OK, ffi_call};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::common::executor::events::Events;
+use crate::common::executor::subscriber::Subscriber;
 use crate::common::out::Out;
 use crate::common::subscription::gocore_etcd_user_free;
 use crate::descriptor::{self, gocore_etcd_descriptor};
-use crate::registry::registration::{CheckCallbacks, gocore_etcd_registration};
+use crate::registry::registration::{HealthCheckCallbacks, gocore_etcd_registration};
 
 /// The size of the buffer for the reason of a failed check.
 const MAX_WHY: usize = 512;
@@ -82,7 +82,7 @@ pub struct gocore_etcd_register_options {
 }
 
 // SAFETY: repr(C), begins with the size; numbers.
-unsafe impl Input for gocore_etcd_register_options {
+unsafe impl VersionedStruct for gocore_etcd_register_options {
     const FIRST_SIZE: usize = std::mem::offset_of!(Self, reserved) + size_of::<i32>();
 }
 
@@ -96,12 +96,12 @@ struct Options {
 struct PreparedRegistration<W> {
     key: String,
     work: W,
-    check: Option<CheckCallbacks>,
+    check: Option<HealthCheckCallbacks>,
 }
 
 impl Options {
     fn read(op: &'static str, options: *const gocore_etcd_register_options) -> Result<Self> {
-        let given = input(op, "options", options)?;
+        let given = versioned_struct(op, "options", options)?;
         let (data, free) = given.map_or((std::ptr::null_mut(), None), |it| (it.check_user_data, it.check_user_free));
         Ok(Self { given, check_user: UserData::new(data, free) })
     }
@@ -152,10 +152,10 @@ impl Options {
                 let _blocked = BlockedSignals::new();
                 request.reply(if passes { Ok(()) } else { Err(why) });
             };
-            let keep = |events: Arc<Events>| {
+            let keep = |subscriber: Arc<Subscriber>| {
                 // Its time behind other callbacks would count towards its timeout.
-                events.make_urgent();
-                check = Some(CheckCallbacks(events));
+                subscriber.make_urgent();
+                check = Some(HealthCheckCallbacks(subscriber));
             };
             subscribe(op, client, requests, self.check_user, call, keep)?;
         }
@@ -200,7 +200,7 @@ pub extern "C" fn gocore_etcd_registry_register(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "registry.register";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let options = Options::read(op, options);
         let out = Out::new(op, "registration", registration)?;
         let client = handle(op, "client", client)?;
@@ -249,7 +249,7 @@ pub extern "C" fn gocore_etcd_registry_register_async(
 ) -> gocore_etcd_status {
     let op = "registry.register_async";
     let options = Options::read(op, options);
-    begin(op, callback, (user_data, user_free), err, |op| {
+    ffi_call_async(op, callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let PreparedRegistration { key, work, check } = options?.prepare(op, &client, descriptor, timeout_ms)?;
         let convert = |registration, client| gocore_etcd_registration::new(registration, client, check);

@@ -14,7 +14,7 @@ use gocore_etcd_core::{ErrorKind, KvWatch, Result};
 
 use crate::client::gocore_etcd_client;
 use crate::common::args::handle;
-use crate::common::callback::stream::{listen, subscribe};
+use crate::common::callback::stream::{ffi_subscribe, subscribe};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::subscription::{gocore_etcd_subscription, gocore_etcd_user_free};
 use crate::kv::range::{self, RangeUsage, gocore_etcd_range_options};
@@ -63,7 +63,7 @@ pub extern "C" fn gocore_etcd_kv_watch(
     subscription: *mut *mut gocore_etcd_subscription,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    listen("kv.watch", callback, (user_data, user_free), subscription, err, |op, callback, user, out| {
+    ffi_subscribe("kv.watch", callback, (user_data, user_free), subscription, err, |op, callback, user, out| {
         let client = handle(op, "client", client)?;
         let range = range::read(op, key, key_len, options, RangeUsage::Watch)?;
         let watch = client.client.kv().watch_with(range, range::watch_options(op, options)?)?;
@@ -72,7 +72,7 @@ pub extern "C" fn gocore_etcd_kv_watch(
             // Only after a bug in the library. The watch ends, and `user_free` runs.
             Err(error) => tracing::error!(%error, "a watch has ended"),
         };
-        subscribe(op, &client, updates(watch), user, call, |events| out.give(events.into()))
+        subscribe(op, &client, updates(watch), user, call, |subscriber| out.give(subscriber.into()))
     })
 }
 
@@ -83,7 +83,7 @@ fn updates(watch: KvWatch) -> impl Stream<Item = Result<gocore_etcd_kv_update>> 
             let update = match watch.next().await {
                 Ok(update) => gocore_etcd_kv_update::new(update),
                 Err(error) if error.kind() == ErrorKind::Closed => return None,
-                Err(error) => Some(gocore_etcd_kv_update::problem(error)),
+                Err(error) => Some(gocore_etcd_kv_update::from_error(error)),
             };
             if let Some(update) = update {
                 return Some((Ok(update), watch));

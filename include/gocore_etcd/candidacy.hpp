@@ -27,7 +27,7 @@ struct CandidacyState {
 namespace detail {
 
 /// Waits for a running handler and frees the handle, which ends the candidacy. Inside a handler, waiting fails at once.
-inline void end(gocore_etcd_candidacy *candidacy) noexcept
+inline void stop_and_free(gocore_etcd_candidacy *candidacy) noexcept
 {
     gocore_etcd_candidacy_cancel_wait(candidacy, GOCORE_ETCD_WAIT_FOREVER, nullptr);
     gocore_etcd_candidacy_free(candidacy);
@@ -91,7 +91,7 @@ public:
 #endif
 
 private:
-    detail::Handle<gocore_etcd_candidacy, detail::end> handle_;
+    detail::Handle<gocore_etcd_candidacy, detail::stop_and_free> handle_;
 };
 
 GOCORE_ETCD_END

@@ -27,7 +27,7 @@ inline constexpr Milliseconds close_limit{5000};
 namespace detail {
 
 /// Closes the client and frees the handle.
-inline void end(gocore_etcd_client *client) noexcept
+inline void stop_and_free(gocore_etcd_client *client) noexcept
 {
     gocore_etcd_client_finish(client, 0, nullptr);
     gocore_etcd_client_free(client);
@@ -108,7 +108,8 @@ public:
     bool set_password(const std::string &password, Error &error) const noexcept
     {
         return detail::catch_oom(error, [&] {
-            const char *const text = detail::text(password, "invalid argument: password: must not contain NUL", error);
+            const char *const text =
+                detail::c_string(password, "invalid argument: password: must not contain NUL", error);
             return !error &&
                    gocore_etcd_client_set_password(handle_.get(), text,
                                                    detail::ErrorOut(error)) == GOCORE_ETCD_STATUS_OK;
@@ -211,7 +212,7 @@ private:
         return detail::catch_oom(error, [&] {
             std::vector<const char *> given;
             for (const std::string &part : parts)
-                given.push_back(detail::text(part, "invalid argument: parts: must not contain NUL", error));
+                given.push_back(detail::c_string(part, "invalid argument: parts: must not contain NUL", error));
             char *text = nullptr;
             if (!error)
                 join(handle_.get(), given.data(), given.size(), &text, detail::ErrorOut(error));
@@ -220,7 +221,7 @@ private:
         });
     }
 
-    detail::Handle<gocore_etcd_client, detail::end> handle_;
+    detail::Handle<gocore_etcd_client, detail::stop_and_free> handle_;
 };
 
 GOCORE_ETCD_END

@@ -49,9 +49,9 @@ struct ConnectOptions {
 namespace detail {
 
 /// A string for C. An empty string means that there is none, and becomes NULL.
-inline const char *optional_text(const std::string &given, const char *message, Error &error) noexcept
+inline const char *optional_c_string(const std::string &given, const char *message, Error &error) noexcept
 {
-    return given.empty() ? nullptr : text(given, message, error);
+    return given.empty() ? nullptr : c_string(given, message, error);
 }
 
 /// A Config as a C struct. It borrows the strings, and sets `error` if one of them contains NUL.
@@ -59,23 +59,25 @@ class GOCORE_ETCD_CHANGED CConfig {
 public:
     CConfig(const Config &config, const ConnectOptions &options, Error &error)
     {
-        c_value_.cache_dir = optional_text(options.cache_dir, "invalid argument: cache_dir: must not contain NUL", error);
+        c_value_.cache_dir =
+            optional_c_string(options.cache_dir, "invalid argument: cache_dir: must not contain NUL", error);
         c_value_.password_file =
-            optional_text(options.password_file, "invalid argument: password_file: must not contain NUL", error);
+            optional_c_string(options.password_file, "invalid argument: password_file: must not contain NUL", error);
         const char *const message = "invalid argument: metric_labels: must not contain NUL";
         for (const auto &label : options.metric_labels)
-            labels_.push_back({text(label.first, message, error), text(label.second, message, error)});
+            labels_.push_back({c_string(label.first, message, error), c_string(label.second, message, error)});
         c_value_.metric_labels = labels_.data();
         c_value_.metric_labels_len = labels_.size();
         for (const std::string &endpoint : config.endpoints)
-            endpoints_.push_back(text(endpoint, "invalid argument: config.endpoints: must not contain NUL", error));
+            endpoints_.push_back(c_string(endpoint, "invalid argument: config.endpoints: must not contain NUL", error));
         c_value_.endpoints = endpoints_.data();
         c_value_.endpoints_len = endpoints_.size();
-        c_value_.prefix = optional_text(config.prefix, "invalid argument: config.prefix: must not contain NUL", error);
+        c_value_.prefix =
+            optional_c_string(config.prefix, "invalid argument: config.prefix: must not contain NUL", error);
         c_value_.username =
-            optional_text(config.username, "invalid argument: config.username: must not contain NUL", error);
+            optional_c_string(config.username, "invalid argument: config.username: must not contain NUL", error);
         c_value_.password =
-            optional_text(config.password, "invalid argument: config.password: must not contain NUL", error);
+            optional_c_string(config.password, "invalid argument: config.password: must not contain NUL", error);
         if (config.tls)
             use(*config.tls, error);
         c_value_.dial_timeout_ms = config.dial_timeout.count();
@@ -98,13 +100,14 @@ private:
             to = given.empty() ? nullptr : given.data();
             len = given.size();
         };
-        tls_.ca_file = optional_text(tls.ca_file, "invalid argument: config.tls.ca_file: must not contain NUL", error);
+        tls_.ca_file =
+            optional_c_string(tls.ca_file, "invalid argument: config.tls.ca_file: must not contain NUL", error);
         tls_.cert_file =
-            optional_text(tls.cert_file, "invalid argument: config.tls.cert_file: must not contain NUL", error);
+            optional_c_string(tls.cert_file, "invalid argument: config.tls.cert_file: must not contain NUL", error);
         tls_.key_file =
-            optional_text(tls.key_file, "invalid argument: config.tls.key_file: must not contain NUL", error);
+            optional_c_string(tls.key_file, "invalid argument: config.tls.key_file: must not contain NUL", error);
         tls_.server_name =
-            optional_text(tls.server_name, "invalid argument: config.tls.server_name: must not contain NUL", error);
+            optional_c_string(tls.server_name, "invalid argument: config.tls.server_name: must not contain NUL", error);
         pem(tls.ca_pem, tls_.ca_pem, tls_.ca_pem_len);
         pem(tls.cert_pem, tls_.cert_pem, tls_.cert_pem_len);
         pem(tls.key_pem, tls_.key_pem, tls_.key_pem_len);

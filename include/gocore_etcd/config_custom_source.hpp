@@ -79,7 +79,7 @@ inline gocore_etcd_config_source *open_custom(std::shared_ptr<CustomSource> cust
     return catch_oom(error, [&] {
         gocore_etcd_config_custom_source c_value = GOCORE_ETCD_CONFIG_CUSTOM_SOURCE_INIT;
         if (!options.name.empty())
-            c_value.name = text(options.name, "invalid argument: options.name: must not contain NUL", error);
+            c_value.name = c_string(options.name, "invalid argument: options.name: must not contain NUL", error);
         c_value.load = load_custom;
         c_value.save = save_custom;
         c_value.poll_interval_ms = options.poll_interval.count();

@@ -38,7 +38,8 @@ inline Arguments parse_args(gocore_etcd_config_manager *manager, int argc, const
         const char *message = "invalid argument: flags: must not contain NUL";
         std::vector<gocore_etcd_config_flag> c_value;
         for (const Flag &flag : flags)
-            c_value.push_back({text(flag.path, message, error), text(flag.description, message, error), flag.secret, 0});
+            c_value.push_back({c_string(flag.path, message, error), c_string(flag.description, message, error),
+                               flag.secret, 0});
         // C changes the array, but not the strings.
         std::vector<char *> args;
         for (int n = 0; argv != nullptr && n < argc; ++n)
@@ -47,7 +48,7 @@ inline Arguments parse_args(gocore_etcd_config_manager *manager, int argc, const
         if (!error)
             gocore_etcd_config_manager_parse_args(manager, &argc, args.data(), c_value.data(), c_value.size(), &help,
                                                   ErrorOut(error));
-        const Text held(help);
+        const OwnedCString held(help);
         Arguments arguments{{}, std::string(view(help))};
         if (!error && argc > 1)
             arguments.rest.assign(args.begin() + 1, args.begin() + argc);

@@ -61,13 +61,15 @@ public:
     CSettings(const ConfigManagerSettings &settings, const std::string &environment_prefix, Error &error)
     {
         c_value_.environment_prefix =
-            optional_text(environment_prefix, "invalid argument: environment_prefix: must not contain NUL", error);
-        c_value_.name = optional_text(settings.name, "invalid argument: settings.name: must not contain NUL", error);
-        c_value_.path = optional_text(settings.path, "invalid argument: settings.path: must not contain NUL", error);
+            optional_c_string(environment_prefix, "invalid argument: environment_prefix: must not contain NUL", error);
+        c_value_.name =
+            optional_c_string(settings.name, "invalid argument: settings.name: must not contain NUL", error);
+        c_value_.path =
+            optional_c_string(settings.path, "invalid argument: settings.path: must not contain NUL", error);
         c_value_.defaults =
-            optional_text(settings.defaults, "invalid argument: settings.defaults: must not contain NUL", error);
+            optional_c_string(settings.defaults, "invalid argument: settings.defaults: must not contain NUL", error);
         c_value_.overrides =
-            optional_text(settings.overrides, "invalid argument: settings.overrides: must not contain NUL", error);
+            optional_c_string(settings.overrides, "invalid argument: settings.overrides: must not contain NUL", error);
         if (settings.source != nullptr) {
             c_value_.source = settings.source->get();
             // In C, a source that is NULL selects the file.
@@ -106,7 +108,7 @@ template <typename Change> struct Changer {
         failure = catch_as_error(GOCORE_ETCD_STATUS_INVALID_ARGUMENT, "config.update: invalid argument: change", [&] {
             const std::string changed = change(view(json));
             Error error;
-            if (!changed.empty() && json_text(changed, error) != nullptr)
+            if (!changed.empty() && c_json(changed, error) != nullptr)
                 gocore_etcd_config_draft_set(draft, changed.c_str());
             return error;
         });
@@ -207,7 +209,7 @@ private:
 };
 
 /// Ends the watch and frees the handle. Waits for a validator that runs for the watch, except inside a handler.
-inline void end(gocore_etcd_config_manager *manager) noexcept
+inline void stop_and_free(gocore_etcd_config_manager *manager) noexcept
 {
     gocore_etcd_config_manager_stop_watch(manager, GOCORE_ETCD_WAIT_FOREVER, nullptr);
     gocore_etcd_config_manager_free(manager);
@@ -268,8 +270,8 @@ public:
     std::string get(Error &error) const noexcept
     {
         return detail::catch_oom(error, [&] {
-            const detail::Text json(
-                detail::or_error(gocore_etcd_config_manager_get(handle_.get()), handle_.get(), error));
+            const detail::OwnedCString json(
+                detail::error_if_forked(gocore_etcd_config_manager_get(handle_.get()), handle_.get(), error));
             return std::string(detail::view(json.get()));
         });
     }
@@ -277,7 +279,8 @@ public:
     ConfigSnapshot snapshot(Error &error) const noexcept
     {
         return detail::catch_oom(error, [&] {
-            auto *taken = detail::or_error(gocore_etcd_config_manager_snapshot(handle_.get()), handle_.get(), error);
+            auto *taken =
+                detail::error_if_forked(gocore_etcd_config_manager_snapshot(handle_.get()), handle_.get(), error);
             return ConfigSnapshot({taken, gocore_etcd_config_snapshot_free});
         });
     }
@@ -306,7 +309,7 @@ public:
     /// Stores a whole configuration in the base and applies it. False on an error; then the active configuration stays.
     bool write(const std::string &json, Timeout timeout, Error &error) const noexcept
     {
-        const char *document = detail::json_text(json, error);
+        const char *document = detail::c_json(json, error);
         return document != nullptr && gocore_etcd_config_manager_write(handle_.get(), document, timeout.for_request(),
                                                                        detail::ErrorOut(error)) ==
                                                                            GOCORE_ETCD_STATUS_OK;
@@ -315,7 +318,7 @@ public:
     template <typename Handler>
     bool write_async(const std::string &json, Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
-        const char *document = detail::json_text(json, error);
+        const char *document = detail::c_json(json, error);
         return document != nullptr && detail::call_async(std::forward<Handler>(handler), error, [&](auto... callback) {
                    return gocore_etcd_config_manager_write_async(handle_.get(), document, timeout.for_request(),
                                                                  callback..., detail::ErrorOut(error));
@@ -519,7 +522,7 @@ public:
 private:
     /// Closes the validator when it is destroyed, which is after the handle.
     std::shared_ptr<void> closes_validator_;
-    detail::Handle<gocore_etcd_config_manager, detail::end> handle_;
+    detail::Handle<gocore_etcd_config_manager, detail::stop_and_free> handle_;
 };
 
 GOCORE_ETCD_END

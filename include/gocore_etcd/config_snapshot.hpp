@@ -69,7 +69,7 @@ template <typename T> T value_at(const gocore_etcd_config_snapshot *snapshot, co
         static_assert(std::is_same_v<T, std::string>, "ConfigSnapshot::get lists the types that settings can have");
         char *value = nullptr;
         gocore_etcd_config_snapshot_get_string(snapshot, path.c_str(), &value, ErrorOut(failure));
-        return std::string(view(Text(value).get()));
+        return std::string(view(OwnedCString(value).get()));
     }
 }
 
@@ -92,7 +92,7 @@ public:
         return detail::catch_oom(error, [&] {
             const std::string copy(json);
             gocore_etcd_config_snapshot *snapshot = nullptr;
-            if (detail::json_text(copy, error) != nullptr)
+            if (detail::c_json(copy, error) != nullptr)
                 gocore_etcd_config_snapshot_parse(copy.c_str(), &snapshot, detail::ErrorOut(error));
             return ConfigSnapshot({snapshot, gocore_etcd_config_snapshot_free});
         });
@@ -103,7 +103,8 @@ public:
     template <typename T> T get(const std::string &path, Error &error) const noexcept
     {
         return detail::catch_oom(error, [&] {
-            const bool is_valid = detail::text(path, "invalid argument: path: must not contain NUL", error) != nullptr;
+            const bool is_valid =
+                detail::c_string(path, "invalid argument: path: must not contain NUL", error) != nullptr;
             return is_valid ? detail::value_at<T>(handle_.get(), path, error) : T();
         });
     }

@@ -121,23 +121,23 @@ inline std::optional<gocore_etcd_config_save_options> to_c(const ConfigSaveOptio
 inline std::optional<gocore_etcd_config_save_options> to_c(const ConfigMessageOptions &options, Error &error) noexcept
 {
     auto c_value = detail::to_c(static_cast<const ConfigSaveOptions &>(options), error);
-    c_value->message = text(options.message, "invalid argument: options.message: must not contain NUL", error);
+    c_value->message = c_string(options.message, "invalid argument: options.message: must not contain NUL", error);
     return c_value->message == nullptr ? std::nullopt : c_value;
 }
 
 /// A document as a string for C.
-inline const char *json_text(const std::string &json, Error &error) noexcept
+inline const char *c_json(const std::string &json, Error &error) noexcept
 {
-    return text(json, "invalid argument: json: must not contain NUL", error);
+    return c_string(json, "invalid argument: json: must not contain NUL", error);
 }
 
-inline const char *config_name(const std::string &name, Error &error) noexcept
+inline const char *c_config_name(const std::string &name, Error &error) noexcept
 {
-    return text(name, "invalid argument: name: must not contain NUL", error);
+    return c_string(name, "invalid argument: name: must not contain NUL", error);
 }
 
 /// A string that a C function returned, and that must be freed.
-using Text = Handle<char, gocore_etcd_string_free>;
+using OwnedCString = Handle<char, gocore_etcd_string_free>;
 
 /// As start_async, for a call that loads a document. The handler receives a ConfigDocument and the error.
 template <typename Handler, typename Start> bool document_async(Handler &&handler, Error &error, Start &&start) noexcept
@@ -145,10 +145,10 @@ template <typename Handler, typename Start> bool document_async(Handler &&handle
     using Data = UserData<Handler>;
     const gocore_etcd_config_load_callback callback = [](void *data, gocore_etcd_status, char *json, int64_t revision,
                                                          gocore_etcd_error *failure) {
-        const Text held(json);
+        const OwnedCString held(json);
         Error problem(failure);
         ConfigDocument document;
-        if (!attempt([&] { document = {std::string(view(json)), revision}; }))
+        if (!try_allocating([&] { document = {std::string(view(json)), revision}; }))
             problem = out_of_memory(false);
         run_handler([&] { Data::of(data)(std::move(document), std::move(problem)); });
     };
@@ -168,8 +168,8 @@ public:
     /// directory, an empty name "config". Reads nothing yet. Empty on an error.
     static std::optional<ConfigSource> file(const std::string &path, const std::string &name, Error &error) noexcept
     {
-        const char *directory = detail::text(path, "invalid argument: path: must not contain NUL", error);
-        const char *file = directory == nullptr ? nullptr : detail::config_name(name, error);
+        const char *directory = detail::c_string(path, "invalid argument: path: must not contain NUL", error);
+        const char *file = directory == nullptr ? nullptr : detail::c_config_name(name, error);
         if (file == nullptr)
             return {};
         gocore_etcd_config_source *source = nullptr;
@@ -204,7 +204,7 @@ public:
             ConfigDocument document;
             gocore_etcd_config_source_load(handle_.get(), timeout.for_request(), &json, &document.revision,
                                            detail::ErrorOut(error));
-            const detail::Text held(json);
+            const detail::OwnedCString held(json);
             document.json = detail::view(json);
             return document;
         });
@@ -225,7 +225,7 @@ public:
         return detail::catch_oom(error, [&] {
             char *lines = nullptr;
             gocore_etcd_config_source_warnings(handle_.get(), timeout.for_request(), &lines, detail::ErrorOut(error));
-            const detail::Text held(lines);
+            const detail::OwnedCString held(lines);
             std::vector<std::string> found;
             for (auto rest = detail::view(lines); !rest.empty(); rest.remove_prefix(found.back().size() + 1))
                 found.emplace_back(rest.substr(0, rest.find('\n')));
@@ -237,7 +237,7 @@ public:
     int64_t save(const std::string &json, const Options &options, Error &error) const noexcept
     {
         const auto given = detail::to_c(options, error);
-        const char *document = given ? detail::json_text(json, error) : nullptr;
+        const char *document = given ? detail::c_json(json, error) : nullptr;
         int64_t revision = 0;
         if (document != nullptr)
             gocore_etcd_config_source_save(handle_.get(), document, &*given, options.timeout.for_request(), &revision,
@@ -250,7 +250,7 @@ public:
                     Error &error) const noexcept
     {
         const auto c_value = detail::to_c(options, error);
-        const char *document = c_value ? detail::json_text(json, error) : nullptr;
+        const char *document = c_value ? detail::c_json(json, error) : nullptr;
         const auto start = [&](auto... args) {
             return gocore_etcd_config_source_save_async(handle_.get(), document, &*c_value,
                                                         options.timeout.for_request(),
@@ -311,7 +311,7 @@ public:
             char *json = nullptr;
             gocore_etcd_config_source_load_version(handle_.get(), version, timeout.for_request(), &json,
                                                    detail::ErrorOut(error));
-            const detail::Text held(json);
+            const detail::OwnedCString held(json);
             return ConfigDocument{std::string(detail::view(json)), 0};
         });
     }
@@ -499,7 +499,7 @@ public:
                                               Error &error) const noexcept
     {
         const gocore_etcd_config_source_options given = detail::to_c(options);
-        const char *text = detail::config_name(name, error);
+        const char *text = detail::c_config_name(name, error);
         if (text == nullptr)
             return {};
         gocore_etcd_config_source *source = nullptr;

@@ -45,9 +45,9 @@ template <typename CType> std::string string_of(const CType *c_value, const char
 }
 
 /// The argument `name` as a string for C.
-inline const char *name_of(const std::string &name, Error &error) noexcept
+inline const char *c_name(const std::string &name, Error &error) noexcept
 {
-    return text(name, "invalid argument: name: must not contain NUL", error);
+    return c_string(name, "invalid argument: name: must not contain NUL", error);
 }
 
 inline std::vector<Contender> contenders_of(const gocore_etcd_contender_listing *listing)
@@ -80,7 +80,7 @@ public:
     /// the contenders of the lock come first.
     std::vector<Contender> contenders(const std::string &name, Timeout timeout, Error &error) const noexcept
     {
-        const char *text = detail::name_of(name, error);
+        const char *text = detail::c_name(name, error);
         gocore_etcd_contender_listing *listing = nullptr;
         if (text != nullptr)
             gocore_etcd_contenders_list(client(), text, timeout.for_request(), &listing, detail::ErrorOut(error));
@@ -94,7 +94,7 @@ public:
     template <typename Handler>
     bool contenders_async(const std::string &name, Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
-        const char *text = detail::name_of(name, error);
+        const char *text = detail::c_name(name, error);
         if (text == nullptr)
             return false;
         return detail::copy_async<std::vector<Contender>, gocore_etcd_contender_listing,

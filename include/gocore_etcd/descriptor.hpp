@@ -53,7 +53,7 @@ public:
     {
         const char *message = "invalid argument: metadata: must not contain NUL";
         for (const auto &[key, value] : metadata)
-            c_value_.push_back({text(key, message, error), text(value, message, error)});
+            c_value_.push_back({c_string(key, message, error), c_string(value, message, error)});
     }
     /// Not NULL even if there are no entries, because in an update NULL means no change.
     const gocore_etcd_metadata *data() const noexcept { return c_value_.empty() ? &none_ : c_value_.data(); }
@@ -69,9 +69,9 @@ class CDescriptor {
 public:
     CDescriptor(const Descriptor &descriptor, Error &error) : metadata_(descriptor.metadata, error)
     {
-        c_value_.name = text(descriptor.name, "invalid argument: name: must not contain NUL", error);
-        c_value_.id = text(descriptor.id, "invalid argument: id: must not contain NUL", error);
-        c_value_.address = text(descriptor.address, "invalid argument: address: must not contain NUL", error);
+        c_value_.name = c_string(descriptor.name, "invalid argument: name: must not contain NUL", error);
+        c_value_.id = c_string(descriptor.id, "invalid argument: id: must not contain NUL", error);
+        c_value_.address = c_string(descriptor.address, "invalid argument: address: must not contain NUL", error);
         c_value_.metadata = metadata_.data();
         c_value_.metadata_len = metadata_.size();
     }

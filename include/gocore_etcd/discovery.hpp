@@ -11,9 +11,9 @@ GOCORE_ETCD_BEGIN
 namespace detail {
 
 /// The name of a service as a string for C.
-inline const char *service_name(const std::string &name, Error &error) noexcept
+inline const char *c_service_name(const std::string &name, Error &error) noexcept
 {
-    return text(name, "invalid argument: name: must not contain NUL", error);
+    return c_string(name, "invalid argument: name: must not contain NUL", error);
 }
 
 } // namespace detail
@@ -24,7 +24,7 @@ public:
     /// Returns the current instances of a service. None if it has no instances, and on an error.
     Instances discover(const std::string &name, Timeout timeout, Error &error) const noexcept
     {
-        const char *text = detail::service_name(name, error);
+        const char *text = detail::c_service_name(name, error);
         if (text == nullptr)
             return {};
         return detail::catch_oom(error, [&] {
@@ -39,7 +39,7 @@ public:
     template <typename Handler>
     bool discover_async(const std::string &name, Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
-        const char *text = detail::service_name(name, error);
+        const char *text = detail::c_service_name(name, error);
         const auto start = [&](auto... callback) {
             return gocore_etcd_discovery_discover_async(client(), text, timeout.for_request(), callback...,
                                                         detail::ErrorOut(error));
@@ -76,7 +76,7 @@ public:
     Subscription watch_service(const std::string &name, Handler &&handler, Error &error) const noexcept
     {
         using Data = detail::UserData<Handler>;
-        const char *text = detail::service_name(name, error);
+        const char *text = detail::c_service_name(name, error);
         if (text == nullptr)
             return {};
         const gocore_etcd_service_callback callback = [](void *data, const gocore_etcd_service_event *event) {
@@ -90,7 +90,7 @@ public:
     /// on an error.
     [[nodiscard]] std::optional<ServiceView> service_view(const std::string &name, Error &error) const noexcept
     {
-        const char *text = detail::service_name(name, error);
+        const char *text = detail::c_service_name(name, error);
         if (text == nullptr)
             return {};
         gocore_etcd_service_view *view = nullptr;
@@ -103,7 +103,7 @@ public:
     {
         gocore_etcd_view_options given = GOCORE_ETCD_VIEW_OPTIONS_INIT;
         given.keep_last_ms = options.keep_last.count();
-        const char *text = detail::service_name(name, error);
+        const char *text = detail::c_service_name(name, error);
         if (text == nullptr)
             return {};
         gocore_etcd_service_view *view = nullptr;

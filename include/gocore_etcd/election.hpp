@@ -35,14 +35,14 @@ GOCORE_ETCD_CHANGED inline gocore_etcd_election_options to_c(const ElectionOptio
 }
 
 /// The name of an election as a string for C.
-inline const char *election_key(const std::string &key, Error &error) noexcept
+inline const char *c_election_key(const std::string &key, Error &error) noexcept
 {
-    return text(key, "invalid argument: key: must not contain NUL", error);
+    return c_string(key, "invalid argument: key: must not contain NUL", error);
 }
 
-inline const char *identity_text(const std::string &identity, Error &error) noexcept
+inline const char *c_identity(const std::string &identity, Error &error) noexcept
 {
-    return text(identity, "invalid argument: identity: must not contain NUL", error);
+    return c_string(identity, "invalid argument: identity: must not contain NUL", error);
 }
 
 /// The strings of a candidate for C. Converts to false, and sets the error, if one of them contains NUL.
@@ -50,7 +50,7 @@ struct Candidate {
     const char *key, *identity;
 
     Candidate(const std::string &key_text, const std::string &its_identity, Error &error) noexcept
-        : key(election_key(key_text, error)), identity(key == nullptr ? nullptr : identity_text(its_identity, error))
+        : key(c_election_key(key_text, error)), identity(key == nullptr ? nullptr : c_identity(its_identity, error))
     {
     }
     explicit operator bool() const noexcept { return identity != nullptr; }
@@ -188,7 +188,7 @@ public:
     /// Returns the current leader of a key. Empty if there is no leader, and on an error.
     std::optional<Leader> leader(const std::string &key, Timeout timeout, Error &error) const noexcept
     {
-        const char *name = detail::election_key(key, error);
+        const char *name = detail::c_election_key(key, error);
         if (name == nullptr)
             return {};
         gocore_etcd_leader *leader = nullptr;
@@ -202,7 +202,7 @@ public:
     template <typename Handler>
     Subscription observe(const std::string &key, Handler &&handler, Error &error) const noexcept
     {
-        const char *name = detail::election_key(key, error);
+        const char *name = detail::c_election_key(key, error);
         if (name == nullptr)
             return {};
         return detail::observe_leaders(std::forward<Handler>(handler), error, [&](auto... args) {

@@ -109,7 +109,7 @@ namespace detail {
 
 /// Runs a call that may run out of memory. Returns false if it did. Without exceptions, the process ends then, as it
 /// always does in such programs.
-template <typename Call> bool attempt(Call &&call) noexcept
+template <typename Call> bool try_allocating(Call &&call) noexcept
 {
 #if GOCORE_ETCD_HAS_EXCEPTIONS
     try {
@@ -137,7 +137,7 @@ public:
     {
         // If there is no memory for this, the message is lost, but not the status and the flags.
         if (error != nullptr)
-            detail::attempt([&] { error_ = std::shared_ptr<gocore_etcd_error>(error, gocore_etcd_error_free); });
+            detail::try_allocating([&] { error_ = std::shared_ptr<gocore_etcd_error>(error, gocore_etcd_error_free); });
     }
     /// An error that occurs in C++. `text` must live forever.
     Error(gocore_etcd_status status, const char *text, bool maybe_applied = false) noexcept
@@ -149,7 +149,7 @@ public:
     Error(gocore_etcd_status status, const std::string &message) noexcept
         : status_(status), text_(gocore_etcd_status_text(status))
     {
-        detail::attempt([&] {
+        detail::try_allocating([&] {
             const auto copy = std::make_shared<const std::string>(message);
             // Owns the copy, and points to no error of the C interface.
             error_ = std::shared_ptr<gocore_etcd_error>(copy, nullptr);
@@ -215,7 +215,7 @@ inline Error out_of_memory(bool maybe_applied) noexcept
 
 /// Takes the result of a C getter that only returns NULL for a `handle` that is NULL or was made before a fork. Sets
 /// the error in the second case.
-template <typename T> T *or_error(T *result, const void *handle, Error &error) noexcept
+template <typename T> T *error_if_forked(T *result, const void *handle, Error &error) noexcept
 {
     if (handle != nullptr && result == nullptr)
         error = Error(GOCORE_ETCD_STATUS_WRONG_CONTEXT,
@@ -228,7 +228,7 @@ template <typename Call> auto catch_oom(Error &error, Call &&call, bool maybe_ap
 {
     decltype(call()) result{};
     error = Error();
-    if (!attempt([&] { result = call(); })) {
+    if (!try_allocating([&] { result = call(); })) {
         result = {};
         error = out_of_memory(maybe_applied);
     }
@@ -236,7 +236,7 @@ template <typename Call> auto catch_oom(Error &error, Call &&call, bool maybe_ap
 }
 
 /// A string for C. If it contains NUL, where C would take it to end, sets the error and returns NULL.
-inline const char *text(const std::string &text, const char *message, Error &error) noexcept
+inline const char *c_string(const std::string &text, const char *message, Error &error) noexcept
 {
     if (text.find('\0') == std::string::npos)
         return text.c_str();

@@ -88,7 +88,7 @@ public:
 private:
     static const char *reason_of(const std::string &reason, Error &error) noexcept
     {
-        return detail::text(reason, "invalid argument: reason: must not contain NUL", error);
+        return detail::c_string(reason, "invalid argument: reason: must not contain NUL", error);
     }
     bool end(const char *failure, Timeout timeout, Error &error) const noexcept
     {
@@ -179,7 +179,7 @@ public:
                                           Error &error) const noexcept
     {
         const gocore_etcd_once_options given = detail::to_c(options);
-        const char *text = detail::name_of(name, error);
+        const char *text = detail::c_name(name, error);
         gocore_etcd_run *run = nullptr;
         if (text != nullptr)
             gocore_etcd_job_once(client(), text, &given, options.timeout.for_request(), &run, detail::ErrorOut(error));
@@ -191,7 +191,7 @@ public:
     bool once_async(const std::string &name, const OnceOptions &options, Handler &&handler, Error &error) const noexcept
     {
         const gocore_etcd_once_options given = detail::to_c(options);
-        const char *text = detail::name_of(name, error);
+        const char *text = detail::c_name(name, error);
         if (text == nullptr)
             return false;
         return detail::call_async<JobRun, gocore_etcd_run>(std::forward<Handler>(handler), error,

@@ -39,7 +39,7 @@ public:
     {
         return detail::catch_oom(error, [&] {
             const detail::Handle<gocore_etcd_kv_listing, gocore_etcd_kv_listing_free> listing(
-                detail::or_error(gocore_etcd_kv_view_list(handle_.get()), handle_.get(), error));
+                detail::error_if_forked(gocore_etcd_kv_view_list(handle_.get()), handle_.get(), error));
             return Listing(listing.get());
         });
     }

@@ -46,7 +46,7 @@ public:
     /// Changes the identity that others see. The leadership and its token stay the same. False on an error.
     bool proclaim(const std::string &identity, Timeout timeout, Error &error) const noexcept
     {
-        const char *text = detail::text(identity, "invalid argument: identity: must not contain NUL", error);
+        const char *text = detail::c_string(identity, "invalid argument: identity: must not contain NUL", error);
         return text != nullptr && gocore_etcd_leadership_proclaim(handle_.get(), text, timeout.for_request(),
                                                                   detail::ErrorOut(error)) == GOCORE_ETCD_STATUS_OK;
     }

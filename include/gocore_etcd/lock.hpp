@@ -113,9 +113,9 @@ inline gocore_etcd_lock_options to_c(const SharedLockOptions &options) noexcept
 }
 
 /// The name of a lock as a string for C.
-inline const char *lock_name(const std::string &key, Error &error) noexcept
+inline const char *c_lock_name(const std::string &key, Error &error) noexcept
 {
-    return text(key, "invalid argument: key: must not contain NUL", error);
+    return c_string(key, "invalid argument: key: must not contain NUL", error);
 }
 
 } // namespace detail
@@ -129,7 +129,7 @@ public:
                                            Error &error) const noexcept
     {
         const gocore_etcd_lock_options given = detail::to_c(options);
-        const char *name = detail::lock_name(key, error);
+        const char *name = detail::c_lock_name(key, error);
         if (name == nullptr)
             return {};
         gocore_etcd_lock *lock = nullptr;
@@ -143,7 +143,7 @@ public:
                                                Error &error) const noexcept
     {
         const gocore_etcd_lock_options given = detail::to_c(options);
-        const char *name = detail::lock_name(key, error);
+        const char *name = detail::c_lock_name(key, error);
         if (name == nullptr)
             return {};
         gocore_etcd_lock *lock = nullptr;
@@ -157,7 +157,7 @@ public:
     bool lock_async(const std::string &key, const Options &options, Handler &&handler, Error &error) const noexcept
     {
         const gocore_etcd_lock_options given = detail::to_c(options);
-        const char *name = detail::lock_name(key, error);
+        const char *name = detail::c_lock_name(key, error);
         if (name == nullptr)
             return false;
         return detail::call_async<Lock, gocore_etcd_lock>(std::forward<Handler>(handler), error, [&](auto... callback) {

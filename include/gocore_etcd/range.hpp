@@ -40,7 +40,10 @@ constexpr int64_t c_revision(int64_t revision) noexcept
 }
 
 /// The length of the prefix that Range::prefix_len stands for.
-constexpr int32_t length_of(int32_t prefix_len) noexcept { return prefix_len < -1 ? -2 - prefix_len : prefix_len; }
+constexpr int32_t decode_prefix_len(int32_t prefix_len) noexcept
+{
+    return prefix_len < -1 ? -2 - prefix_len : prefix_len;
+}
 
 } // namespace detail
 
@@ -119,7 +122,8 @@ struct Range {
                 next.scope = Scope::between;
                 next.end = last;
             } else {
-                const int32_t len = is_continued() ? detail::length_of(prefix_len) : static_cast<int32_t>(key.size());
+                const int32_t len =
+                    is_continued() ? detail::decode_prefix_len(prefix_len) : static_cast<int32_t>(key.size());
                 next.prefix_len = -2 - len;
                 next.key = last + '\0';
             }
@@ -132,7 +136,7 @@ struct Range {
     bool is_continued() const noexcept
     {
         const bool is_page = prefix_len < -1 || (prefix_len >= 0 && limit != 0);
-        const auto len = static_cast<size_t>(detail::length_of(prefix_len));
+        const auto len = static_cast<size_t>(detail::decode_prefix_len(prefix_len));
         return scope == Scope::prefix && is_page && key.size() > len && key.back() == '\0';
     }
 
@@ -159,7 +163,7 @@ GOCORE_ETCD_CHANGED inline gocore_etcd_range_options to_c(const Range &range) no
     c_value.revision = c_revision(range.revision);
     c_value.serializable = is_serializable(range.revision) ? 1 : 0;
     if (range.is_continued())
-        c_value.prefix_len = length_of(range.prefix_len) == 0 ? -1 : length_of(range.prefix_len);
+        c_value.prefix_len = decode_prefix_len(range.prefix_len) == 0 ? -1 : decode_prefix_len(range.prefix_len);
     c_value.max_create_revision = range.max_create_revision;
     return c_value;
 }

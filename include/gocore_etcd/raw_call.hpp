@@ -31,7 +31,7 @@ public:
     std::string raw_call(const std::string &method, std::string_view request, Timeout timeout,
                          Error &error) const noexcept
     {
-        if (detail::text(method, "client.raw_call: invalid argument: method: contains NUL", error) == nullptr)
+        if (detail::c_string(method, "client.raw_call: invalid argument: method: contains NUL", error) == nullptr)
             return {};
         return detail::catch_oom(error, [&] {
             gocore_etcd_raw_response *result = nullptr;
@@ -45,7 +45,7 @@ public:
     bool raw_call_async(const std::string &method, std::string_view request, Timeout timeout, Handler &&handler,
                         Error &error) const noexcept
     {
-        if (detail::text(method, "client.raw_call: invalid argument: method: contains NUL", error) == nullptr)
+        if (detail::c_string(method, "client.raw_call: invalid argument: method: contains NUL", error) == nullptr)
             return {};
         const auto start = [&](auto... callback) {
             return gocore_etcd_client_raw_call_async(client(), method.c_str(), request.data(), request.size(),

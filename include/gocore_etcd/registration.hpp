@@ -38,7 +38,7 @@ public:
     CUpdate(const DescriptorUpdate &update, Error &error)
     {
         if (update.address)
-            c_value_.address = text(*update.address, "invalid argument: address: must not contain NUL", error);
+            c_value_.address = c_string(*update.address, "invalid argument: address: must not contain NUL", error);
         if (update.metadata) {
             metadata_.emplace(*update.metadata, error);
             c_value_.metadata = metadata_->data();
@@ -61,7 +61,7 @@ template <typename Handler> void report_state(void *data, int32_t state) noexcep
 }
 
 /// Waits for a running health check and frees the handle. Inside a handler, waiting fails at once.
-inline void end_registration(gocore_etcd_registration *registration) noexcept
+inline void stop_and_free_registration(gocore_etcd_registration *registration) noexcept
 {
     gocore_etcd_registration_cancel_wait(registration, GOCORE_ETCD_WAIT_FOREVER, nullptr);
     gocore_etcd_registration_free(registration);
@@ -92,7 +92,7 @@ public:
     {
         return detail::catch_oom(error, [&] {
             const detail::Handle<gocore_etcd_instance, gocore_etcd_instance_free> instance(
-                detail::or_error(gocore_etcd_registration_info(handle_.get()), handle_.get(), error));
+                detail::error_if_forked(gocore_etcd_registration_info(handle_.get()), handle_.get(), error));
             return detail::descriptor_of(instance.get());
         });
     }
@@ -227,7 +227,7 @@ public:
 #endif
 
 private:
-    detail::Handle<gocore_etcd_registration, detail::end_registration> handle_;
+    detail::Handle<gocore_etcd_registration, detail::stop_and_free_registration> handle_;
 };
 
 GOCORE_ETCD_END

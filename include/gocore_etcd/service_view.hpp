@@ -52,7 +52,7 @@ public:
             c_value_.user_data = const_cast<PickOptions *>(&options);
         }
         if (options.key)
-            c_value_.key = text(*options.key, "invalid argument: key: must not contain NUL", error);
+            c_value_.key = c_string(*options.key, "invalid argument: key: must not contain NUL", error);
         c_value_.weighted = options.weighted ? 1 : 0;
     }
     CPickOptions(const CPickOptions &) = delete;
@@ -118,7 +118,7 @@ public:
     {
         return detail::catch_oom(error, [&] {
             const detail::Handle<gocore_etcd_instance_listing, gocore_etcd_instance_listing_free> listing(
-                detail::or_error(gocore_etcd_service_view_instances(handle_.get()), handle_.get(), error));
+                detail::error_if_forked(gocore_etcd_service_view_instances(handle_.get()), handle_.get(), error));
             return detail::descriptors_of(listing.get());
         });
     }

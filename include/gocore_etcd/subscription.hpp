@@ -15,7 +15,7 @@ namespace detail {
 
 /// Waits for a running handler and frees the handle. Inside a handler, waiting fails at once, and freeing cancels the
 /// subscription.
-inline void end(gocore_etcd_subscription *subscription) noexcept
+inline void stop_and_free(gocore_etcd_subscription *subscription) noexcept
 {
     gocore_etcd_subscription_cancel_wait(subscription, GOCORE_ETCD_WAIT_FOREVER, nullptr);
     gocore_etcd_subscription_free(subscription);
@@ -41,7 +41,7 @@ public:
     bool is_current() const noexcept { return gocore_etcd_subscription_is_current(handle_.get()); }
 
 private:
-    detail::Handle<gocore_etcd_subscription, detail::end> handle_;
+    detail::Handle<gocore_etcd_subscription, detail::stop_and_free> handle_;
 };
 
 namespace detail {
@@ -85,7 +85,7 @@ Error catch_as_error([[maybe_unused]] gocore_etcd_status status, [[maybe_unused]
 #if GOCORE_ETCD_HAS_EXCEPTIONS
     Error error = out_of_memory(false);
     const auto describe = [&](const char *what) {
-        attempt([&] { error = Error(status, std::string(name) + " threw: " + what); });
+        try_allocating([&] { error = Error(status, std::string(name) + " threw: " + what); });
     };
     try {
         return call();

@@ -251,4 +251,4 @@ def __dir__() -> list[str]:
 def _end() -> None:
     # Registered here, so that functions that the program registers after the import can still use its clients.
     if (lifetime := sys.modules.get(f"{__name__}._internal.shared.lifetime")) is not None:
-        lifetime.end()
+        lifetime.shut_down()

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, TypeAlias, TypeVar
 
 from ._errors import invalid
-from ._time import MAX_NANOSECONDS, NANOSECONDS, Default, Seconds, Timeout, nanoseconds
+from ._time import MAX_NANOSECONDS, NANOS_PER_SECOND, Default, Seconds, Timeout, nanoseconds
 
 if TYPE_CHECKING:
     from types import UnionType
@@ -79,7 +79,7 @@ def endpoint_list(endpoints: str | Iterable[str]) -> list[str]:
     return [check_type(f"endpoints[{index}]", each, str, "str") for index, each in enumerate(endpoints)]
 
 
-def labels(given: Mapping[str, str] | None) -> dict[str, str]:
+def check_labels(given: Mapping[str, str] | None) -> dict[str, str]:
     """Return a copy of the constant labels of the metrics."""
     name, expected = "metric_labels", "a mapping of str to str"
     items = (check_type(name, given, Mapping | None, expected) or {}).items()
@@ -111,7 +111,7 @@ def timeout_ns(argument: str, timeout: Timeout, *, longest: int) -> int:
     if isinstance(timeout, Default):
         return 0
     if timeout is None:
-        return longest * NANOSECONDS
+        return longest * NANOS_PER_SECOND
     return _positive(argument, timeout)
 
 

@@ -24,7 +24,7 @@ class ConfigChange:
     """
 
 
-def read_change(change: tuple[Document | None, int, list[str]]) -> ConfigChange:
+def convert_change(change: tuple[Document | None, int, list[str]]) -> ConfigChange:
     """Convert the native change."""
     document, revision, changed = change
     return ConfigChange(document, revision, tuple(changed))
@@ -54,7 +54,7 @@ class ConfigVersion:
     """The size of the copy in bytes; 0 for a deletion."""
 
 
-def read_versions(versions: list[tuple[Any, ...]]) -> list[ConfigVersion]:
+def convert_versions(versions: list[tuple[Any, ...]]) -> list[ConfigVersion]:
     """Convert the native versions."""
     return [
         ConfigVersion(version, revision, datetime.fromtimestamp(time, UTC), *rest)

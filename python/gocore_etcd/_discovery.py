@@ -64,13 +64,13 @@ class ServiceEvent:
     """The revision of the change."""
 
 
-def read_instances(answer: tuple[list[Descriptor], int, list[tuple[str, EtcdError]]]) -> Instances:
+def convert_instances(answer: tuple[list[Descriptor], int, list[tuple[str, EtcdError]]]) -> Instances:
     """Convert the native list of instances."""
     instances, revision, problems = answer
     return Instances(instances, revision=revision, problems=[Problem(key, error) for key, error in problems])
 
 
-def read_event(event: tuple[str, Descriptor, Descriptor | None, int]) -> ServiceEvent:
+def convert_event(event: tuple[str, Descriptor, Descriptor | None, int]) -> ServiceEvent:
     """Convert the native event."""
     kind, info, previous, revision = event
     return ServiceEvent(ServiceEventType(kind), info, previous, revision)

@@ -77,12 +77,12 @@ _STATES: Final[dict[str, type[CandidacyState]]] = {
 }
 
 
-def read_leader(answer: tuple[Any, ...] | None) -> Leader | None:
+def convert_leader(answer: tuple[Any, ...] | None) -> Leader | None:
     """Convert the native leader; None if there is no leader."""
     return None if answer is None else Leader(*answer)
 
 
-def read_state(state: tuple[Any, ...]) -> CandidacyState:
+def convert_state(state: tuple[Any, ...]) -> CandidacyState:
     """Convert the native state of a candidacy."""
     name, *fields = state
     return _STATES[name](*fields)

@@ -17,6 +17,6 @@ class LossReason(enum.StrEnum):
     """The client was closed."""
 
 
-def read_reason(name: str | None) -> LossReason | None:
+def convert_loss_reason(name: str | None) -> LossReason | None:
     """Return the reason with this name."""
     return None if name is None else LossReason(name)

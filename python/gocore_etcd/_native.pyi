@@ -27,7 +27,7 @@ __all__ = [
     "DeleteWithPrev",
     "Document",
     "EventStream",
-    "Failure",
+    "ErrorEvent",
     "Guard",
     "HealthCheck",
     "Inbox",
@@ -59,14 +59,14 @@ __all__ = [
     "config_changes",
     "config_custom_source",
     "config_file",
-    "config_follow",
+    "config_watch_candidates",
     "config_format_duration",
     "config_load",
     "config_parse_duration",
     "config_problems",
     "config_read",
     "config_save",
-    "config_scalar",
+    "config_convert_scalar",
     "config_source",
     "config_watch",
     "config_write",
@@ -216,7 +216,7 @@ class EventStream:
     def close(self) -> None: ...
 
 @final
-class Failure:
+class ErrorEvent:
     def exception(self) -> BaseException: ...
 
 @final
@@ -629,7 +629,7 @@ def config_write(
     manager: ConfigManager, timeout_ns: _Timeout, document: Document, snapshot: ConfigSnapshot, is_strict: bool
 ) -> Operation: ...
 def config_accept(candidate: ConfigCandidate, timeout_ns: _Timeout, document: Document, value: Any) -> Operation: ...
-def config_follow(manager: ConfigManager) -> EventStream: ...
+def config_watch_candidates(manager: ConfigManager) -> EventStream: ...
 def config_changes(manager: ConfigManager) -> EventStream: ...
 def config_problems(manager: ConfigManager) -> EventStream: ...
 def config_custom_source(
@@ -640,7 +640,7 @@ def config_format_duration(nanoseconds: int) -> str: ...
 def descriptor_validate(info: Descriptor) -> None: ...
 
 # Returns None if the value cannot be converted.
-def config_scalar(value: object, kind: str) -> Any: ...
+def config_convert_scalar(value: object, kind: str) -> Any: ...
 def kv_get(client: Client, timeout_ns: _Timeout, key: bytes, revision: int, serializable: bool) -> Operation: ...
 def kv_put_if_absent(client: Client, timeout_ns: _Timeout, key: bytes, value: bytes, lease: int) -> Operation: ...
 def kv_wait_for(client: Client, timeout_ns: _Timeout, key: bytes) -> Operation: ...

@@ -6,7 +6,7 @@ import enum
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from ._internal.shared.arguments import string, string_map
+from ._internal.shared.arguments import check_str, check_str_map
 from ._native import descriptor_validate
 
 
@@ -41,8 +41,8 @@ class Descriptor:
         """
         op = "descriptor.validate"
         for argument in ("name", "id", "address"):
-            string(op, argument, getattr(self, argument))
-        string_map(op, "metadata", self.metadata)
+            check_str(op, argument, getattr(self, argument))
+        check_str_map(op, "metadata", self.metadata)
         descriptor_validate(self)
 
 

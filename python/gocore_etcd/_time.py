@@ -10,9 +10,9 @@ from typing import Final, TypeAlias
 
 from ._errors import invalid
 
-NANOSECONDS: Final = 1_000_000_000
+NANOS_PER_SECOND: Final = 1_000_000_000
 MAX_NANOSECONDS: Final = 2**63 - 1
-DEFAULT_TIMEOUT: Final = -1
+USE_DEFAULT_TIMEOUT: Final = -1
 EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
 LAST_SECOND: Final = 253_402_300_799
 
@@ -46,12 +46,12 @@ def nanoseconds(op: str, argument: str, value: Seconds) -> int:
         raise TypeError(f"{argument} must be seconds or a timedelta, not {type(value).__name__}")
     if math.isnan(seconds) or seconds < 0:
         raise invalid(op, argument, f"{value!r} is not a valid duration")
-    if math.isinf(seconds) or seconds > MAX_NANOSECONDS // NANOSECONDS:
+    if math.isinf(seconds) or seconds > MAX_NANOSECONDS // NANOS_PER_SECOND:
         raise invalid(
             op, argument, f"{value!r} is too long; None waits forever" if argument != "ttl" else "is too long"
         )
     # Rounded up, so that no positive duration becomes 0.
-    return math.ceil(seconds * NANOSECONDS)
+    return math.ceil(seconds * NANOS_PER_SECOND)
 
 
 def unix_millis(op: str, argument: str, value: datetime | float) -> int:
@@ -76,7 +76,7 @@ def from_unix_millis(millis: int) -> datetime:
 def wait_timeout_ns(op: str, timeout: Timeout) -> int | None:
     """Convert a timeout for the native module: nanoseconds, None for no timeout, -1 for the default."""
     if timeout is DEFAULT:
-        return DEFAULT_TIMEOUT
+        return USE_DEFAULT_TIMEOUT
     if timeout is None:
         return None
     return nanoseconds(op, "timeout", timeout)
@@ -85,8 +85,8 @@ def wait_timeout_ns(op: str, timeout: Timeout) -> int | None:
 def request_timeout_ns(op: str, timeout: Timeout) -> int | None:
     """Convert the timeout of a request, as :func:`wait_timeout_ns`. But 0, a single attempt, selects the default."""
     if timeout is DEFAULT:
-        return DEFAULT_TIMEOUT
-    return wait_timeout_ns(op, timeout) or (None if timeout is None else DEFAULT_TIMEOUT)
+        return USE_DEFAULT_TIMEOUT
+    return wait_timeout_ns(op, timeout) or (None if timeout is None else USE_DEFAULT_TIMEOUT)
 
 
 class RemainingTimeout:

@@ -70,7 +70,7 @@ def _number(argument: str, value: int) -> int:
     return value
 
 
-def revision_number(op: str, argument: str, revision: int) -> int:
+def check_revision(op: str, argument: str, revision: int) -> int:
     """Check a revision; 0 means none."""
     if _number(argument, revision) < 0:
         raise invalid(op, argument, "must not be negative")
@@ -289,17 +289,17 @@ class TxnResult:
     """One result for each operation, in order."""
 
 
-def read_listing(answer: tuple[Any, ...]) -> Listing:
+def convert_listing(answer: tuple[Any, ...]) -> Listing:
     """Convert the native listing."""
     return Listing(*answer)
 
 
-def read_put(answer: tuple[int, KeyValue | None]) -> PutResult:
+def convert_put_result(answer: tuple[int, KeyValue | None]) -> PutResult:
     """Convert the native result of a put with the previous value."""
     return PutResult(*answer)
 
 
-def read_txn(answer: tuple[Any, ...]) -> TxnResult:
+def convert_txn_result(answer: tuple[Any, ...]) -> TxnResult:
     """Convert the native result of a transaction."""
     succeeded, revision, results = answer
-    return TxnResult(succeeded, revision, [read_txn(each) if isinstance(each, tuple) else each for each in results])
+    return TxnResult(succeeded, revision, [convert_txn_result(each) if isinstance(each, tuple) else each for each in results])

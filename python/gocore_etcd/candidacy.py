@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Self
 
 from ._errors import ClosedError
 from ._internal.client import ClientBase
-from ._internal.election.candidacy import CandidacyBase, begin
+from ._internal.election.candidacy import CandidacyBase, start_candidacy
 from ._internal.shared.call import run_sync
 from ._internal.shared.handlers import Subscription
 from ._internal.shared.lock_like_sync import Releasable
@@ -39,7 +39,7 @@ class Candidacy(CandidacyBase, Releasable):
         super().__init__(client, native)
         self._watch = Watch(self._state_events())
         if handler is not None:
-            Subscription(self._state_events(), handler, self._runner()).begin()
+            Subscription(self._state_events(), handler, self._handler_runner()).begin()
 
     @property
     def leadership(self) -> Leadership | None:
@@ -114,4 +114,4 @@ class WithCandidacies(ClientBase):
         Never waits. If a campaign fails because etcd is unavailable, it is tried again after at most 2 s.
 
         """
-        return Candidacy(self, begin(self, key, identity, ttl), handler)
+        return Candidacy(self, start_candidacy(self, key, identity, ttl), handler)

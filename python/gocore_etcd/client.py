@@ -86,8 +86,8 @@ class Client(
 
     """
 
-    def _begin(self) -> None:
-        self._adopt(run_sync(self._connect_call()))
+    def _finish_init(self) -> None:
+        self._set_native_client(run_sync(self._connect_call()))
 
     @property
     def kv(self) -> Kv:
@@ -111,7 +111,7 @@ class Client(
         self._close(timeout)
 
     def _close(self, timeout: Timeout) -> None:
-        if self._closed or dispatch.has_ended():
+        if self._closed or dispatch.is_exiting():
             return
         try:
             run_sync(self._close_call(timeout))
@@ -125,6 +125,6 @@ class Client(
     def __exit__(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
-        if not self._is_inherited():
+        if not self._is_from_parent_process():
             with BlockExit(self._outage, error) as timeout:
                 self._close(timeout)

@@ -22,8 +22,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from ._internal.config.plain import Settings
-    from ._internal.config.steps import Steps
-    from ._internal.shared.handlers import Runner
+    from ._internal.config.calls import CallGenerator
+    from ._internal.shared.handlers import HandlerRunner
     from ._native import ConfigCandidate
 
 __all__ = ["CustomSource", "Manager", "changed"]
@@ -52,8 +52,9 @@ class Manager(ManagerBase[T]):
     port: 8080
 
     Each field has its value from the first of these that contains one: overrides, flags (:meth:`add_arguments`),
-    environment variables, overlays (the last one first), the base, the defaults. Names match regardless of case, ``_``
-    and ``-``. Settings that cannot be read, or that are refused, never replace the active ones.
+    environment variables, overlays (the last one first), the base (the source that the manager writes to), the
+    defaults. Names match regardless of case, ``_`` and ``-``. Settings that cannot be read, or that are refused, never
+    replace the active ones.
 
     Creating a manager reads and sends nothing.
 
@@ -110,7 +111,7 @@ class Manager(ManagerBase[T]):
             UnavailableError: the base is in etcd, which is unavailable.
 
         """
-        return _run(self._read_steps(timeout))
+        return _run(self._read_calls(timeout))
 
     def write(self, settings: T, *, timeout: Timeout = DEFAULT) -> None:
         """Store settings in the base, and activate them.
@@ -136,7 +137,7 @@ class Manager(ManagerBase[T]):
                 the new ones may be stored.
 
         """
-        _run(self._write_steps(settings, timeout))
+        _run(self._write_calls(settings, timeout))
 
     def update(self, change: Callable[[T], T | None], *, timeout: Timeout = DEFAULT) -> T:
         """Change the newest settings, and return the resulting active settings.
@@ -160,7 +161,7 @@ class Manager(ManagerBase[T]):
             EtcdError: those of :meth:`read` and :meth:`write`, except ConflictError.
 
         """
-        return _run(self._update_steps(change, timeout))
+        return _run(self._update_calls(change, timeout))
 
     def start_watch(self, *, timeout: Timeout = DEFAULT) -> None:
         """Read the settings as :meth:`read`, and then watch all sources until :meth:`stop_watch`.
@@ -178,20 +179,20 @@ class Manager(ManagerBase[T]):
                 stored ones become active as soon as etcd is back. To wait for that, call this again.
 
         """
-        _run(self._start_watch_steps(timeout))
+        _run(self._start_watch_calls(timeout))
 
-    def _runner(self) -> Runner:
+    def _handler_runner(self) -> HandlerRunner:
         return IN_THREAD
 
-    def _follow(self, candidate: ConfigCandidate) -> None:
+    def _on_watch_candidate(self, candidate: ConfigCandidate) -> None:
         # The handlers of `on_error` receive the reason why settings were refused.
         with suppress(EtcdError):
             _run(self._accept_or_refuse(candidate))
 
 
-def _run(steps: Steps[R]) -> R:
+def _run(calls: CallGenerator[R]) -> R:
     try:
-        call = next(steps)
+        call = next(calls)
         while True:
             problem = None
             try:
@@ -200,9 +201,9 @@ def _run(steps: Steps[R]) -> R:
                 problem = error
             try:
                 # The steps decide whether they continue after an error.
-                call = steps.send(answer) if problem is None else steps.throw(problem)
+                call = calls.send(answer) if problem is None else calls.throw(problem)
             finally:
-                # Its traceback refers to this frame, see `call.result`.
+                # Its traceback refers to this frame, see `call.convert_answer`.
                 del problem
     except StopIteration as end:
         result: R = end.value

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, overload
 
 from ._internal.client import ClientBase
-from ._internal.config.source import SourceBase, history_limits, in_etcd, in_file
+from ._internal.config.source import SourceBase, history_limits, native_etcd_source, native_file_source
 from ._internal.shared.call import run_sync
 from ._time import DEFAULT, Timeout
 from .watch import Watch, deliver
@@ -182,7 +182,7 @@ class FileSource(DocumentSource):
     """
 
     def __init__(self, path: str | os.PathLike[str] = "", name: str = "config") -> None:
-        super().__init__(in_file(path, name))
+        super().__init__(native_file_source(path, name))
 
 
 class WithConfigSources(ClientBase):
@@ -215,4 +215,4 @@ class WithConfigSources(ClientBase):
 
         """
         limits = history_limits(history, history_max_versions, history_max_bytes)
-        return ConfigSource(in_etcd(self, name, allow_nested_name, limits, timeout), self)
+        return ConfigSource(native_etcd_source(self, name, allow_nested_name, limits, timeout), self)

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Concatenate, ParamSpec, TypeVar, overload
 
 from ._internal.client import ClientBase
 from ._internal.election import calls
-from ._internal.election.run_sync import run
+from ._internal.election.run_sync import lead_until_done
 from ._internal.shared.call import run_sync
 from ._internal.shared.handlers import IN_THREAD, is_async
 from ._internal.shared.lock_like_sync import LockLike
@@ -163,7 +163,7 @@ class WithElections(ClientBase):
 
             @functools.wraps(work)
             def run_work(*args: P.args, **kwargs: P.kwargs) -> T:
-                return run(
+                return lead_until_done(
                     lambda: self.campaign(key, identity, ttl), lambda leadership: work(leadership, *args, **kwargs)
                 )
 

@@ -46,16 +46,16 @@ def _deregister_leftovers(etcd: Etcd) -> None:
     from ._errors import EtcdError  # noqa: PLC0415
     from ._internal.shared import lifetime  # noqa: PLC0415
     from ._internal.shared.call import Call, discard_result, run_sync  # noqa: PLC0415
-    from ._time import DEFAULT_TIMEOUT  # noqa: PLC0415
+    from ._time import USE_DEFAULT_TIMEOUT  # noqa: PLC0415
 
     ports = [endpoint[endpoint.rindex(":") :] for endpoint in etcd.endpoints]
     clients: list[Any] = lifetime.open_clients()
     for client in clients:
         if any(port in endpoint for port in ports for endpoint in client._settings.endpoints):  # noqa: SLF001
-            while client._kept:  # noqa: SLF001
-                release = partial(client._kept.popitem()[0].release, DEFAULT_TIMEOUT)  # noqa: SLF001
+            while client._kept_alive:  # noqa: SLF001
+                release = partial(client._kept_alive.popitem()[0].release, USE_DEFAULT_TIMEOUT)  # noqa: SLF001
                 with suppress(EtcdError):
-                    run_sync(Call("registration.deregister", release, discard_result, cancels=False))
+                    run_sync(Call("registration.deregister", release, discard_result, cancellable=False))
 
 
 @pytest.fixture(scope="session")

@@ -6,7 +6,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from ._internal.client import ClientBase
-from ._internal.kv.publication import keep
+from ._internal.kv.publication import keep_alive_in_client
 from ._internal.registry import calls
 from ._internal.shared import lazy
 from ._internal.shared.call import run_sync
@@ -152,6 +152,6 @@ class WithRegistry(ClientBase):
         if check is not None and is_async(check):
             raise TypeError("check must be a plain function: an async one needs gocore_etcd.aio")
         start = partial(health.start, self, IN_THREAD)
-        return keep(
+        return keep_alive_in_client(
             run_sync(calls.register(self, Registration, descriptor, ttl, exclusive, background, start, timeout))
         )

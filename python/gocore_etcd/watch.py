@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING, Self, TypeVar
 from ._errors import ClosedError
 from ._internal.shared import dispatch
 from ._internal.shared.call import run_sync
-from ._internal.shared.events import NOTHING
+from ._internal.shared.events import NO_EVENT
 from ._internal.shared.handlers import IN_THREAD, Subscription
 from ._internal.watch import WatchBase
-from ._time import DEFAULT, NANOSECONDS, Timeout, wait_timeout_ns
+from ._time import DEFAULT, NANOS_PER_SECOND, Timeout, wait_timeout_ns
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -51,7 +51,7 @@ class Watch(WatchBase[E]):
 
         """
         nanos = wait_timeout_ns(self._events.op, timeout)
-        return self._next(None if nanos is None or nanos < 0 else monotonic() + nanos / NANOSECONDS)
+        return self._next(None if nanos is None or nanos < 0 else monotonic() + nanos / NANOS_PER_SECOND)
 
     def __iter__(self) -> Self:
         return self
@@ -75,7 +75,7 @@ class Watch(WatchBase[E]):
 
     def _next(self, until: float | None) -> E:
         dispatch.check_may_block(self._events.op)
-        while (event := self._events.pop()) is NOTHING:
+        while (event := self._events.pop()) is NO_EVENT:
             # One event, so that none waits here for a thread that is busy, while another waits for the next.
             if not self._events.fill(1):
                 run_sync(self._events.ready(None if until is None else until - monotonic()))

@@ -13,7 +13,7 @@ use pyo3::pybacked::PyBackedBytes;
 use pyo3::types::PyDict;
 
 use crate::config::document;
-use crate::shared::call::{Call, DEFAULT_TIMEOUT, catch_errors, timeout_of};
+use crate::shared::call::{Call, USE_DEFAULT_TIMEOUT, catch_errors, timeout_from_ns};
 use crate::shared::operation::Operation;
 
 /// What all handles of a client share.
@@ -37,7 +37,7 @@ impl Client {
     ///
     /// # Errors
     /// WrongContext in a forked child.
-    pub(crate) fn begin<T, F>(
+    pub(crate) fn prepare<T, F>(
         &self,
         call: Call<'_>,
         work: impl FnOnce(CoreClient) -> F,
@@ -57,7 +57,7 @@ impl Client {
     /// The prefix of all keys that this client uses for its locks, elections, services and configurations.
     #[getter]
     fn prefix(&self) -> &str {
-        self.0.peek().client.prefix()
+        self.0.get_ignoring_fork().client.prefix()
     }
 
     /// The state of the client: dicts, lists and plain values.
@@ -65,7 +65,7 @@ impl Client {
         catch_errors(py, "client.status", || {
             CoreDocument::from_serialize(&self.connection("client.status")?.client.status())
         })
-        .and_then(|status| document::dict(py, &status))
+        .and_then(|status| document::to_dict(py, &status))
     }
 
     /// The metrics of the client, for Prometheus.
@@ -82,7 +82,7 @@ impl Client {
 
     /// Joins `parts` to a key below the prefix.
     fn key(&self, parts: Vec<String>) -> String {
-        self.0.peek().client.key(parts.iter().map(String::as_str))
+        self.0.get_ignoring_fork().client.key(parts.iter().map(String::as_str))
     }
 }
 
@@ -181,7 +181,7 @@ pub(crate) fn client_connect(py: Python<'_>, settings: Settings) -> PyResult<Ope
         let runtime = Runtime::shared(op)?;
         let connecting = runtime.clone().connect(settings.into());
         let running = runtime.clone();
-        Ok(Operation::prepare(&runtime, Call::read(op, DEFAULT_TIMEOUT), connecting, |py, client| {
+        Ok(Operation::prepare(&runtime, Call::read(op, USE_DEFAULT_TIMEOUT), connecting, |py, client| {
             Client(ForkGuarded::new(Arc::new(Connection { client, runtime: running }))).into_py_any(py)
         }))
     })
@@ -191,7 +191,7 @@ pub(crate) fn client_connect(py: Python<'_>, settings: Settings) -> PyResult<Ope
 #[pyfunction]
 pub(crate) fn client_close(py: Python<'_>, client: &Client, timeout_ns: Option<i64>) -> PyResult<Operation> {
     let op = "client.close";
-    let timeout = timeout_of(timeout_ns);
+    let timeout = timeout_from_ns(timeout_ns);
     // The core applies the timeout itself, so that its error can explain what a timeout of closing means.
     let close = move |client: CoreClient| async move {
         match timeout {
@@ -199,5 +199,5 @@ pub(crate) fn client_close(py: Python<'_>, client: &Client, timeout_ns: Option<i
             Timeout::Default | Timeout::Never => client.close().await,
         }
     };
-    catch_errors(py, op, || Ok(client.begin(Call::read(op, None), close, |py, ()| Ok(py.None()))?.detached()))
+    catch_errors(py, op, || Ok(client.prepare(Call::read(op, None), close, |py, ()| Ok(py.None()))?.detached()))
 }

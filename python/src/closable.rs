@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use futures_util::future::{self, Either};
 use futures_util::{Stream, StreamExt};
-use gocore_etcd_core::bridge::{CancelToken, ForkGuarded, failed};
+use gocore_etcd_core::bridge::{CancelToken, ForkGuarded, new_error};
 use gocore_etcd_core::{Error, ErrorKind, Result};
 use pyo3::prelude::*;
 
@@ -15,7 +15,7 @@ use crate::shared::event_stream::EventStream;
 use crate::shared::operation::Operation;
 
 /// A view of the core. It ends when it is closed or dropped.
-pub(crate) struct Closable<V>(ForkGuarded<Inner<V>>);
+pub(crate) struct ClosableView<V>(ForkGuarded<Inner<V>>);
 
 struct Inner<V> {
     op: &'static str,
@@ -33,7 +33,7 @@ impl<V> Inner<V> {
     }
 }
 
-impl<V: Clone> Closable<V> {
+impl<V: Clone> ClosableView<V> {
     pub(crate) fn new(op: &'static str, key: impl Into<Vec<u8>>, connection: Arc<Connection>, view: V) -> Self {
         let (key, open) = (key.into(), Mutex::new(Some(view)));
         Self(ForkGuarded::new(Inner { op, key, connection, open, closed: CancelToken::new() }))
@@ -42,18 +42,18 @@ impl<V: Clone> Closable<V> {
     /// # Errors
     /// Closed; WrongContext in a forked child.
     pub(crate) fn get(&self) -> Result<V> {
-        let op = self.0.peek().op;
+        let op = self.0.get_ignoring_fork().op;
         self.0.get(op)?.open().clone().ok_or_else(|| closed(op))
     }
 
-    /// As [`Closable::get`], with the errors as exceptions.
+    /// As [`ClosableView::get`], with the errors as exceptions.
     pub(crate) fn view(&self, py: Python<'_>) -> PyResult<V> {
-        catch_errors(py, self.0.peek().op, || self.get())
+        catch_errors(py, self.0.get_ignoring_fork().op, || self.get())
     }
 
     /// Does nothing in a forked child, where the view belongs to the parent.
     pub(crate) fn close(&self) {
-        if let Ok(inner) = self.0.get(self.0.peek().op) {
+        if let Ok(inner) = self.0.get(self.0.get_ignoring_fork().op) {
             let view = inner.open().take();
             inner.closed.cancel();
             drop(view);
@@ -87,7 +87,7 @@ impl<V: Clone> Closable<V> {
         source: impl FnOnce(V) -> S,
         convert: fn(Python<'_>, E) -> PyResult<Py<PyAny>>,
     ) -> PyResult<EventStream> {
-        let Inner { op, connection, closed: token, .. } = self.0.peek();
+        let Inner { op, connection, closed: token, .. } = self.0.get_ignoring_fork();
         catch_errors(py, op, || {
             let (source, token) = (source(self.get()?), token.clone());
             let events = source.take_until(async move { token.cancelled().await });
@@ -97,5 +97,5 @@ impl<V: Clone> Closable<V> {
 }
 
 fn closed(op: &'static str) -> Error {
-    failed(ErrorKind::Closed, op, "it was closed by its owner")
+    new_error(ErrorKind::Closed, op, "it was closed by its owner")
 }

@@ -12,7 +12,7 @@ use crate::shared::operation::Operation;
 
 /// Starts a request. The timeout applies to the request itself, because a status request returns a result even when it
 /// times out.
-fn begin<T, F>(
+fn prepare<T, F>(
     py: Python<'_>,
     client: &Client,
     call: Call<'_>,
@@ -26,7 +26,7 @@ where
         Box::pin(request(call.timeout.for_request().into_iter().fold(client.cluster(), Cluster::with_timeout)))
     };
     catch_errors(py, call.op, || {
-        client.begin(Call { timeout: Timeout::Never, ..call }, request, |py, answer| answer.into_py_any(py))
+        client.prepare(Call { timeout: Timeout::Never, ..call }, request, |py, answer| answer.into_py_any(py))
     })
 }
 
@@ -38,7 +38,7 @@ fn member_fields(member: Member) -> (u64, String, Vec<String>, Vec<String>, bool
 /// Starts listing the members; the result has the fields of each.
 #[pyfunction]
 pub(crate) fn cluster_members(py: Python<'_>, client: &Client, timeout_ns: Option<i64>) -> PyResult<Operation> {
-    begin(py, client, Call::read("cluster.members", timeout_ns), |cluster| async move {
+    prepare(py, client, Call::read("cluster.members", timeout_ns), |cluster| async move {
         Ok(cluster.members().await?.into_iter().map(member_fields).collect::<Vec<_>>())
     })
 }
@@ -50,7 +50,7 @@ pub(crate) fn cluster_status(py: Python<'_>, client: &Client, timeout_ns: Option
         let member = member_fields(it.member);
         (member, it.error, it.version, it.is_leader, it.leader, it.revision, it.db_size, it.db_size_in_use, it.alarms)
     };
-    begin(py, client, Call::read("cluster.status", timeout_ns), |cluster| async move {
+    prepare(py, client, Call::read("cluster.status", timeout_ns), |cluster| async move {
         Ok(cluster.status().await?.into_iter().map(fields).collect::<Vec<_>>())
     })
 }
@@ -58,7 +58,7 @@ pub(crate) fn cluster_status(py: Python<'_>, client: &Client, timeout_ns: Option
 /// Starts reading the current revision.
 #[pyfunction]
 pub(crate) fn cluster_revision(py: Python<'_>, client: &Client, timeout_ns: Option<i64>) -> PyResult<Operation> {
-    begin(py, client, Call::read("cluster.revision", timeout_ns), |cluster| async move { cluster.revision().await })
+    prepare(py, client, Call::read("cluster.revision", timeout_ns), |cluster| async move { cluster.revision().await })
 }
 
 /// Starts a compaction.
@@ -69,7 +69,7 @@ pub(crate) fn cluster_compact(
     timeout_ns: Option<i64>,
     revision: i64,
 ) -> PyResult<Operation> {
-    begin(
+    prepare(
         py,
         client,
         Call::write("cluster.compact", timeout_ns),
@@ -98,7 +98,7 @@ pub(crate) fn client_raw_call(
         })
     };
     catch_errors(py, call.op, || {
-        client.begin(Call { timeout: Timeout::Never, ..call }, send, |py, response| {
+        client.prepare(Call { timeout: Timeout::Never, ..call }, send, |py, response| {
             PyBytes::new(py, &response).into_py_any(py)
         })
     })

@@ -7,10 +7,10 @@ use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
 
 use crate::client::Client;
-use crate::registry::descriptor::descriptor;
+use crate::registry::descriptor::descriptor_to_py;
 use crate::shared::call::{Call, catch_errors};
-use crate::shared::error::exception;
-use crate::shared::event_stream::{EventStream, until_closed};
+use crate::shared::error::to_py_exception;
+use crate::shared::event_stream::{EventStream, stream_until_closed};
 use crate::shared::operation::Operation;
 
 /// Starts listing the instances of a service; the result is (instances, revision, [(key, exception)]).
@@ -23,7 +23,7 @@ pub(crate) fn discovery_discover(
 ) -> PyResult<Operation> {
     let op = "discovery.discover";
     let call = Call::read(op, timeout_ns);
-    catch_errors(py, op, || client.begin(call, |client| async move { client.discover(&name).await }, instances))
+    catch_errors(py, op, || client.prepare(call, |client| async move { client.discover(&name).await }, instances))
 }
 
 /// Starts listing the names of all services; the result is a list.
@@ -32,7 +32,7 @@ pub(crate) fn discovery_services(py: Python<'_>, client: &Client, timeout_ns: Op
     let op = "discovery.services";
     let call = Call::read(op, timeout_ns);
     let services = |client: CoreClient| async move { client.services().await };
-    catch_errors(py, op, || client.begin(call, services, |py, names| names.into_py_any(py)))
+    catch_errors(py, op, || client.prepare(call, services, |py, names| names.into_py_any(py)))
 }
 
 /// Starts watching a service. It yields (event kind, instance, previous instance or None, revision).
@@ -42,19 +42,19 @@ pub(crate) fn discovery_watch(py: Python<'_>, client: &Client, name: &str) -> Py
     catch_errors(py, op, || {
         let connection = client.connection(op)?;
         let watch = connection.client.watch_service(name)?;
-        Ok(EventStream::new(&connection.runtime, op, until_closed!(watch), event))
+        Ok(EventStream::new(&connection.runtime, op, stream_until_closed!(watch), event))
     })
 }
 
 fn instances(py: Python<'_>, found: Instances) -> PyResult<Py<PyAny>> {
     let Instances { instances, revision, problems } = found;
-    let problem = |Problem { key, error }| Ok((key, exception(py, &error)?));
+    let problem = |Problem { key, error }| Ok((key, to_py_exception(py, &error)?));
     let problems: Vec<_> = problems.into_iter().map(problem).collect::<PyResult<_>>()?;
-    (descriptors(py, instances)?, revision, problems).into_py_any(py)
+    (descriptors_to_py(py, instances)?, revision, problems).into_py_any(py)
 }
 
-pub(crate) fn descriptors(py: Python<'_>, instances: Vec<Descriptor>) -> PyResult<Vec<Py<PyAny>>> {
-    instances.into_iter().map(|each| descriptor(py, each)).collect()
+pub(crate) fn descriptors_to_py(py: Python<'_>, instances: Vec<Descriptor>) -> PyResult<Vec<Py<PyAny>>> {
+    instances.into_iter().map(|each| descriptor_to_py(py, each)).collect()
 }
 
 fn event(py: Python<'_>, event: ServiceEvent) -> PyResult<Py<PyAny>> {
@@ -64,6 +64,6 @@ fn event(py: Python<'_>, event: ServiceEvent) -> PyResult<Py<PyAny>> {
         ServiceEventKind::Modified => "modified",
         ServiceEventKind::Removed => "removed",
     };
-    let previous = previous.map(|previous| descriptor(py, previous)).transpose()?;
-    (kind, descriptor(py, info)?, previous, revision).into_py_any(py)
+    let previous = previous.map(|previous| descriptor_to_py(py, previous)).transpose()?;
+    (kind, descriptor_to_py(py, info)?, previous, revision).into_py_any(py)
 }

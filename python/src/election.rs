@@ -6,15 +6,15 @@ pub(crate) mod leadership;
 use std::sync::Arc;
 use std::time::Duration;
 
-use gocore_etcd_core::bridge::current;
+use gocore_etcd_core::bridge::is_current_fn;
 use gocore_etcd_core::{Client as CoreClient, Leader, Observation};
 use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
 
 use crate::client::{Client, Connection};
 use crate::election::leadership::Leadership;
-use crate::shared::call::{Call, DEFAULT_TIMEOUT, catch_errors};
-use crate::shared::event_stream::{EventStream, until_closed};
+use crate::shared::call::{Call, USE_DEFAULT_TIMEOUT, catch_errors};
+use crate::shared::event_stream::{EventStream, stream_until_closed};
 use crate::shared::operation::Operation;
 
 /// Starts campaigning; the result is a `Leadership`.
@@ -33,7 +33,7 @@ pub(crate) fn election_campaign(
     catch_errors(py, op, || {
         let owner = client.connection(op)?.clone();
         let campaign = |client: CoreClient| async move { client.campaign(&key, &identity, ttl).await };
-        client.begin(call, campaign, |py, leadership| Leadership::new(owner, Arc::new(leadership)).into_py_any(py))
+        client.prepare(call, campaign, |py, leadership| Leadership::new(owner, Arc::new(leadership)).into_py_any(py))
     })
 }
 
@@ -47,12 +47,12 @@ pub(crate) fn election_try_campaign(
     ttl: u64,
 ) -> PyResult<Operation> {
     let op = "election.campaign";
-    let call = Call::read(op, DEFAULT_TIMEOUT).with_key(key.as_bytes());
+    let call = Call::read(op, USE_DEFAULT_TIMEOUT).with_key(key.as_bytes());
     let (key, ttl) = (key.to_owned(), Duration::from_nanos(ttl));
     catch_errors(py, op, || {
         let owner = client.connection(op)?.clone();
         let campaign = |client: CoreClient| async move { client.try_campaign(&key, &identity, ttl).await };
-        client.begin(call, campaign, |py, leadership| {
+        client.prepare(call, campaign, |py, leadership| {
             leadership.map(|leadership| Leadership::new(owner, Arc::new(leadership))).into_py_any(py)
         })
     })
@@ -69,7 +69,7 @@ pub(crate) fn election_leader(
     let op = "election.leader";
     let call = Call::read(op, timeout_ns).with_key(key.as_bytes());
     let key = key.to_owned();
-    catch_errors(py, op, || client.begin(call, |client| async move { client.leader(&key).await }, leader))
+    catch_errors(py, op, || client.prepare(call, |client| async move { client.leader(&key).await }, leader_to_py))
 }
 
 /// Starts observing an election. It yields values like the result of `election_leader`.
@@ -84,11 +84,11 @@ pub(crate) fn election_observe(py: Python<'_>, client: &Client, key: &str) -> Py
 
 /// Wraps an observation in a stream of leaders for Python.
 pub(crate) fn leader_stream(connection: &Connection, observation: Observation) -> EventStream {
-    let is_current = current(&observation);
-    EventStream::new(&connection.runtime, "election.observe", until_closed!(observation), leader)
+    let is_current = is_current_fn(&observation);
+    EventStream::new(&connection.runtime, "election.observe", stream_until_closed!(observation), leader_to_py)
         .with_is_current(is_current)
 }
 
-pub(crate) fn leader(py: Python<'_>, leader: Option<Leader>) -> PyResult<Py<PyAny>> {
+pub(crate) fn leader_to_py(py: Python<'_>, leader: Option<Leader>) -> PyResult<Py<PyAny>> {
     leader.map(|Leader { identity, token, revision, .. }| (identity, token, revision)).into_py_any(py)
 }

@@ -144,7 +144,7 @@ fn operation(op: &'static str, each: &Bound<'_, PyAny>, depth: usize) -> PyResul
 }
 
 fn key_values(py: Python<'_>, kvs: Vec<KeyValue>) -> PyResult<Bound<'_, PyList>> {
-    let kvs: Vec<_> = kvs.into_iter().map(|kv| values::KeyValue::of(py, kv)).collect::<PyResult<_>>()?;
+    let kvs: Vec<_> = kvs.into_iter().map(|kv| values::KeyValue::from_core(py, kv)).collect::<PyResult<_>>()?;
     PyList::new(py, kvs)
 }
 
@@ -166,7 +166,7 @@ fn op_result(py: Python<'_>, result: OpResult) -> PyResult<Py<PyAny>> {
 
 /// Starts a request. The timeout is passed to the request, so that a timeout error can report whether the request may
 /// have been applied.
-pub(crate) fn begin<T, F>(
+pub(crate) fn prepare<T, F>(
     client: &Client,
     call: Call<'_>,
     request: impl FnOnce(Kv) -> F,
@@ -186,7 +186,7 @@ where
             None => kv,
         }))
     };
-    client.begin(call, request, convert)
+    client.prepare(call, request, convert)
 }
 
 /// Starts reading a key; the result is a `KeyValue`, or None.
@@ -203,7 +203,7 @@ pub(crate) fn kv_get(
     let call = Call::read(op, timeout_ns).with_key(key);
     let wanted = key.to_vec();
     catch_errors(py, op, || {
-        begin(
+        prepare(
             client,
             call,
             |kv| async move {
@@ -214,7 +214,7 @@ pub(crate) fn kv_get(
                 let listing = kv.list(if serializable { range.serializable() } else { range }).await;
                 Ok(listing.map_err(|error| with_op_name(error, op))?.kvs.pop())
             },
-            |py, found| found.map(|kv| values::KeyValue::of(py, kv)).transpose()?.into_py_any(py),
+            |py, found| found.map(|kv| values::KeyValue::from_core(py, kv)).transpose()?.into_py_any(py),
         )
     })
 }
@@ -232,7 +232,7 @@ pub(crate) fn kv_list(
     let call = Call::read(op, timeout_ns).with_key(&first);
     catch_errors(py, op, || {
         let range = wanted.into_range(op)?;
-        begin(client, call, |kv| async move { kv.list(range).await }, listing_tuple)
+        prepare(client, call, |kv| async move { kv.list(range).await }, listing_tuple)
     })
 }
 
@@ -256,7 +256,7 @@ pub(crate) fn kv_put(
     let call = Call::write(op, timeout_ns).with_key(key);
     let (wanted, value) = (key.to_vec(), value.to_vec());
     catch_errors(py, op, || {
-        begin(
+        prepare(
             client,
             call,
             |kv| async move { kv.put_under(wanted, value, lease).await },
@@ -277,7 +277,7 @@ pub(crate) fn kv_put_if_absent(
 ) -> PyResult<Operation> {
     let (call, key, value) = (Call::write("kv.put_if_absent", timeout_ns).with_key(key), key.to_vec(), value.to_vec());
     let put = |kv: Kv| async move { kv.put_if_absent(key, value, lease).await };
-    catch_errors(py, call.op, || begin(client, call, put, |py, revision| revision.into_py_any(py)))
+    catch_errors(py, call.op, || prepare(client, call, put, |py, revision| revision.into_py_any(py)))
 }
 
 /// Starts waiting until a key exists; the result is its `KeyValue`.
@@ -290,7 +290,7 @@ pub(crate) fn kv_wait_for(py: Python<'_>, client: &Client, timeout_ns: Option<i6
     };
     let (call, wait) =
         (Call { timeout: Timeout::Default, ..call }, |kv: Kv| async move { kv.wait_for(key, timeout).await });
-    catch_errors(py, call.op, || begin(client, call, wait, |py, kv| values::KeyValue::of(py, kv)?.into_py_any(py)))
+    catch_errors(py, call.op, || prepare(client, call, wait, |py, kv| values::KeyValue::from_core(py, kv)?.into_py_any(py)))
 }
 
 /// Starts a put; the result is (its revision, the previous `KeyValue` or None).
@@ -307,12 +307,12 @@ pub(crate) fn kv_put_with_prev(
     let call = Call::write(op, timeout_ns).with_key(key);
     let (wanted, value) = (key.to_vec(), value.to_vec());
     catch_errors(py, op, || {
-        begin(
+        prepare(
             client,
             call,
             |kv| async move { kv.put_with_prev(wanted, value, lease).await },
             |py, written| {
-                let prev = written.prev_kv.map(|kv| values::KeyValue::of(py, kv)).transpose()?;
+                let prev = written.prev_kv.map(|kv| values::KeyValue::from_core(py, kv)).transpose()?;
                 (written.revision, prev).into_py_any(py)
             },
         )
@@ -332,7 +332,7 @@ pub(crate) fn kv_delete_with_prev(
     let call = Call::write(op, timeout_ns).with_key(&first);
     catch_errors(py, op, || {
         let range = wanted.into_range(op)?;
-        begin(client, call, |kv| async move { kv.delete_with_prev(range).await }, listing_tuple)
+        prepare(client, call, |kv| async move { kv.delete_with_prev(range).await }, listing_tuple)
     })
 }
 
@@ -349,7 +349,7 @@ pub(crate) fn kv_delete(
     let call = Call::write(op, timeout_ns).with_key(&first);
     catch_errors(py, op, || {
         let range = wanted.into_range(op)?;
-        begin(client, call, |kv| async move { kv.delete(range).await }, |py, count| count.into_py_any(py))
+        prepare(client, call, |kv| async move { kv.delete(range).await }, |py, count| count.into_py_any(py))
     })
 }
 
@@ -368,6 +368,6 @@ pub(crate) fn kv_txn(
     let call = Call::write(op, timeout_ns);
     catch_errors(py, op, || {
         let txn = guards.iter().fold(converted?, |txn, guard| txn.guarded_by(guard.0.clone()));
-        begin(client, call, |kv| async move { kv.commit(txn).await }, txn_result)
+        prepare(client, call, |kv| async move { kv.commit(txn).await }, txn_result)
     })
 }

@@ -22,7 +22,7 @@ pub(crate) struct Lease(Releasable<CoreLease>);
 losable_methods! { Lease, "lease", is_alive, release as "lease.release", {
     #[getter]
     fn id(&self) -> i64 {
-        self.0.peek().id()
+        self.0.get_ignoring_fork().id()
     }
 } }
 
@@ -33,7 +33,7 @@ pub(crate) fn lease_grant(py: Python<'_>, client: &Client, timeout_ns: Option<i6
     catch_errors(py, op, || {
         let owner = client.connection(op)?.clone();
         let grant = |client: CoreClient| async move { client.lease(Duration::from_nanos(ttl)).await };
-        client.begin(Call::read(op, timeout_ns), grant, |py, lease| {
+        client.prepare(Call::read(op, timeout_ns), grant, |py, lease| {
             Lease(Releasable::new(owner, "", Arc::new(lease))).into_py_any(py)
         })
     })

@@ -40,11 +40,11 @@ mod _native {
     #[pymodule_export]
     use crate::config::custom_source::{ConfigNotifier, ConfigRequest, config_custom_source};
     #[pymodule_export]
-    use crate::config::document::{Document, config_format_duration, config_parse_duration, config_scalar};
+    use crate::config::document::{Document, config_format_duration, config_parse_duration, config_convert_scalar};
     #[pymodule_export]
     use crate::config::manager::candidate::{ConfigCandidate, config_accept, config_read, config_write};
     #[pymodule_export]
-    use crate::config::manager::streams::{config_changes, config_follow, config_problems};
+    use crate::config::manager::streams::{config_changes, config_watch_candidates, config_problems};
     #[pymodule_export]
     use crate::config::manager::{ConfigFlag, ConfigManager, ConfigSnapshot};
     #[pymodule_export]
@@ -90,7 +90,7 @@ mod _native {
     #[pymodule_export]
     use crate::shared::dispatcher_queue::Queue;
     #[pymodule_export]
-    use crate::shared::error::{Failure, error_kinds};
+    use crate::shared::error::{ErrorEvent, error_kinds};
     #[pymodule_export]
     use crate::shared::event_stream::EventStream;
     #[pymodule_export]

@@ -12,7 +12,7 @@ use pyo3::prelude::*;
 
 use crate::client::{Client, Connection};
 use crate::lock_like::Releasable;
-use crate::lock_like::methods::owned_methods;
+use crate::lock_like::methods::lock_like_methods;
 use crate::shared::call::{Call, catch_errors};
 use crate::shared::operation::Operation;
 
@@ -27,7 +27,7 @@ impl Lock {
     }
 }
 
-owned_methods! { Lock, "lock", is_held, unlock as "lock.unlock", {} }
+lock_like_methods! { Lock, "lock", is_held, unlock as "lock.unlock", {} }
 
 /// Starts waiting for a lock; the result is a `Lock`. `sharing` is (shared, limit).
 #[pyfunction]
@@ -46,7 +46,7 @@ pub(crate) fn lock_acquire(
     catch_errors(py, op, || {
         let owner = client.connection(op)?.clone();
         let acquire = |client: CoreClient| async move { client.lock_with(&key, ttl, options).await };
-        client.begin(call, acquire, |py, lock| Lock::new(owner, lock).into_py_any(py))
+        client.prepare(call, acquire, |py, lock| Lock::new(owner, lock).into_py_any(py))
     })
 }
 
@@ -67,7 +67,7 @@ pub(crate) fn lock_try_acquire(
     catch_errors(py, op, || {
         let owner = client.connection(op)?.clone();
         let acquire = |client: CoreClient| async move { client.try_lock_with(&key, ttl, options).await };
-        client.begin(call, acquire, |py, lock| lock.map(|lock| Lock::new(owner, lock)).into_py_any(py))
+        client.prepare(call, acquire, |py, lock| lock.map(|lock| Lock::new(owner, lock)).into_py_any(py))
     })
 }
 
@@ -88,6 +88,6 @@ pub(crate) fn contenders_list(
     };
     catch_errors(py, op, || {
         let list = |client: CoreClient| async move { client.contenders(&name).await };
-        client.begin(call, list, move |py, found| found.into_iter().map(fields).collect::<Vec<_>>().into_py_any(py))
+        client.prepare(call, list, move |py, found| found.into_iter().map(fields).collect::<Vec<_>>().into_py_any(py))
     })
 }

@@ -30,12 +30,12 @@ impl<T> Releasable<T> {
     }
 
     pub(crate) fn key(&self) -> &str {
-        &self.0.peek().key
+        &self.0.get_ignoring_fork().key
     }
 
     /// For methods that neither wait nor take a lock, so that they also work in a forked child.
-    pub(crate) fn peek(&self) -> &T {
-        &self.0.peek().held
+    pub(crate) fn get_ignoring_fork(&self) -> &T {
+        &self.0.get_ignoring_fork().held
     }
 
     /// # Errors
@@ -52,7 +52,7 @@ impl<T> Releasable<T> {
 
     /// Starts an operation on the held object. By default, only the timeouts of its requests apply. Errors without a
     /// key get the object's key.
-    pub(crate) fn begin<R, F>(
+    pub(crate) fn prepare<R, F>(
         &self,
         call: Call<'_>,
         work: impl FnOnce(Arc<T>) -> F,
@@ -74,6 +74,6 @@ impl<T> Releasable<T> {
         call: Call<'_>,
         release: impl FnOnce(Arc<T>) -> F,
     ) -> PyResult<Operation> {
-        catch_errors(py, call.op, || Ok(self.begin(call, release, |py, ()| Ok(py.None()))?.detached()))
+        catch_errors(py, call.op, || Ok(self.prepare(call, release, |py, ()| Ok(py.None()))?.detached()))
     }
 }

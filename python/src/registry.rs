@@ -14,10 +14,10 @@ use pyo3::prelude::*;
 
 use crate::client::{Client, Connection};
 use crate::lock_like::Releasable;
-use crate::registry::descriptor::{DescriptorArgument, descriptor};
+use crate::registry::descriptor::{DescriptorArgument, descriptor_to_py};
 use crate::registry::health_check::HealthCheck;
-use crate::shared::call::{Call, catch_errors, timeout_of};
-use crate::shared::error::{raise, unknown};
+use crate::shared::call::{Call, catch_errors, timeout_from_ns};
+use crate::shared::error::{to_py_err, unknown_variant};
 use crate::shared::event_stream::EventStream;
 use crate::shared::operation::Operation;
 
@@ -36,7 +36,7 @@ macro_rules! published_methods {
             #[getter]
             fn state(&self, py: Python<'_>) -> PyResult<Py<PyAny>> {
                 let op = concat!($op, ".state");
-                crate::registry::state(py, catch_errors(py, op, || Ok(self.0.get(op)?.state()))?)
+                crate::registry::state_to_py(py, catch_errors(py, op, || Ok(self.0.get(op)?.state()))?)
             }
 
             /// The name of the current state, then of each new one. The stream does not keep the key in etcd.
@@ -46,14 +46,14 @@ macro_rules! published_methods {
                     let states = futures_util::stream::unfold(self.0.get(op)?.changes(), |mut changes| async move {
                         Some((Ok(changes.next().await?), changes))
                     });
-                    Ok(EventStream::new(&self.0.connection(op)?.runtime, op, states, crate::registry::state))
+                    Ok(EventStream::new(&self.0.connection(op)?.runtime, op, states, crate::registry::state_to_py))
                 })
             }
 
             /// Starts pausing or resuming; the result is None.
             fn pause(&self, py: Python<'_>, timeout_ns: Option<i64>, is_paused: bool) -> PyResult<Operation> {
                 let call = Call::write(if is_paused { concat!($op, ".pause") } else { concat!($op, ".resume") }, timeout_ns);
-                catch_errors(py, call.op, || self.0.begin(call, |held| $start_pause(&held, is_paused), |py, ()| Ok(py.None())))
+                catch_errors(py, call.op, || self.0.prepare(call, |held| $start_pause(&held, is_paused), |py, ()| Ok(py.None())))
             }
 
             /// Starts removing the key; the result is None.
@@ -89,7 +89,7 @@ published_methods! { Registration, "registration", start_pause, deregister, {
     #[getter]
     fn info(&self, py: Python<'_>) -> PyResult<Py<PyAny>> {
         let op = "registration.info";
-        descriptor(py, catch_errors(py, op, || Ok(self.0.get(op)?.info()))?)
+        descriptor_to_py(py, catch_errors(py, op, || Ok(self.0.get(op)?.info()))?)
     }
 } }
 
@@ -108,11 +108,11 @@ pub(crate) fn registry_register(
     catch_errors(py, op, || {
         let owner = client.connection(op)?.clone();
         // The core applies the timeout itself. If it expires, the error reports what has prevented the registration.
-        let options = RegisterOptions { exclusive, timeout: timeout_of(timeout_ns).for_request() };
+        let options = RegisterOptions { exclusive, timeout: timeout_from_ns(timeout_ns).for_request() };
         let (ttl, check) = (Duration::from_nanos(ttl), check.and_then(HealthCheck::take));
         let work = checked_register(&owner.client, info.into(), ttl, options, background, check)?;
         let call = Call { op, key: b"", writes: true, timeout: Timeout::Never };
-        client.begin(call, |_| work, |py, registration| Registration::new(owner, registration).into_py_any(py))
+        client.prepare(call, |_| work, |py, registration| Registration::new(owner, registration).into_py_any(py))
     })
 }
 
@@ -129,10 +129,10 @@ pub(crate) fn registration_update(
     let update = DescriptorUpdate { address, metadata };
     let update = |registration: Arc<CoreRegistration>| async move { registration.update(update).await };
     let call = Call::write(op, timeout_ns);
-    catch_errors(py, op, || registration.0.begin(call, update, |py, ()| Ok(py.None())))
+    catch_errors(py, op, || registration.0.prepare(call, update, |py, ()| Ok(py.None())))
 }
 
-pub(crate) fn state(py: Python<'_>, state: RegistrationState) -> PyResult<Py<PyAny>> {
+pub(crate) fn state_to_py(py: Python<'_>, state: RegistrationState) -> PyResult<Py<PyAny>> {
     let name = match state {
         RegistrationState::Registered => "registered",
         RegistrationState::Suspect => "suspect",
@@ -140,7 +140,7 @@ pub(crate) fn state(py: Python<'_>, state: RegistrationState) -> PyResult<Py<PyA
         RegistrationState::Conflict => "conflict",
         RegistrationState::Deregistered => "deregistered",
         RegistrationState::Paused => "paused",
-        other => return Err(raise(py, &unknown("registration.state", other))),
+        other => return Err(to_py_err(py, &unknown_variant("registration.state", other))),
     };
     name.into_py_any(py)
 }

@@ -7,10 +7,10 @@ use pyo3::types::{PyBytes, PyTuple};
 
 use crate::client::Client;
 use crate::kv::RangeArgument;
-use crate::kv::values::{Changes, Connected, Delete, DeleteWithPrev, KeyValue, Put, PutWithPrev, Snapshot, untracked};
+use crate::kv::values::{Changes, Connected, Delete, DeleteWithPrev, KeyValue, Put, PutWithPrev, Snapshot, new_gc_untracked};
 use crate::shared::call::catch_errors;
-use crate::shared::error::{raise, unknown};
-use crate::shared::event_stream::{EventStream, until_closed};
+use crate::shared::error::{to_py_err, unknown_variant};
+use crate::shared::event_stream::{EventStream, stream_until_closed};
 
 /// Starts a watch. It yields a `Snapshot`, `Changes` or `Connected`.
 #[pyfunction]
@@ -28,14 +28,14 @@ pub(crate) fn kv_watch(
         let options =
             WatchOptions::new().start_revision(start_revision).prev_kv(prev_kv).no_put(no_put).no_delete(no_delete);
         let watch = connection.client.kv().watch_with(wanted.into_range(op)?, options)?;
-        Ok(EventStream::new(&connection.runtime, op, until_closed!(watch), update))
+        Ok(EventStream::new(&connection.runtime, op, stream_until_closed!(watch), update))
     })
 }
 
 fn update(py: Python<'_>, update: WatchUpdate) -> PyResult<Py<PyAny>> {
     match update {
         WatchUpdate::Snapshot { revision, kvs } => {
-            let kvs: Vec<_> = kvs.into_iter().map(|kv| KeyValue::of(py, kv)).collect::<PyResult<_>>()?;
+            let kvs: Vec<_> = kvs.into_iter().map(|kv| KeyValue::from_core(py, kv)).collect::<PyResult<_>>()?;
             let kvs = PyTuple::new(py, kvs)?.unbind();
             Snapshot { revision, kvs }.into_py_any(py)
         }
@@ -44,29 +44,29 @@ fn update(py: Python<'_>, update: WatchUpdate) -> PyResult<Py<PyAny>> {
             Changes { revision, changes: PyTuple::new(py, changes)?.unbind(), coalesced }.into_py_any(py)
         }
         WatchUpdate::Connected(connected) => Connected { connected }.into_py_any(py),
-        other => Err(raise(py, &unknown("kv.watch", other))),
+        other => Err(to_py_err(py, &unknown_variant("kv.watch", other))),
     }
 }
 
 fn change(py: Python<'_>, change: Change) -> PyResult<Py<PyAny>> {
     match change {
-        Change::Put(kv) => untracked(py, Put { kv: KeyValue::of(py, kv)? })?.into_py_any(py),
+        Change::Put(kv) => new_gc_untracked(py, Put { kv: KeyValue::from_core(py, kv)? })?.into_py_any(py),
         Change::Delete { key, revision } => {
-            untracked(py, Delete { key: PyBytes::new(py, &key).unbind(), revision })?.into_py_any(py)
+            new_gc_untracked(py, Delete { key: PyBytes::new(py, &key).unbind(), revision })?.into_py_any(py)
         }
         Change::PutWithPrev { kv, prev_kv } => {
-            let kv = KeyValue::of(py, kv)?;
-            untracked(py, PutWithPrev::new(kv, prev_key_value(py, prev_kv)?))?.into_py_any(py)
+            let kv = KeyValue::from_core(py, kv)?;
+            new_gc_untracked(py, PutWithPrev::new(kv, prev_key_value(py, prev_kv)?))?.into_py_any(py)
         }
         Change::DeleteWithPrev { key, revision, prev_kv } => {
             let key = PyBytes::new(py, &key).unbind();
-            untracked(py, DeleteWithPrev::new(key, revision, prev_key_value(py, prev_kv)?))?.into_py_any(py)
+            new_gc_untracked(py, DeleteWithPrev::new(key, revision, prev_key_value(py, prev_kv)?))?.into_py_any(py)
         }
-        other => Err(raise(py, &unknown("kv.watch", other))),
+        other => Err(to_py_err(py, &unknown_variant("kv.watch", other))),
     }
 }
 
 /// Converts the previous key-value pair of a change, if there is one.
 fn prev_key_value(py: Python<'_>, kv: Option<core::KeyValue>) -> PyResult<Option<Py<KeyValue>>> {
-    kv.map(|kv| KeyValue::of(py, kv)).transpose()
+    kv.map(|kv| KeyValue::from_core(py, kv)).transpose()
 }

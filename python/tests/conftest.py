@@ -53,24 +53,24 @@ def client(api, endpoint, prefix):
 
 
 @pytest.fixture
-def other(endpoint, prefix):
+def other_client(endpoint, prefix):
     """A second client with the same prefix, like one on another machine."""
-    with gocore_etcd.Client(endpoint, prefix=prefix) as other:
-        yield other
+    with gocore_etcd.Client(endpoint, prefix=prefix) as other_client:
+        yield other_client
 
 
 @pytest.fixture
-def run(endpoint, prefix):
+def run_with_aio_client(endpoint, prefix):
     """Run a test's coroutine in a new event loop, with a new client."""
 
-    def run(scenario, *args):
+    def run_with_aio_client(scenario, *args):
         async def with_client():
             async with aio.Client(endpoint, prefix=prefix) as client:
                 return await asyncio.wait_for(scenario(client, *args), 300)
 
         return asyncio.run(with_client())
 
-    return run
+    return run_with_aio_client
 
 
 @pytest.fixture
@@ -91,11 +91,11 @@ def _until(condition, what="it", within=WAIT_TIMEOUT):
 
 
 @pytest.fixture
-def interrupted():
-    return _interrupted
+def call_with_interrupt():
+    return _call_with_interrupt
 
 
-def _interrupted(call, step, wanted):
+def _call_with_interrupt(call, step, wanted):
     """Make a call. Raise KeyboardInterrupt before a bytecode of the ``wanted`` code. Return (result, interrupt)."""
     steps = itertools.count()
 
@@ -120,13 +120,13 @@ def _interrupted(call, step, wanted):
 
 
 @pytest.fixture
-def contenders(client):
+def lock_queue(client):
     """Return the keys in the queue of a lock."""
     return partial(_queue, client, "locks")
 
 
 @pytest.fixture
-def candidates(client):
+def election_queue(client):
     """Return the keys in the queue of an election."""
     return partial(_queue, client, "elections")
 
@@ -153,7 +153,7 @@ def proxied(api, endpoint, prefix):
     proxy = Proxy(endpoint)
     with api.Client(proxy.endpoint, prefix=prefix) as client:
         yield client, proxy
-        proxy.release()
+        proxy.resume()
 
 
 @pytest.fixture
@@ -162,7 +162,7 @@ def script(endpoint, prefix):
 
 
 @pytest.fixture
-def all_keys(client):
+def watched_range(client):
     return gocore_etcd.Range.prefix(client.key("w") + "/")
 
 
@@ -180,14 +180,14 @@ def config_dir(tmp_path):
 
 
 @pytest.fixture
-def manager(api, config_dir):
+def make_manager(api, config_dir):
     """Create managers, and reset them at the end."""
     made = []
 
-    def manager(defaults=None, **options):
+    def make_manager(defaults=None, **options):
         made.append(api.config.Manager("app", defaults or Settings(), **{"path": config_dir.path, **options}))
         return made[-1]
 
-    yield manager
+    yield make_manager
     for each in made:
         each.reset()

@@ -26,7 +26,7 @@ pub use options::ServerOptions;
 
 use crate::binary::{Etcd, Version};
 use crate::child::ChildGuard;
-use crate::launch::{DATA, variables};
+use crate::launch::{DATA_DIR, env_var_names};
 pub(crate) use crate::launch::{Membership, Timing};
 use crate::metrics::Metrics;
 use crate::port::Port;
@@ -97,7 +97,7 @@ impl Server {
         let etcd = self.etcd();
         let mut command = Command::new(&etcd.path);
         command.args(flags::flags(etcd, &self.options, &self.membership, &self.ports, self.dir.path()));
-        for name in variables("ETCD_") {
+        for name in env_var_names("ETCD_") {
             command.env_remove(name);
         }
         let log = OpenOptions::new().create(true).append(true).open(self.log_file()).expect("the server's log");
@@ -157,7 +157,7 @@ impl Server {
 
     /// The file with the certificate that etcd has generated for [`ServerOptions::auto_tls`].
     pub fn auto_tls_certificate(&self) -> PathBuf {
-        self.dir.path().join(DATA).join("fixtures/client/cert.pem")
+        self.dir.path().join(DATA_DIR).join("fixtures/client/cert.pem")
     }
 
     /// The address for clients.
@@ -279,7 +279,7 @@ impl Server {
     }
 
     fn data(&self) -> PathBuf {
-        self.dir.path().join(DATA)
+        self.dir.path().join(DATA_DIR)
     }
 
     fn log_file(&self) -> PathBuf {

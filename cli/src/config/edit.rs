@@ -23,7 +23,7 @@ pub(super) async fn run(source: &EtcdSource, name: &str) -> CliResult<()> {
     };
     let before = if stored.nested().is_empty() { String::new() } else { stored.to_yaml() };
     let file = write(&before).map_err(|error| Failure::new(failure::OTHER, format!("a temporary file: {error}")))?;
-    let mut signals = Signals::receive()?;
+    let mut signals = Signals::listen()?;
     match edit_until_valid(&file, &before, &mut signals).await {
         Ok(None) => {
             print_message(&format!("{name} was not changed"));

@@ -10,7 +10,7 @@ use crate::output::Output;
 
 /// The options of each command that changes a configuration.
 #[derive(Args)]
-pub(super) struct Recording {
+pub(super) struct HistoryFlags {
     /// A message for the history
     #[arg(short, long, conflicts_with = "no_history")]
     message: Option<String>,
@@ -19,7 +19,7 @@ pub(super) struct Recording {
     no_history: bool,
 }
 
-impl Recording {
+impl HistoryFlags {
     /// Runs a change with a source that records it, and prints the notices about the history.
     pub(super) async fn run(
         self,
@@ -45,7 +45,7 @@ fn print_that_copies_remain(name: &str) {
 }
 
 /// Prints that a deleted configuration still has copies, unless that was printed already or it has none.
-pub(super) async fn after_deletion(source: &EtcdSource, name: &str, recorded: RecordResult) {
+pub(super) async fn warn_of_remaining_copies(source: &EtcdSource, name: &str, recorded: RecordResult) {
     let may_have_copies = match recorded {
         RecordResult::Version { is_first, .. } => !is_first,
         // If the history cannot be read, assume that it has copies.
@@ -90,7 +90,7 @@ pub(super) async fn list(source: &EtcdSource, output: Output) -> CliResult<()> {
         by_others: it.by_others,
         size: it.size,
     });
-    output.list(&versions.collect::<Vec<_>>(), ["VERSION", "TIME", "USER", "HOST", "ACTION", "MESSAGE"], |it| {
+    output.print_list(&versions.collect::<Vec<_>>(), ["VERSION", "TIME", "USER", "HOST", "ACTION", "MESSAGE"], |it| {
         [&it.version.to_string(), &it.time, &it.user, &it.host, &it.action, &it.message].map(String::clone)
     })
 }

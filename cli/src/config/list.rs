@@ -36,7 +36,7 @@ pub(super) async fn run(client: &Client, output: Output) -> CliResult<()> {
         next = range.next_page(&page)?;
     }
     let found: Vec<_> = found.into_values().collect();
-    output.list(&found, ["NAME", "VALUES", "REVISION"], |it| {
+    output.print_list(&found, ["NAME", "VALUES", "REVISION"], |it| {
         [it.name.clone(), it.values.to_string(), it.revision.to_string()]
     })
 }

@@ -10,13 +10,13 @@ use std::collections::BTreeSet;
 use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
-use gocore_etcd_core::config::engine::{Editor, Nested, RawValue, Replaced};
+use gocore_etcd_core::config::engine::{Editor, NestedPolicy, RawValue, PreviousValue};
 use gocore_etcd_core::{Client, ConfigSourceOptions, Document, ErrorKind, EtcdSource};
 use serde_json::json;
 
-use self::history::Recording;
+use self::history::HistoryFlags;
 use crate::failure::{self, CliResult, Failure, print_message};
-use crate::output::{Output, json_text, text};
+use crate::output::{Output, print_json_text, print_text};
 
 /// Read, change and follow configurations
 #[derive(Args)]
@@ -56,7 +56,7 @@ enum Command {
         #[arg(long)]
         text: bool,
         #[command(flatten)]
-        recording: Recording,
+        history_flags: HistoryFlags,
     },
     /// Remove one value
     #[command(after_help = "Example: gocore-etcd config unset billing server.port")]
@@ -66,7 +66,7 @@ enum Command {
         /// The path of the value
         path: String,
         #[command(flatten)]
-        recording: Recording,
+        history_flags: HistoryFlags,
     },
     /// Delete a configuration
     #[command(after_help = "Example: gocore-etcd config delete billing")]
@@ -80,7 +80,7 @@ enum Command {
         #[arg(long)]
         keep_nested: bool,
         #[command(flatten)]
-        recording: Recording,
+        history_flags: HistoryFlags,
     },
     /// Edit a configuration with $VISUAL or $EDITOR, and save it if nobody else did meanwhile. Comments are not kept.
     #[command(after_help = "Example: EDITOR='code --wait' gocore-etcd config edit billing")]
@@ -88,7 +88,7 @@ enum Command {
         /// The name of the configuration
         name: String,
         #[command(flatten)]
-        recording: Recording,
+        history_flags: HistoryFlags,
     },
     /// Show what `import` or `rollback` would change; exit code 1 if there is a difference
     #[command(after_help = "Example: gocore-etcd config diff billing billing.yaml")]
@@ -127,7 +127,7 @@ enum Command {
         #[arg(long)]
         dry_run: bool,
         #[command(flatten)]
-        recording: Recording,
+        history_flags: HistoryFlags,
     },
     /// List the recorded versions, without their values
     #[command(after_help = "Example: gocore-etcd config history billing")]
@@ -146,7 +146,7 @@ enum Command {
         #[arg(long)]
         dry_run: bool,
         #[command(flatten)]
-        recording: Recording,
+        history_flags: HistoryFlags,
     },
     /// Delete all recorded versions, for example because they contain an old password
     #[command(after_help = "Example: gocore-etcd config forget billing")]
@@ -172,24 +172,24 @@ pub(crate) async fn run(client: &Client, arguments: Arguments, output: Output) -
         }
         Command::List => list::run(client, output).await?,
         Command::Get { name, path } => get(&open(&name)?, &name, path, output).await?,
-        Command::Set { name, path, value, text, recording } => {
-            recording.run(open(&name)?, &name, async |source| set(source, &name, &path, &value, text).await).await?;
+        Command::Set { name, path, value, text, history_flags } => {
+            history_flags.run(open(&name)?, &name, async |source| set(source, &name, &path, &value, text).await).await?;
         }
-        Command::Unset { name, path, recording } => {
-            recording.run(open(&name)?, &name, async |source| Ok(Editor(source).unset(&path).await?)).await?;
+        Command::Unset { name, path, history_flags } => {
+            history_flags.run(open(&name)?, &name, async |source| Ok(Editor(source).unset(&path).await?)).await?;
         }
-        Command::Delete { name, recursive, keep_nested, recording } => {
+        Command::Delete { name, recursive, keep_nested, history_flags } => {
             let nested = match (recursive, keep_nested) {
-                (true, _) => Nested::Delete,
-                (_, true) => Nested::Keep,
-                _ => Nested::Refuse,
+                (true, _) => NestedPolicy::Delete,
+                (_, true) => NestedPolicy::Keep,
+                _ => NestedPolicy::Refuse,
             };
             let recorded =
-                recording.run(open(&name)?, &name, async |source| delete(source, &name, nested).await).await?;
-            history::after_deletion(&open(&name)?, &name, recorded).await;
+                history_flags.run(open(&name)?, &name, async |source| delete(source, &name, nested).await).await?;
+            history::warn_of_remaining_copies(&open(&name)?, &name, recorded).await;
         }
-        Command::Edit { name, recording } => {
-            recording.run(open(&name)?, &name, async |source| edit::run(source, &name).await).await?;
+        Command::Edit { name, history_flags } => {
+            history_flags.run(open(&name)?, &name, async |source| edit::run(source, &name).await).await?;
         }
         Command::Diff { name, file, version, recursive } => {
             let differs = match file {
@@ -202,15 +202,15 @@ pub(crate) async fn run(client: &Client, arguments: Arguments, output: Output) -
         Command::Import { name, file, recursive, dry_run: true, .. } => {
             diff(&open(&name)?, &name, &file::read(&file)?, "", &file, recursive).await?;
         }
-        Command::Import { name, file, recursive, recording, .. } => {
-            recording.run(open(&name)?, &name, async |source| import(source, &name, &file, recursive).await).await?;
+        Command::Import { name, file, recursive, history_flags, .. } => {
+            history_flags.run(open(&name)?, &name, async |source| import(source, &name, &file, recursive).await).await?;
         }
         Command::History { name } => history::list(&open(&name)?, output).await?,
         Command::Rollback { name, version, dry_run: true, .. } => {
             diff_version(&open(&name)?, &name, version).await?;
         }
-        Command::Rollback { name, version, recording, .. } => {
-            recording.run(open(&name)?, &name, async |source| history::rollback(source, &name, version).await).await?;
+        Command::Rollback { name, version, history_flags, .. } => {
+            history_flags.run(open(&name)?, &name, async |source| history::rollback(source, &name, version).await).await?;
         }
         Command::Forget { name } => history::forget(&open(&name)?, &name).await?,
         Command::Watch { name } => watch(&open(&name)?, output).await?,
@@ -237,18 +237,18 @@ async fn get(source: &EtcdSource, name: &str, path: Option<String>, output: Outp
     let document = load(source).await?;
     let Some(path) = path else {
         if !output.json {
-            return text(&document.to_yaml());
+            return print_text(&document.to_yaml());
         }
         warn_of_json(&changed_by_json(&document));
-        return json_text(&document.to_json());
+        return print_json_text(&document.to_json());
     };
     let not_found = || Failure::new(failure::NOT_FOUND, format!("{name} has no value at {path}"));
     let value = document.raw().find(&path).ok_or_else(not_found)?;
     if !output.json {
-        return text(&(value::format_value(&value) + "\n"));
+        return print_text(&(value::format_value(&value) + "\n"));
     }
     warn_of_json(&value.changed_by_json(&path));
-    json_text(&value::to_json(&value.value()))
+    print_json_text(&value::to_json(&value.value()))
 }
 
 fn changed_by_json(document: &Document) -> Vec<String> {
@@ -267,21 +267,21 @@ fn warn_of_json(paths: &[String]) {
 async fn set(source: &EtcdSource, name: &str, path: &str, given: &str, is_string: bool) -> CliResult<()> {
     let value = if is_string { value::string(given) } else { value::parse(given) };
     match Editor(source).set(path, &value).await? {
-        Replaced::NoConfiguration => print_message(&format!("{name} did not exist and was created")),
-        Replaced::Value(before) if !is_string => match (before.kind(), value.kind()) {
+        PreviousValue::NoConfiguration => print_message(&format!("{name} did not exist and was created")),
+        PreviousValue::Value(before) if !is_string => match (before.kind(), value.kind()) {
             // A program that expects a string gets a number or a boolean as it was typed.
             ("null", _) | ("a string", "a number" | "a boolean") => {}
             (before, now) if before != now => print_message(&format!("warning: {path} was {before} and is now {now}")),
             _ => {}
         },
-        Replaced::Value(_) | Replaced::NoValue => {}
+        PreviousValue::Value(_) | PreviousValue::NoValue => {}
     }
     Ok(())
 }
 
-async fn delete(source: &EtcdSource, name: &str, nested: Nested) -> CliResult<()> {
+async fn delete(source: &EtcdSource, name: &str, nested: NestedPolicy) -> CliResult<()> {
     let revision = Editor(source).delete(nested).await.map_err(|error| match error.kind() {
-        ErrorKind::InvalidArgument if nested == Nested::Refuse => {
+        ErrorKind::InvalidArgument if nested == NestedPolicy::Refuse => {
             Failure::new(failure::USAGE, format!("{error}; nothing was deleted: give --recursive or --keep-nested"))
         }
         _ => error.into(),
@@ -332,7 +332,7 @@ async fn diff(
     let (old_text, new_text) =
         (format!("{stored_malformed}{}", stored.to_yaml()), format!("{malformed}{}", new.to_yaml()));
     let diff = similar::TextDiff::from_lines(&old_text, &new_text);
-    text(&diff.unified_diff().header(&format!("{name} in etcd"), label).to_string())?;
+    print_text(&diff.unified_diff().header(&format!("{name} in etcd"), label).to_string())?;
     // The lines do not show the tags that the warnings name.
     Ok(old_text != new_text || (!stored.warnings().is_empty() && stored.warnings() != new.warnings()))
 }
@@ -364,18 +364,18 @@ async fn watch(source: &EtcdSource, output: Output) -> CliResult<()> {
             let document = change.document.as_ref().and_then(|it| serde_json::from_str(&it.to_json()).ok());
             let document: Option<serde_json::Value> = document;
             let value = json!({"revision": change.revision, "changed": change.changed, "document": document});
-            output.event(&value, |_| String::new())?;
+            output.print_event(&value, |_| String::new())?;
             continue;
         }
         if values.is_none() {
-            output.event(&(), |()| format!("{}  nothing is stored", change.revision))?;
+            output.print_event(&(), |()| format!("{}  nothing is stored", change.revision))?;
         }
         for path in &change.changed {
             // A map with values is in the place of a value that was removed.
             let is_leaf = |value: &RawValue| !matches!(value, RawValue::Map(map) if !map.entries.is_empty());
             let value = values.as_ref().and_then(|values| values.find(path)).filter(is_leaf);
             let value = value.map_or("removed".to_owned(), |value| format!("= {}", value::format_value(&value)));
-            output.event(&(), |()| format!("{}  {path} {value}", change.revision))?;
+            output.print_event(&(), |()| format!("{}  {path} {value}", change.revision))?;
         }
     }
 }

@@ -45,7 +45,7 @@ pub(crate) fn print(kind: ContenderKind, contenders: Vec<Contender>, output: Out
     let rows: Vec<_> = contenders.into_iter().map(Row::from).collect();
     let header =
         [if is_lock { "LOCK" } else { "IDENTITY" }, "STATE", "HOST", "PROGRAM", "PID", "SESSION SINCE", "TOKEN"];
-    output.list(&rows, header, |row| {
+    output.print_list(&rows, header, |row| {
         let first = if is_lock { row.name.clone() } else { row.identity.clone() };
         let state = match (row.shared, row.limit) {
             (_, Some(limit)) => format!("{} (limit {limit})", row.state),

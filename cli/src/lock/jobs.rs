@@ -14,7 +14,7 @@ use tracing_subscriber::EnvFilter;
 use super::lock_and_lead::{TimingFlags, lock_lost, token_variable};
 use crate::failure::{self, CliResult, Failure, print_message};
 use crate::output::{self, Output};
-use crate::settings::{Connect, duration};
+use crate::settings::{ConnectMode, parse_duration};
 use crate::supervisor::{Outcome, Supervisor};
 use crate::watchdog::{Options, Program};
 
@@ -30,7 +30,7 @@ pub(crate) struct OnceArguments {
     /// The name of the job, and of its lock
     name: String,
     /// The length of a period. Periods count from 1970 in UTC
-    #[arg(long, group = "schedule", value_name = "TIME", value_parser = duration)]
+    #[arg(long, group = "schedule", value_name = "TIME", value_parser = parse_duration)]
     every: Option<Duration>,
     /// The due time instead of a period: seconds since 1970, or UTC as in 2026-05-01T03:00:00Z
     #[arg(long, group = "schedule", value_name = "DATE", value_parser = due_time)]
@@ -55,12 +55,12 @@ fn due_time(text: &str) -> Result<SystemTime, String> {
 }
 
 impl OnceArguments {
-    pub(crate) fn options(&self) -> CliResult<Options> {
-        self.times.options(DEFAULT_LOCK_TTL)
+    pub(crate) fn watchdog_options(&self) -> CliResult<Options> {
+        self.times.watchdog_options(DEFAULT_LOCK_TTL)
     }
 
-    pub(crate) fn connect(&self) -> Connect {
-        self.times.connect(None)
+    pub(crate) fn connect_mode(&self) -> ConnectMode {
+        self.times.connect_mode(None)
     }
 
     pub(crate) async fn run(self, client: &Client, supervisor: &mut Supervisor) -> CliResult<ExitCode> {
@@ -76,7 +76,7 @@ impl OnceArguments {
         let recorded = match &outcome {
             Ok(Outcome::Lost { .. }) => return Err(lock_lost(client, &name, &run)),
             Ok(Outcome::Exited(status)) if status.success() => run.finish().await,
-            Ok(Outcome::Exited(status)) => run.fail(&format!("exit code {}", failure::code_of(*status))).await,
+            Ok(Outcome::Exited(status)) => run.fail(&format!("exit code {}", failure::exit_code_of(*status))).await,
             Err(failure) => run.fail(&failure.why).await,
         };
         if let Err(error) = recorded {
@@ -115,14 +115,14 @@ async fn list(client: &Client, output: Output) -> CliResult<()> {
     print_warnings();
     let jobs = client.jobs().await?;
     if output.json {
-        return output::json(&jobs.iter().map(to_json).collect::<Vec<_>>());
+        return output::print_json(&jobs.iter().map(to_json).collect::<Vec<_>>());
     }
     if jobs.is_empty() {
         // Programs may use another prefix than this command.
         print_message(&format!("no jobs below {}", client.prefix()));
     }
     let rows: Vec<_> = jobs.into_iter().map(row).collect();
-    output.list(&rows, ["JOB", "DUE", "HOST", "STARTED", "DURATION", "RESULT"], Clone::clone)
+    output.print_list(&rows, ["JOB", "DUE", "HOST", "STARTED", "DURATION", "RESULT"], Clone::clone)
 }
 
 fn row(Job { name, due, state, reason, attempt, host, started, duration, .. }: Job) -> [String; 6] {

@@ -9,7 +9,7 @@ use gocore_etcd_core::{Client, ErrorKind, Lock, LockOptions, LossReason};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use crate::failure::{self, CliResult, Failure, print_message};
-use crate::settings::{Connect, RETRY_INTERVAL, duration};
+use crate::settings::{ConnectMode, RETRY_INTERVAL, parse_duration};
 use crate::supervisor::{Outcome, Supervisor};
 use crate::watchdog::{Options, Program};
 
@@ -20,10 +20,10 @@ const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 #[derive(Args)]
 pub(crate) struct TimingFlags {
     /// How long others must wait after a crash or a network failure [default: 30s for a lock, 15s for an election]
-    #[arg(long, value_name = "TIME", value_parser = duration)]
+    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     ttl: Option<Duration>,
     /// How long the command gets between SIGTERM and SIGKILL, at most half of the TTL [default: a third of the TTL]
-    #[arg(long, value_name = "TIME", value_parser = duration)]
+    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     grace: Option<Duration>,
     /// If etcd is unavailable at the start, wait for it instead of exiting with 69
     #[arg(long)]
@@ -45,12 +45,12 @@ impl TimingFlags {
         start.checked_add(timeout.filter(|timeout| !timeout.is_zero())?)
     }
 
-    pub(crate) fn connect(&self, timeout: Option<Duration>) -> Connect {
-        if self.wait_for_etcd { Connect::Wait(self.deadline(timeout)) } else { Connect::Now }
+    pub(crate) fn connect_mode(&self, timeout: Option<Duration>) -> ConnectMode {
+        if self.wait_for_etcd { ConnectMode::Wait(self.deadline(timeout)) } else { ConnectMode::Now }
     }
 
     /// The watchdog's options.
-    pub(crate) fn options(&self, default: Duration) -> CliResult<Options> {
+    pub(crate) fn watchdog_options(&self, default: Duration) -> CliResult<Options> {
         let ttl = self.ttl(default);
         let grace = self.grace.unwrap_or(ttl / 3);
         // Renewals come every third of the TTL, so with a longer grace an ordinary renewal would count as overdue.
@@ -58,7 +58,7 @@ impl TimingFlags {
             let why = format!("--grace: {grace:?} is more than half of the TTL of {ttl:?}");
             return Err(Failure::new(failure::USAGE, why));
         }
-        Ok(Options { grace, remove: None })
+        Ok(Options { grace, cleanup_dir: None })
     }
 }
 
@@ -74,7 +74,7 @@ pub(crate) struct LockArguments {
     #[command(flatten)]
     times: TimingFlags,
     /// How long to wait for the lock; 0 for a single try [default: no timeout]
-    #[arg(long, value_name = "TIME", value_parser = duration)]
+    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     timeout: Option<Duration>,
     /// Hold the lock as a reader, together with other readers
     #[arg(long)]
@@ -107,12 +107,12 @@ pub(crate) struct LeadArguments {
 }
 
 impl LockArguments {
-    pub(crate) fn options(&self) -> CliResult<Options> {
-        self.times.options(gocore_etcd_core::lock::DEFAULT_LOCK_TTL)
+    pub(crate) fn watchdog_options(&self) -> CliResult<Options> {
+        self.times.watchdog_options(gocore_etcd_core::lock::DEFAULT_LOCK_TTL)
     }
 
-    pub(crate) fn connect(&self) -> Connect {
-        self.times.connect(self.timeout)
+    pub(crate) fn connect_mode(&self) -> ConnectMode {
+        self.times.connect_mode(self.timeout)
     }
 
     pub(crate) async fn run(self, client: &Client, supervisor: &mut Supervisor) -> CliResult<ExitCode> {
@@ -179,12 +179,12 @@ async fn is_available(client: &Client) -> bool {
 }
 
 impl LeadArguments {
-    pub(crate) fn options(&self) -> CliResult<Options> {
-        self.times.options(gocore_etcd_core::election::DEFAULT_ELECTION_TTL)
+    pub(crate) fn watchdog_options(&self) -> CliResult<Options> {
+        self.times.watchdog_options(gocore_etcd_core::election::DEFAULT_ELECTION_TTL)
     }
 
-    pub(crate) fn connect(&self) -> Connect {
-        self.times.connect(None)
+    pub(crate) fn connect_mode(&self) -> ConnectMode {
+        self.times.connect_mode(None)
     }
 
     pub(crate) async fn run(self, client: &Client, supervisor: &mut Supervisor) -> CliResult<ExitCode> {

@@ -19,7 +19,7 @@ use tracing_subscriber::fmt::format::debug_fn;
 
 use crate::failure::CliResult;
 use crate::http as web;
-use crate::settings::duration;
+use crate::settings::parse_duration;
 use crate::stderr::Stderr;
 use crate::watchdog::descendants_of;
 
@@ -39,10 +39,10 @@ pub(super) struct Checks {
     #[arg(long, value_name = "COMMAND", value_parser = script)]
     check_command: Option<String>,
     /// The time between two checks
-    #[arg(long, value_name = "TIME", value_parser = duration, default_value = "5s")]
+    #[arg(long, value_name = "TIME", value_parser = parse_duration, default_value = "5s")]
     check_interval: Duration,
     /// How long a check may take
-    #[arg(long, value_name = "TIME", value_parser = duration, default_value = "2s")]
+    #[arg(long, value_name = "TIME", value_parser = parse_duration, default_value = "2s")]
     check_timeout: Duration,
     /// How many checks in a row must fail before the instance is deregistered
     #[arg(long, value_name = "N", default_value = "2", value_parser = clap::value_parser!(u32).range(1..))]
@@ -184,7 +184,7 @@ impl Drop for Processes {
 
 /// Prints each change of the check, and why the instance cannot be registered. With `--verbose`, the whole log is
 /// printed already, and this has no effect.
-pub(super) fn show_log() {
+pub(super) fn enable_log_output() {
     let fields = debug_fn(|line, field, value| match field.name() {
         "message" => write!(line, "gocore-etcd: {value:?}"),
         "key" => Ok(()),

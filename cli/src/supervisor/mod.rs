@@ -94,7 +94,7 @@ impl Supervisor {
                 },
                 () = &mut update, if !is_lost && remaining().is_some() => {
                     let remaining = remaining().unwrap_or_default();
-                    watchdog.held_for(remaining).await?;
+                    watchdog.set_remaining_hold(remaining).await?;
                     update.set(sleep((remaining / UPDATES_PER_TTL).max(MIN_UPDATE_INTERVAL)));
                     continue;
                 }

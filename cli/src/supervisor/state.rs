@@ -3,7 +3,7 @@
 use std::process::{ExitCode, ExitStatus};
 
 use crate::failure;
-use crate::watchdog::End;
+use crate::watchdog::CommandEnd;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Event {
@@ -16,7 +16,7 @@ pub(super) enum Event {
     /// The command has exited. Other processes of it may be left.
     Exited,
     /// No process is left.
-    Ended(End),
+    Ended(CommandEnd),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -45,7 +45,7 @@ impl Outcome {
     /// The exit code of this program.
     pub(crate) fn exit_code(self) -> ExitCode {
         match self {
-            Self::Exited(status) => failure::code_of(status).into(),
+            Self::Exited(status) => failure::exit_code_of(status).into(),
             Self::Lost { .. } => failure::LOST.into(),
         }
     }
@@ -86,10 +86,10 @@ impl State {
             Event::Lost => vec![Action::Kill],
             Event::Exited => self.withdraw(),
             // The watchdog knows whether the loss or the exit came first.
-            Event::Ended(End { lost: true, .. }) => {
+            Event::Ended(CommandEnd { lost: true, .. }) => {
                 vec![Action::Finish(Outcome::Lost { is_stopping: self.is_stopping })]
             }
-            Event::Ended(End { status, .. }) => vec![Action::Finish(Outcome::Exited(status))],
+            Event::Ended(CommandEnd { status, .. }) => vec![Action::Finish(Outcome::Exited(status))],
         }
     }
 

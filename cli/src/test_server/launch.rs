@@ -12,7 +12,7 @@ use std::{env, io};
 use tokio::net::TcpSocket;
 
 /// The name of the data directory.
-pub(crate) const DATA: &str = "data";
+pub(crate) const DATA_DIR: &str = "data";
 
 /// The first executable file with this name in `path`, a value of `$PATH`.
 pub(crate) fn find_program(path: &OsStr, name: &str) -> Option<PathBuf> {
@@ -23,7 +23,7 @@ pub(crate) fn find_program(path: &OsStr, name: &str) -> Option<PathBuf> {
 
 /// The names of the environment variables with this prefix. etcd reads settings from `ETCD_…`, so these must be
 /// removed.
-pub(crate) fn variables(prefix: &str) -> impl Iterator<Item = String> {
+pub(crate) fn env_var_names(prefix: &str) -> impl Iterator<Item = String> {
     env::vars_os().filter_map(|(name, _)| name.into_string().ok()).filter(move |name| name.starts_with(prefix))
 }
 
@@ -92,7 +92,7 @@ impl Membership {
     ) -> Vec<String> {
         vec![
             format!("--name={}", self.name),
-            format!("--data-dir={}", directory.join(DATA).display()),
+            format!("--data-dir={}", directory.join(DATA_DIR).display()),
             format!("--listen-client-urls={scheme}://{}", client.address()),
             format!("--advertise-client-urls={scheme}://{}", self.client_address),
             format!("--listen-peer-urls=http://{}", peer.address()),

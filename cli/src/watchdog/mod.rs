@@ -53,7 +53,7 @@ pub(crate) struct Options {
     /// The time between SIGTERM and SIGKILL.
     pub(crate) grace: Duration,
     /// A directory that is removed when all processes have exited.
-    pub(crate) remove: Option<PathBuf>,
+    pub(crate) cleanup_dir: Option<PathBuf>,
 }
 
 /// A watchdog that was forked, before there is a runtime.
@@ -61,7 +61,7 @@ pub(crate) struct ForkedWatchdog(UnixStream);
 
 /// How a command ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct End {
+pub(crate) struct CommandEnd {
     pub(crate) status: ExitStatus,
     /// Whether the watchdog terminated it, because the lock was lost or about to expire.
     pub(crate) lost: bool,
@@ -73,7 +73,7 @@ pub(crate) enum Progress {
     /// The command has exited. Other processes of it may be left.
     Exited,
     /// No process is left.
-    Ended(End),
+    Ended(CommandEnd),
 }
 
 impl ForkedWatchdog {
@@ -111,12 +111,12 @@ pub(crate) struct Watchdog {
 impl Watchdog {
     /// Starts a command. There must be none that still runs.
     pub(crate) async fn start(&mut self, program: Program, held_for: Option<Duration>) -> CliResult<()> {
-        self.request(&Request::Start { program, held_until: held_for.map(plan::after) }).await
+        self.request(&Request::Start { program, held_until: held_for.map(plan::now_plus) }).await
     }
 
     /// Tells the watchdog how long the lock remains held without another renewal.
-    pub(crate) async fn held_for(&mut self, remaining: Duration) -> CliResult<()> {
-        self.request(&Request::HeldUntil(plan::after(remaining))).await
+    pub(crate) async fn set_remaining_hold(&mut self, remaining: Duration) -> CliResult<()> {
+        self.request(&Request::HeldUntil(plan::now_plus(remaining))).await
     }
 
     /// Passes a signal on to the command, unless it has received it already.
@@ -145,7 +145,7 @@ impl Watchdog {
         };
         match report {
             Report::Exited => Ok(Progress::Exited),
-            Report::Ended { status, lost } => Ok(Progress::Ended(End { status: ExitStatus::from_raw(status), lost })),
+            Report::Ended { status, lost } => Ok(Progress::Ended(CommandEnd { status: ExitStatus::from_raw(status), lost })),
             Report::NotStarted { code, why } => Err(Failure::new(code, why)),
         }
     }
@@ -206,7 +206,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_killed_watchdog_is_noticed_also_if_it_had_unread_requests() {
-        let _children = tree::CHILDREN.lock().await;
+        let _children = tree::CHILD_PROCESS_TEST_LOCK.lock().await;
         for has_requests in [false, true] {
             let (ours, theirs) = UnixStream::pair().unwrap();
             let mut watchdog = ForkedWatchdog(ours).connect().unwrap();

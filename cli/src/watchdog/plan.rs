@@ -105,7 +105,7 @@ pub(super) fn now() -> u64 {
     time.tv_sec as u64 * 1_000_000_000 + time.tv_nsec as u64
 }
 
-pub(super) fn after(duration: Duration) -> u64 {
+pub(super) fn now_plus(duration: Duration) -> u64 {
     now().saturating_add(nanos(duration))
 }
 

@@ -7,7 +7,7 @@ use std::collections::{HashMap, HashSet};
 use std::time::Duration;
 
 /// Signals that reach `gocore-etcd` and the watchdog within this time count as one.
-pub(super) const SAME_SIGNAL: Duration = Duration::from_millis(300);
+pub(super) const SAME_SIGNAL_WINDOW: Duration = Duration::from_millis(300);
 
 /// Who gets a signal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -23,9 +23,9 @@ pub(super) enum Target {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Group {
     /// That of `gocore-etcd`.
-    Ours,
+    Inherited,
     /// One that it has created, as `timeout` does.
-    Own,
+    Created,
     Other,
 }
 
@@ -43,15 +43,15 @@ impl Relay {
     /// `gocore-etcd` has received a signal. `is_witnessed`: the witness has too.
     pub(super) fn pass_on(&mut self, signal: i32, is_witnessed: bool, group: Group, now: u64) -> Target {
         let target = match (is_witnessed && !self.sent_by_pid.contains(&signal), group) {
-            (true, Group::Ours) => return Target::Nobody,
-            (true, Group::Own) => Target::Group,
+            (true, Group::Inherited) => return Target::Nobody,
+            (true, Group::Created) => Target::Group,
             _ => Target::Command,
         };
         self.passed_at.insert(signal, now);
         target
     }
 
-    /// The watchdog has received a signal. Ask [`Relay::is_missed`] after [`SAME_SIGNAL`].
+    /// The watchdog has received a signal. Ask [`Relay::is_missed`] after [`SAME_SIGNAL_WINDOW`].
     pub(super) fn received(&mut self, signal: i32) {
         self.sent_by_pid.insert(signal);
     }
@@ -59,7 +59,7 @@ impl Relay {
     /// Whether a signal that the watchdog received at `received_at` was not passed on to the command. If so, the
     /// watchdog sends it to `gocore-etcd`.
     pub(super) fn is_missed(&self, signal: i32, received_at: u64) -> bool {
-        self.passed_at.get(&signal).is_none_or(|at| at.saturating_add(SAME_SIGNAL.as_nanos() as u64) < received_at)
+        self.passed_at.get(&signal).is_none_or(|at| at.saturating_add(SAME_SIGNAL_WINDOW.as_nanos() as u64) < received_at)
     }
 }
 
@@ -73,7 +73,7 @@ mod tests {
     #[test]
     fn a_signal_for_the_group_is_passed_on_only_to_a_command_that_has_left_it() {
         for (group, target) in
-            [(Group::Ours, Target::Nobody), (Group::Own, Target::Group), (Group::Other, Target::Command)]
+            [(Group::Inherited, Target::Nobody), (Group::Created, Target::Group), (Group::Other, Target::Command)]
         {
             assert_eq!(Relay::default().pass_on(TERM, true, group, 0), target);
             assert_eq!(Relay::default().pass_on(TERM, false, group, 0), Target::Command);
@@ -87,10 +87,10 @@ mod tests {
             if watchdog_is_first {
                 relay.received(TERM);
             }
-            let mut targets = vec![relay.pass_on(TERM, is_witnessed, Group::Ours, SECOND)];
+            let mut targets = vec![relay.pass_on(TERM, is_witnessed, Group::Inherited, SECOND)];
             relay.received(TERM);
             if relay.is_missed(TERM, SECOND + 1) {
-                targets.push(relay.pass_on(TERM, !is_witnessed, Group::Ours, 2 * SECOND));
+                targets.push(relay.pass_on(TERM, !is_witnessed, Group::Inherited, 2 * SECOND));
             }
             targets.retain(|target| *target != Target::Nobody);
             assert_eq!(targets, [Target::Command], "{watchdog_is_first} {is_witnessed}");

@@ -13,11 +13,11 @@ use std::time::Duration;
 
 use super::message::{Report, Request};
 use super::plan::{self, Plan, Step};
-use super::relay::{Group, Relay, SAME_SIGNAL, Target};
+use super::relay::{Group, Relay, SAME_SIGNAL_WINDOW, Target};
 use super::spawn::Spawner;
 use super::witness::Witness;
 use super::{Options, tree};
-use crate::signals::{FORWARDED, block_all, set_of};
+use crate::signals::{FORWARDED_SIGNALS, block_all, signal_set};
 
 /// Timers stop while the machine is suspended, so the clock is compared at least this often.
 const MAX_WAIT: Duration = Duration::from_secs(1);
@@ -28,7 +28,7 @@ enum Event {
     Closed,
     /// This process has received a signal.
     Signal(i32),
-    /// [`SAME_SIGNAL`] has passed since this signal was received at this time.
+    /// [`SAME_SIGNAL_WINDOW`] has passed since this signal was received at this time.
     SignalSettled(i32, u64),
     /// A process has exited, with this status.
     Ended(i32, i32),
@@ -66,7 +66,7 @@ pub(super) fn serve(socket: UnixStream, witness: Witness, options: Options) -> !
         }
         handle_requests(&inbox, &events, &socket, &options, &spawner);
     });
-    if let Some(directory) = &options.remove {
+    if let Some(directory) = &options.cleanup_dir {
         let _ = fs::remove_dir_all(directory);
     }
     process::exit(i32::from(served.is_err()))
@@ -81,10 +81,10 @@ fn leave_group() -> Option<i32> {
 fn receive_signals(events: &Sender<Event>) {
     let mut signal = 0;
     // SAFETY: the pointers are valid.
-    while unsafe { libc::sigwait(&set_of(FORWARDED), &raw mut signal) } == 0 {
+    while unsafe { libc::sigwait(&signal_set(FORWARDED_SIGNALS), &raw mut signal) } == 0 {
         let received_at = plan::now();
         let _ = events.send(Event::Signal(signal));
-        thread::sleep(SAME_SIGNAL);
+        thread::sleep(SAME_SIGNAL_WINDOW);
         let _ = events.send(Event::SignalSettled(signal, received_at));
     }
 }
@@ -212,11 +212,11 @@ fn reap(events: &Sender<Event>) {
 fn pass_on(signal: i32, command: i32, spawner: &Spawner, relay: &mut Relay) {
     // SAFETY: plain system call.
     let group = match unsafe { libc::getpgid(command) } {
-        group if group == command => Group::Own,
-        group if Some(group) == spawner.group => Group::Ours,
+        group if group == command => Group::Created,
+        group if Some(group) == spawner.group => Group::Inherited,
         _ => Group::Other,
     };
-    let target = match relay.pass_on(signal, spawner.witness.take(signal), group, plan::now()) {
+    let target = match relay.pass_on(signal, spawner.witness.take_signal(signal), group, plan::now()) {
         Target::Nobody => return,
         Target::Command => command,
         Target::Group => -command,

@@ -89,7 +89,7 @@ mod tests {
 
     #[test]
     fn the_shell_runs_a_script_without_an_interpreter_line_with_its_arguments_unchanged() {
-        let _children = crate::watchdog::tree::CHILDREN.blocking_lock();
+        let _children = crate::watchdog::tree::CHILD_PROCESS_TEST_LOCK.blocking_lock();
         let folder = tempfile::tempdir().unwrap();
         // Another process writes it: a thread that forks while we have it open would make it "busy".
         let write = r#"echo 'printf "[%s]" "$@"' > job; chmod +x job"#;

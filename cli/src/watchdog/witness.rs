@@ -10,7 +10,7 @@ use std::os::fd::AsRawFd;
 use std::os::unix::net::UnixStream;
 use std::time::Duration;
 
-use crate::signals::{FORWARDED, block_all, set_of};
+use crate::signals::{FORWARDED_SIGNALS, block_all, signal_set};
 
 /// How long the watchdog waits for a response, in case the witness was stopped.
 const RESPONSE_TIMEOUT: Duration = Duration::from_millis(500);
@@ -28,7 +28,7 @@ impl Witness {
 
     /// Whether the witness has received the signal since the last query. False if it does not answer.
     /// Async-signal-safe.
-    pub(super) fn take(&self, signal: i32) -> bool {
+    pub(super) fn take_signal(&self, signal: i32) -> bool {
         let (fd, mut byte) = (self.0.as_raw_fd(), signal as u8);
         // SAFETY: plain system calls with one valid byte.
         unsafe {
@@ -44,8 +44,8 @@ impl Witness {
 
     /// Forgets the signals received so far. Async-signal-safe.
     pub(super) fn clear(&self) {
-        for signal in FORWARDED {
-            self.take(signal);
+        for signal in FORWARDED_SIGNALS {
+            self.take_signal(signal);
         }
     }
 }
@@ -65,6 +65,6 @@ fn take_pending(signal: i32) -> bool {
     // SAFETY: the pointers are valid, and all zeros are a valid set. `sigwait` returns at once for a pending signal.
     unsafe {
         libc::sigpending(pending.as_mut_ptr());
-        libc::sigismember(pending.as_ptr(), signal) == 1 && libc::sigwait(&set_of([signal]), &raw mut taken) == 0
+        libc::sigismember(pending.as_ptr(), signal) == 1 && libc::sigwait(&signal_set([signal]), &raw mut taken) == 0
     }
 }

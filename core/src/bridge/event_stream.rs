@@ -3,7 +3,7 @@
 //! There is no additional buffer: events stay where the core bounds and coalesces them until the consumer takes them.
 //! The consumer takes events until none is left, and then waits until there are events again: in a task
 //! ([`EventStream::ready`]), on its own thread ([`EventStream::wait_timeout`]), or by requesting one notification
-//! ([`EventStream::wait`]). One task sends these notifications for as long as the stream exists
+//! ([`EventStream::request_notification`]). One task sends these notifications for as long as the stream exists
 //! ([`EventStream::notify_loop`]), so requesting one wakes no thread.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -16,7 +16,7 @@ use std::time::{Duration, Instant};
 use futures_util::Stream;
 use tokio::sync::Notify;
 
-use super::panic_guard::caught;
+use super::panic_guard::panic_to_error;
 use super::runtime::Runtime;
 use crate::error::Result;
 use crate::sync::locked;
@@ -106,7 +106,7 @@ impl<E> EventStream<E> {
 
     /// Requests one notification for when there is an event to take, or the stream has ended. Returns false, and
     /// sends no notification, if that is already so. Never blocks.
-    pub fn wait(&self) -> bool {
+    pub fn request_notification(&self) -> bool {
         let _context = self.runtime.handle().enter();
         let mut state = self.lock();
         state.notify_requested = !state.is_ready(self.op);
@@ -186,7 +186,7 @@ impl<E> State<E> {
         let polled = catch_unwind(AssertUnwindSafe(|| source.as_mut().poll_next(&mut cx)));
         let (polled, over) = match polled {
             Ok(polled) => (polled, false),
-            Err(panic) => (Poll::Ready(Some(Err(caught(op, &*panic)))), true),
+            Err(panic) => (Poll::Ready(Some(Err(panic_to_error(op, &*panic)))), true),
         };
         if over || matches!(polled, Poll::Ready(None)) {
             self.source = None;

@@ -17,17 +17,17 @@ pub fn invalid(op: &'static str, argument: &str, why: impl fmt::Display) -> Erro
 }
 
 /// As [`invalid`], for an argument that could not be parsed. The reason is taken from `error`.
-pub fn unreadable(op: &'static str, argument: &str, error: &Error) -> Error {
-    Error::invalid(op, argument, reason(error))
+pub fn unparsable_argument(op: &'static str, argument: &str, error: &Error) -> Error {
+    Error::invalid(op, argument, error_reason(error))
 }
 
 /// The reason of an error, without its operation.
-pub fn reason(error: &Error) -> String {
+pub fn error_reason(error: &Error) -> String {
     error.detail().unwrap_or(error.kind().as_str()).to_owned()
 }
 
 /// An error of any kind that arises in the C library or the Python package.
-pub fn failed(kind: ErrorKind, op: &'static str, detail: impl Into<String>) -> Error {
+pub fn new_error(kind: ErrorKind, op: &'static str, detail: impl Into<String>) -> Error {
     Error::new(kind, op).with_detail(detail)
 }
 
@@ -37,6 +37,6 @@ pub fn with_op_name(error: Error, op: &'static str) -> Error {
 }
 
 /// The same error for a write that may have been applied, because it was cancelled while in flight.
-pub fn maybe_applied(error: Error) -> Error {
+pub fn mark_maybe_applied(error: Error) -> Error {
     error.with_maybe_applied(true)
 }

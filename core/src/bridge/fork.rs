@@ -18,9 +18,9 @@ static GENERATION: AtomicU64 = AtomicU64::new(1);
 
 /// Identifies the process in which a value was created, by the number of forks before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Generation(u64);
+pub struct ForkGeneration(u64);
 
-impl Generation {
+impl ForkGeneration {
     /// The generation of this process. The first call installs the fork handler, so call this before creating anything
     /// that a forked child must not use.
     pub fn current() -> Self {
@@ -67,13 +67,13 @@ unsafe extern "C" fn in_child() {
 #[derive(Debug)]
 pub struct ForkGuarded<T> {
     value: ManuallyDrop<T>,
-    generation: Generation,
+    generation: ForkGeneration,
 }
 
 impl<T> ForkGuarded<T> {
     /// Binds the value to this process.
     pub fn new(value: T) -> Self {
-        Self { value: ManuallyDrop::new(value), generation: Generation::current() }
+        Self { value: ManuallyDrop::new(value), generation: ForkGeneration::current() }
     }
 
     /// # Errors
@@ -84,7 +84,7 @@ impl<T> ForkGuarded<T> {
 
     /// Returns the value without checking for a fork. For plain data that none of our threads use (a key, a fencing
     /// token).
-    pub fn peek(&self) -> &T {
+    pub fn get_ignoring_fork(&self) -> &T {
         &self.value
     }
 }

@@ -31,7 +31,7 @@ pub fn checked_contenders(
     name: &str,
 ) -> Result<impl Future<Output = Result<Vec<Contender>>> + Send + 'static + use<>> {
     let op = "contenders.list";
-    let (client, name) = (client.clone(), crate::keyspace::name(op, "name", name)?.to_owned());
+    let (client, name) = (client.clone(), crate::keyspace::check_name(op, "name", name)?.to_owned());
     client.check_open(op)?;
     Ok(async move { client.contenders(&name).await })
 }

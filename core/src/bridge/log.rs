@@ -13,7 +13,7 @@ use tracing::subscriber::{Interest, Subscriber, set_global_default};
 use tracing::{Event, Level, Metadata};
 
 use super::per_process::PerProcess;
-use super::queue::Buffer;
+use super::queue::RingBuffer;
 
 use crate::sync::locked;
 
@@ -55,7 +55,7 @@ pub struct LogRecord {
 #[derive(Debug)]
 pub struct Log {
     max_level: LogLevel,
-    records: Buffer<LogRecord>,
+    records: RingBuffer<LogRecord>,
 }
 
 struct Listener {
@@ -69,7 +69,7 @@ static LISTENERS: PerProcess<Mutex<Vec<Listener>>> = PerProcess::new();
 impl Log {
     /// Creates a log for records up to `max_level`. It stays empty until [`listen`](Log::listen) is called.
     pub fn new(max_level: LogLevel) -> Arc<Self> {
-        Arc::new(Self { max_level, records: Buffer::new(CAPACITY) })
+        Arc::new(Self { max_level, records: RingBuffer::new(CAPACITY) })
     }
 
     /// Starts to receive records, until it is dropped. `wake` is called when the first record arrives, and at most
@@ -86,7 +86,7 @@ impl Log {
 
     /// Whether there is a listener for this severity.
     pub fn is_enabled(level: LogLevel) -> bool {
-        let Some(listeners) = LISTENERS.existing() else { return false };
+        let Some(listeners) = LISTENERS.get_if_created() else { return false };
         let listeners = locked(listeners);
         listeners.iter().any(|listener| listener.log.upgrade().is_some_and(|log| level <= log.max_level))
     }
@@ -112,7 +112,7 @@ impl Subscriber for LogSubscriber {
 
     fn event(&self, event: &Event<'_>) {
         let Some(level) = level(event.metadata().level()) else { return };
-        let Some(listeners) = LISTENERS.existing() else { return };
+        let Some(listeners) = LISTENERS.get_if_created() else { return };
         let mut listeners = locked(listeners);
         let mut record = None;
         listeners.retain(|listener| {

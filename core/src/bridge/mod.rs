@@ -42,34 +42,34 @@ pub use argument_checks::{
 };
 pub use argument_checks::{checked_publication_update, checked_publish, start_publication_pause};
 pub use event_stream::{EventBatch, EventStream};
-pub use failure::{failed, invalid, maybe_applied, or_key, reason, unreadable, with_op_name};
-pub use fork::{ForkGuarded, Generation};
+pub use failure::{new_error, invalid, mark_maybe_applied, or_key, error_reason, unparsable_argument, with_op_name};
+pub use fork::{ForkGuarded, ForkGeneration};
 pub use health_check::{CheckRequest, health_check};
 pub use lock::{checked_contenders, checked_jobs, checked_lock, checked_once, lock_of_run, unix_millis};
 pub use log::{Log, LogLevel, LogRecord};
 pub use op::{CancelToken, Operation, Timeout};
-pub use panic_guard::{guarded, panic_for_a_test};
+pub use panic_guard::{catch_panic, panic_for_a_test};
 pub use per_process::PerProcess;
-pub use queue::{Buffer, CompletionQueue};
+pub use queue::{RingBuffer, CompletionQueue};
 pub use restart_backoff::RestartBackoff;
 pub use runtime::{Runtime, Work};
 pub use signal_mask::{BlockedSignals, allow_signals, spawn_thread_without_signals, wait_for_threads};
 pub use thread_sanitizer::{happens_after, happens_before};
 
 /// The part of a range that starts at `key`.
-pub fn from_key(mut range: crate::Range, key: &[u8]) -> crate::Range {
+pub fn range_starting_at(mut range: crate::Range, key: &[u8]) -> crate::Range {
     range.key = key.to_vec();
     range
 }
 
 /// A function that returns [`Observation::is_current`](crate::Observation::is_current). It can still be called after
 /// the observation was moved into a stream.
-pub fn current(observation: &crate::Observation) -> impl Fn() -> bool + Send + Sync + 'static + use<> {
-    observation.current()
+pub fn is_current_fn(observation: &crate::Observation) -> impl Fn() -> bool + Send + Sync + 'static + use<> {
+    observation.is_current_fn()
 }
 
 /// The key of the service that a view shows, for errors.
-pub fn key_of(view: &crate::ServiceView) -> &str {
+pub fn service_key(view: &crate::ServiceView) -> &str {
     view.key()
 }
 

@@ -8,7 +8,7 @@ use std::time::Duration;
 use futures_util::FutureExt;
 use tokio_util::sync::CancellationToken;
 
-use super::panic_guard::{caught, panic_for_a_test};
+use super::panic_guard::{panic_to_error, panic_for_a_test};
 use super::runtime::{Runtime, Work};
 use crate::error::{Error, ErrorKind, Result};
 use crate::sync::locked;
@@ -120,13 +120,13 @@ impl Operation {
         let work = Box::pin(async move {
             let result = tokio::select! {
                 biased;
-                result = work => result.unwrap_or_else(|panic| Err(caught(op, &*panic))),
+                result = work => result.unwrap_or_else(|panic| Err(panic_to_error(op, &*panic))),
                 () = fired.cancelled() => abandoned(ErrorKind::Cancelled),
-                () = deadline.passed() => abandoned(ErrorKind::DeadlineExceeded),
+                () = deadline.wait_until_passed() => abandoned(ErrorKind::DeadlineExceeded),
             };
             // A panic here is a bug in the C library or the Python package. It is logged, and the thread continues.
             if let Err(panic) = std::panic::catch_unwind(AssertUnwindSafe(|| completion.complete(result))) {
-                drop(caught(op, &*panic));
+                drop(panic_to_error(op, &*panic));
             }
         });
         (Self(cancel), work)

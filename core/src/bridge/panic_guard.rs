@@ -14,9 +14,9 @@ use crate::error::{Error, ErrorKind, Result};
 ///
 /// # Errors
 /// Those of `work`, and `Internal` after a panic.
-pub fn guarded<T>(op: &'static str, work: impl FnOnce() -> Result<T>) -> Result<T> {
+pub fn catch_panic<T>(op: &'static str, work: impl FnOnce() -> Result<T>) -> Result<T> {
     let _no_cancel = NoCancelGuard::begin();
-    catch_unwind(AssertUnwindSafe(work)).unwrap_or_else(|panic| Err(caught(op, &*panic)))
+    catch_unwind(AssertUnwindSafe(work)).unwrap_or_else(|panic| Err(panic_to_error(op, &*panic)))
 }
 
 /// Disables cancellation of this thread until it is dropped. Cancellation unwinds the thread from within a system
@@ -75,7 +75,7 @@ pub fn panic_for_a_test(op: &str, place: &str) {
 }
 
 /// Logs a panic that was caught, and converts it to an `Internal` error.
-pub(super) fn caught(op: &'static str, panic: &(dyn Any + Send)) -> Error {
+pub(super) fn panic_to_error(op: &'static str, panic: &(dyn Any + Send)) -> Error {
     let text = panic.downcast_ref::<&str>().copied().or_else(|| panic.downcast_ref::<String>().map(String::as_str));
     let text = text.unwrap_or("no message");
     tracing::error!(op, text, "caught a panic: please report it");

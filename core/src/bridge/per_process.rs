@@ -4,11 +4,11 @@
 use std::ptr;
 use std::sync::atomic::{AtomicPtr, Ordering};
 
-use super::fork::Generation;
+use super::fork::ForkGeneration;
 
 /// A value that is created again in each process that uses it.
 #[derive(Debug)]
-pub struct PerProcess<T: 'static>(AtomicPtr<(Generation, T)>);
+pub struct PerProcess<T: 'static>(AtomicPtr<(ForkGeneration, T)>);
 
 impl<T: Default + Sync> PerProcess<T> {
     /// Creates an instance without a value, to initialize a static.
@@ -18,7 +18,7 @@ impl<T: Default + Sync> PerProcess<T> {
 
     /// The value of this process; creates it if there is none.
     pub fn get(&self) -> &'static T {
-        let generation = Generation::current();
+        let generation = ForkGeneration::current();
         let found = self.0.load(Ordering::Acquire);
         if let Some(value) = of(found, generation) {
             return value;
@@ -38,8 +38,8 @@ impl<T: Default + Sync> PerProcess<T> {
     }
 
     /// The value of this process, if there is one.
-    pub fn existing(&self) -> Option<&'static T> {
-        of(self.0.load(Ordering::Acquire), Generation::current())
+    pub fn get_if_created(&self) -> Option<&'static T> {
+        of(self.0.load(Ordering::Acquire), ForkGeneration::current())
     }
 }
 
@@ -50,7 +50,7 @@ impl<T: Default + Sync> Default for PerProcess<T> {
 }
 
 /// Returns the value behind the pointer if it was created in the process that `generation` identifies.
-fn of<T>(value: *const (Generation, T), generation: Generation) -> Option<&'static T> {
+fn of<T>(value: *const (ForkGeneration, T), generation: ForkGeneration) -> Option<&'static T> {
     // SAFETY: null, or published by `get` and never freed. One value leaks for each fork whose child uses the
     // library.
     let (created_in, value) = unsafe { value.as_ref() }?;

@@ -1,7 +1,7 @@
 //! Queues of the C library and the Python package: the completions of calls for a dispatcher, and the records of the
 //! log for their listener.
 //!
-//! Each completion belongs to a call in flight, so their number is bounded. A [`Buffer`] has a capacity.
+//! Each completion belongs to a call in flight, so their number is bounded. A [`RingBuffer`] has a capacity.
 
 use std::collections::VecDeque;
 use std::sync::{Condvar, Mutex};
@@ -66,7 +66,7 @@ impl<N> CompletionQueue<N> {
 
 /// The events of one subscription. When it is full, a new event replaces the oldest, and the loss is counted.
 #[derive(Debug)]
-pub struct Buffer<E> {
+pub struct RingBuffer<E> {
     state: Mutex<BufferState<E>>,
     capacity: usize,
 }
@@ -79,7 +79,7 @@ struct BufferState<E> {
     woken: bool,
 }
 
-impl<E> Buffer<E> {
+impl<E> RingBuffer<E> {
     /// Holds at most `capacity` events.
     pub fn new(capacity: usize) -> Self {
         let state = BufferState { events: VecDeque::new(), dropped: 0, woken: false };

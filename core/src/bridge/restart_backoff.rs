@@ -22,7 +22,7 @@ impl RestartBackoff {
     }
 
     /// Call this when a run begins.
-    pub fn begin(&mut self) {
+    pub fn begin_run(&mut self) {
         self.long_after = Deadline::after(self.max_pause);
     }
 
@@ -30,7 +30,7 @@ impl RestartBackoff {
     ///
     /// # Cancel safety
     /// Safe: the next pause is longer even if this one was cut short.
-    pub async fn end(&mut self) {
+    pub async fn pause_after_short_run(&mut self) {
         match self.long_after.has_passed() {
             true => self.backoff.reset(),
             false => self.backoff.pause().await,

@@ -94,7 +94,7 @@ impl Runtime {
     }
 
     /// Whether the calling thread is running the runtime. Then it must not block on an operation.
-    pub fn is_this_thread() -> bool {
+    pub fn is_on_runtime_thread() -> bool {
         Handle::try_current().is_ok()
     }
 
@@ -105,7 +105,7 @@ impl Runtime {
 
     /// Runs `work` in the background and keeps the runtime running until it ends.
     pub fn spawn(&self, work: impl Future<Output = ()> + Send + 'static) {
-        let _blocked = (!Self::is_this_thread()).then(BlockedSignals::new);
+        let _blocked = (!Self::is_on_runtime_thread()).then(BlockedSignals::new);
         self.spawn_with_signals_blocked(work);
     }
 
@@ -120,12 +120,12 @@ impl Runtime {
 
     /// Polls `work` once on this thread and returns a future for the remainder. So everything before its first await
     /// point has run when this returns, except on a thread that is exiting, where nothing can be polled.
-    pub fn begin<T: Send + 'static>(
+    pub fn start_inline<T: Send + 'static>(
         &self,
         work: impl Future<Output = T> + Send + 'static,
     ) -> impl Future<Output = T> + Send + 'static {
         let mut work = Box::pin(work);
-        let polled = if driver::is_ending() {
+        let polled = if driver::is_thread_exiting() {
             Poll::Pending
         } else {
             let _blocked = BlockedSignals::new();

@@ -91,14 +91,14 @@ fn a_completion_that_panics_affects_no_other_operation() {
 
 #[test]
 fn a_panic_becomes_an_error_with_its_message() {
-    let error = guarded::<()>("test", || panic!("the reason")).expect_err("caught");
+    let error = catch_panic::<()>("test", || panic!("the reason")).expect_err("caught");
     assert_eq!(error.kind(), ErrorKind::Internal);
     assert!(error.to_string().contains("the reason"), "{error}");
 }
 
 #[test]
 fn at_most_one_wakeup_is_pending_and_dropped_events_are_counted() {
-    let buffer = Buffer::new(3);
+    let buffer = RingBuffer::new(3);
     assert!(buffer.push(1), "the first wakes");
     assert!(!buffer.push(2) && !buffer.push(3) && !buffer.push(4));
     assert_eq!(buffer.take(2), (vec![2, 3], 1));
@@ -126,7 +126,7 @@ fn completions_come_in_batches_until_the_queue_is_closed() {
 fn a_forked_child_cannot_use_old_handles_but_can_create_new_ones() {
     let runtime = runtime();
     let owned = ForkGuarded::new(Arc::new(()));
-    let shared = Arc::clone(owned.peek());
+    let shared = Arc::clone(owned.get_ignoring_fork());
     // SAFETY: the child touches nothing but what is under test, and leaves by `_exit`.
     let pid = unsafe { libc::fork() };
     if pid == 0 {

@@ -51,7 +51,7 @@ impl CacheFallback {
     }
 
     /// etcd has responded, possibly with an error. So the cache is not used.
-    pub(crate) fn end(&mut self) {
+    pub(crate) fn cancel(&mut self) {
         if let Some(range) = self.range.take() {
             *locked(&range.directory.due) = None;
         }
@@ -62,9 +62,9 @@ impl CacheFallback {
     ///
     /// # Cancel safety
     /// Safe.
-    pub(crate) async fn cached(&mut self) -> Cached {
+    pub(crate) async fn cached_when_overdue(&mut self) -> Cached {
         for due in self.due {
-            due.passed().await;
+            due.wait_until_passed().await;
         }
         match self.read().await {
             Some(cached) => cached,
@@ -84,12 +84,12 @@ impl CacheFallback {
         let response = tokio::select! {
             biased;
             response = response => response,
-            cached = self.cached() => return Ok(ResponseOrCached::Cached(cached)),
+            cached = self.cached_when_overdue() => return Ok(ResponseOrCached::Cached(cached)),
         };
         match response {
             Err(error) if error.is_retryable() => self.read().await.map(ResponseOrCached::Cached).ok_or(error),
             response => {
-                self.end();
+                self.cancel();
                 response.map(ResponseOrCached::Current)
             }
         }

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, SystemTime};
 
-use super::format::{MAX_BYTES, Owner, checksum, decode, encode};
+use super::format::{MAX_BYTES, CacheIdentity, checksum, decode, encode};
 use crate::kv_client::Snapshot;
 use crate::time::{wall_clock, wall_clock_since};
 
@@ -22,13 +22,13 @@ const MAX_SHOWN: usize = 80;
 pub(super) struct CacheFile {
     directory: PathBuf,
     name: String,
-    owner: Owner,
+    owner: CacheIdentity,
     /// Whether the temporary files of killed programs were removed.
     is_clean: AtomicBool,
 }
 
 impl CacheFile {
-    pub(super) fn new(directory: &Path, owner: Owner) -> Self {
+    pub(super) fn new(directory: &Path, owner: CacheIdentity) -> Self {
         let plain = |c: char| if c.is_ascii_alphanumeric() || "-.".contains(c) { c } else { '_' };
         let shown: String = owner.prefix.trim_matches('/').chars().take(MAX_SHOWN).map(plain).collect();
         let managed = if owner.is_managed { "\nmanaged" } else { "" };

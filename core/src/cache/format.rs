@@ -14,7 +14,7 @@ pub(super) const MAX_BYTES: usize = 32 << 20;
 
 /// What a file belongs to.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Owner {
+pub(super) struct CacheIdentity {
     /// The endpoints and the user. etcd's own id of a cluster is only known once it answers.
     pub(super) cluster: String,
     /// The prefix of all keys.
@@ -45,8 +45,8 @@ struct Entry {
     mod_revision: i64,
 }
 
-pub(super) fn encode(owner: &Owner, snapshot: Snapshot) -> Vec<u8> {
-    let Owner { cluster, prefix, is_managed } = owner.clone();
+pub(super) fn encode(owner: &CacheIdentity, snapshot: Snapshot) -> Vec<u8> {
+    let CacheIdentity { cluster, prefix, is_managed } = owner.clone();
     let header = Header { cluster, prefix, revision: snapshot.revision, is_managed };
     let mut content = header.encode_length_delimited_to_vec();
     for KeyValue { key, value, mod_revision, .. } in snapshot.kvs {
@@ -57,7 +57,7 @@ pub(super) fn encode(owner: &Owner, snapshot: Snapshot) -> Vec<u8> {
 
 /// # Errors
 /// Why the content cannot be used.
-pub(super) fn decode(owner: &Owner, file: &[u8]) -> Result<Snapshot, &'static str> {
+pub(super) fn decode(owner: &CacheIdentity, file: &[u8]) -> Result<Snapshot, &'static str> {
     const DAMAGED: &str = "it is damaged or incomplete";
     let Some(rest) = file.strip_prefix(VERSION) else {
         return Err(if file.starts_with(NAME) { "another version of this library has written it" } else { DAMAGED });
@@ -68,7 +68,7 @@ pub(super) fn decode(owner: &Owner, file: &[u8]) -> Result<Snapshot, &'static st
     }
     let header = Header::decode_length_delimited(&mut content).map_err(|_| DAMAGED)?;
     let Header { cluster, prefix, revision, is_managed } = header;
-    if (Owner { cluster, prefix, is_managed }) != *owner {
+    if (CacheIdentity { cluster, prefix, is_managed }) != *owner {
         return Err("it belongs to other endpoints, another user or other keys");
     }
     let mut kvs = Vec::new();

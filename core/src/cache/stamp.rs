@@ -1,20 +1,20 @@
 //! Which of two responses of etcd about the same keys is the newer one. No I/O.
 
-use crate::time::BootTime;
+use crate::time::SuspendAwareInstant;
 
 /// The revision of a response, and the interval in which etcd produced it.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Stamp {
+pub(crate) struct ResponseStamp {
     revision: i64,
     /// When the linearizable read or the write was sent. For the changes of a watch, that is the read of its snapshot.
-    requested_at: BootTime,
-    pub(super) received_at: BootTime,
+    requested_at: SuspendAwareInstant,
+    pub(super) received_at: SuspendAwareInstant,
 }
 
-impl Stamp {
+impl ResponseStamp {
     /// For a response that has just arrived.
-    pub(crate) fn new(revision: i64, requested_at: BootTime) -> Self {
-        Self { revision, requested_at, received_at: BootTime::now() }
+    pub(crate) fn new(revision: i64, requested_at: SuspendAwareInstant) -> Self {
+        Self { revision, requested_at, received_at: SuspendAwareInstant::now() }
     }
 
     /// Whether this response is at least as new as `known`. A lower revision is newer if it was requested after `known`

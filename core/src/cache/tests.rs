@@ -18,12 +18,12 @@ fn snapshot(revision: i64) -> Snapshot {
     Snapshot { revision, kvs: vec![kv] }
 }
 
-fn stamp(revision: i64) -> Stamp {
-    Stamp::new(revision, BootTime::ZERO)
+fn stamp(revision: i64) -> ResponseStamp {
+    ResponseStamp::new(revision, SuspendAwareInstant::ZERO)
 }
 
-fn state(revision: i64) -> State {
-    State::new(false, move || snapshot(revision))
+fn state(revision: i64) -> LazySnapshot {
+    LazySnapshot::new(false, move || snapshot(revision))
 }
 
 async fn kept(config: &ClientConfig) -> Option<i64> {
@@ -50,11 +50,11 @@ async fn many_changes_are_one_write_and_closing_does_not_lose_the_last() {
     let cached = range(&config, &tasks);
     for revision in 1..=1000 {
         let written = Arc::clone(&written);
-        let state = State::new(false, move || {
+        let state = LazySnapshot::new(false, move || {
             locked(&written).push(revision);
             snapshot(revision)
         });
-        cached.keep(stamp(revision), state);
+        cached.persist(stamp(revision), state);
     }
     close(&tasks).await;
     assert_eq!(*locked(&written), [1000]);
@@ -67,12 +67,12 @@ async fn many_changes_are_one_write_and_closing_does_not_lose_the_last() {
 async fn a_client_that_has_had_a_response_never_gets_an_older_state() {
     let directory = tempfile::tempdir().unwrap();
     let (config, tasks) = (config(directory.path()), Tasks::new());
-    range(&config, &tasks).managed().keep(stamp(1), state(1));
+    range(&config, &tasks).managed().persist(stamp(1), state(1));
     close(&tasks).await;
     let cache = Cache::new(&config, &config.resolve().unwrap().addresses, &Tasks::new());
     assert_eq!(fallback_of(&cache.range("/a/").managed()).await, Some(1));
-    cache.range("/a/").answered(stamp(3), &state(3));
-    cache.range("/a/").answered(stamp(2), &state(2));
+    cache.range("/a/").record_response(stamp(3), &state(3));
+    cache.range("/a/").record_response(stamp(2), &state(2));
     assert_eq!(fallback_of(&cache.range("/a/").managed()).await, Some(3));
 
     (0..MAX_RANGES).for_each(|number| drop(cache.range(&format!("/b/{number}/"))));
@@ -88,13 +88,13 @@ async fn a_client_that_has_had_a_response_never_gets_an_older_state() {
 async fn a_deleted_file_that_the_client_has_only_read_is_written_again_unless_access_was_denied() {
     let directory = tempfile::tempdir().unwrap();
     let (config, tasks) = (config(&directory.path().join("cache")), Tasks::new());
-    range(&config, &tasks).keep(stamp(1), state(1));
+    range(&config, &tasks).persist(stamp(1), state(1));
     close(&tasks).await;
     for is_denied in [false, true] {
         let tasks = Tasks::new();
         let cached = range(&config, &tasks);
         if is_denied {
-            cached.refused(&Error::new(ErrorKind::PermissionDenied, "test"));
+            cached.clear_if_denied(&Error::new(ErrorKind::PermissionDenied, "test"));
         }
         assert_eq!(fallback_of(&cached).await.is_none(), is_denied);
         std::fs::remove_dir_all(directory.path().join("cache")).unwrap();
@@ -107,7 +107,7 @@ async fn a_deleted_file_that_the_client_has_only_read_is_written_again_unless_ac
 async fn a_deleted_file_is_written_again_while_the_client_runs_and_when_it_closes() {
     let directory = tempfile::tempdir().unwrap();
     let (config, tasks) = (config(&directory.path().join("cache")), Tasks::new());
-    range(&config, &tasks).keep(stamp(1), state(1));
+    range(&config, &tasks).persist(stamp(1), state(1));
     for _ in 0..2 {
         tokio::time::sleep(5 * CHECK_INTERVAL).await;
         assert_eq!(kept(&config).await, Some(1));
@@ -123,7 +123,7 @@ async fn a_failed_write_is_retried() {
     let (obstacle, tasks) = (directory.path().join("file"), Tasks::new());
     std::fs::write(&obstacle, "").unwrap();
     let config = config(&obstacle.join("cache"));
-    range(&config, &tasks).keep(stamp(1), state(1));
+    range(&config, &tasks).persist(stamp(1), state(1));
     tokio::time::sleep(Duration::from_secs(10)).await;
     assert_eq!(kept(&config).await, None);
     std::fs::remove_file(&obstacle).unwrap();
@@ -137,9 +137,9 @@ async fn a_state_that_is_too_large_is_encoded_once() {
     let directory = tempfile::tempdir().unwrap();
     let (tasks, encoded) = (Tasks::new(), Arc::new(AtomicUsize::new(0)));
     let count = Arc::clone(&encoded);
-    range(&config(directory.path()), &tasks).keep(
+    range(&config(directory.path()), &tasks).persist(
         stamp(1),
-        State::new(false, move || {
+        LazySnapshot::new(false, move || {
             count.fetch_add(1, Ordering::Relaxed);
             let mut snapshot = snapshot(1);
             snapshot.kvs[0].value = vec![0; 32 << 20];
@@ -155,19 +155,19 @@ async fn a_state_that_is_too_large_is_encoded_once() {
 async fn a_program_that_starts_several_things_waits_for_etcd_once() {
     let directory = tempfile::tempdir().unwrap();
     let (config, tasks) = (config(directory.path()), Tasks::new());
-    range(&config, &tasks).keep(stamp(1), state(1));
+    range(&config, &tasks).persist(stamp(1), state(1));
     close(&tasks).await;
     let cached = range(&config, &Tasks::new());
     let started = async || {
         let started = tokio::time::Instant::now();
-        cached.fallback().cached().await;
+        cached.fallback().cached_when_overdue().await;
         started.elapsed()
     };
     assert!(started().await >= Duration::from_millis(500));
     assert!(started().await < Duration::from_millis(300));
     let mut fallback = cached.fallback();
-    fallback.cached().await;
-    fallback.end();
+    fallback.cached_when_overdue().await;
+    fallback.cancel();
     assert!(started().await >= Duration::from_millis(500), "etcd has answered");
 }
 
@@ -176,13 +176,13 @@ async fn a_client_without_permission_never_starts_from_the_cache() {
     let directory = tempfile::tempdir().unwrap();
     let (config, tasks) = (config(directory.path()), Tasks::new());
     let cached = range(&config, &tasks);
-    cached.keep(stamp(1), state(1));
+    cached.persist(stamp(1), state(1));
     close(&tasks).await;
     let refused = || Error::new(ErrorKind::PermissionDenied, "test");
     let response = cached.fallback().or_cached(async { Err::<(), _>(refused()) }).await;
     assert_eq!(response.err().map(|error| error.kind()), Some(ErrorKind::PermissionDenied));
     let tasks = Tasks::new();
-    range(&config, &tasks).refused(&refused());
+    range(&config, &tasks).clear_if_denied(&refused());
     close(&tasks).await;
     assert_eq!(kept(&config).await, None);
 }

@@ -6,11 +6,11 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use super::file::CacheFile;
-use super::stamp::Stamp;
+use super::stamp::ResponseStamp;
 use crate::kv_client::Snapshot;
 use crate::sync::locked;
 use crate::tasks::Tasks;
-use crate::time::{BootTime, Deadline};
+use crate::time::{SuspendAwareInstant, Deadline};
 
 /// How long a change waits for further ones, so that thousands of changes are few writes.
 const DELAY: Duration = Duration::from_secs(1);
@@ -19,12 +19,12 @@ pub(super) const RETRY_DELAY: Duration = Duration::from_secs(60);
 
 /// The keys and values of a range. They are only copied when they are needed, on a thread for disk I/O.
 #[derive(Clone)]
-pub(crate) struct State {
+pub(crate) struct LazySnapshot {
     is_empty: bool,
     snapshot: Arc<dyn Fn() -> Snapshot + Send + Sync>,
 }
 
-impl State {
+impl LazySnapshot {
     pub(crate) fn new(is_empty: bool, snapshot: impl Fn() -> Snapshot + Send + Sync + 'static) -> Self {
         Self { is_empty, snapshot: Arc::new(snapshot) }
     }
@@ -35,7 +35,7 @@ impl State {
 }
 
 /// Omits the values, which may be secrets.
-impl fmt::Debug for State {
+impl fmt::Debug for LazySnapshot {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("State").field("is_empty", &self.is_empty).finish_non_exhaustive()
     }
@@ -62,12 +62,12 @@ struct Progress {
 
 #[derive(Clone, Debug)]
 struct Content {
-    state: State,
+    state: LazySnapshot,
     /// None if it was read from the file.
-    stamp: Option<Stamp>,
+    stamp: Option<ResponseStamp>,
     /// Its age at `known_at`. That may be more than the time since the machine started.
     age_then: Duration,
-    known_at: BootTime,
+    known_at: SuspendAwareInstant,
 }
 
 impl Content {
@@ -99,10 +99,10 @@ impl Writer {
     pub(super) fn read(&self) -> Result<Option<(Snapshot, Duration)>, String> {
         let Some((snapshot, age)) = self.file.read()? else { return Ok(None) };
         let copy = snapshot.clone();
-        let state = State::new(copy.kvs.is_empty(), move || copy.clone());
+        let state = LazySnapshot::new(copy.kvs.is_empty(), move || copy.clone());
         let mut progress = locked(&self.progress);
         if !progress.is_changed {
-            progress.content = Some(Content { state, stamp: None, age_then: age, known_at: BootTime::now() });
+            progress.content = Some(Content { state, stamp: None, age_then: age, known_at: SuspendAwareInstant::now() });
         }
         Ok(Some((snapshot, age)))
     }
@@ -113,7 +113,7 @@ impl Writer {
         Some((content.state.snapshot(), content.age()))
     }
 
-    pub(super) fn keep(self: &Arc<Self>, stamp: Stamp, state: State) {
+    pub(super) fn persist(self: &Arc<Self>, stamp: ResponseStamp, state: LazySnapshot) {
         let mut progress = locked(&self.progress);
         if progress.content.as_ref().and_then(|content| content.stamp).is_none_or(|known| stamp.supersedes(&known)) {
             progress.content =
@@ -129,7 +129,7 @@ impl Writer {
     }
 
     /// The content, if it comes from etcd, was still the newest at this time.
-    pub(super) fn confirm(self: &Arc<Self>, at: BootTime) {
+    pub(super) fn confirm_current(self: &Arc<Self>, at: SuspendAwareInstant) {
         let mut progress = locked(&self.progress);
         if let Some(content) =
             progress.content.as_mut().filter(|content| content.stamp.is_some() && content.known_at < at)

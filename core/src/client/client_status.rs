@@ -1,7 +1,7 @@
 //! The state of a client and its metrics.
 
 use super::Client;
-use crate::monitoring::{ClientStatus, Kind, Monitor};
+use crate::monitoring::{ClientStatus, HoldingKind, Monitor};
 
 impl Client {
     /// The state of the client: its connection, the last error, and what it holds. Sends no request.
@@ -24,11 +24,11 @@ impl Client {
             since,
             endpoints: transport.endpoint_status(),
             last_error: monitor.last_error(),
-            locks: held(Kind::Lock),
-            leaderships: held(Kind::Leadership),
-            instances: held(Kind::Instance),
-            leases: held(Kind::Lease),
-            watches: held(Kind::Watch),
+            locks: held(HoldingKind::Lock),
+            leaderships: held(HoldingKind::Leadership),
+            instances: held(HoldingKind::Instance),
+            leases: held(HoldingKind::Lease),
+            watches: held(HoldingKind::Watch),
         }
     }
 
@@ -41,7 +41,7 @@ impl Client {
     /// Sends no request. Requests through [`Client::raw`] are not counted.
     /// [`ClientConfig::metric_label`](crate::ClientConfig::metric_label) adds constant labels.
     pub fn metrics(&self) -> String {
-        self.monitor().metrics().text(&self.status())
+        self.monitor().metrics().prometheus_text(&self.status())
     }
 
     pub(crate) fn monitor(&self) -> &Monitor {

@@ -278,7 +278,7 @@ struct Poller {
     /// What was reported last, and the number of other uses of the source before it. After another use, the consumer
     /// may know a different document, so the same outcome is reported again.
     reported: Option<(Outcome, u64)>,
-    /// The last document that was reported, as `Document::comparable` returns it.
+    /// The last document that was reported, as `Document::comparison_form` returns it.
     values: Map,
     pending_load: PendingLoad,
     retry: Backoff,
@@ -300,7 +300,7 @@ impl Poller {
                 self.pending_load.succeed();
                 self.retry.reset();
             }
-            let values = loaded.as_ref().map(|document| document.as_ref().map(Document::comparable));
+            let values = loaded.as_ref().map(|document| document.as_ref().map(Document::comparison_form));
             let outcome = Some((values.map_err(ToString::to_string), uses));
             if outcome == self.reported {
                 continue;
@@ -308,7 +308,7 @@ impl Poller {
             self.reported = outcome;
             let document = loaded?;
             let before =
-                std::mem::replace(&mut self.values, document.as_ref().map(Document::comparable).unwrap_or_default());
+                std::mem::replace(&mut self.values, document.as_ref().map(Document::comparison_form).unwrap_or_default());
             let changed = changed_paths(&flat(&before), &flat(&self.values));
             return Ok(ConfigChange { document, revision: 0, changed });
         }
@@ -329,7 +329,7 @@ impl Poller {
         };
         let is_trigger_closed = tokio::select! {
             is_closed = triggered => is_closed,
-            () = next_poll.passed() => false,
+            () = next_poll.wait_until_passed() => false,
             _ = self.notified.changed() => false,
         };
         if is_trigger_closed {

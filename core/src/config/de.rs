@@ -183,7 +183,7 @@ impl<'de> Deserializer<'de> for Node<'de> {
 
     fn deserialize_bool<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Mismatch> {
         match self.kind {
-            Kind::Text(text) => match number::boolean(text) {
+            Kind::Text(text) => match number::parse_boolean(text) {
                 Some(value) => visitor.visit_bool(value),
                 None => Err(self.mismatch(&visitor)),
             },
@@ -193,7 +193,7 @@ impl<'de> Deserializer<'de> for Node<'de> {
 
     fn deserialize_i64<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Mismatch> {
         let integer = match self.kind {
-            Kind::Text(text) => number::integer(text),
+            Kind::Text(text) => number::parse_integer(text),
             Kind::Float(value) => number::integer_from_float(value),
             _ => return self.deserialize_any(visitor),
         };
@@ -311,7 +311,7 @@ impl<'de> Deserializer<'de> for Node<'de> {
             (Kind::Float(value), _) => value.to_string().into(),
             (Kind::Null | Kind::List(_), _) => return Err(self.mismatch(&"the name of a variant")),
         };
-        visitor.visit_enum(Variant { name: fields::variant(&name, variants), value: None })
+        visitor.visit_enum(Variant { name: fields::matching_name(&name, variants), value: None })
     }
 
     fn deserialize_ignored_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Mismatch> {
@@ -326,13 +326,13 @@ fn one_variant<'de, V: Visitor<'de>>(
     visitor: V,
 ) -> Result<V::Value, Mismatch> {
     // The defaults may have another variant than the file.
-    let is_newest = |key: &&String| map.newest.is_empty() || map.newest.contains(*key);
-    let mut newest = map.entries.iter().filter(|(key, _)| is_newest(key));
+    let is_in_top_layer = |key: &&String| map.top_layer_keys.is_empty() || map.top_layer_keys.contains(*key);
+    let mut newest = map.entries.iter().filter(|(key, _)| is_in_top_layer(key));
     if let (Some((key, value)), None) = (newest.next(), newest.next()) {
-        let variant = Variant { name: fields::variant(key, variants), value: Some(value.into()) };
+        let variant = Variant { name: fields::matching_name(key, variants), value: Some(value.into()) };
         return visitor.visit_enum(variant).map_err(|error| error.prepend_key(key));
     }
-    let mut found = map.entries.keys().map(|key| fields::variant(key, variants)).filter(|name| variants.contains(name));
+    let mut found = map.entries.keys().map(|key| fields::matching_name(key, variants)).filter(|name| variants.contains(name));
     Err(match (found.next(), found.next()) {
         (Some(one), Some(other)) => {
             Mismatch::custom(format_args!("{one} and {other} are both set, and an enum has only one variant"))

@@ -175,8 +175,8 @@ impl Document {
     }
 
     /// The values in a form that only serves to find changes, also those of how a value is written.
-    pub(super) fn comparable(&self) -> Map {
-        self.raw.as_deref().map_or_else(|| self.root.clone(), RawMap::with_texts)
+    pub(super) fn comparison_form(&self) -> Map {
+        self.raw.as_deref().map_or_else(|| self.root.clone(), RawMap::comparison_form)
     }
 
     /// The leaves as they are stored in etcd.

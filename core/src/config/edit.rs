@@ -4,9 +4,9 @@ mod lists;
 
 use std::sync::Arc;
 
-use self::lists::{AmbiguousChange, ListChange, WrittenMaps, hide_unknown_fields};
+use self::lists::{AmbiguousChange, ListChange, MapsInChanges, hide_unknown_fields};
 use super::change::{Change, difference, set};
-use super::letter_case::fold;
+use super::letter_case::normalize_name;
 use super::value::{Map, Value};
 use crate::error::{Error, ErrorKind, Result};
 
@@ -29,11 +29,11 @@ pub struct Edit {
     /// replace all others.
     pub(super) known: Option<Arc<Map>>,
     /// The whole document, for the case that nothing is stored.
-    pub(super) whole: Map,
+    pub(super) whole_document: Map,
     /// The merged layers above the stored document.
     pub(super) upper: Map,
     /// The values that the program has from these layers or from secret defaults.
-    pub(super) foreign: Map,
+    pub(super) from_other_layers: Map,
     /// Whether it is a conflict if somebody else has stored the same new value.
     pub(super) is_strict: bool,
 }
@@ -58,7 +58,7 @@ impl LeafEdit {
     }
 
     /// The path, if the value is removed.
-    pub(super) fn removed(&self) -> Option<&[String]> {
+    pub(super) fn removed_path(&self) -> Option<&[String]> {
         self.change.value.is_none().then_some(&self.change.path)
     }
 
@@ -78,9 +78,9 @@ impl Edit {
     /// of a list that would lose stored values, or store values of another layer.
     pub fn changes(&self, stored: Option<&Map>) -> Result<Vec<Change>> {
         self.leaves.iter().try_for_each(|leaf| self.check_foreign_list(leaf))?;
-        let Some(stored) = stored else { return Ok(difference(&Map::new(), &self.whole)) };
+        let Some(stored) = stored else { return Ok(difference(&Map::new(), &self.whole_document)) };
         let mut wanted = stored.clone();
-        let written = WrittenMaps::of(self.leaves.iter().filter_map(|leaf| leaf.change.value.as_ref()));
+        let written = MapsInChanges::of(self.leaves.iter().filter_map(|leaf| leaf.change.value.as_ref()));
         for leaf in &self.leaves {
             let LeafEdit { change: Change { path, value }, is_new, .. } = leaf;
             let (place, now) = locate(stored, path, *is_new);
@@ -91,7 +91,7 @@ impl Edit {
                     return Err(Error::new(ErrorKind::Conflict, OP).with_detail(why));
                 }
             }
-            let was_read = self.known.is_some() && find(&self.foreign, path).is_none();
+            let was_read = self.known.is_some() && find(&self.from_other_layers, path).is_none();
             let value = if was_read { with_unknown_fields(leaf, now, &written) } else { Ok(value.clone()) };
             let value = value.map_err(|AmbiguousChange| refused_list(path, AMBIGUOUS))?;
             set(&mut wanted, &place, value.as_ref());
@@ -103,13 +103,13 @@ impl Edit {
     /// lose the stored items that the layer hides.
     fn check_foreign_list(&self, leaf: &LeafEdit) -> Result<()> {
         let Change { path, value } = &leaf.change;
-        if find(&self.foreign, path).is_none() {
+        if find(&self.from_other_layers, path).is_none() {
             return Ok(());
         }
         let items = value.as_ref().and_then(Value::as_list).unwrap_or_default();
         let stored = self.known.as_deref().and_then(|known| list_at(known, path)).unwrap_or_default();
         let change = ListChange { items, before: &leaf.items_before, stored };
-        if change.copies_values() {
+        if change.stores_other_layers_values() {
             return Err(refused_list(path, COPIES_VALUES));
         }
         if change.drops_hidden_items() {
@@ -140,7 +140,7 @@ fn refused_list(path: &[String], why: &str) -> Error {
 fn with_unknown_fields(
     leaf: &LeafEdit,
     stored: Option<&Value>,
-    written: &WrittenMaps,
+    written: &MapsInChanges,
 ) -> Result<Option<Value>, AmbiguousChange> {
     match (&leaf.change.value, stored) {
         (Some(Value::List(items)), Some(Value::List(stored))) if items != stored => {
@@ -150,7 +150,7 @@ fn with_unknown_fields(
     }
 }
 
-fn merged_list(change: ListChange<'_>, written: &WrittenMaps) -> Result<Value, AmbiguousChange> {
+fn merged_list(change: ListChange<'_>, written: &MapsInChanges) -> Result<Value, AmbiguousChange> {
     let Some(origins) = change.origins(written)? else { return Ok(change.items.to_vec().into()) };
     let merged = |(item, origin): (&Value, Option<usize>)| match origin {
         Some(at) => merged_item(item, &change.before[at], &change.stored[at], written),
@@ -160,7 +160,7 @@ fn merged_list(change: ListChange<'_>, written: &WrittenMaps) -> Result<Value, A
 }
 
 /// Applies the difference between `before` and `item` to `stored`.
-fn merged_item(item: &Value, before: &Value, stored: &Value, written: &WrittenMaps) -> Result<Value, AmbiguousChange> {
+fn merged_item(item: &Value, before: &Value, stored: &Value, written: &MapsInChanges) -> Result<Value, AmbiguousChange> {
     match (item, before, stored) {
         _ if item == before => Ok(stored.clone()),
         (Value::List(items), Value::List(before), Value::List(stored)) => {
@@ -188,10 +188,10 @@ pub(super) fn leaf_edits(before: &Map, wanted: &Map) -> Vec<LeafEdit> {
     found
 }
 
-/// All leaves of `whole`, and those that `wanted` lacks, for a program that does not know what is stored.
-pub(super) fn unconditional_leaf_edits(before: &Map, wanted: &Map, whole: &Map) -> Vec<LeafEdit> {
+/// All leaves of `whole_document`, and those that `wanted` lacks, for a program that does not know what is stored.
+pub(super) fn unconditional_leaf_edits(before: &Map, wanted: &Map, whole_document: &Map) -> Vec<LeafEdit> {
     let removed = leaf_edits(before, wanted).into_iter().filter(|leaf| leaf.change.value.is_none());
-    let all = leaf_edits(&Map::new(), whole);
+    let all = leaf_edits(&Map::new(), whole_document);
     let existing = |leaf: LeafEdit| {
         let items_before = list_at(before, &leaf.change.path).unwrap_or_default().to_vec();
         LeafEdit { is_new: false, items_before, ..leaf }
@@ -243,7 +243,7 @@ pub(super) fn find<'a>(map: &'a Map, path: &[String]) -> Option<(Vec<String>, &'
         return Some((path.to_vec(), value));
     }
     let mut place = Vec::new();
-    let value = find_similar(map, &fold(&path.join(".")), &mut place)?;
+    let value = find_similar(map, &normalize_name(&path.join(".")), &mut place)?;
     place.reverse();
     Some((place, value))
 }
@@ -259,7 +259,7 @@ pub(super) fn value_at<'a>(map: &'a Map, path: &[String]) -> Option<&'a Value> {
 }
 
 fn find_similar<'a>(map: &'a Map, path: &str, place: &mut Vec<String>) -> Option<&'a Value> {
-    let (key, value) = map.iter().find_map(|(key, value)| match path.strip_prefix(fold(key).as_str())? {
+    let (key, value) = map.iter().find_map(|(key, value)| match path.strip_prefix(normalize_name(key).as_str())? {
         "" => Some((key, value)),
         rest => Some((key, find_similar(value.as_map()?, rest.strip_prefix('.')?, place)?)),
     })?;
@@ -268,12 +268,12 @@ fn find_similar<'a>(map: &'a Map, path: &str, place: &mut Vec<String>) -> Option
 }
 
 /// The leaves of `wanted`, without those that only repeat `upper`, the layers above the stored document.
-pub(super) fn own_values(wanted: &Map, before: &Map, upper: &Map) -> Map {
+pub(super) fn without_upper_layer_values(wanted: &Map, before: &Map, upper: &Map) -> Map {
     let mut found = Map::new();
     for (key, value) in wanted {
         let value = match (value, upper.get(key)) {
             (Value::Map(wanted), Some(Value::Map(upper))) if !wanted.is_empty() => {
-                match own_values(wanted, child_map(before, key), upper) {
+                match without_upper_layer_values(wanted, child_map(before, key), upper) {
                     own if own.is_empty() => continue,
                     own => Value::Map(own),
                 }
@@ -289,7 +289,7 @@ pub(super) fn own_values(wanted: &Map, before: &Map, upper: &Map) -> Map {
 }
 
 /// The leaves of a document that differ from the defaults.
-pub(super) fn without(document: &Map, defaults: &Map) -> Map {
+pub(super) fn without_defaults(document: &Map, defaults: &Map) -> Map {
     let mut found = Map::new();
     for LeafEdit { change: Change { path, value }, .. } in leaf_edits(defaults, document) {
         set(&mut found, &path, value.as_ref());

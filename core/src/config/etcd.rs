@@ -26,7 +26,7 @@ use crate::client::Client;
 use crate::error::{Error, ErrorKind, Result};
 use crate::keyspace;
 use crate::kv_client::{KvClient, Range};
-use crate::time::{BootTime, Deadline};
+use crate::time::{SuspendAwareInstant, Deadline};
 
 mod config_watch;
 mod edits;
@@ -39,7 +39,7 @@ mod save;
 mod tracker;
 
 pub use self::config_watch::ConfigWatch;
-pub use self::edits::{Editor, Nested, NestedKeys, Replaced};
+pub use self::edits::{Editor, NestedPolicy, NestedKeys, PreviousValue};
 pub use self::history::{ConfigVersion, HistoryOptions, RecordResult};
 
 /// How often reading starts again because etcd compacted the revision between two pages.
@@ -97,13 +97,13 @@ impl Client {
     /// See [`Client::config_source`].
     pub fn config_source_with(&self, name: &str, options: ConfigSourceOptions) -> Result<EtcdSource> {
         const OP: &str = "config.source";
-        let name = keyspace::name(OP, "name", name_or_default(name))?;
+        let name = keyspace::check_name(OP, "name", name_or_default(name))?;
         if name.contains('/') && !options.allow_nested_name {
             let why = "must not contain an inner '/': saving the configuration named by the part before it would delete \
                        this one. Set allow_nested_name to accept that";
             return Err(Error::invalid(OP, "name", why));
         }
-        let prefix = self.keyspace().config(name);
+        let prefix = self.keyspace().config_prefix(name);
         let prefix: Arc<str> = prefix.into();
         let known = KnownState::new(Arc::clone(&prefix), self.cache().range(&prefix), false);
         let recorder = Recorder::new(self.keyspace(), name);
@@ -139,7 +139,7 @@ impl EtcdSource {
     pub async fn load(&self) -> Result<Document> {
         const OP: &str = "config.load";
         let kv = self.kv(OP);
-        let (requested_at, reading) = (BootTime::now(), self.read_current(&kv));
+        let (requested_at, reading) = (SuspendAwareInstant::now(), self.read_current(&kv));
         let answer = match self.known.get() {
             Some(_) => reading.await.map(ResponseOrCached::Current),
             None => {
@@ -151,7 +151,7 @@ impl EtcdSource {
                 answer
             }
         };
-        let (stored, age) = match answer.inspect_err(|error| self.known.cache.refused(error))? {
+        let (stored, age) = match answer.inspect_err(|error| self.known.cache.clear_if_denied(error))? {
             ResponseOrCached::Current(stored) => {
                 self.known.record(&stored, requested_at);
                 (stored, None)
@@ -174,18 +174,18 @@ impl EtcdSource {
         if self.known.is_reading.swap(true, Ordering::Relaxed) {
             return;
         }
-        let kv = self.client.kv_client().clone().named("config.load");
+        let kv = self.client.kv_client().clone().with_op("config.load");
         let (prefix, known) = (Arc::clone(&self.prefix), Arc::clone(&self.known));
         self.client.tasks().spawn(async move {
-            let requested_at = BootTime::now();
+            let requested_at = SuspendAwareInstant::now();
             let answer = read(&kv, &prefix, 0).await;
             if !answer.as_ref().is_err_and(Error::is_retryable) {
-                fallback.end();
+                fallback.cancel();
             }
             match answer {
-                Ok(stored) => known.record_late(&stored, requested_at),
+                Ok(stored) => known.record_background_read(&stored, requested_at),
                 // The next load returns the error, if it is still there.
-                Err(error) => known.cache.refused(&error),
+                Err(error) => known.cache.clear_if_denied(&error),
             }
             known.is_reading.store(false, Ordering::Relaxed);
         });
@@ -201,9 +201,9 @@ impl EtcdSource {
     }
 
     fn kv(&self, op: &'static str) -> KvClient {
-        let kv = self.client.kv_client().clone().named(op);
+        let kv = self.client.kv_client().clone().with_op(op);
         match self.timeout {
-            Some(timeout) => kv.within(self.timeout).until(Deadline::after(timeout)),
+            Some(timeout) => kv.with_request_timeout(self.timeout).with_deadline(Deadline::after(timeout)),
             None => kv,
         }
     }

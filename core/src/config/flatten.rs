@@ -28,7 +28,7 @@ pub(crate) struct Leaf {
 }
 
 /// Refuses a document that is nested too deeply to be read again.
-pub(crate) fn check(op: &'static str, root: &Map) -> Result<()> {
+pub(crate) fn check_depth(op: &'static str, root: &Map) -> Result<()> {
     match leaves(root).find(LeafRef::is_too_deep) {
         Some(leaf) => Err(invalid_document(op, &leaf.keys, "is nested too deeply")),
         None => Ok(()),
@@ -71,7 +71,7 @@ pub(crate) fn flatten(op: &'static str, root: &Map, raw: Option<&RawMap>) -> Res
     }
     let leaf = |((path, found), is_named): ((String, LeafRef<'_>), bool)| {
         let name = is_named.then(|| found.name());
-        let value = raw.and_then(|raw| raw.at(&found.keys)).cloned();
+        let value = raw.and_then(|raw| raw.value_at(&found.keys)).cloned();
         (path, Leaf { value: value.unwrap_or_else(|| found.value.into()), name })
     };
     Ok(flat.into_iter().zip(is_named).map(leaf).collect())

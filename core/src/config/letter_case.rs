@@ -18,6 +18,6 @@ pub(crate) fn lower(text: &str) -> String {
 }
 
 /// Normalizes a name for comparison without regard to case, `_` and `-`.
-pub(crate) fn fold(name: &str) -> String {
+pub(crate) fn normalize_name(name: &str) -> String {
     lower(name).replace(['_', '-'], "")
 }

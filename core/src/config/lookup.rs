@@ -4,7 +4,7 @@ use serde::de::DeserializeOwned;
 
 use super::de::Node;
 use super::document::Document;
-use super::letter_case::fold;
+use super::letter_case::normalize_name;
 use super::raw_value::{RawMap, RawValue};
 use super::value::Value;
 use crate::error::{Error, ErrorKind, Result};
@@ -40,8 +40,8 @@ fn in_map<'a>(RawMap { entries: map, .. }: &'a RawMap, path: &str) -> Option<&'a
     let splits = path.match_indices('.').map(|(at, _)| (&path[..at], Some(&path[at + 1..])));
     [(path, None)].into_iter().chain(splits).find_map(|(name, rest)| {
         let similar = || {
-            let name = fold(name);
-            map.iter().find_map(|(key, value)| (fold(key) == name).then_some(value))
+            let name = normalize_name(name);
+            map.iter().find_map(|(key, value)| (normalize_name(key) == name).then_some(value))
         };
         in_value(map.get(name).or_else(similar)?, rest)
     })

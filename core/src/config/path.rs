@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use super::flatten::flat;
-use super::letter_case::{fold, lower};
+use super::letter_case::{normalize_name, lower};
 use super::raw_value::{RawMap, RawValue};
 use super::value::Value;
 
@@ -149,7 +149,7 @@ impl RawMap {
                 RawValue::Map(map) if rest.starts_with('.') => {
                     let first = rest[1..].split('.').next().unwrap_or_default();
                     if let Some(key) =
-                        map.entries.keys().find(|key| fold(key) == fold(first) && lower(key) != lower(first))
+                        map.entries.keys().find(|key| normalize_name(key) == normalize_name(first) && lower(key) != lower(first))
                     {
                         return Err(format!("{key} exists, and programs read {first} as the same name: set {key}"));
                     }

@@ -10,7 +10,7 @@ use std::mem::discriminant;
 
 use super::change::Change;
 use super::json;
-use super::letter_case::fold;
+use super::letter_case::normalize_name;
 use super::value::{Map, Value};
 
 const MAX_SEARCHED_ITEMS: usize = 1000;
@@ -51,7 +51,7 @@ pub struct RawMap {
     /// Whether a higher layer has `null` in place of the map. Then it is null, if the program accepts that there.
     pub is_cleared: bool,
     /// The keys that the highest layer with this map has. They decide which variant an enum has.
-    pub(crate) newest: BTreeSet<String>,
+    pub(crate) top_layer_keys: BTreeSet<String>,
     /// For a map that is one variant of a union.
     pub(crate) variant: Option<Variant>,
 }
@@ -75,7 +75,7 @@ impl Variant {
     }
 
     fn has(&self, tag: &str) -> bool {
-        self.values.iter().any(|value| fold(value) == tag)
+        self.values.iter().any(|value| normalize_name(value) == tag)
     }
 }
 
@@ -141,13 +141,13 @@ impl RawValue {
 
     /// The value, with each number or boolean that is not written as usual paired with its text. So `1.10` differs
     /// from `1.1`, as it does for a program that expects a string.
-    fn with_texts(&self) -> Value {
+    fn comparison_form(&self) -> Value {
         match self {
             Self::Scalar { value, text: Some(text) } if !value.is_null() && *text != json::write_value(value) => {
                 Value::List(vec![value.clone(), text.as_str().into()])
             }
-            Self::List(items) => Value::List(items.iter().map(Self::with_texts).collect()),
-            Self::Map(map) if !map.is_cleared => Value::Map(map.with_texts()),
+            Self::List(items) => Value::List(items.iter().map(Self::comparison_form).collect()),
+            Self::Map(map) if !map.is_cleared => Value::Map(map.comparison_form()),
             _ => self.value(),
         }
     }
@@ -183,7 +183,7 @@ impl RawValue {
 
     fn expect_string_of(&mut self, default: &Value) {
         match (self, default) {
-            (Self::Map(map), Value::Map(defaults)) => map.expect_strings_of(defaults),
+            (Self::Map(map), Value::Map(defaults)) => map.coerce_to_default_strings(defaults),
             (Self::List(items), Value::List(defaults)) => {
                 if let Some(default) = typical_item(defaults) {
                     items.iter_mut().for_each(|item| item.expect_string_of(&default));
@@ -212,9 +212,9 @@ impl RawMap {
         }
     }
 
-    /// See [`RawValue::with_texts`].
-    pub(super) fn with_texts(&self) -> Map {
-        self.entries.iter().map(|(key, value)| (key.clone(), value.with_texts())).collect()
+    /// See [`RawValue::comparison_form`].
+    pub(super) fn comparison_form(&self) -> Map {
+        self.entries.iter().map(|(key, value)| (key.clone(), value.comparison_form())).collect()
     }
 
     /// See [`RawValue::is_stored_as`].
@@ -224,11 +224,11 @@ impl RawMap {
     }
 
     /// The value that exactly these keys lead to.
-    pub(crate) fn at(&self, keys: &[&String]) -> Option<&RawValue> {
+    pub(crate) fn value_at(&self, keys: &[&String]) -> Option<&RawValue> {
         let (key, rest) = keys.split_first()?;
         match self.entries.get(*key)? {
             value if rest.is_empty() => Some(value),
-            RawValue::Map(below) => below.at(rest),
+            RawValue::Map(below) => below.value_at(rest),
             _ => None,
         }
     }
@@ -243,7 +243,7 @@ impl RawMap {
     }
 
     /// Removes the entries of the present variant before those of `upper` are added.
-    pub(crate) fn make_room_for(&mut self, upper: &Self) {
+    pub(crate) fn drop_replaced_variant(&mut self, upper: &Self) {
         if !self.is_replaced_by(upper) {
             return;
         }
@@ -260,33 +260,33 @@ impl RawMap {
 
     /// The text by which variants are recognized, without regard to case, `_` and `-`.
     fn tag(&self, key: &str) -> Option<String> {
-        let folded = fold(key);
-        let similar = || self.entries.iter().find_map(|(name, value)| (fold(name) == folded).then_some(value));
+        let folded = normalize_name(key);
+        let similar = || self.entries.iter().find_map(|(name, value)| (normalize_name(name) == folded).then_some(value));
         match self.entries.get(key).or_else(similar)? {
-            RawValue::Scalar { value, text } => text.as_deref().or(value.as_str()).map(fold),
+            RawValue::Scalar { value, text } => text.as_deref().or(value.as_str()).map(normalize_name),
             _ => None,
         }
     }
 
     /// Marks the map at a path as a variant.
-    pub(crate) fn mark(&mut self, path: &[String], variant: Variant) {
+    pub(crate) fn mark_as_variant(&mut self, path: &[String], variant: Variant) {
         match path.split_first() {
             None => self.variant = Some(variant),
             Some((key, rest)) => {
                 if let Some(RawValue::Map(below)) = self.entries.get_mut(key) {
-                    below.mark(rest, variant);
+                    below.mark_as_variant(rest, variant);
                 }
             }
         }
     }
 
     /// Removes the entries of the map at a path.
-    pub(crate) fn clear(&mut self, path: &[String]) {
+    pub(crate) fn clear_map_at(&mut self, path: &[String]) {
         match path.split_first() {
             None => self.entries.clear(),
             Some((key, rest)) => {
                 if let Some(RawValue::Map(below)) = self.entries.get_mut(key) {
-                    below.clear(rest);
+                    below.clear_map_at(rest);
                 }
             }
         }
@@ -320,9 +320,9 @@ impl RawMap {
 
     /// Makes a string of each value whose default is a string, as it was written. For programs without types of their
     /// own.
-    pub(crate) fn expect_strings_of(&mut self, defaults: &Map) {
+    pub(crate) fn coerce_to_default_strings(&mut self, defaults: &Map) {
         for (key, default) in defaults {
-            if let Some(value) = self.key_for(key, defaults).and_then(|key| self.entries.get_mut(&key)) {
+            if let Some(value) = self.key_for_field(key, defaults).and_then(|key| self.entries.get_mut(&key)) {
                 value.expect_string_of(default);
             }
         }
@@ -330,13 +330,13 @@ impl RawMap {
 
     /// The key of this map for a field of `defaults`. In the items of lists, which are not merged, it may differ in
     /// case, `_` and `-`.
-    pub(crate) fn key_for(&self, field: &str, defaults: &Map) -> Option<String> {
+    pub(crate) fn key_for_field(&self, field: &str, defaults: &Map) -> Option<String> {
         if self.entries.contains_key(field) {
             return Some(field.to_owned());
         }
-        let field = fold(field);
-        let is_unambiguous = |_: &&String| defaults.keys().filter(|other| fold(other) == field).count() == 1;
-        self.entries.keys().find(|key| fold(key) == field).filter(is_unambiguous).cloned()
+        let field = normalize_name(field);
+        let is_unambiguous = |_: &&String| defaults.keys().filter(|other| normalize_name(other) == field).count() == 1;
+        self.entries.keys().find(|key| normalize_name(key) == field).filter(is_unambiguous).cloned()
     }
 }
 

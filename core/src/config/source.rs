@@ -10,7 +10,7 @@ use super::edit::Edit;
 use super::value::Map;
 use crate::error::{Error, ErrorKind, Result};
 use crate::sync::locked;
-use crate::time::BootTime;
+use crate::time::SuspendAwareInstant;
 use crate::watch::Staleness;
 
 /// Stores one configuration document, for example in a file or in etcd.
@@ -142,12 +142,12 @@ pub trait SourceWatch: Send {
 
 /// Since when a watch has been trying to load its document. Clones share it.
 #[derive(Clone, Debug, Default)]
-pub struct PendingLoad(Arc<Mutex<Option<BootTime>>>);
+pub struct PendingLoad(Arc<Mutex<Option<SuspendAwareInstant>>>);
 
 impl PendingLoad {
     /// Notes that a load starts. After a failed load, the earlier start time is kept.
     pub(super) fn start(&self) {
-        locked(&self.0).get_or_insert_with(BootTime::now);
+        locked(&self.0).get_or_insert_with(SuspendAwareInstant::now);
     }
 
     pub(super) fn succeed(&self) {
@@ -155,7 +155,7 @@ impl PendingLoad {
     }
 
     pub(super) fn elapsed(&self) -> Option<Duration> {
-        locked(&self.0).map(BootTime::elapsed)
+        locked(&self.0).map(SuspendAwareInstant::elapsed)
     }
 }
 

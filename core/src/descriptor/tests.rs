@@ -139,7 +139,7 @@ proptest! {
         name in "[^/\0]{1,5}", id in "[^/\0]{1,5}", address in ".*\\S", metadata in prop::collection::btree_map(".*", ".*", 0..4)
     ) {
         let instance = Descriptor { name, id, address, metadata };
-        let key = keyspace().service(&instance.name, &instance.id);
+        let key = keyspace().service_key(&instance.name, &instance.id);
         prop_assert_eq!(read(&key, &instance.to_value()).instance.ok(), Some(instance));
     }
 

@@ -4,13 +4,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::listed_instance::ListedInstance;
-use crate::cache::{CacheFallback, CachedRange, Stamp, State};
+use crate::cache::{CacheFallback, CachedRange, ResponseStamp, LazySnapshot};
 use crate::client::Client;
 use crate::descriptor::Descriptor;
 use crate::error::Error;
 use crate::keyspace::Keyspace;
 use crate::kv_client::{KeyValue, Snapshot};
-use crate::time::BootTime;
+use crate::time::SuspendAwareInstant;
 
 /// The last known instances of one service. Does not keep the client alive.
 pub(super) struct CachedInstances {
@@ -21,23 +21,23 @@ pub(super) struct CachedInstances {
 impl CachedInstances {
     pub(super) fn new(client: &Client, name: &str) -> Self {
         let keyspace = client.keyspace().clone();
-        Self { range: client.cache().range(&(keyspace.service(name, "") + "/")), keyspace }
+        Self { range: client.cache().range(&(keyspace.service_key(name, "") + "/")), keyspace }
     }
 
     /// Keeps the list of `revision`, whose read was sent at `requested_at`. Does not call `instances` without a cache.
-    pub(super) fn keep(
+    pub(super) fn persist(
         &self,
         revision: i64,
-        requested_at: BootTime,
+        requested_at: SuspendAwareInstant,
         instances: impl FnOnce() -> Arc<[Arc<ListedInstance>]>,
     ) {
-        if !self.range.is_used() {
+        if !self.range.is_enabled() {
             return;
         }
         let (instances, keyspace) = (instances(), self.keyspace.clone());
-        let state = State::new(instances.is_empty(), move || {
+        let state = LazySnapshot::new(instances.is_empty(), move || {
             let kv = |instance: &Descriptor| KeyValue {
-                key: keyspace.service(&instance.name, &instance.id).into_bytes(),
+                key: keyspace.service_key(&instance.name, &instance.id).into_bytes(),
                 value: instance.to_value(),
                 create_revision: revision,
                 mod_revision: revision,
@@ -46,19 +46,19 @@ impl CachedInstances {
             };
             Snapshot { revision, kvs: instances.iter().map(|instance| kv(instance)).collect() }
         });
-        let stamp = Stamp::new(revision, requested_at);
-        self.range.answered(stamp, &state);
-        self.range.keep(stamp, state);
+        let stamp = ResponseStamp::new(revision, requested_at);
+        self.range.record_response(stamp, &state);
+        self.range.persist(stamp, state);
     }
 
-    /// See [`CachedRange::confirm`].
-    pub(super) fn confirm(&self, age: Duration) {
-        self.range.confirm(age);
+    /// See [`CachedRange::confirm_current`].
+    pub(super) fn confirm_current(&self, age: Duration) {
+        self.range.confirm_current(age);
     }
 
-    /// See [`CachedRange::refused`].
-    pub(super) fn refused(&self, error: &Error) {
-        self.range.refused(error);
+    /// See [`CachedRange::clear_if_denied`].
+    pub(super) fn clear_if_denied(&self, error: &Error) {
+        self.range.clear_if_denied(error);
     }
 
     pub(super) fn fallback(&self) -> CacheFallback {

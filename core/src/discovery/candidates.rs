@@ -9,7 +9,7 @@ use siphasher::sip::SipHasher13;
 use super::listed_instance::ListedInstance;
 use super::round_robin::{self, GOLDEN_RATIO, RoundRobin};
 use crate::descriptor::Descriptor;
-use crate::time::BootTime;
+use crate::time::SuspendAwareInstant;
 
 /// How often a weighted pick draws an avoided instance before it looks at all instances.
 const MAX_DRAWS: usize = 32;
@@ -72,7 +72,7 @@ impl Candidates {
 
     /// The instance for this key, without those that are avoided. If all are, the one whose failure is the oldest. So
     /// calls that fail go through all instances, and find a healthy one.
-    pub(super) fn by_key<'a>(&self, instances: &'a Instances, key: &str) -> Option<&'a ListedInstance> {
+    pub(super) fn pick_by_key<'a>(&self, instances: &'a Instances, key: &str) -> Option<&'a ListedInstance> {
         let usable = self.tiers.iter().find_map(|tier| tier.usable_for(instances, key));
         usable.or_else(|| self.all.members(instances).min_by_key(|instance| instance.health().retry_at()))
     }
@@ -111,31 +111,31 @@ impl Group {
     }
 
     fn next_usable<'a>(&self, instances: &'a Instances, round_robin: &RoundRobin) -> Option<&'a ListedInstance> {
-        let now = LazyCell::new(BootTime::now);
+        let now = LazyCell::new(SuspendAwareInstant::now);
         let is_usable = |instance: &ListedInstance| instance.health().is_usable(|| *now);
         // This is quick, unless nearly all are avoided.
         self.members(instances).find(|instance| is_usable(instance))?;
         let draws = if self.is_weighted() { MAX_DRAWS } else { self.positions.len() };
         let mut drawn = std::iter::from_fn(|| self.next(instances, round_robin)).take(draws);
-        drawn.find(|instance| instance.health().take(|| *now)).or_else(|| {
+        drawn.find(|instance| instance.health().admit_call(|| *now)).or_else(|| {
             // The avoided instances have nearly all the weight.
             let usable = self.positions.iter().copied().filter(|at| is_usable(&instances[*at])).collect();
             let rest = Self::new(instances, usable, self.is_weighted());
             let mut tried = rest.next(instances, round_robin).into_iter().chain(rest.members(instances));
-            tried.find(|instance| instance.health().take(|| *now))
+            tried.find(|instance| instance.health().admit_call(|| *now))
         })
     }
 
     /// Each instance gets a score for the key, and the highest one wins (weighted rendezvous hashing).
     fn usable_for<'a>(&self, instances: &'a Instances, key: &str) -> Option<&'a ListedInstance> {
-        let now = LazyCell::new(BootTime::now);
+        let now = LazyCell::new(SuspendAwareInstant::now);
         let weight = |instance: &ListedInstance| if self.is_weighted() { instance.weight() } else { 1.0 };
         loop {
             let usable = self.members(instances).filter(|instance| instance.health().is_usable(|| *now));
             let draws = usable.map(|instance| (score(key, &instance.id).ln() / weight(instance), instance));
             let (_, chosen) = draws.max_by(|(a, _), (b, _)| a.total_cmp(b))?;
             // If another call was faster, the instance is no longer usable.
-            if chosen.health().take(|| *now) {
+            if chosen.health().admit_call(|| *now) {
                 return Some(chosen);
             }
         }

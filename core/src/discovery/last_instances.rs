@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::listed_instance::ListedInstance;
-use crate::time::BootTime;
+use crate::time::SuspendAwareInstant;
 
 /// Instances that lose their connection to etcd together leave the list one after another, as their leases expire.
 /// Those that were removed within this time are kept together.
@@ -19,9 +19,9 @@ pub(super) struct LastInstances {
     /// For how long an empty list is replaced; zero for never.
     keep_for: Duration,
     /// The instances that were recently removed from the list, by their ids.
-    removed: BTreeMap<String, (BootTime, Arc<ListedInstance>)>,
+    removed: BTreeMap<String, (SuspendAwareInstant, Arc<ListedInstance>)>,
     /// While the last instances are kept: until when.
-    until: Option<BootTime>,
+    until: Option<SuspendAwareInstant>,
 }
 
 impl LastInstances {
@@ -30,16 +30,16 @@ impl LastInstances {
     }
 
     /// Until when the last instances are kept; None if the list matches etcd.
-    pub(super) fn until(&self) -> Option<BootTime> {
+    pub(super) fn kept_until(&self) -> Option<SuspendAwareInstant> {
         self.until
     }
 
     /// The list that a view shows after `shown`, if etcd has `found`.
-    pub(super) fn show(
+    pub(super) fn instances_to_show(
         &mut self,
         shown: &[Arc<ListedInstance>],
         found: Vec<Arc<ListedInstance>>,
-        now: BootTime,
+        now: SuspendAwareInstant,
     ) -> Vec<Arc<ListedInstance>> {
         if self.keep_for.is_zero() {
             return found;

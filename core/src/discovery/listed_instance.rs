@@ -6,7 +6,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use crate::descriptor::Descriptor;
-use crate::time::BootTime;
+use crate::time::SuspendAwareInstant;
 
 /// How long an instance is avoided after a failure. A dead instance is listed for up to its TTL, 15 s by default, and
 /// by then it is gone.
@@ -33,7 +33,7 @@ impl ListedInstance {
     }
 
     /// The same instance after a change of its metadata. It shares the reported failures.
-    pub(super) fn changed(&self, descriptor: Descriptor) -> Self {
+    pub(super) fn with_descriptor(&self, descriptor: Descriptor) -> Self {
         Self { descriptor, health: self.health.clone(), weight: OnceLock::new() }
     }
 
@@ -73,7 +73,7 @@ impl Deref for ListedInstance {
 /// Whether callers should avoid an instance. Any number of threads may use it concurrently.
 #[derive(Debug, Default)]
 pub(super) struct Health {
-    /// When the next call may try the instance, on the clock of [`BootTime`]. 0 if calls succeed.
+    /// When the next call may try the instance, on the clock of [`SuspendAwareInstant`]. 0 if calls succeed.
     retry_at: AtomicU64,
     /// How many failures were reported.
     failures: AtomicU64,
@@ -81,7 +81,7 @@ pub(super) struct Health {
 
 impl Health {
     /// A call has failed. Returns whether the instance was not avoided before.
-    pub(super) fn failed(&self, now: BootTime) -> bool {
+    pub(super) fn failed(&self, now: SuspendAwareInstant) -> bool {
         self.failures.fetch_add(1, Ordering::SeqCst);
         self.retry_at.swap(now.plus(AVOID_DURATION).as_nanos(), Ordering::SeqCst) == 0
     }
@@ -111,7 +111,7 @@ impl Health {
     }
 
     /// Whether a call may use the instance.
-    pub(super) fn is_usable(&self, now: impl FnOnce() -> BootTime) -> bool {
+    pub(super) fn is_usable(&self, now: impl FnOnce() -> SuspendAwareInstant) -> bool {
         match self.retry_at.load(Ordering::Relaxed) {
             0 => true,
             retry_at => retry_at <= now().as_nanos(),
@@ -120,7 +120,7 @@ impl Health {
 
     /// [`Health::is_usable`] for the call that will use it. After a failure, only one call gets true. If it never
     /// reports its result, another one does after the same time again.
-    pub(super) fn take(&self, now: impl FnOnce() -> BootTime) -> bool {
+    pub(super) fn admit_call(&self, now: impl FnOnce() -> SuspendAwareInstant) -> bool {
         match self.retry_at.load(Ordering::Relaxed) {
             0 => true,
             retry_at => {

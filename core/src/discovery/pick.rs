@@ -9,7 +9,7 @@ use super::candidates::Candidates;
 use super::listed_instance::ListedInstance;
 use super::round_robin::RoundRobin;
 use crate::descriptor::Descriptor;
-use crate::time::BootTime;
+use crate::time::SuspendAwareInstant;
 
 /// How [`ServiceView::pick_with`](super::ServiceView::pick_with) chooses an instance. The default chooses as
 /// [`ServiceView::pick`](super::ServiceView::pick) does.
@@ -139,10 +139,10 @@ impl Picker {
     /// Returns the instances in round-robin order, without those that are avoided. If all are avoided, all are
     /// returned.
     pub(super) fn pick_next<'a>(&self, instances: &'a [Arc<ListedInstance>]) -> Option<&'a ListedInstance> {
-        let now = LazyCell::new(BootTime::now);
+        let now = LazyCell::new(SuspendAwareInstant::now);
         let next = || instances.get(self.round_robin.next_in(0).checked_rem(instances.len())?);
         for _ in instances {
-            if let Some(instance) = next().filter(|instance| instance.health().take(|| *now)) {
+            if let Some(instance) = next().filter(|instance| instance.health().admit_call(|| *now)) {
                 return Some(instance);
             }
         }
@@ -150,14 +150,14 @@ impl Picker {
     }
 
     /// Chooses among the instances that the options accept.
-    pub(super) fn with_options<'a>(
+    pub(super) fn pick_with<'a>(
         &self,
         instances: &'a Arc<[Arc<ListedInstance>]>,
         options: &PickOptions<'_>,
     ) -> Option<&'a ListedInstance> {
         let candidates = self.candidates(instances, options);
         match options.key {
-            Some(key) => candidates.by_key(instances, key),
+            Some(key) => candidates.pick_by_key(instances, key),
             None => candidates.pick_next(instances, &self.round_robin),
         }
     }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::listed_instance::{Health, ListedInstance};
 use crate::descriptor::Descriptor;
-use crate::time::BootTime;
+use crate::time::SuspendAwareInstant;
 
 /// A call of one instance, from [`ServiceView::call`](super::ServiceView::call). Report its result with
 /// [`succeeded`](Self::succeeded) or [`failed`](Self::failed). Dropping it reports nothing.
@@ -38,7 +38,7 @@ impl ServiceCall {
     /// Reports that the call has failed, as [`ServiceView::report_failure`](super::ServiceView::report_failure) does.
     /// Has no effect if the instance was registered again or resumed after the call began.
     pub fn failed(&self) {
-        if self.health.failed(BootTime::now()) {
+        if self.health.failed(SuspendAwareInstant::now()) {
             log_failure(&self.instance);
         }
     }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use arc_swap::ArcSwap;
 
 use super::cached_instances::CachedInstances;
-use super::entries;
+use super::service_range;
 use super::instance_tracker::InstanceTracker;
 use super::last_instances::LastInstances;
 use super::listed_instance::{Health, ListedInstance};
@@ -18,7 +18,7 @@ use crate::client::Client;
 use crate::descriptor::Descriptor;
 use crate::error::Result;
 use crate::keyspace;
-use crate::time::{self, BootTime};
+use crate::time::{self, SuspendAwareInstant};
 use crate::view::{self, ChangeCursor, Reader, Writer};
 use crate::watch::Update;
 
@@ -113,7 +113,7 @@ impl ServiceView {
     }
 
     fn pick_and_map<T>(&self, options: &PickOptions<'_>, take: impl FnOnce(&ListedInstance) -> T) -> Option<T> {
-        self.0.picker.with_options(&self.0.listed.load(), options).map(take)
+        self.0.picker.pick_with(&self.0.listed.load(), options).map(take)
     }
 
     /// Reports that a call of this instance has failed, because it could not be reached or did not answer. Picks avoid
@@ -124,7 +124,7 @@ impl ServiceView {
     /// This affects all clones of this view, and nothing else. It is ignored if the instance is no longer listed at
     /// this address. No request.
     pub fn report_failure(&self, instance: &Descriptor) {
-        if self.health_of(instance, |health| health.failed(BootTime::now())) {
+        if self.health_of(instance, |health| health.failed(SuspendAwareInstant::now())) {
             log_failure(instance);
         }
     }
@@ -241,12 +241,12 @@ impl Client {
     /// # Errors
     /// Same as for [`Client::service_view`].
     pub fn service_view_with(&self, name: &str, options: ViewOptions) -> Result<ServiceView> {
-        let name = keyspace::name(OP, "name", name)?;
+        let name = keyspace::check_name(OP, "name", name)?;
         self.check_open(OP)?;
         let tracker = InstanceTracker::new(OP, self.keyspace().clone(), name);
         let updater = ViewUpdater::new(tracker, LastInstances::new(options.keep_last));
-        let key = self.keyspace().service(name, "");
-        let (writer, reader) = view::open(self, OP, key.clone().into(), entries(self, name), updater.state());
+        let key = self.keyspace().service_key(name, "");
+        let (writer, reader) = view::open(self, OP, key.clone().into(), service_range(self, name), updater.state());
         let (listed, cache) = (SharedInstances::default(), CachedInstances::new(self, name));
         self.tasks().spawn(ViewTask { key, writer, listed: Arc::clone(&listed), updater, cache }.run());
         Ok(ServiceView(Arc::new(Inner { reader, listed, picker: Picker::new() })))
@@ -281,20 +281,20 @@ impl ViewTask {
                     is_snapshot = matches!(update, Ok(Update::Resync(_)));
                     match &update {
                         Ok(Update::Connected(true)) => {}
-                        Ok(Update::Connected(false)) => self.confirm(),
-                        Ok(_) => fallback.end(),
+                        Ok(Update::Connected(false)) => self.confirm_current(),
+                        Ok(_) => fallback.cancel(),
                         Err(error) => {
-                            fallback.end();
-                            self.confirm();
-                            self.cache.refused(error);
+                            fallback.cancel();
+                            self.confirm_current();
+                            self.cache.clear_if_denied(error);
                         }
                     }
-                    self.updater.update(update, BootTime::now());
+                    self.updater.update(update, SuspendAwareInstant::now());
                 }
-                () = end_of_last => self.updater.show(BootTime::now()),
-                cached = fallback.cached() => {
+                () = end_of_last => self.updater.refresh_instances(SuspendAwareInstant::now()),
+                cached = fallback.cached_when_overdue() => {
                     self.writer.watch().staleness().start_from_cache(cached.age);
-                    self.updater.update(Ok(Update::Resync(cached.snapshot)), BootTime::now());
+                    self.updater.update(Ok(Update::Resync(cached.snapshot)), SuspendAwareInstant::now());
                     self.publish();
                     continue;
                 }
@@ -302,7 +302,7 @@ impl ViewTask {
             let state = self.updater.state();
             if is_snapshot || state.progress.version != progress.version {
                 self.cache
-                    .keep(state.progress.revision, self.writer.watch().snapshot_requested_at(), || state.instances);
+                    .persist(state.progress.revision, self.writer.watch().snapshot_requested_at(), || state.instances);
             }
             self.publish();
             match (kept_until, state.kept_until) {
@@ -316,10 +316,10 @@ impl ViewTask {
     }
 
     /// Records in the cache until when the list was current.
-    fn confirm(&self) {
+    fn confirm_current(&self) {
         let staleness = self.writer.watch().staleness();
         if staleness.has_snapshot() {
-            self.cache.confirm(staleness.age());
+            self.cache.confirm_current(staleness.age());
         }
     }
 
@@ -333,7 +333,7 @@ impl ViewTask {
 
 impl Drop for ViewTask {
     fn drop(&mut self) {
-        self.confirm();
+        self.confirm_current();
     }
 }
 

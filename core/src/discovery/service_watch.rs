@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use super::entries;
+use super::service_range;
 use super::instance_tracker::InstanceTracker;
 use super::service_event::ServiceEvent;
 use crate::client::Client;
@@ -82,10 +82,10 @@ impl Client {
     /// # }
     /// ```
     pub fn watch_service(&self, name: &str) -> Result<ServiceWatch> {
-        let name = keyspace::name(OP, "name", name)?;
+        let name = keyspace::check_name(OP, "name", name)?;
         self.check_open(OP)?;
         Ok(ServiceWatch {
-            watch: self.watches().snapshot_and_watch(entries(self, name)),
+            watch: self.watches().snapshot_and_watch(service_range(self, name)),
             tracker: InstanceTracker::new(OP, self.keyspace().clone(), name),
             pending: VecDeque::new(),
             client: self.clone(),

@@ -6,7 +6,7 @@ use super::instance_tracker::InstanceTracker;
 use super::last_instances::LastInstances;
 use super::listed_instance::ListedInstance;
 use crate::error::Result;
-use crate::time::BootTime;
+use crate::time::SuspendAwareInstant;
 use crate::view::{Content, Progress};
 use crate::watch::Update;
 
@@ -16,7 +16,7 @@ pub(super) struct ViewState {
     /// Sorted by id.
     pub(super) instances: Arc<[Arc<ListedInstance>]>,
     /// While etcd has no instance, until when the last ones are shown; None if the list matches etcd.
-    pub(super) kept_until: Option<BootTime>,
+    pub(super) kept_until: Option<SuspendAwareInstant>,
     pub(super) progress: Progress,
 }
 
@@ -50,20 +50,20 @@ impl ViewUpdater {
     }
 
     /// Applies an update or an error of the watch.
-    pub(super) fn update(&mut self, update: Result<Update>, now: BootTime) {
+    pub(super) fn update(&mut self, update: Result<Update>, now: SuspendAwareInstant) {
         let is_settled = self.state.progress.record(&update);
         if let Ok(update) = update {
             self.changed |= !self.tracker.update(update).is_empty();
         }
         if is_settled && (std::mem::take(&mut self.changed) || self.state.progress.version == 0) {
-            self.show(now);
+            self.refresh_instances(now);
         }
     }
 
     /// Copies the instances to the state. If there are none any more, the last ones may stay for a while.
-    pub(super) fn show(&mut self, now: BootTime) {
-        let shown = self.last.show(&self.state.instances, self.tracker.instances(), now);
-        self.state.kept_until = self.last.until();
+    pub(super) fn refresh_instances(&mut self, now: SuspendAwareInstant) {
+        let shown = self.last.instances_to_show(&self.state.instances, self.tracker.instances(), now);
+        self.state.kept_until = self.last.kept_until();
         if self.state.progress.version == 0
             || !shown.iter().map(Arc::as_ptr).eq(self.state.instances.iter().map(Arc::as_ptr))
         {

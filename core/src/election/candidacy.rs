@@ -215,7 +215,7 @@ impl Candidacy {
         }
         self.ended.cancel();
         // This wait is short: the task sends no request before it ends.
-        let ended = self.status.subscribe().wait_for(Status::has_ended).await.map(|status| status.last());
+        let ended = self.status.subscribe().wait_for(Status::has_ended).await.map(|status| status.last_leadership());
         match ended.ok().flatten() {
             Some(leadership) => match leadership.resign().await {
                 // The leadership was lost and the candidacy has ended, which is what the caller wants.

@@ -58,7 +58,7 @@ impl Client {
     /// ```
     pub async fn leader(&self, key: &str) -> Result<Option<Leader>> {
         let op = "election.leader";
-        let election = self.election(op, key)?;
+        let election = self.checked_election_key(op, key)?;
         self.leader_of(op, &election).await
     }
 

@@ -145,7 +145,7 @@ impl Leadership {
         let deadline = Deadline::after(self.client.kv_client().request_timeout());
         let late = |_| Error::new(ErrorKind::DeadlineExceeded, op).with_key(self.key()).with_detail("an earlier one");
         let mut seen = deadline.limit(self.proclaimed.lock()).await.map_err(late)?;
-        self.owner.overwrite(op, identity.as_bytes(), &mut seen, deadline).await?;
+        self.owner.update_contender_value(op, identity.as_bytes(), &mut seen, deadline).await?;
         *locked(&self.identity) = identity.into();
         Ok(())
     }

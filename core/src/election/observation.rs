@@ -32,13 +32,13 @@ impl Observation {
     /// while etcd is unavailable or denies access, and after the client was closed; the leader may have changed by
     /// then. Changes since the last call of [`Observation::next`] are still returned by the next call.
     pub fn is_current(&self) -> bool {
-        self.current()()
+        self.is_current_fn()()
     }
 
     /// [`Observation::is_current`] as a function, for callers that ask while another task waits in
     /// [`Observation::next`].
-    pub(crate) fn current(&self) -> impl Fn() -> bool + Send + Sync + 'static + use<> {
-        let (is_current, tasks) = (self.watch.is_current(), self.client.tasks().clone());
+    pub(crate) fn is_current_fn(&self) -> impl Fn() -> bool + Send + Sync + 'static + use<> {
+        let (is_current, tasks) = (self.watch.is_current_fn(), self.client.tasks().clone());
         move || !tasks.is_closing() && is_current()
     }
 
@@ -94,7 +94,7 @@ impl Client {
     /// # }
     /// ```
     pub fn observe(&self, key: &str) -> Result<Observation> {
-        let election = self.election(OP, key)?;
+        let election = self.checked_election_key(OP, key)?;
         Ok(Observation::begin(self, &election))
     }
 }

@@ -15,9 +15,9 @@ fn keys_are_built_as_in_go() {
     let keys = Keyspace::new("/p/");
     assert_eq!(keys.key(["locks", "/jobs/cleanup/"]), "/p/locks/jobs/cleanup");
     assert_eq!(keys.key(["", "/", "a"]), "/p/a");
-    assert_eq!(keys.lock("/jobs//1/"), "/p/locks/jobs//1");
-    assert_eq!(keys.service("/shop/cart/", "cart-1"), "/p/services/shop/cart/cart-1");
-    assert_eq!(keys.service("shop", ""), "/p/services/shop");
+    assert_eq!(keys.lock_key("/jobs//1/"), "/p/locks/jobs//1");
+    assert_eq!(keys.service_key("/shop/cart/", "cart-1"), "/p/services/shop/cart/cart-1");
+    assert_eq!(keys.service_key("shop", ""), "/p/services/shop");
     assert_eq!(keys.session(0x1a2b), "/p/.gocore/sessions/1a2b");
 }
 
@@ -25,20 +25,20 @@ fn keys_are_built_as_in_go() {
 fn bad_names_are_refused_by_argument_name() {
     let long = "x".repeat(MAX_NAME + 1);
     for bad in ["", "/", "///", "  ", " / ", "a\0b", &long] {
-        let error = name("lock.acquire", "key", bad).expect_err(bad);
+        let error = check_name("lock.acquire", "key", bad).expect_err(bad);
         assert_eq!(error.kind(), ErrorKind::InvalidArgument);
         assert!(error.to_string().contains("key: "), "{error}");
     }
-    assert_eq!(name("lock.acquire", "key", "/jobs/1/").ok(), Some("jobs/1"));
+    assert_eq!(check_name("lock.acquire", "key", "/jobs/1/").ok(), Some("jobs/1"));
 }
 
 #[test]
 fn a_contender_is_exactly_one_segment() {
     let prefix = b"/p/locks/jobs/";
-    assert_eq!(only_segment(prefix, b"/p/locks/jobs/1a"), Some(&b"1a"[..]));
-    assert_eq!(only_segment(prefix, b"/p/locks/jobs/\xff\0"), Some(&b"\xff\0"[..]));
+    assert_eq!(direct_child_name(prefix, b"/p/locks/jobs/1a"), Some(&b"1a"[..]));
+    assert_eq!(direct_child_name(prefix, b"/p/locks/jobs/\xff\0"), Some(&b"\xff\0"[..]));
     for other in [&b"/p/locks/jobs/"[..], b"/p/locks/jobs/1/1a", b"/p/locks/jobs/1/", b"/p/locks/job", b""] {
-        assert_eq!(only_segment(prefix, other), None, "{other:?}");
+        assert_eq!(direct_child_name(prefix, other), None, "{other:?}");
     }
 }
 
@@ -53,8 +53,8 @@ proptest! {
 
     #[test]
     fn no_name_can_leave_its_prefix(given in "\\PC{0,40}") {
-        if let Ok(name) = name("lock.acquire", "key", &given) {
-            let key = Keyspace::new("/p").lock(name);
+        if let Ok(name) = check_name("lock.acquire", "key", &given) {
+            let key = Keyspace::new("/p").lock_key(name);
             prop_assert!(key.starts_with("/p/locks/") && !key.ends_with('/') && key.len() > "/p/locks/".len());
         }
     }

@@ -30,7 +30,7 @@ impl Kv {
         check_key(OP, &key)?;
         check_lease(OP, lease)?;
         let txn = Txn::new().when(Compare::absent(key.clone())).then(Op::put_under(key, value, lease));
-        let result = self.kv_client.clone().named(OP).commit(txn, CallKind::Write).await?;
+        let result = self.kv_client.clone().with_op(OP).commit(txn, CallKind::Write).await?;
         Ok(result.succeeded.then_some(result.revision))
     }
 

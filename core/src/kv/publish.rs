@@ -8,7 +8,7 @@ use crate::error::Result;
 use crate::kv_client::check_key;
 use crate::lease_client::Ttl;
 use crate::publication::{Publication, checked_value};
-use crate::publisher::{KeyKind, Plan};
+use crate::publisher::{KeyKind, PublishSpec};
 
 const OP: &str = "kv.publish";
 
@@ -101,8 +101,8 @@ impl Kv {
         check_key(OP, &key)?;
         let (value, ttl) = (checked_value(OP, value)?, Ttl::new(OP, ttl, DEFAULT_TTL)?);
         self.client.check_open(OP)?;
-        let plan = Plan { key_kind: KeyKind::Key, key, value, ttl, exclusive, background, is_checked: false };
+        let plan = PublishSpec { key_kind: KeyKind::Key, key, value, ttl, exclusive, background, has_health_check: false };
         let (client, timeout) = (self.client.clone(), self.kv_client.request_timeout());
-        Ok(Box::pin(async move { Publication::start(client, plan).established(Some(timeout)).await }))
+        Ok(Box::pin(async move { Publication::start(client, plan).wait_until_published(Some(timeout)).await }))
     }
 }

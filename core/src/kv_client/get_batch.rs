@@ -78,7 +78,7 @@ impl GetBatcher {
         let in_flight = InFlight::begin(self);
         // The deadline counts from here, whether or not the get is combined with others.
         let deadline = kv_client.deadline();
-        let kv_client = kv_client.until(deadline);
+        let kv_client = kv_client.with_deadline(deadline);
         let response = match in_flight.is_alone {
             true => GetOutcome::SendSeparately(key),
             false => self.get_with_others(&kv_client, tasks, key).await,
@@ -120,7 +120,7 @@ impl GetBatcher {
         let deadline = batch.iter().fold(Deadline::NEVER, |earliest, get| earliest.min(get.deadline));
         let keys = batch.iter().map(|get| get.key.clone());
         let txn = keys.fold(Txn::new(), |txn, key| txn.then(Op::get(key)));
-        let error = match kv_client.until(deadline).commit(txn, CallKind::Read).await {
+        let error = match kv_client.with_deadline(deadline).commit(txn, CallKind::Read).await {
             Ok(TxnResult { results, .. }) => {
                 self.shrink_if_large(&results);
                 batch.into_iter().zip(results).for_each(|(get, result)| get.complete(result));

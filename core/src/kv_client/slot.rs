@@ -5,7 +5,7 @@ use std::pin::pin;
 use super::KvClient;
 use crate::concurrency_limit::{ConcurrencyLimit, Permit};
 use crate::error::{Error, ErrorKind, Result};
-use crate::time::{BootTime, Deadline};
+use crate::time::{SuspendAwareInstant, Deadline};
 
 impl KvClient {
     /// Waits until `limit` has a free slot. Returns the slot and the deadline of the first request in it.
@@ -18,8 +18,8 @@ impl KvClient {
     ///
     /// # Cancel safety
     /// Safe.
-    pub(crate) async fn slot<'a>(&self, limit: &'a ConcurrencyLimit) -> Result<(Permit<'a>, Deadline)> {
-        let started = BootTime::now();
+    pub(crate) async fn acquire_slot<'a>(&self, limit: &'a ConcurrencyLimit) -> Result<(Permit<'a>, Deadline)> {
+        let started = SuspendAwareInstant::now();
         let deadline = || {
             let silence = started.max(self.transport.monitor().activity().last_result()).elapsed();
             self.deadline.min(Deadline::after(self.request_timeout.saturating_sub(silence)))

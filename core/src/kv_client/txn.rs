@@ -154,11 +154,11 @@ impl Op {
         }
     }
 
-    fn writes(&self) -> bool {
+    fn has_writes(&self) -> bool {
         match self {
             Op::Put { .. } | Op::Delete(_) => true,
             Op::Get(_) => false,
-            Op::Txn(txn) => txn.writes(),
+            Op::Txn(txn) => txn.has_writes(),
         }
     }
 }
@@ -223,18 +223,18 @@ impl Txn {
     }
 
     /// Whether a failed condition of this transaction means that the owner of its guard no longer holds.
-    pub(crate) fn refusal_means_lost(&self) -> bool {
+    pub(crate) fn has_only_guard_conditions(&self) -> bool {
         self.guards > 0 && self.guards == self.compares.len() && self.otherwise.is_empty()
     }
 
     /// The number of operations if all conditions hold, and if not.
-    pub(crate) fn branches(&self) -> (usize, usize) {
+    pub(crate) fn branch_lengths(&self) -> (usize, usize) {
         (self.then.len(), self.otherwise.len())
     }
 
     /// Whether this transaction contains a write.
-    pub(crate) fn writes(&self) -> bool {
-        self.then.iter().chain(&self.otherwise).any(Op::writes)
+    pub(crate) fn has_writes(&self) -> bool {
+        self.then.iter().chain(&self.otherwise).any(Op::has_writes)
     }
 
     pub(crate) fn check(&self, op: &'static str) -> Result<()> {

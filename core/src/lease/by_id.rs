@@ -6,7 +6,7 @@ use std::time::Duration;
 use crate::client::Client;
 use crate::error::{Error, ErrorKind, Result};
 use crate::kv_client::KvClient;
-use crate::lease_client::{Purpose, Ttl, revoke_once};
+use crate::lease_client::{LeasePurpose, Ttl, revoke_once};
 use crate::time::{Backoff, Deadline};
 use crate::transport::CallKind;
 use crate::wire::{LeaseLeasesRequest, LeaseTimeToLiveRequest};
@@ -65,7 +65,7 @@ impl Client {
 impl Leases {
     /// Sets the timeout of each call, instead of the client's request timeout.
     pub fn with_timeout(mut self, timeout: Duration) -> Self {
-        self.kv_client = self.kv_client.within(Some(timeout));
+        self.kv_client = self.kv_client.with_request_timeout(Some(timeout));
         self
     }
 
@@ -87,8 +87,8 @@ impl Leases {
         if ttl.is_zero() {
             return Err(Error::invalid(OP, "ttl", "must be above 0"));
         }
-        let (ttl, kv_client) = (Ttl::new(OP, ttl, ttl)?, self.kv_client.clone().named(OP));
-        Ok(self.client.lease_client().grant_unrenewed(&kv_client, ttl, Purpose::Own).await?.id())
+        let (ttl, kv_client) = (Ttl::new(OP, ttl, ttl)?, self.kv_client.clone().with_op(OP));
+        Ok(self.client.lease_client().grant_unrenewed(&kv_client, ttl, LeasePurpose::UserKeys).await?.id())
     }
 
     /// Renews a lease, so that its whole TTL begins again. Returns that TTL.
@@ -104,7 +104,7 @@ impl Leases {
     pub async fn renew(&self, id: i64) -> Result<Duration> {
         const OP: &str = "leases.renew";
         check_id(OP, id)?;
-        let kv_client = self.kv_client.clone().named(OP);
+        let kv_client = self.kv_client.clone().with_op(OP);
         let sent = AtomicBool::new(false);
         let ttl = kv_client.unless_closing(&sent, true, renew(&kv_client, id, &sent)).await?;
         match u64::try_from(ttl) {
@@ -126,7 +126,7 @@ impl Leases {
     pub async fn time_to_live(&self, id: i64, keys: bool) -> Result<Option<LeaseInfo>> {
         const OP: &str = "leases.time_to_live";
         check_id(OP, id)?;
-        let kv_client = self.kv_client.clone().named(OP);
+        let kv_client = self.kv_client.clone().with_op(OP);
         let response = kv_client.call(&LeaseTimeToLiveRequest { id, keys }, &[], CallKind::Read).await?;
         let seconds = |ttl: i64| Duration::from_secs(u64::try_from(ttl).unwrap_or(0));
         // For a lease that does not exist, etcd answers with a TTL of -1 and no granted TTL.
@@ -150,7 +150,7 @@ impl Leases {
     /// # Cancel safety
     /// Safe.
     pub async fn list(&self) -> Result<Vec<i64>> {
-        let kv_client = self.kv_client.clone().named("leases.list");
+        let kv_client = self.kv_client.clone().with_op("leases.list");
         let response = kv_client.call(&LeaseLeasesRequest {}, &[], CallKind::Read).await?;
         let mut ids: Vec<_> = response.leases.iter().map(|lease| lease.id).collect();
         ids.sort_unstable();
@@ -170,7 +170,7 @@ impl Leases {
     pub async fn revoke(&self, id: i64) -> Result<()> {
         const OP: &str = "leases.revoke";
         check_id(OP, id)?;
-        revoke_once(&self.kv_client.clone().named(OP), id).await
+        revoke_once(&self.kv_client.clone().with_op(OP), id).await
     }
 }
 

@@ -8,13 +8,13 @@ use tokio::sync::mpsc;
 
 use super::random_id::random_id;
 use super::renewable::RenewalCheck;
-use super::stream::{Command, Task};
-use super::{CLOSED, LEASE_NOT_FOUND, LOG, Lease, Purpose, Ttl};
+use super::stream::{Command, KeepAliveTask};
+use super::{CLIENT_CLOSED, LEASE_NOT_FOUND, LOG, Lease, LeasePurpose, Ttl};
 use crate::error::{ErrorKind, Result};
 use crate::kv_client::KvClient;
 use crate::sync::locked;
 use crate::tasks::Tasks;
-use crate::time::{Backoff, BootTime};
+use crate::time::{Backoff, SuspendAwareInstant};
 use crate::transport::CallKind;
 use crate::wire::{LeaseGrantRequest, LeaseRevokeRequest};
 
@@ -44,7 +44,7 @@ struct Inner {
 /// The handle of a keep-alive stream's task.
 #[derive(Clone, Debug)]
 struct Stream {
-    purpose: Purpose,
+    purpose: LeasePurpose,
     /// Whether the stream is reserved for a single lease.
     alone: bool,
     /// The approximate number of leases on the stream.
@@ -57,7 +57,7 @@ impl Stream {
         self.load.fetch_add(1, Ordering::Relaxed);
         // The task ends only when the client closes. Then no lease is kept alive any more.
         if self.commands.send(Command::Keep(lease.clone())).is_err() {
-            lease.lose(CLOSED);
+            lease.mark_lost(CLIENT_CLOSED);
         }
     }
 }
@@ -76,7 +76,7 @@ impl LeaseClient {
     ///
     /// # Cancel safety
     /// As [`LeaseClient::grant_unrenewed`].
-    pub(crate) async fn grant(&self, kv_client: &KvClient, ttl: Ttl, purpose: Purpose) -> Result<Lease> {
+    pub(crate) async fn grant(&self, kv_client: &KvClient, ttl: Ttl, purpose: LeasePurpose) -> Result<Lease> {
         self.0.renewable.check(kv_client).await?;
         let lease = self.grant_unrenewed(kv_client, ttl, purpose).await?;
         self.keep(lease.clone(), purpose);
@@ -89,7 +89,7 @@ impl LeaseClient {
     ///
     /// # Cancel safety
     /// A lease that may have been granted is revoked in the background. If that fails, it expires after its TTL.
-    pub(crate) async fn grant_unrenewed(&self, kv_client: &KvClient, ttl: Ttl, purpose: Purpose) -> Result<Lease> {
+    pub(crate) async fn grant_unrenewed(&self, kv_client: &KvClient, ttl: Ttl, purpose: LeasePurpose) -> Result<Lease> {
         let mut ids_taken = 0;
         loop {
             match self.grant_once(kv_client, ttl, purpose).await {
@@ -104,12 +104,12 @@ impl LeaseClient {
         }
     }
 
-    async fn grant_once(&self, kv_client: &KvClient, ttl: Ttl, purpose: Purpose) -> Result<Lease> {
+    async fn grant_once(&self, kv_client: &KvClient, ttl: Ttl, purpose: LeasePurpose) -> Result<Lease> {
         let id = random_id(kv_client.op())?;
         let mut revoke_on_drop = RevokeOnDrop { leases: self, id, ttl, may_exist: AtomicBool::new(false) };
-        let sent = BootTime::now();
+        let sent = SuspendAwareInstant::now();
         let request = LeaseGrantRequest { ttl: ttl.seconds(), id };
-        let granted = kv_client.call_observed(&request, &[], CallKind::Repeatable, &revoke_on_drop.may_exist).await;
+        let granted = kv_client.call_tracking_sent(&request, &[], CallKind::Repeatable, &revoke_on_drop.may_exist).await;
         // If the id already existed, the lease may belong to another client and must not be revoked.
         let is_unknown =
             granted.as_ref().is_err_and(|error| error.maybe_applied() && error.kind() != ErrorKind::AlreadyExists);
@@ -118,7 +118,7 @@ impl LeaseClient {
     }
 
     /// Adds a lease to a stream that has room, or to a new one.
-    fn keep(&self, lease: Lease, purpose: Purpose) {
+    fn keep(&self, lease: Lease, purpose: LeasePurpose) {
         let mut streams = locked(&self.0.streams);
         streams.retain(|stream| !stream.commands.is_closed());
         let room = |stream: &&Stream| {
@@ -135,19 +135,19 @@ impl LeaseClient {
     }
 
     /// Opens a stream for this lease alone, because its renewal has made a shared stream fail twice.
-    fn keep_on_own_stream(&self, lease: Lease, purpose: Purpose) {
+    fn keep_on_own_stream(&self, lease: Lease, purpose: LeasePurpose) {
         let stream = self.open(purpose, true);
         stream.keep(lease);
         locked(&self.0.streams).push(stream);
     }
 
-    fn open(&self, purpose: Purpose, alone: bool) -> Stream {
+    fn open(&self, purpose: LeasePurpose, alone: bool) -> Stream {
         let (commands, received) = mpsc::unbounded_channel();
         let load = Arc::new(AtomicUsize::new(0));
         let transport = self.0.kv_client.transport().clone();
         let leases = self.clone();
         let renew_alone = Box::new(move |lease| leases.keep_on_own_stream(lease, purpose));
-        let task = Task::new(transport, received, load.clone(), self.0.tasks.clone(), alone, renew_alone);
+        let task = KeepAliveTask::new(transport, received, load.clone(), self.0.tasks.clone(), alone, renew_alone);
         self.0.tasks.spawn(task.run());
         Stream { purpose, alone, load, commands }
     }
@@ -161,7 +161,7 @@ impl LeaseClient {
     pub(crate) async fn end(&self, lease: &Lease, why: &'static str) {
         // After an outage, many leases may be lost at once, and no caller waits for them.
         let awaited = lease.why_lost().is_none();
-        lease.lose(why);
+        lease.mark_lost(why);
         for stream in locked(&self.0.streams).iter() {
             // If the task has ended, there is nothing to remove.
             stream.commands.send(Command::Forget(lease.id())).unwrap_or_default();
@@ -180,15 +180,15 @@ impl LeaseClient {
     /// Retries for as long as etcd is unavailable: after a change of its leader, it extends all leases by their TTL. If
     /// etcd refuses the request, this retries for one TTL. The lease is not renewed, so it has expired by then.
     async fn revoke(&self, id: i64, ttl: Duration, awaited: bool) {
-        let kv_client = self.0.kv_client.clone().named("lease.revoke").for_cleanup();
-        let expired = BootTime::now().plus(ttl);
+        let kv_client = self.0.kv_client.clone().with_op("lease.revoke").for_cleanup();
+        let expired = SuspendAwareInstant::now().plus(ttl);
         let mut backoff = Backoff::new(MIN_PAUSE, MAX_PAUSE);
-        while let Err(error) = self.0.tasks.limit(awaited).run(revoke_once(&kv_client, id)).await {
+        while let Err(error) = self.0.tasks.request_limit(awaited).run(revoke_once(&kv_client, id)).await {
             tracing::debug!(target: LOG, %error, lease = format_args!("{id:x}"), "revoke failed");
             if error.is_retryable() {
                 continue; // the limit has paused
             }
-            if BootTime::now() >= expired {
+            if SuspendAwareInstant::now() >= expired {
                 return;
             }
             backoff.pause().await;

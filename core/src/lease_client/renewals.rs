@@ -2,7 +2,7 @@
 //!
 //! A renewal is due a third of the TTL after the last confirmed one was sent, with jitter, and then rounded so that
 //! those of many leases are sent together. Each lease has at most one renewal in flight. The server processes a
-//! stream's renewals one after the other, so at most [`WINDOW`] are in flight. Of the renewals that are due, the lease
+//! stream's renewals one after the other, so at most [`MAX_IN_FLIGHT`] are in flight. Of the renewals that are due, the lease
 //! that would expire first is renewed first, so a short TTL never waits behind a thousand long ones.
 //!
 //! If responses have a known delay, as behind etcd's gRPC proxy, renewals are sent earlier by that time, and silence is
@@ -12,10 +12,10 @@ use std::collections::{BTreeSet, HashMap, VecDeque};
 use std::time::Duration;
 
 use super::{LEASE_NOT_FOUND, Lease, Ttl};
-use crate::time::{BootTime, jittered};
+use crate::time::{SuspendAwareInstant, jittered};
 
 /// The maximum number of renewals in flight on a stream.
-pub(super) const WINDOW: usize = 32;
+pub(super) const MAX_IN_FLIGHT: usize = 32;
 
 /// After a lease has caused this many streams to end, it gets a stream of its own.
 const MAX_STREAM_FAILURES: u8 = 2;
@@ -24,18 +24,18 @@ const MAX_STREAM_FAILURES: u8 = 2;
 struct Entry {
     lease: Lease,
     /// When the renewal becomes overdue or, if it is already overdue, when the lease expires. NEVER after that.
-    deadline: BootTime,
+    deadline: SuspendAwareInstant,
     renewal: Renewal,
     stream_failures: u8,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Renewal {
-    DueAt(BootTime),
+    DueAt(SuspendAwareInstant),
     /// Due. The lease expires at this time.
-    Due(BootTime),
+    Due(SuspendAwareInstant),
     /// Sent at this time.
-    InFlight(BootTime),
+    InFlight(SuspendAwareInstant),
 }
 
 /// What a response meant.
@@ -55,14 +55,14 @@ pub(super) enum RenewalOutcome {
 pub(super) struct Renewals {
     entries: HashMap<i64, Entry>,
     /// The renewals that are not due yet, by the time when they are.
-    later: BTreeSet<(BootTime, i64)>,
+    later: BTreeSet<(SuspendAwareInstant, i64)>,
     /// The renewals that are due, by the time when the lease expires.
-    due: BTreeSet<(BootTime, i64)>,
+    due: BTreeSet<(SuspendAwareInstant, i64)>,
     /// The deadlines of all leases.
-    deadlines: BTreeSet<(BootTime, i64)>,
+    deadlines: BTreeSet<(SuspendAwareInstant, i64)>,
     /// In the order of sending, which is also the order of the responses.
     in_flight: VecDeque<i64>,
-    last_response: Option<BootTime>,
+    last_response: Option<SuspendAwareInstant>,
     /// The number of streams in a row that ended without a response.
     unanswered_streams: u32,
     /// How late the responses normally are.
@@ -81,7 +81,7 @@ impl Renewals {
     }
 
     /// Whether a renewal is in flight.
-    pub(super) fn is_waiting(&self) -> bool {
+    pub(super) fn has_in_flight(&self) -> bool {
         !self.in_flight.is_empty()
     }
 
@@ -96,8 +96,8 @@ impl Renewals {
 
     pub(super) fn add(&mut self, lease: Lease) {
         let id = lease.id();
-        let due = due_after(lease.confirmed(), lease.ttl());
-        let deadline = lease.suspect_from();
+        let due = due_after(lease.last_renewal_sent_at(), lease.ttl());
+        let deadline = lease.overdue_at();
         self.later.insert((due, id));
         self.deadlines.insert((deadline, id));
         self.entries.insert(id, Entry { lease, deadline, renewal: Renewal::DueAt(due), stream_failures: 0 });
@@ -121,7 +121,7 @@ impl Renewals {
 
     /// Removes and returns the leases that are lost because they have expired at `now`. Wakes the tasks that wait for
     /// an overdue renewal. The leases of registrations stay: the next response shows whether they still exist.
-    pub(super) fn expired(&mut self, now: BootTime) -> Vec<Lease> {
+    pub(super) fn take_expired(&mut self, now: SuspendAwareInstant) -> Vec<Lease> {
         let mut lost = Vec::new();
         while let Some(&(at, id)) = self.deadlines.first()
             && at <= now
@@ -135,21 +135,21 @@ impl Renewals {
             }
             entry.lease.notify_overdue();
             self.overdue += u64::from(until > at);
-            entry.deadline = if until > at { until } else { BootTime::NEVER };
+            entry.deadline = if until > at { until } else { SuspendAwareInstant::NEVER };
             self.deadlines.insert((entry.deadline, id));
         }
         lost
     }
 
     /// The lease to renew now, whose renewal then counts as in flight. None if the window is full or nothing is due.
-    pub(super) fn next_to_send(&mut self, now: BootTime) -> Option<i64> {
+    pub(super) fn next_to_send(&mut self, now: SuspendAwareInstant) -> Option<i64> {
         while let Some(&(at, id)) = self.later.first()
             && at <= now.plus(self.response_delay)
         {
             self.later.pop_first();
             self.make_due(id);
         }
-        if self.in_flight.len() >= WINDOW {
+        if self.in_flight.len() >= MAX_IN_FLIGHT {
             return None;
         }
         let (_, id) = self.due.pop_first()?;
@@ -165,15 +165,15 @@ impl Renewals {
     }
 
     /// Records a response: the lease has `ttl` more seconds, or no longer exists if `ttl` is 0.
-    pub(super) fn answered(&mut self, id: i64, ttl: i64, now: BootTime) -> RenewalOutcome {
+    pub(super) fn handle_response(&mut self, id: i64, ttl: i64, now: SuspendAwareInstant) -> RenewalOutcome {
         self.last_response = Some(now);
         self.unanswered_streams = 0;
         let Some(entry) = self.entries.get_mut(&id) else { return RenewalOutcome::Unexpected };
         let Renewal::InFlight(sent) = entry.renewal else { return RenewalOutcome::Unexpected };
-        let is_confirmed = ttl > 0 && entry.lease.confirm(Ttl::granted(ttl), sent, now);
+        let is_confirmed = ttl > 0 && entry.lease.record_renewal(Ttl::granted(ttl), sent, now);
         let may_exist = ttl > 0 && !entry.lease.purpose().ends_at_deadline() && entry.lease.why_lost().is_none();
         if !is_confirmed && !may_exist {
-            entry.lease.lose(if ttl <= 0 { LEASE_NOT_FOUND } else { "its TTL had passed" });
+            entry.lease.mark_lost(if ttl <= 0 { LEASE_NOT_FOUND } else { "its TTL had passed" });
             self.remove(id);
             return RenewalOutcome::Gone;
         }
@@ -185,7 +185,7 @@ impl Renewals {
         }
         self.deadlines.remove(&(entry.deadline, id));
         entry.stream_failures = 0;
-        entry.deadline = entry.lease.suspect_from();
+        entry.deadline = entry.lease.overdue_at();
         self.deadlines.insert((entry.deadline, id));
         // Measured from when the renewal was sent, so that a slow response does not delay the next renewal.
         let due = due_after(sent, entry.lease.ttl());
@@ -225,40 +225,40 @@ impl Renewals {
     /// When the stream counts as silent: a renewal is in flight and no response came for a sixth of the shortest TTL.
     /// This time doubles, up to eightfold, after each stream in a row without a response, because the network may be
     /// slow.
-    fn silent_at(&self) -> Option<BootTime> {
+    fn silent_at(&self) -> Option<SuspendAwareInstant> {
         let shortest = self.in_flight.iter().filter_map(|id| self.entries.get(id)).map(|entry| entry.lease.ttl()).min();
         let timeout = (shortest? / 6).clamp(Duration::from_millis(300), Duration::from_secs(2));
         let timeout = timeout * (1 << self.unanswered_streams.min(3));
         Some(self.last_response?.plus(timeout + self.response_delay))
     }
 
-    pub(super) fn is_silent(&self, now: BootTime) -> bool {
+    pub(super) fn is_silent(&self, now: SuspendAwareInstant) -> bool {
         self.silent_at().is_some_and(|at| at <= now)
     }
 
-    /// When [`Renewals::expired`] must be called if no response arrives.
-    pub(super) fn next_deadline(&self) -> Option<BootTime> {
-        self.deadlines.first().map(|(at, _)| *at).filter(|at| *at != BootTime::NEVER)
+    /// When [`Renewals::take_expired`] must be called if no response arrives.
+    pub(super) fn next_deadline(&self) -> Option<SuspendAwareInstant> {
+        self.deadlines.first().map(|(at, _)| *at).filter(|at| *at != SuspendAwareInstant::NEVER)
     }
 
     /// When the next action is due if no response arrives.
-    pub(super) fn wake_at(&self) -> Option<BootTime> {
+    pub(super) fn wake_at(&self) -> Option<SuspendAwareInstant> {
         let due = match self.due.is_empty() {
             true => self.later.first().map(|(at, _)| at.minus(self.response_delay)),
-            false => Some(BootTime::ZERO),
+            false => Some(SuspendAwareInstant::ZERO),
         };
-        let due = due.filter(|_| self.in_flight.len() < WINDOW);
+        let due = due.filter(|_| self.in_flight.len() < MAX_IN_FLIGHT);
         [due, self.next_deadline(), self.silent_at()].into_iter().flatten().min()
     }
 }
 
 /// When to renew a lease whose last renewal was sent at `sent`. The leases of a machine that are due within a 32nd of
 /// the TTL are due at the same time: a renewal on its own costs several times as much.
-fn due_after(sent: BootTime, ttl: Duration) -> BootTime {
+fn due_after(sent: SuspendAwareInstant, ttl: Duration) -> SuspendAwareInstant {
     let step = (ttl / 32).as_nanos().max(1) as u64;
     let due = sent.plus(jittered(ttl / 3)).as_nanos();
     // The time cannot be rounded up only where the clock cannot be read. Then the lease counts as expired anyway.
-    BootTime::from_nanos(due.checked_next_multiple_of(step).unwrap_or(due))
+    SuspendAwareInstant::from_nanos(due.checked_next_multiple_of(step).unwrap_or(due))
 }
 
 #[cfg(test)]

@@ -20,11 +20,11 @@ use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
 use tokio::sync::mpsc;
 
-use super::renewals::{Renewals, WINDOW};
-use super::{CLOSED, LOG, Lease};
+use super::renewals::{Renewals, MAX_IN_FLIGHT};
+use super::{CLIENT_CLOSED, LOG, Lease};
 use crate::error::{Error, ErrorKind, Result};
 use crate::tasks::Tasks;
-use crate::time::{BootTime, Deadline, jittered, sleep_until};
+use crate::time::{SuspendAwareInstant, Deadline, jittered, sleep_until};
 use crate::transport::{KeepAlive, KeepAliveResponse, TokenVersion, Transport};
 
 /// How long a connection, or a new token, may take before the next attempt.
@@ -47,7 +47,7 @@ pub(super) enum Command {
     Forget(i64),
 }
 
-pub(super) struct Task {
+pub(super) struct KeepAliveTask {
     transport: Transport,
     commands: mpsc::UnboundedReceiver<Command>,
     load: Arc<AtomicUsize>,
@@ -63,7 +63,7 @@ pub(super) struct Task {
     last_failure: Option<Error>,
 }
 
-impl Task {
+impl KeepAliveTask {
     pub(super) fn new(
         transport: Transport,
         commands: mpsc::UnboundedReceiver<Command>,
@@ -99,9 +99,9 @@ impl Task {
                 self.handle(command);
             }
             for lease in self.renewals.take_all() {
-                lease.lose("the cluster was replaced");
+                lease.mark_lost("the cluster was replaced");
             }
-            self.count();
+            self.update_load();
         }
     }
 
@@ -113,7 +113,7 @@ impl Task {
                     Some(command) => self.handle(command),
                     None => return,
                 }
-                self.count();
+                self.update_load();
                 if self.alone && self.renewals.is_empty() {
                     return;
                 }
@@ -125,7 +125,7 @@ impl Task {
             let ended = match self.while_serving(opening).await {
                 Ok(mut stream) => {
                     let ended = self.serve(&mut stream).await;
-                    let is_proxy = stream.grpc_proxy().is_cancelled();
+                    let is_proxy = stream.grpc_proxy().is_detected();
                     drop(stream);
                     if is_proxy {
                         self.while_serving(tokio::time::sleep(PROXY_PAUSE)).await;
@@ -143,9 +143,9 @@ impl Task {
         let grpc_proxy = stream.grpc_proxy();
         let mut invalidated = pin!(later_read_answered(self.transport.clone(), self.failures));
         while !self.renewals.is_empty() {
-            let is_proxy = grpc_proxy.is_cancelled();
+            let is_proxy = grpc_proxy.is_detected();
             self.renewals.set_response_delay(if is_proxy { PROXY_DELAY } else { Duration::ZERO });
-            let now = BootTime::now();
+            let now = SuspendAwareInstant::now();
             self.expire(now);
             if self.renewals.is_silent(now) {
                 return Err(give_up(stream));
@@ -155,25 +155,25 @@ impl Task {
                 // that.
                 stream.requests.try_send(id).unwrap_or_default();
             }
-            self.count();
+            self.update_load();
             tokio::select! {
                 response = stream.message() => {
-                    self.answered(response?)?;
+                    self.handle_response(response?)?;
                     // Take the other responses that are there before sending the next renewals, which are then sent
                     // together.
-                    for _ in 1..WINDOW {
+                    for _ in 1..MAX_IN_FLIGHT {
                         let Some(response) = stream.message().now_or_never() else { break };
-                        self.answered(response?)?;
+                        self.handle_response(response?)?;
                     }
-                    if is_proxy && !self.renewals.is_waiting() {
+                    if is_proxy && !self.renewals.has_in_flight() {
                         return Ok(());
                     }
                 }
-                () = &mut invalidated, if self.failures > 0 && self.renewals.is_waiting() && !is_proxy => {
+                () = &mut invalidated, if self.failures > 0 && self.renewals.has_in_flight() && !is_proxy => {
                     return Err(give_up(stream));
                 }
                 // The next renewal is due earlier.
-                () = grpc_proxy.cancelled(), if !is_proxy => {}
+                () = grpc_proxy.wait_until_detected(), if !is_proxy => {}
                 command = self.commands.recv() => match command {
                     Some(command) => self.handle(command),
                     None => return Ok(()),
@@ -181,19 +181,19 @@ impl Task {
                 () = wake(self.renewals.wake_at()) => {}
             }
         }
-        self.count();
+        self.update_load();
         Ok(())
     }
 
-    fn answered(&mut self, response: Option<KeepAliveResponse>) -> Result<()> {
+    fn handle_response(&mut self, response: Option<KeepAliveResponse>) -> Result<()> {
         let Some(KeepAliveResponse { id, ttl }) = response else {
             let ended = Error::new(ErrorKind::Unavailable, "lease.keep_alive");
             return Err(ended.with_detail("the server ended the stream"));
         };
         (self.failures, self.last_failure) = (0, None);
-        let now = BootTime::now();
+        let now = SuspendAwareInstant::now();
         self.transport.monitor().activity().stream_answered(now);
-        self.renewals.answered(id, ttl, now);
+        self.renewals.handle_response(id, ttl, now);
         Ok(())
     }
 
@@ -233,7 +233,7 @@ impl Task {
     async fn while_serving<F: Future>(&mut self, work: F) -> F::Output {
         tokio::pin!(work);
         loop {
-            self.expire(BootTime::now());
+            self.expire(SuspendAwareInstant::now());
             tokio::select! {
                 output = &mut work => return output,
                 () = wake(self.renewals.next_deadline()) => {}
@@ -242,15 +242,15 @@ impl Task {
         }
     }
 
-    fn expire(&mut self, now: BootTime) {
+    fn expire(&mut self, now: SuspendAwareInstant) {
         let why = match self.last_failure.as_ref().map(Error::kind) {
             Some(ErrorKind::Unauthenticated) => "etcd refuses the user's name or password",
             Some(ErrorKind::PermissionDenied) => "etcd denies the user the permission to renew the lease",
             _ => "no renewal was confirmed in time",
         };
         let mut leases = 0;
-        for lease in self.renewals.expired(now) {
-            lease.lose(why);
+        for lease in self.renewals.take_expired(now) {
+            lease.mark_lost(why);
             leases += 1;
         }
         if leases > 0 {
@@ -259,7 +259,7 @@ impl Task {
                 cause.unwrap_or_else(|| "no renewal has failed: etcd is slow, or this process did not run".to_owned());
             tracing::warn!(target: LOG, leases, cause, "leases have expired because they could not be renewed");
         }
-        self.transport.monitor().metrics().renewals_overdue(self.renewals.take_overdue());
+        self.transport.monitor().metrics().record_overdue_renewals(self.renewals.take_overdue());
     }
 
     fn handle(&mut self, command: Command) {
@@ -272,23 +272,23 @@ impl Task {
     }
 
     /// Updates the number of leases, from which others see whether this stream has room.
-    fn count(&self) {
+    fn update_load(&self) {
         self.load.store(self.renewals.len() + self.commands.len(), Ordering::Relaxed);
     }
 }
 
-impl Drop for Task {
+impl Drop for KeepAliveTask {
     fn drop(&mut self) {
         // The client closes, or the task panicked. These leases are no longer renewed.
         for lease in self.renewals.take_all() {
-            lease.lose(if self.tasks.is_closing() { CLOSED } else { "its renewals have ended" });
+            lease.mark_lost(if self.tasks.is_closing() { CLIENT_CLOSED } else { "its renewals have ended" });
         }
     }
 }
 
 /// Abandons a stream that does not respond.
 fn give_up(stream: &KeepAlive) -> Error {
-    stream.suspect();
+    stream.report_no_response();
     Error::new(ErrorKind::Unavailable, "lease.keep_alive").with_detail("no answer to a renewal")
 }
 
@@ -310,7 +310,7 @@ async fn later_read_answered(transport: Transport, failures: u32) {
     }
 }
 
-async fn wake(at: Option<BootTime>) {
+async fn wake(at: Option<SuspendAwareInstant>) {
     match at {
         Some(at) => sleep_until(at).await,
         None => std::future::pending().await,

@@ -36,62 +36,62 @@ fn a_granted_ttl_is_never_zero_and_never_overflows() {
 #[test]
 fn a_lease_ends_before_the_server_can_end_it() {
     for seconds in [1, 2, 10, 30, 3600] {
-        let sent = BootTime::now();
+        let sent = SuspendAwareInstant::now();
         let ttl = Ttl(seconds);
-        let until = Lease::new(7, ttl, sent, Purpose::Exclusion).held_until();
+        let until = Lease::new(7, ttl, sent, LeasePurpose::LockSession).held_until();
         let servers_end = sent.plus(ttl.duration());
-        let margin = servers_end.until(until);
+        let margin = servers_end.duration_since(until);
         assert!(margin >= Duration::from_millis(50) && margin <= Duration::from_millis(500), "{seconds}: {margin:?}");
     }
 }
 
 #[test]
 fn a_lease_that_was_read_as_lost_stays_lost_whatever_is_confirmed_later() {
-    let now = BootTime::now();
-    let lease = Lease::new(7, Ttl(1), now.minus(SECOND), Purpose::Exclusion);
+    let now = SuspendAwareInstant::now();
+    let lease = Lease::new(7, Ttl(1), now.minus(SECOND), LeasePurpose::LockSession);
     assert!(!lease.is_held());
-    assert!(!lease.confirm(Ttl(10), now, now));
-    assert!(!lease.is_held() && !lease.is_fresh());
+    assert!(!lease.record_renewal(Ttl(10), now, now));
+    assert!(!lease.is_held() && !lease.is_renewed_on_time());
 }
 
 #[test]
 fn the_remaining_time_shrinks_until_the_lease_is_lost() {
-    let now = BootTime::now();
-    let lease = Lease::new(7, Ttl(10), now.minus(SECOND * 4), Purpose::Exclusion);
+    let now = SuspendAwareInstant::now();
+    let lease = Lease::new(7, Ttl(10), now.minus(SECOND * 4), LeasePurpose::LockSession);
     assert!(lease.remaining() <= SECOND * 6 && lease.remaining() > Duration::ZERO);
-    assert!(lease.confirm(Ttl(10), BootTime::now(), BootTime::now()));
+    assert!(lease.record_renewal(Ttl(10), SuspendAwareInstant::now(), SuspendAwareInstant::now()));
     assert!(lease.remaining() > SECOND * 6);
-    lease.lose("a test");
+    lease.mark_lost("a test");
     assert_eq!(lease.remaining(), Duration::ZERO);
 }
 
 #[test]
 fn a_renewal_that_is_confirmed_too_late_does_not_revive() {
-    let now = BootTime::now();
-    let lease = Lease::new(7, Ttl(10), now, Purpose::Exclusion);
+    let now = SuspendAwareInstant::now();
+    let lease = Lease::new(7, Ttl(10), now, LeasePurpose::LockSession);
     // `is_held` was not called in between, but the lease had expired.
-    assert!(!lease.confirm(Ttl(10), now.plus(SECOND), now.plus(11 * SECOND)));
+    assert!(!lease.record_renewal(Ttl(10), now.plus(SECOND), now.plus(11 * SECOND)));
 }
 
 #[test]
 fn a_renewal_counts_from_its_sending() {
-    let now = BootTime::now();
-    let lease = Lease::new(7, Ttl(10), now, Purpose::Exclusion);
+    let now = SuspendAwareInstant::now();
+    let lease = Lease::new(7, Ttl(10), now, LeasePurpose::LockSession);
     let first = lease.held_until();
-    assert!(lease.confirm(Ttl(10), now.plus(3 * SECOND), now.plus(8 * SECOND)));
+    assert!(lease.record_renewal(Ttl(10), now.plus(3 * SECOND), now.plus(8 * SECOND)));
     assert_eq!(lease.held_until(), first.plus(3 * SECOND));
 }
 
 #[test]
 fn a_lease_is_suspect_before_it_is_lost() {
-    let now = BootTime::now();
-    let lease = Lease::new(7, Ttl(10), now.minus(6 * SECOND), Purpose::Exclusion);
-    assert!(lease.is_held() && !lease.is_fresh());
+    let now = SuspendAwareInstant::now();
+    let lease = Lease::new(7, Ttl(10), now.minus(6 * SECOND), LeasePurpose::LockSession);
+    assert!(lease.is_held() && !lease.is_renewed_on_time());
 }
 
 #[tokio::test]
 async fn a_loss_wakes_all_waiters_and_keeps_the_first_reason() {
-    let lease = Lease::new(7, Ttl(10), BootTime::now(), Purpose::Exclusion);
+    let lease = Lease::new(7, Ttl(10), SuspendAwareInstant::now(), LeasePurpose::LockSession);
     let waiters: Vec<_> = (0..3)
         .map(|_| {
             tokio::spawn({
@@ -100,8 +100,8 @@ async fn a_loss_wakes_all_waiters_and_keeps_the_first_reason() {
             })
         })
         .collect();
-    lease.lose("first");
-    lease.lose("second");
+    lease.mark_lost("first");
+    lease.mark_lost("second");
     for waiter in waiters {
         waiter.await.expect("woken");
     }

@@ -50,8 +50,8 @@ impl Client {
     /// # Cancel safety
     /// Safe.
     pub async fn contenders_of(&self, kind: ContenderKind, name: Option<&str>) -> Result<Vec<Contender>> {
-        let name = name.map(|name| keyspace::name(OP, "name", name)).transpose()?;
+        let name = name.map(|name| keyspace::check_name(OP, "name", name)).transpose()?;
         self.check_open(OP)?;
-        listing::list(&self.kv_client().clone().named(OP), self.keyspace(), kind, name).await
+        listing::list(&self.kv_client().clone().with_op(OP), self.keyspace(), kind, name).await
     }
 }

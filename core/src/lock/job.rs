@@ -16,8 +16,8 @@ use crate::client::Client;
 use crate::error::{Error, Result};
 use crate::keyspace;
 use crate::lease_client::Ttl;
-use crate::lock_queue::{AcquireRequest, Mode};
-use crate::monitoring::Kind;
+use crate::lock_queue::{AcquireRequest, LockMode};
+use crate::monitoring::HoldingKind;
 use crate::time::{Backoff, Deadline, wall_clock};
 
 mod listing;
@@ -26,7 +26,7 @@ mod run;
 mod store;
 
 pub use self::listing::{Job, JobState};
-use self::record::{Period, Record, Verdict, millis};
+use self::record::{Period, Record, Verdict, to_unix_millis};
 pub use self::run::Run;
 use self::store::{JobStore, ReplaceOutcome};
 
@@ -84,14 +84,14 @@ impl OnceOptions {
 
     /// Computes and checks the due time that a call at `now` tries to start.
     fn period(&self, now: SystemTime) -> Result<Period> {
-        let now = millis(now).unwrap_or_default();
+        let now = to_unix_millis(now).unwrap_or_default();
         let due = match self.schedule {
             Schedule::Every(period) => match u64::try_from(period.as_millis()).unwrap_or(u64::MAX) {
                 0 => return Err(Error::invalid(OP, "every", "must be at least 1 ms")),
                 period => now - now % period,
             },
             Schedule::Due(time) => {
-                millis(time).ok_or_else(|| Error::invalid(OP, "due", "must be in the years 1970 to 9999"))?
+                to_unix_millis(time).ok_or_else(|| Error::invalid(OP, "due", "must be in the years 1970 to 9999"))?
             }
         };
         if due > now + MAX_DUE_AHEAD {
@@ -154,7 +154,7 @@ impl Client {
         name: &str,
         options: OnceOptions,
     ) -> Result<impl Future<Output = Result<Option<Run>>> + Send + 'static + use<>> {
-        let store = JobStore::new(self, keyspace::name(OP, "name", name)?);
+        let store = JobStore::new(self, keyspace::check_name(OP, "name", name)?);
         let (period, ttl) = (options.period(wall_clock())?, Ttl::new(OP, options.ttl, super::DEFAULT_LOCK_TTL)?);
         self.check_open(OP)?;
         // Boxed because the future is large, and callers move it.
@@ -167,11 +167,11 @@ async fn start(store: JobStore, period: Period, ttl: Ttl) -> Result<Option<Run>>
     let (client, job) = (store.client.clone(), store.name.as_str());
     let timeout = client.kv_client().request_timeout();
     let (deadline, claim_deadline) = (Deadline::after(timeout), Deadline::after(CLAIM_TIMEOUT.min(timeout / 2)));
-    let key = client.keyspace().lock(job);
+    let key = client.keyspace().lock_key(job);
     let request = AcquireRequest {
         op: OP,
-        kind: Kind::Lock,
-        mode: Mode::Exclusive,
+        kind: HoldingKind::Lock,
+        mode: LockMode::Exclusive,
         key: &key,
         value: b"",
         ttl,
@@ -213,8 +213,8 @@ async fn start(store: JobStore, period: Period, ttl: Ttl) -> Result<Option<Run>>
     loop {
         let claim = Record::claim(period, owner.token(), stored.record.as_ref());
         match store.replace(OP, &owner, stored.revision, &claim, deadline).await? {
-            ReplaceOutcome::At(_) if !owner.is_held() => return Err(owner.lost(OP).with_maybe_applied(true)),
-            ReplaceOutcome::At(revision) => return Ok(Some(Run::new(store, owner, claim, revision))),
+            ReplaceOutcome::StoredAt(_) if !owner.is_held() => return Err(owner.lost_error(OP).with_maybe_applied(true)),
+            ReplaceOutcome::StoredAt(revision) => return Ok(Some(Run::new(store, owner, claim, revision))),
             ReplaceOutcome::Changed(current) => stored = current,
         }
         if !is_open(&store, period, stored.record.as_ref())? {
@@ -227,15 +227,15 @@ async fn start(store: JobStore, period: Period, ttl: Ttl) -> Result<Option<Run>>
 /// Whether the period may be started after the run `last`, once that no longer holds the lock.
 fn is_open(store: &JobStore, period: Period, last: Option<&Record>) -> Result<bool> {
     let Some(last) = last else { return Ok(true) };
-    match period.after(last) {
+    match period.verdict_after(last) {
         Verdict::Open => Ok(true),
         Verdict::Started => Ok(false),
-        Verdict::Ahead(by) => {
+        Verdict::DueInFuture(by) => {
             let (seconds, host) = (by.as_secs(), crate::error::printable(last.host.as_bytes()));
             let why = format!(
                 "the last run is due {seconds} s in the future: check the clocks and due times here and on host {host}"
             );
-            Err(store.unusable(OP, &why))
+            Err(store.unusable_record_error(OP, &why))
         }
     }
 }

@@ -1,10 +1,12 @@
 //! Watches the predecessors that a contender waits for: its blockers.
+//!
+//! A contender is a holder of a lock or leadership, or a waiter for it. It has one key in the queue.
 
 use std::collections::HashMap;
 
 use futures_util::future::{BoxFuture, FutureExt, select_all};
 
-use crate::keyspace::only_segment;
+use crate::keyspace::direct_child_name;
 use crate::kv_client::{KeyValue, Range};
 use crate::watch::{Change, Update, Watches};
 
@@ -42,7 +44,7 @@ impl<'a> BlockerWatches<'a> {
             if self.open.iter().all(|(watched, _)| *watched != blocker) {
                 let (watches, key, created) = (self.watches, blocker.key.clone(), blocker.create_revision);
                 self.open
-                    .push((blocker, async move { watches.gone_from_now(&key, seen, Some(created)).await }.boxed()));
+                    .push((blocker, async move { watches.wait_until_gone_from_now(&key, seen, Some(created)).await }.boxed()));
             }
         }
         let ((), gone, _) = select_all(self.open.iter_mut().map(|(_, gone)| gone)).await;
@@ -54,7 +56,7 @@ impl<'a> BlockerWatches<'a> {
         let mut watch = self.watches.snapshot_and_watch(Range::prefix(self.queue));
         let (queue, mine) = (self.queue, self.mine);
         let is_predecessor =
-            |kv: &KeyValue| kv.create_revision < mine && only_segment(queue.as_bytes(), &kv.key).is_some();
+            |kv: &KeyValue| kv.create_revision < mine && direct_child_name(queue.as_bytes(), &kv.key).is_some();
         let mut predecessors = HashMap::new();
         loop {
             match watch.next().await {

@@ -3,7 +3,7 @@
 use std::collections::{BTreeSet, HashMap};
 use std::time::SystemTime;
 
-use super::Mode;
+use super::LockMode;
 use crate::error::{ErrorKind, Result};
 use crate::keyspace::Keyspace;
 use crate::kv_client::{KeyValue, KvClient, Op, Range, Txn};
@@ -61,8 +61,8 @@ pub(crate) async fn list(
     name: Option<&str>,
 ) -> Result<Vec<Contender>> {
     let queue = |name| match kind {
-        ContenderKind::Lock => keyspace.lock(name) + "/",
-        ContenderKind::Election => keyspace.election(name) + "/",
+        ContenderKind::Lock => keyspace.lock_key(name) + "/",
+        ContenderKind::Election => keyspace.election_key(name) + "/",
     };
     let kvs = kv_client.list_all(Range::prefix(queue(name.unwrap_or_default()))).await?.kvs;
     let mut contenders = in_order(kind, queue("").len(), kvs);
@@ -93,14 +93,14 @@ fn in_order(kind: ContenderKind, root: usize, kvs: Vec<KeyValue>) -> Vec<Contend
     for queue in keys.chunk_by(|a, b| a.0 == b.0) {
         let mut follows_exclusive = false;
         for (place, (name, segment, kv)) in queue.iter().enumerate() {
-            let mode = if kind == ContenderKind::Lock { Mode::of(segment, &kv.value) } else { Mode::Exclusive };
-            let shared = mode != Mode::Exclusive;
+            let mode = if kind == ContenderKind::Lock { LockMode::from_key_value(segment, &kv.value) } else { LockMode::Exclusive };
+            let shared = mode != LockMode::Exclusive;
             contenders.push(Contender {
                 kind,
                 name: String::from_utf8_lossy(name).into_owned(),
                 holds: mode.holds_at(place, follows_exclusive),
                 shared,
-                limit: if let Mode::Limited(limit) = mode { Some(limit) } else { None },
+                limit: if let LockMode::Limited(limit) = mode { Some(limit) } else { None },
                 identity: if shared { String::new() } else { String::from_utf8_lossy(&kv.value).into_owned() },
                 token: kv.create_revision,
                 lease: kv.lease,
@@ -120,7 +120,7 @@ fn in_order(kind: ContenderKind, root: usize, kvs: Vec<KeyValue>) -> Vec<Contend
 async fn processes(kv_client: &KvClient, keyspace: &Keyspace, leases: BTreeSet<i64>) -> Result<HashMap<i64, Process>> {
     let mut processes = HashMap::new();
     for leases in Vec::from_iter(leases).chunks(RECORDS_PER_REQUEST) {
-        let read = leases.iter().fold(Txn::new(), |txn, lease| txn.then(Op::get(keyspace.session(*lease))));
+        let read = leases.iter().fold(Txn::new(), |txn, lease| txn.then(Op::get(keyspace.session_key(*lease))));
         let records = match kv_client.commit(read, CallKind::Read).await {
             Err(error) if error.kind() == ErrorKind::PermissionDenied => break,
             read => read?.results,

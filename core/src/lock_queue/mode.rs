@@ -6,12 +6,12 @@
 use std::cmp::Reverse;
 
 use crate::error::{Error, Result};
-use crate::keyspace::{SHARED_MARK, only_segment, prefix_end};
+use crate::keyspace::{SHARED_LOCK_MARKER, direct_child_name, prefix_end};
 use crate::kv_client::{KeyValue, Order, Range};
 
 /// How a contender shares the lock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Mode {
+pub(crate) enum LockMode {
     /// It does not share: a plain lock, a writer or a candidate. It waits for every predecessor.
     Exclusive,
     /// A reader. It waits for exclusive predecessors.
@@ -20,7 +20,7 @@ pub(crate) enum Mode {
     Limited(u32),
 }
 
-impl Mode {
+impl LockMode {
     /// The mode for the options of a lock.
     pub(crate) fn new(op: &'static str, shared: bool, limit: Option<u32>) -> Result<Self> {
         match limit {
@@ -33,7 +33,7 @@ impl Mode {
     }
 
     /// The mode of the contender of a lock with this last key segment and value.
-    pub(super) fn of(segment: &[u8], value: &[u8]) -> Self {
+    pub(super) fn from_key_value(segment: &[u8], value: &[u8]) -> Self {
         if !is_marked(segment) {
             return Self::Exclusive;
         }
@@ -42,7 +42,7 @@ impl Mode {
     }
 
     /// The value of a lock contender's key. Only listings read it: each contender applies its own limit.
-    pub(crate) fn value(self) -> Vec<u8> {
+    pub(crate) fn contender_value(self) -> Vec<u8> {
         match self {
             Self::Limited(limit) => format!(r#"{{"limit":{limit}}}"#).into_bytes(),
             Self::Exclusive | Self::Shared => Vec::new(),
@@ -53,14 +53,14 @@ impl Mode {
     pub(super) fn key_prefix(self, queue: &str) -> String {
         match self {
             Self::Exclusive => queue.to_owned(),
-            Self::Shared | Self::Limited(_) => format!("{queue}{SHARED_MARK}"),
+            Self::Shared | Self::Limited(_) => format!("{queue}{SHARED_LOCK_MARKER}"),
         }
     }
 
-    /// The range reads that find the predecessors for [`Mode::blockers`]. Their results are enough unless they contain
+    /// The range reads that find the predecessors for [`LockMode::blockers`]. Their results are enough unless they contain
     /// keys of nested names (`jobs/1` below `jobs`). They select keys that were created at or before `until`; 0 selects
     /// all.
-    pub(super) fn reads(self, queue: &str, until: i64) -> Vec<Range> {
+    pub(super) fn predecessor_ranges(self, queue: &str, until: i64) -> Vec<Range> {
         let newest =
             |range: Range, count| range.order(Order::NewestCreated).created_until(until).limit(count).keys_only();
         match self {
@@ -84,7 +84,7 @@ impl Mode {
             Self::Limited(limit) => limit as usize,
         };
         predecessors.truncate(limit);
-        let is_exclusive = |kv: &KeyValue| !only_segment(queue.as_bytes(), &kv.key).is_some_and(is_marked);
+        let is_exclusive = |kv: &KeyValue| !direct_child_name(queue.as_bytes(), &kv.key).is_some_and(is_marked);
         match predecessors.iter().position(is_exclusive) {
             Some(writer) => vec![predecessors.swap_remove(writer)],
             None if predecessors.len() == limit => predecessors,
@@ -105,7 +105,7 @@ impl Mode {
 
 /// Whether the last segment of a key has the marker of a shared contender.
 fn is_marked(segment: &[u8]) -> bool {
-    segment.starts_with(SHARED_MARK.as_bytes())
+    segment.starts_with(SHARED_LOCK_MARKER.as_bytes())
 }
 
 #[cfg(test)]

@@ -9,13 +9,13 @@ use tokio_util::sync::CancellationToken;
 use super::queue_entry::QueueEntry;
 use super::{AcquireRequest, ContenderQueue};
 use crate::error::{Error, ErrorKind, Result};
-use crate::kv_client::{Cmp, Compare, Guard, WRITE_TIMEOUT};
-use crate::lease_client::{CLOSED, Lease};
+use crate::kv_client::{Cmp, Compare, Guard, FIRST_WRITE_TIMEOUT};
+use crate::lease_client::{CLIENT_CLOSED, Lease};
 use crate::loss_reason::LossReason;
 use crate::monitoring::{StatusGuard, StatusSource};
 use crate::time::{Deadline, jittered};
 use crate::transport::CallKind;
-use crate::watch::{WATCH_DELAY, Watches};
+use crate::watch::{OWN_KEY_WATCH_DELAY, Watches};
 
 mod writes;
 
@@ -115,7 +115,7 @@ impl Owner {
         let session = entry.session()?;
         let lease = session.lease().clone();
         if !lease.is_held() {
-            return Err(session.lost(op, key));
+            return Err(session.lost_error(op, key));
         }
         let contenders = entry.contenders.clone();
         let ended = lease.lost_token().child_token();
@@ -129,16 +129,16 @@ impl Owner {
         let ContenderQueue { tasks, watches, kv_client, .. } = &contenders;
         let monitor = kv_client.transport().monitor().clone();
         let holding = StatusEntry { key: key.to_owned(), state: state.clone(), lease: lease.clone() };
-        let _status_guard = monitor.list(kind, Arc::new(holding));
+        let _status_guard = monitor.add_status_entry(kind, Arc::new(holding));
         let watching = watch_own_key(state.clone(), lease.clone(), watches.clone(), contender.clone(), revision);
         let (ending, losing) = (state.clone(), lease.clone());
         tasks.spawn(async move {
             watching.await;
             if let Some(reason) = ending.loss_reason(&losing) {
-                monitor.metrics().lost(kind, reason);
+                monitor.metrics().record_loss(kind, reason);
             }
         });
-        let withdrawn = entry.gone();
+        let withdrawn = entry.gone_token();
         let release = tokio::sync::Mutex::new(Release { entry: Some(entry), result: None });
         Ok(Self {
             key: key.to_owned(),
@@ -183,13 +183,13 @@ impl Owner {
         let (state, lease) = (self.state.clone(), self.lease.clone());
         async move {
             state.ended.cancelled().await;
-            !state.released.load(Ordering::Acquire) && lease.why_lost() != Some(CLOSED)
+            !state.released.load(Ordering::Acquire) && lease.why_lost() != Some(CLIENT_CLOSED)
         }
     }
 
     /// Whether it was released by its owner, including by closing the client.
     pub(crate) fn was_released(&self) -> bool {
-        self.state.released.load(Ordering::Acquire) || self.lease.why_lost() == Some(CLOSED)
+        self.state.released.load(Ordering::Acquire) || self.lease.why_lost() == Some(CLIENT_CLOSED)
     }
 
     /// Why it was lost. None while it is held, and if it was released.
@@ -202,8 +202,8 @@ impl Owner {
     }
 
     /// The error for an operation after the ownership has ended, with the reason.
-    pub(crate) fn lost(&self, op: &'static str) -> Error {
-        if self.lease.why_lost() == Some(CLOSED) {
+    pub(crate) fn lost_error(&self, op: &'static str) -> Error {
+        if self.lease.why_lost() == Some(CLIENT_CLOSED) {
             return Error::closed(op).with_key(&self.key);
         }
         let why = match (self.state.key_gone.load(Ordering::Acquire), self.lease.why_lost()) {
@@ -217,7 +217,7 @@ impl Owner {
 
     /// Call this when etcd has reported that the key is gone or belongs to another contender. The ownership is then
     /// lost.
-    pub(crate) fn found_gone(&self) {
+    pub(crate) fn mark_key_gone(&self) {
         self.state.key_gone(&self.lease);
     }
 
@@ -243,7 +243,7 @@ impl Owner {
     /// `Lost` if it was already lost. After any other error, or if the future is dropped, the key is deleted in the
     /// background, and another call waits for that.
     pub(crate) async fn release(&self, op: &'static str) -> Result<()> {
-        let kv_client = self.contenders.kv_client.clone().named(op);
+        let kv_client = self.contenders.kv_client.clone().with_op(op);
         let deadline = kv_client.deadline();
         let Ok(mut release) = deadline.limit(self.release.lock()).await else { return Err(self.release_timed_out(op)) };
         if let Some(result) = &release.result {
@@ -259,7 +259,7 @@ impl Owner {
             return self.until_withdrawn(op, deadline).await;
         };
         if self.state.key_gone.load(Ordering::Acquire) || !self.lease.is_held() {
-            let lost = self.lost(op);
+            let lost = self.lost_error(op);
             self.state.end();
             return release.result.insert(Err(lost)).clone();
         }
@@ -269,16 +269,16 @@ impl Owner {
         let mut uncertain = false;
         loop {
             let (until, kind) = match uncertain {
-                false => (deadline.min(Deadline::after(WRITE_TIMEOUT)), CallKind::Write),
+                false => (deadline.min(Deadline::after(FIRST_WRITE_TIMEOUT)), CallKind::Write),
                 true => (deadline, CallKind::Repeatable),
             };
-            let left = entry.leave(&kv_client.clone().until(until), kind).await;
-            entry.settle();
+            let left = entry.leave(&kv_client.clone().with_deadline(until), kind).await;
+            entry.release_name_if_gone();
             let error = match left {
                 Ok(there) if there || uncertain => return release.result.insert(Ok(())).clone(),
                 Ok(_) => {
                     self.state.key_gone.store(true, Ordering::Release);
-                    return release.result.insert(Err(self.lost(op))).clone();
+                    return release.result.insert(Err(self.lost_error(op))).clone();
                 }
                 Err(error) => error.or_key(&self.key),
             };
@@ -287,7 +287,7 @@ impl Owner {
                 return Err(error);
             }
             tokio::select! {
-                () = deadline.passed() => return Err(error),
+                () = deadline.wait_until_passed() => return Err(error),
                 () = tokio::time::sleep(jittered(Duration::from_millis(50))) => {}
             }
         }
@@ -302,7 +302,7 @@ impl Owner {
             biased;
             () = self.withdrawn.cancelled() => Ok(()),
             () = self.contenders.tasks.closing() => Err(Error::closed(op).with_key(&self.key)),
-            () = deadline.passed() => Err(self.release_timed_out(op)),
+            () = deadline.wait_until_passed() => Err(self.release_timed_out(op)),
         }
     }
 
@@ -324,8 +324,8 @@ impl Drop for Owner {
 /// at the beginning, when etcd needs up to 100 ms to bring the watch up to date.
 async fn watch_own_key(state: Arc<OwnershipState>, lease: Lease, watches: Watches, key: String, revision: i64) {
     let gone = async {
-        tokio::time::sleep(WATCH_DELAY).await;
-        watches.gone(key.as_bytes(), revision, Some(revision)).await;
+        tokio::time::sleep(OWN_KEY_WATCH_DELAY).await;
+        watches.wait_until_gone(key.as_bytes(), revision, Some(revision)).await;
     };
     tokio::select! {
         biased;

@@ -1,13 +1,15 @@
 //! Finds the first contender in a queue, or those that we must wait for. Any client may have written the keys.
+//!
+//! A contender is a holder of a lock or leadership, or a waiter for it. It has one key in the queue.
 
-use super::Mode;
+use super::LockMode;
 use crate::error::Result;
-use crate::keyspace::only_segment;
+use crate::keyspace::direct_child_name;
 use crate::kv_client::{KeyValue, KvClient, Op, OpResult, Order, Range, Txn};
 use crate::transport::CallKind;
 
 /// The first contender, with its value.
-pub(super) async fn first(kv_client: &KvClient, queue: &str) -> Result<Option<KeyValue>> {
+pub(super) async fn first_contender(kv_client: &KvClient, queue: &str) -> Result<Option<KeyValue>> {
     let mut found = kv_client.list(Range::prefix(queue).order(Order::OldestCreated).limit(1)).await?;
     let revision = found.revision;
     match found.kvs.pop() {
@@ -29,8 +31,8 @@ pub(super) async fn count_before(kv_client: &KvClient, queue: &str, revision: i6
 }
 
 /// Whether a contender of this mode that entered now would have to wait. 1 request.
-pub(super) async fn is_taken(kv_client: &KvClient, queue: &str, mode: Mode) -> Result<bool> {
-    let found = match <[Range; 1]>::try_from(mode.reads(queue, 0)) {
+pub(super) async fn would_wait(kv_client: &KvClient, queue: &str, mode: LockMode) -> Result<bool> {
+    let found = match <[Range; 1]>::try_from(mode.predecessor_ranges(queue, 0)) {
         Ok([range]) => kv_client.list(range).await?.kvs,
         Err(ranges) => {
             let read = ranges.into_iter().map(Op::Get).fold(Txn::new(), Txn::then);
@@ -40,12 +42,12 @@ pub(super) async fn is_taken(kv_client: &KvClient, queue: &str, mode: Mode) -> R
     Ok(!blockers(kv_client, queue, mode, found, 0, i64::MAX).await?.is_empty())
 }
 
-/// [`Mode::blockers`] for the contender whose key was created at `mine`. `found` is the result of [`Mode::reads`] at
+/// [`LockMode::blockers`] for the contender whose key was created at `mine`. `found` is the result of [`LockMode::predecessor_ranges`] at
 /// `revision` (0 is the current one). If that contains a key of a nested name, this reads the whole queue.
 pub(super) async fn blockers(
     kv_client: &KvClient,
     queue: &str,
-    mode: Mode,
+    mode: LockMode,
     mut found: Vec<KeyValue>,
     revision: i64,
     mine: i64,
@@ -70,5 +72,5 @@ async fn all_contenders(kv_client: &KvClient, queue: &str, revision: i64) -> Res
 }
 
 fn is_contender(queue: &str, kv: &KeyValue) -> bool {
-    only_segment(queue.as_bytes(), &kv.key).is_some()
+    direct_child_name(queue.as_bytes(), &kv.key).is_some()
 }

@@ -1,4 +1,6 @@
 //! A contender's entry in a queue, from before its key is put until the key is known to be gone.
+//!
+//! A contender is a holder of a lock or leadership, or a waiter for it. It has one key in the queue.
 
 use tokio_util::sync::CancellationToken;
 
@@ -6,7 +8,7 @@ use super::withdrawal::{Presence, withdraw};
 use super::{AcquireRequest, ContenderQueue};
 use crate::error::{Error, ErrorKind, Result};
 use crate::kv_client::{KeyValue, KvClient, OpResult};
-use crate::lock_session::{Name, Session, delete_created_until};
+use crate::lock_session::{KeyReservation, Session, delete_unless_recreated};
 use crate::transport::CallKind;
 
 mod entering;
@@ -21,7 +23,7 @@ pub(super) struct QueueEntry {
     pub(super) key: String,
     presence: Presence,
     /// None once the key is withdrawn or known to be gone.
-    held: Option<(Session, Name)>,
+    held: Option<(Session, KeyReservation)>,
     gone: CancellationToken,
 }
 
@@ -29,7 +31,7 @@ pub(super) struct QueueEntry {
 pub(super) struct EnterResult {
     /// The create revision of the key.
     pub(super) revision: i64,
-    /// The result of `Mode::reads` when our key was put. None if the queue must still be read.
+    /// The result of `LockMode::predecessor_ranges` when our key was put. None if the queue must still be read.
     before: Option<Vec<KeyValue>>,
 }
 
@@ -37,14 +39,14 @@ impl QueueEntry {
     /// Creates an entry in the queue, with a unique name. Sends nothing.
     pub(super) fn new(contenders: ContenderQueue, request: AcquireRequest<'_>, session: Session) -> Self {
         let queue = format!("{}/", request.key);
-        let name = session.claim_name(&request.mode.key_prefix(&queue));
+        let name = session.reserve_key(&request.mode.key_prefix(&queue));
         let key = name.key();
         let (held, gone) = (Some((session, name)), CancellationToken::new());
         Self { contenders, queue, key, presence: Presence::Absent, held, gone }
     }
 
     /// Cancelled once the entry was left or withdrawn: its key was deleted, or its lease has ended.
-    pub(super) fn gone(&self) -> CancellationToken {
+    pub(super) fn gone_token(&self) -> CancellationToken {
         self.gone.clone()
     }
 
@@ -57,15 +59,15 @@ impl QueueEntry {
     /// Deletes our key unless it was created again since. Returns whether it existed. With `Repeatable`, the request
     /// may be sent twice, and false may mean that the first copy has deleted the key.
     pub(super) async fn leave(&mut self, kv_client: &KvClient, kind: CallKind) -> Result<bool> {
-        let Presence::At(revision) = self.presence else { return Ok(false) };
-        let result = kv_client.commit(delete_created_until(&self.key, revision), kind).await?;
+        let Presence::CreatedAt(revision) = self.presence else { return Ok(false) };
+        let result = kv_client.commit(delete_unless_recreated(&self.key, revision), kind).await?;
         self.presence = Presence::Absent;
         Ok(matches!(result.results[..], [OpResult::Delete(1..)]))
     }
 
     /// If the key is known to be gone, leaves the session and frees the name, without waiting for the entry to be
     /// dropped.
-    pub(super) fn settle(&mut self) {
+    pub(super) fn release_name_if_gone(&mut self) {
         if self.presence == Presence::Absent {
             self.held = None;
             self.gone.cancel();
@@ -79,8 +81,8 @@ impl Drop for QueueEntry {
         if self.presence == Presence::Absent {
             return;
         }
-        let kv_client = self.contenders.kv_client.clone().named("contender.withdraw").for_cleanup();
-        let (key, presence, gone) = (std::mem::take(&mut self.key), self.presence, self.gone());
+        let kv_client = self.contenders.kv_client.clone().with_op("contender.withdraw").for_cleanup();
+        let (key, presence, gone) = (std::mem::take(&mut self.key), self.presence, self.gone_token());
         let withdrawal = self.contenders.withdrawals.start(std::mem::take(&mut self.queue), key.clone());
         self.contenders.tasks.spawn_cleanup(async move {
             withdraw(&kv_client, &session, &key, presence).await;

@@ -11,9 +11,9 @@ use tokio_util::sync::CancellationToken;
 
 use crate::error::{Error, ErrorKind};
 use crate::kv_client::KvClient;
-use crate::lock_session::{Session, delete_created_until};
+use crate::lock_session::{Session, delete_unless_recreated};
 use crate::sync::locked;
-use crate::time::{Backoff, BootTime, Deadline};
+use crate::time::{Backoff, SuspendAwareInstant, Deadline};
 use crate::transport::CallKind;
 
 /// The pause between two attempts after a failure.
@@ -28,7 +28,7 @@ pub(super) enum Presence {
     /// A transaction that puts the key was sent, but its response is unknown.
     Unknown,
     /// The key was created at this revision.
-    At(i64),
+    CreatedAt(i64),
 }
 
 /// The withdrawals of one client that have not finished: for each queue, the contenders' keys. Clones share them.
@@ -78,7 +78,7 @@ impl Drop for Withdrawal {
 /// which also deletes it.
 pub(super) async fn withdraw(kv_client: &KvClient, session: &Session, key: &str, presence: Presence) {
     let lease = session.lease();
-    let mut unsettled_at = BootTime::now().plus(lease.ttl());
+    let mut unsettled_at = SuspendAwareInstant::now().plus(lease.ttl());
     let mut backoff = Backoff::new(MIN_PAUSE, MAX_PAUSE);
     while lease.is_held() {
         match try_withdraw(kv_client, session, key, presence).await {
@@ -88,13 +88,13 @@ pub(super) async fn withdraw(kv_client: &KvClient, session: &Session, key: &str,
                 if is_absent && error.kind() == ErrorKind::ResourceExhausted {
                     // A full store does not accept the put that raises the fence. But it does not accept an earlier put
                     // of the key either, so the timeout starts again.
-                    unsettled_at = BootTime::now().plus(lease.ttl());
+                    unsettled_at = SuspendAwareInstant::now().plus(lease.ttl());
                 }
             }
         }
-        if BootTime::now() >= unsettled_at {
+        if SuspendAwareInstant::now() >= unsettled_at {
             // End the session. Otherwise, its renewals might keep the key alive without an owner.
-            lease.lose("the key of a released contender could not be deleted within the TTL");
+            lease.mark_lost("the key of a released contender could not be deleted within the TTL");
             return;
         }
         tokio::select! {
@@ -125,7 +125,7 @@ async fn try_withdraw(
 ) -> Result<(), WithdrawError> {
     let created = match presence {
         Presence::Absent => return Ok(()),
-        Presence::At(revision) => revision,
+        Presence::CreatedAt(revision) => revision,
         Presence::Unknown => {
             let raised = session.raise_fence(Deadline::after(kv_client.request_timeout())).await;
             // The key can be deleted even if the fence was not raised. But only the fence ensures that no earlier
@@ -135,5 +135,5 @@ async fn try_withdraw(
         }
     };
     // If this request is sent twice, a late copy cannot delete a later key of the same name.
-    Ok(kv_client.commit(delete_created_until(key, created), CallKind::Repeatable).await.map(drop)?)
+    Ok(kv_client.commit(delete_unless_recreated(key, created), CallKind::Repeatable).await.map(drop)?)
 }

@@ -8,7 +8,7 @@
 use std::convert::Infallible;
 use std::time::Duration;
 
-use super::names::Names;
+use super::names::KeyReservations;
 use super::{Session, State};
 use crate::error::{Error, ErrorKind, Result};
 use crate::kv_client::{Cmp, Compare, KvClient, Op, Range, Txn};
@@ -23,7 +23,7 @@ const MAX_PAUSE: Duration = Duration::from_secs(2);
 /// Deletes the contender's key that was created at `revision`, or an earlier one of the same name that was restored
 /// from a backup. Has no effect on a later one, so a late copy of this transaction is harmless. If it compared only the
 /// lease, that copy could delete a later contender of the same name.
-pub(crate) fn delete_created_until(key: &str, revision: i64) -> Txn {
+pub(crate) fn delete_unless_recreated(key: &str, revision: i64) -> Txn {
     let created = Compare::create_revision(key, Cmp::Less, revision.saturating_add(1));
     Txn::new().when(created).then(Op::delete(key))
 }
@@ -53,7 +53,7 @@ impl State {
         }
         match found.kvs.pop().filter(|found| found.lease == self.lease.id()) {
             Some(found) => {
-                let delete = delete_created_until(key, found.create_revision);
+                let delete = delete_unless_recreated(key, found.create_revision);
                 kv_client.commit(delete, CallKind::Repeatable).await.map(|_| true)
             }
             None => Ok(false),
@@ -77,13 +77,13 @@ impl State {
 
     /// Deletes the contenders under this session's lease whose names are not in use. 1 request, and 2 for each of them.
     async fn delete_unused_keys(&self) -> Result<()> {
-        let kv_client = self.kv_client.clone().named("session.clean_up");
+        let kv_client = self.kv_client.clone().with_op("session.clean_up");
         let request = LeaseTimeToLiveRequest { id: self.lease.id(), keys: true };
         let found = kv_client.call(&request, &[], CallKind::Read).await?;
         let revision = found.header.map_or(0, |header| header.revision);
         for key in found.keys.iter().filter_map(|key| str::from_utf8(key).ok()).filter(|key| *key != self.record) {
             // The name stays in use until the key is gone, so that no new contender mistakes the key for its own.
-            if let Some(_name) = Names::claim_unused(&self.names, key)
+            if let Some(_name) = KeyReservations::reserve_unused(&self.names, key)
                 && self.delete_key(&kv_client, key, revision).await?
             {
                 tracing::warn!(

@@ -1,42 +1,44 @@
 //! The names of a session's contenders in the queues: the lease id, followed by a number if the session has several
 //! contenders in one queue.
+//!
+//! A session is the lease that the locks of one client share. A contender is a holder of a lock, or a waiter for it.
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::{Arc, Mutex};
 
-use crate::keyspace::SHARED_MARK;
+use crate::keyspace::SHARED_LOCK_MARKER;
 use crate::sync::locked;
 
 /// The names that are in use.
 #[derive(Debug)]
-pub(super) struct Names {
+pub(super) struct KeyReservations {
     lease: i64,
     /// The numbers in use, indexed by the part of the key before the name: the prefix of the queue, and the marker of a
     /// shared contender.
     taken: Mutex<HashMap<String, BTreeSet<u32>>>,
 }
 
-impl Names {
+impl KeyReservations {
     pub(super) fn of(lease: i64) -> Arc<Self> {
         Arc::new(Self { lease, taken: Mutex::default() })
     }
 
     /// Returns a name to append to `queue` that no other contender of this session uses.
-    pub(super) fn claim(names: &Arc<Self>, queue: &str) -> Name {
+    pub(super) fn reserve(names: &Arc<Self>, queue: &str) -> KeyReservation {
         let mut all = locked(&names.taken);
         let taken = all.entry(queue.to_owned()).or_default();
         // The lowest free number, so that names are reused. With a single contender, the name is the same as in Go.
         let number =
             (0..).zip(taken.iter()).find(|(free, taken)| free != *taken).map_or(taken.len() as u32, |(free, _)| free);
         taken.insert(number);
-        Name { names: names.clone(), queue: queue.to_owned(), number, kept: false }
+        KeyReservation { names: names.clone(), queue: queue.to_owned(), number, kept: false }
     }
 
     /// Claims and returns the name at the end of `key`, unless a contender uses it. None also if no contender of this
     /// session can have such a key.
-    pub(super) fn claim_unused(names: &Arc<Self>, key: &str) -> Option<Name> {
+    pub(super) fn reserve_unused(names: &Arc<Self>, key: &str) -> Option<KeyReservation> {
         let segment = &key[key.rfind('/')? + 1..];
-        let name = segment.strip_prefix(SHARED_MARK).unwrap_or(segment);
+        let name = segment.strip_prefix(SHARED_LOCK_MARKER).unwrap_or(segment);
         let queue = &key[..key.len() - name.len()];
         let number = match name.strip_prefix(&format!("{:x}", names.lease))? {
             "" => 0,
@@ -47,7 +49,7 @@ impl Names {
         }
         let mut all = locked(&names.taken);
         let is_unused = all.entry(queue.to_owned()).or_default().insert(number);
-        is_unused.then(|| Name { names: names.clone(), queue: queue.to_owned(), number, kept: false })
+        is_unused.then(|| KeyReservation { names: names.clone(), queue: queue.to_owned(), number, kept: false })
     }
 }
 
@@ -59,16 +61,16 @@ fn key_of(queue: &str, lease: i64, number: u32) -> String {
 /// A contender's name in a queue, in use until this value is dropped. Drop it only when the contender's key or its
 /// lease is known to be gone.
 #[derive(Debug)]
-pub(crate) struct Name {
-    names: Arc<Names>,
+pub(crate) struct KeyReservation {
+    names: Arc<KeyReservations>,
     queue: String,
     number: u32,
     kept: bool,
 }
 
-impl Name {
+impl KeyReservation {
     /// Keeps the name in use for the lifetime of the session.
-    pub(crate) fn keep(mut self) {
+    pub(crate) fn keep_reserved(mut self) {
         self.kept = true;
     }
 
@@ -78,7 +80,7 @@ impl Name {
     }
 }
 
-impl Drop for Name {
+impl Drop for KeyReservation {
     fn drop(&mut self) {
         if self.kept {
             return;

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::time::unix_seconds;
 
 /// The last second of the year 9999. The date types of other programming languages end there.
-pub(crate) const LAST_SECOND: u64 = 253_402_300_799;
+pub(crate) const MAX_UNIX_SECONDS: u64 = 253_402_300_799;
 
 /// A process that uses this library.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
@@ -31,6 +31,6 @@ impl Process {
 
     /// When the record was made. None if it has no valid time.
     pub(crate) fn since(&self) -> Option<SystemTime> {
-        (1..LAST_SECOND).contains(&self.since).then(|| SystemTime::UNIX_EPOCH + Duration::from_secs(self.since))
+        (1..MAX_UNIX_SECONDS).contains(&self.since).then(|| SystemTime::UNIX_EPOCH + Duration::from_secs(self.since))
     }
 }

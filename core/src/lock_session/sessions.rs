@@ -1,4 +1,7 @@
 //! The sessions of a client: starts them, lets contenders join them and ends them.
+//!
+//! A session is a lease that locks and leaderships with the same TTL share. A contender is one of their holders or
+//! waiters.
 
 use std::collections::HashMap;
 use std::sync::atomic::AtomicI64;
@@ -7,12 +10,12 @@ use std::sync::{Arc, Mutex};
 use futures_util::future::{BoxFuture, FutureExt, Shared};
 use tokio::sync::{Notify, watch};
 
-use super::names::Names;
+use super::names::KeyReservations;
 use super::{Process, Session, State, put_record};
 use crate::error::{Error, ErrorKind, Result};
 use crate::keyspace::Keyspace;
 use crate::kv_client::KvClient;
-use crate::lease_client::{CLOSED, Lease, LeaseClient, Purpose, Ttl};
+use crate::lease_client::{CLIENT_CLOSED, Lease, LeaseClient, LeasePurpose, Ttl};
 use crate::sync::locked;
 use crate::tasks::Tasks;
 use crate::time::Deadline;
@@ -87,7 +90,7 @@ impl Sessions {
                 Err(_) => {
                     let error = Error::new(ErrorKind::DeadlineExceeded, op);
                     let error = error.with_detail("no session could be started in time");
-                    return Err(self.0.kv_client.transport().expired(error));
+                    return Err(self.0.kv_client.transport().with_endpoint_failures(error));
                 }
             }
         }
@@ -126,10 +129,10 @@ impl Sessions {
     /// Starts a session: grants its lease, puts its record and spawns the task that supervises it.
     async fn begin(self, ttl: Ttl) -> Result<Arc<State>> {
         let Inner { kv_client, tasks, leases, keyspace, .. } = &*self.0;
-        let kv_client = kv_client.clone().named("session.begin").until(Deadline::after(kv_client.request_timeout()));
-        let lease = leases.grant(&kv_client, ttl, Purpose::Exclusion).await?;
+        let kv_client = kv_client.clone().with_op("session.begin").with_deadline(Deadline::after(kv_client.request_timeout()));
+        let lease = leases.grant(&kv_client, ttl, LeasePurpose::LockSession).await?;
         let ending = EndOnDrop { leases, lease: Some(lease.clone()) };
-        let record = keyspace.session(lease.id());
+        let record = keyspace.session_key(lease.id());
         let value = serde_json::to_vec(&Process::current()).unwrap_or_default();
         let revision = put_record(&kv_client, &record, value.clone(), lease.id()).await.map_err(|error| {
             let is_over = error.kind() == ErrorKind::NotFound;
@@ -137,14 +140,14 @@ impl Sessions {
         })?;
         ending.disarm();
         let state = Arc::new(State {
-            names: Names::of(lease.id()),
+            names: KeyReservations::of(lease.id()),
             lease,
             record,
             value,
             fence: AtomicI64::new(revision),
             reconnected: Notify::new(),
             users: watch::Sender::new(0),
-            kv_client: self.0.kv_client.clone().named("session.fence"),
+            kv_client: self.0.kv_client.clone().with_op("session.fence"),
         });
         tasks.spawn_cleanup(self.clone().supervise(state.clone()));
         Ok(state)
@@ -156,14 +159,14 @@ impl Sessions {
         let Inner { tasks, leases, watches, .. } = &*self.0;
         let (why, lost) = tokio::select! {
             biased;
-            () = tasks.closing() => (CLOSED, false),
+            () = tasks.closing() => (CLIENT_CLOSED, false),
             () = state.lease.lost() => (state.lease.why_lost().unwrap_or("lost"), true),
             () = state.record_gone(watches) => ("its record was deleted: the lease was revoked or expired", true),
             () = state.idle_for(state.lease.ttl()) => ("idle", false),
             never = state.log_overdue_renewals() => match never {},
             never = state.delete_restored() => match never {},
         };
-        state.lease.lose(why);
+        state.lease.mark_lost(why);
         if lost {
             let (lease, users) = (state.lease.id(), *state.users.borrow());
             tracing::warn!(target: super::LOG, lease = format_args!("{lease:x}"), why, users, "a session was lost");

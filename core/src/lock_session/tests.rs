@@ -7,9 +7,9 @@ use crate::lease_client::Ttl;
 
 #[test]
 fn a_name_is_claimed_by_its_key_only_if_no_contender_uses_it() {
-    let names = Names::of(0xab);
-    let used = [Names::claim(&names, "/q/"), Names::claim(&names, "/q/")];
-    assert_eq!(used.each_ref().map(Name::key), ["/q/ab", "/q/ab-1"]);
+    let names = KeyReservations::of(0xab);
+    let used = [KeyReservations::reserve(&names, "/q/"), KeyReservations::reserve(&names, "/q/")];
+    assert_eq!(used.each_ref().map(KeyReservation::key), ["/q/ab", "/q/ab-1"]);
     for (key, is_claimed) in [
         ("/q/ab", false),
         ("/q/ab-1", false),
@@ -23,7 +23,7 @@ fn a_name_is_claimed_by_its_key_only_if_no_contender_uses_it() {
         ("/q/cd", false),
         ("ab", false),
     ] {
-        let claimed = Names::claim_unused(&names, key);
+        let claimed = KeyReservations::reserve_unused(&names, key);
         assert_eq!(claimed.map(|name| name.key()), is_claimed.then(|| key.to_owned()), "{key}");
     }
 }

@@ -2,9 +2,9 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use crate::time::BootTime;
+use crate::time::SuspendAwareInstant;
 
-/// Times in nanoseconds of the clock of [`BootTime`]; 0 for never.
+/// Times in nanoseconds of the clock of [`SuspendAwareInstant`]; 0 for never.
 #[derive(Debug, Default)]
 pub(crate) struct Activity {
     request: AtomicU64,
@@ -12,21 +12,21 @@ pub(crate) struct Activity {
 }
 
 impl Activity {
-    pub(crate) fn request_answered(&self, now: BootTime) {
+    pub(crate) fn request_answered(&self, now: SuspendAwareInstant) {
         self.request.store(now.as_nanos(), Ordering::Relaxed);
     }
 
-    pub(crate) fn stream_answered(&self, now: BootTime) {
+    pub(crate) fn stream_answered(&self, now: SuspendAwareInstant) {
         self.stream.store(now.as_nanos(), Ordering::Relaxed);
     }
 
     /// When a request last got its result from etcd.
-    pub(crate) fn last_result(&self) -> BootTime {
-        BootTime::from_nanos(self.request.load(Ordering::Relaxed))
+    pub(crate) fn last_result(&self) -> SuspendAwareInstant {
+        SuspendAwareInstant::from_nanos(self.request.load(Ordering::Relaxed))
     }
 
     /// When etcd last sent anything: a result, a lease renewal or a watch response.
-    pub(crate) fn last_message(&self) -> BootTime {
-        self.last_result().max(BootTime::from_nanos(self.stream.load(Ordering::Relaxed)))
+    pub(crate) fn last_message(&self) -> SuspendAwareInstant {
+        self.last_result().max(SuspendAwareInstant::from_nanos(self.stream.load(Ordering::Relaxed)))
     }
 }

@@ -14,7 +14,7 @@ use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::{Registry, Unit};
 
 use super::status::{ClientStatus, HoldingStatus};
-use super::status_entries::Kind;
+use super::status_entries::HoldingKind;
 use crate::error::{self, ErrorKind};
 use crate::loss_reason::LossReason;
 use crate::sync::locked;
@@ -105,12 +105,12 @@ pub(crate) struct WatchMetrics {
 }
 
 impl WatchMetrics {
-    pub(crate) fn received(&self, changes: usize) {
+    pub(crate) fn record_received(&self, changes: usize) {
         self.received.inc_by(changes as u64);
     }
 
     /// The number of changes that a consumer has yet to take went from `before` to `after`.
-    pub(crate) fn waiting(&self, before: usize, after: usize) {
+    pub(crate) fn update_backlog(&self, before: usize, after: usize) {
         if before != after {
             self.waiting.inc_by(after as i64 - before as i64);
         }
@@ -146,7 +146,7 @@ impl Default for Metrics {
             watches: WatchMetrics::default(),
         };
         // Create the series at 0: Prometheus sees no increase in a series that first appears with 1.
-        for kind in [Kind::Lock, Kind::Leadership, Kind::Lease] {
+        for kind in [HoldingKind::Lock, HoldingKind::Leadership, HoldingKind::Lease] {
             for reason in [LossReason::Expired, LossReason::Deleted, LossReason::Closed] {
                 metrics.losses(kind, reason);
             }
@@ -162,7 +162,7 @@ impl Metrics {
     }
 
     /// Records the end of a request.
-    pub(crate) fn request<T>(&self, operation: &'static str, duration: Duration, response: &error::Result<T>) {
+    pub(crate) fn record_request<T>(&self, operation: &'static str, duration: Duration, response: &error::Result<T>) {
         let result = response.as_ref().map_or_else(|error| Outcome::Failed(error.kind()), |_| Outcome::Ok);
         let labels = RequestLabels { operation, result };
         if let Some(histogram) = self.requests.get(&labels) {
@@ -172,26 +172,26 @@ impl Metrics {
         self.retries.get_or_create(&OperationLabels { operation }).inc_by(0);
     }
 
-    pub(crate) fn retried(&self, operation: &'static str) {
+    pub(crate) fn record_retry(&self, operation: &'static str) {
         self.retries.get_or_create(&OperationLabels { operation }).inc();
     }
 
     /// Records that an endpoint was marked down or has recovered.
-    pub(crate) fn endpoint_changed(&self, endpoint: String, state: &'static str) {
+    pub(crate) fn record_endpoint_change(&self, endpoint: String, state: &'static str) {
         let mut endpoints = locked(&self.endpoints);
         endpoints.insert(endpoint.clone());
         self.endpoint_changes.get_or_create(&EndpointLabels { endpoint, state }).inc();
     }
 
-    pub(crate) fn renewals_overdue(&self, count: u64) {
+    pub(crate) fn record_overdue_renewals(&self, count: u64) {
         self.late_renewals.inc_by(count);
     }
 
-    pub(crate) fn lost(&self, kind: Kind, reason: LossReason) {
+    pub(crate) fn record_loss(&self, kind: HoldingKind, reason: LossReason) {
         self.losses(kind, reason).inc();
     }
 
-    fn losses(&self, kind: Kind, reason: LossReason) -> Counter {
+    fn losses(&self, kind: HoldingKind, reason: LossReason) -> Counter {
         let reason = match reason {
             LossReason::Expired => "expired",
             LossReason::Deleted => "deleted",
@@ -200,7 +200,7 @@ impl Metrics {
         self.losses.get_or_create(&LossLabels { kind: kind.name(), reason }).clone()
     }
 
-    pub(crate) fn registered_again(&self) {
+    pub(crate) fn record_reregistration(&self) {
         self.registered_again.inc();
     }
 
@@ -209,7 +209,7 @@ impl Metrics {
     }
 
     /// The metrics in the Prometheus text format.
-    pub(crate) fn text(&self, status: &ClientStatus) -> String {
+    pub(crate) fn prometheus_text(&self, status: &ClientStatus) -> String {
         self.set_endpoints(status.endpoints.iter().map(|endpoint| endpoint.address.clone()).collect());
         let labels = self.labels.get().into_iter().flatten();
         let labels = labels.map(|(name, value)| (name.clone().into(), value.clone().into()));
@@ -260,11 +260,11 @@ fn held(status: &ClientStatus) -> Family<KindLabels, Gauge> {
         |held: &&HoldingStatus| matches!(held.state, "held" | "registered" | "suspect" | "current" | "behind");
     let family = Family::<KindLabels, Gauge>::default();
     for (kind, listed) in [
-        (Kind::Lock, &status.locks),
-        (Kind::Leadership, &status.leaderships),
-        (Kind::Instance, &status.instances),
-        (Kind::Lease, &status.leases),
-        (Kind::Watch, &status.watches),
+        (HoldingKind::Lock, &status.locks),
+        (HoldingKind::Leadership, &status.leaderships),
+        (HoldingKind::Instance, &status.instances),
+        (HoldingKind::Lease, &status.leases),
+        (HoldingKind::Watch, &status.watches),
     ] {
         let count = i64::try_from(listed.iter().filter(is_held).count()).unwrap_or(i64::MAX);
         family.get_or_create(&KindLabels { kind: kind.name() }).set(count);

@@ -12,7 +12,7 @@ use crate::time::unix_seconds;
 
 /// What a client can hold or watch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(crate) enum Kind {
+pub(crate) enum HoldingKind {
     Lock,
     Leadership,
     Instance,
@@ -20,7 +20,7 @@ pub(crate) enum Kind {
     Watch,
 }
 
-impl Kind {
+impl HoldingKind {
     /// The name in metrics.
     pub(crate) fn name(self) -> &'static str {
         match self {
@@ -58,7 +58,7 @@ struct Entries {
 
 #[derive(Clone)]
 struct Entry {
-    kind: Kind,
+    kind: HoldingKind,
     since: u64,
     holding: Arc<dyn StatusSource>,
 }
@@ -70,7 +70,7 @@ impl fmt::Debug for Entry {
 }
 
 impl StatusEntries {
-    pub(super) fn of(&self, kind: Kind) -> Vec<HoldingStatus> {
+    pub(super) fn of(&self, kind: HoldingKind) -> Vec<HoldingStatus> {
         // Described after the list was unlocked, because that takes other locks.
         let entries: Vec<_> = locked(&self.0).entries.values().filter(|entry| entry.kind == kind).cloned().collect();
         let describe = |Entry { since, holding, .. }: Entry| HoldingStatus {
@@ -91,7 +91,7 @@ pub(crate) struct StatusGuard {
 }
 
 impl StatusGuard {
-    pub(super) fn new(monitor: Monitor, kind: Kind, holding: Arc<dyn StatusSource>) -> Self {
+    pub(super) fn new(monitor: Monitor, kind: HoldingKind, holding: Arc<dyn StatusSource>) -> Self {
         let entry = Entry { kind, since: unix_seconds(), holding };
         let number = {
             let mut status_entries = locked(&monitor.0.status_entries.0);

@@ -1,7 +1,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::{ClientStatus, HoldingStatus, Kind, Monitor, StatusSource, check_label};
+use super::{ClientStatus, HoldingStatus, HoldingKind, Monitor, StatusSource, check_label};
 use crate::client::Client;
 use crate::client_config::ClientConfig;
 use crate::error::{Error, ErrorKind};
@@ -26,8 +26,8 @@ impl StatusSource for FakeWatch {
 #[test]
 fn what_is_held_is_listed_in_its_order_until_it_is_dropped() {
     let monitor = Monitor::default();
-    let listed: Vec<_> = ["b", "a", "c"].map(|key| monitor.list(Kind::Watch, Arc::new(FakeWatch(key)))).into();
-    let keys = || monitor.0.status_entries.of(Kind::Watch).into_iter().map(|held| held.key).collect::<Vec<_>>();
+    let listed: Vec<_> = ["b", "a", "c"].map(|key| monitor.add_status_entry(HoldingKind::Watch, Arc::new(FakeWatch(key)))).into();
+    let keys = || monitor.0.status_entries.of(HoldingKind::Watch).into_iter().map(|held| held.key).collect::<Vec<_>>();
     assert_eq!(keys(), ["b", "a", "c"]);
     drop(listed);
     assert!(keys().is_empty());
@@ -40,17 +40,17 @@ async fn the_text_has_each_metric_and_escapes_keys() {
     status.watches.push(holding("/a\"b\n", "behind", 3.0));
     status.locks.extend(["held", "suspect", "lost", "released"].map(|state| holding("k", state, 0.0)));
     let metrics = monitor.metrics();
-    metrics.request("kv.get", Duration::ZERO, &Ok(()));
-    metrics.request::<()>("kv.get", Duration::ZERO, &Err(Error::new(ErrorKind::DeadlineExceeded, "kv.get")));
-    metrics.retried("kv.get");
-    metrics.endpoint_changed("http://127.0.0.1:1".to_owned(), "down");
-    metrics.endpoint_changed("http://removed:1".to_owned(), "down");
-    metrics.renewals_overdue(2);
-    metrics.lost(Kind::Lock, LossReason::Expired);
-    metrics.registered_again();
-    metrics.watches().received(5);
-    metrics.watches().waiting(0, 4);
-    let text = metrics.text(&status);
+    metrics.record_request("kv.get", Duration::ZERO, &Ok(()));
+    metrics.record_request::<()>("kv.get", Duration::ZERO, &Err(Error::new(ErrorKind::DeadlineExceeded, "kv.get")));
+    metrics.record_retry("kv.get");
+    metrics.record_endpoint_change("http://127.0.0.1:1".to_owned(), "down");
+    metrics.record_endpoint_change("http://removed:1".to_owned(), "down");
+    metrics.record_overdue_renewals(2);
+    metrics.record_loss(HoldingKind::Lock, LossReason::Expired);
+    metrics.record_reregistration();
+    metrics.watches().record_received(5);
+    metrics.watches().update_backlog(0, 4);
+    let text = metrics.prometheus_text(&status);
     assert!(!text.contains("removed"), "{text}");
     for line in [
         r#"gocore_etcd_request_duration_seconds_count{operation="kv.get",result="ok"} 1"#,
@@ -90,8 +90,8 @@ async fn only_the_oldest_of_many_watches_have_a_series_and_each_series_has_the_c
     let (monitor, mut status) = (Monitor::default(), status().await);
     status.watches.extend((0..5000).map(|n| holding(&format!("/{}", n / 2), "behind", f64::from(n))));
     monitor.metrics().set_labels(&[("cluster".to_owned(), "a\"b".to_owned())].into());
-    monitor.metrics().request("kv.get", Duration::ZERO, &Ok(()));
-    let text = monitor.metrics().text(&status);
+    monitor.metrics().record_request("kv.get", Duration::ZERO, &Ok(()));
+    let text = monitor.metrics().prometheus_text(&status);
     assert_eq!(text.lines().filter(|line| line.starts_with("gocore_etcd_age_seconds")).count(), 100);
     assert!(text.contains(r#"key="/2499"} 4999"#), "{text}");
     assert!(text.lines().all(|line| line.starts_with('#') || line.contains(r#"cluster="a\"b""#)), "{text}");

@@ -16,11 +16,11 @@ const MAX_LEASES: usize = 8;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Precondition {
     /// No condition: the newer registration wins.
-    Anything,
+    Unconditional,
     /// The key does not exist.
     Absent,
     /// The key's mod revision is still this one.
-    At(i64),
+    ModRevision(i64),
 }
 
 /// The state of the key in etcd.
@@ -31,7 +31,7 @@ pub(super) enum KeyState {
     /// It must be written again.
     Outdated,
     /// Another process has registered the id. Contains its value.
-    Taken(Vec<u8>),
+    TakenByOther(Vec<u8>),
 }
 
 #[derive(Debug)]
@@ -52,7 +52,7 @@ pub(super) struct Ownership {
 
 impl Ownership {
     pub(super) fn new(exclusive: bool) -> Self {
-        let precondition = if exclusive { Precondition::Absent } else { Precondition::Anything };
+        let precondition = if exclusive { Precondition::Absent } else { Precondition::Unconditional };
         let (leases, value) = (VecDeque::new(), Arc::default());
         Self {
             precondition,
@@ -83,7 +83,7 @@ impl Ownership {
         self.precondition == Precondition::Absent
     }
 
-    pub(super) fn granted(&mut self, lease: i64) {
+    pub(super) fn record_lease(&mut self, lease: i64) {
         if self.leases.len() == MAX_LEASES {
             self.leases.pop_front();
         }
@@ -91,30 +91,30 @@ impl Ownership {
     }
 
     /// etcd does not know the current lease any more. So it has deleted the key, too.
-    pub(super) fn lease_is_gone(&mut self) {
-        if matches!(self.precondition, Precondition::At(_)) {
+    pub(super) fn record_lease_gone(&mut self) {
+        if matches!(self.precondition, Precondition::ModRevision(_)) {
             self.precondition = Precondition::Absent;
         }
     }
 
     /// A write of `value` was applied at `revision`.
-    pub(super) fn stored(&mut self, revision: i64, value: Arc<[u8]>) {
-        self.precondition = Precondition::At(revision);
+    pub(super) fn record_write(&mut self, revision: i64, value: Arc<[u8]>) {
+        self.precondition = Precondition::ModRevision(revision);
         (self.seen, self.value) = (revision, value);
         (self.was_stored, self.is_withdrawn, self.uncertain) = (true, false, false);
     }
 
     /// Whether the key may exist under one of our leases.
     pub(super) fn may_exist(&self) -> bool {
-        self.uncertain || matches!(self.precondition, Precondition::At(_))
+        self.uncertain || matches!(self.precondition, Precondition::ModRevision(_))
     }
 
     /// The key was deleted because the registration is paused, or `found` was there instead of what was seen last. If
     /// that is ours too, it must be deleted again. If it is another process's, the next write is refused.
-    pub(super) fn withdrawn(&mut self, found: Option<&KeyValue>, revision: i64) {
+    pub(super) fn record_withdrawal(&mut self, found: Option<&KeyValue>, revision: i64) {
         (self.precondition, self.seen) = match found {
             None => (Precondition::Absent, revision),
-            Some(ours) if self.is_ours(ours) => (Precondition::At(ours.mod_revision), ours.mod_revision),
+            Some(ours) if self.is_ours(ours) => (Precondition::ModRevision(ours.mod_revision), ours.mod_revision),
             Some(_) => (Precondition::Absent, self.seen),
         };
         (self.is_withdrawn, self.uncertain) = (true, false);
@@ -122,15 +122,15 @@ impl Ownership {
 
     /// The response to a write was lost. The write may have been applied or may still be, so the next one is
     /// conditional.
-    pub(super) fn lost_response(&mut self) {
+    pub(super) fn record_lost_response(&mut self) {
         self.uncertain = true;
-        if self.precondition == Precondition::Anything {
+        if self.precondition == Precondition::Unconditional {
             self.precondition = Precondition::Absent;
         }
     }
 
     /// A write of `value` under `lease` was refused because its condition did not hold; `found` is the current key.
-    pub(super) fn refused(&mut self, found: Option<KeyValue>, value: &[u8], lease: i64) -> KeyState {
+    pub(super) fn on_failed_compare(&mut self, found: Option<KeyValue>, value: &[u8], lease: i64) -> KeyState {
         match found {
             None => self.precondition = Precondition::Absent,
             // An earlier write of ours whose response was lost.
@@ -138,9 +138,9 @@ impl Ownership {
             // The first write of a registration replaces any other one, unless the registration is exclusive.
             Some(found) if self.may_replace(&found) || !(self.was_stored || self.exclusive) => {
                 self.seen = found.mod_revision;
-                self.precondition = Precondition::At(found.mod_revision);
+                self.precondition = Precondition::ModRevision(found.mod_revision);
             }
-            Some(found) => return KeyState::Taken(found.value),
+            Some(found) => return KeyState::TakenByOther(found.value),
         }
         KeyState::Outdated
     }
@@ -186,10 +186,10 @@ impl Ownership {
             return KeyState::Outdated;
         };
         if !self.may_replace(&kv) {
-            return KeyState::Taken(kv.value);
+            return KeyState::TakenByOther(kv.value);
         }
         self.seen = kv.mod_revision;
-        self.precondition = Precondition::At(kv.mod_revision);
+        self.precondition = Precondition::ModRevision(kv.mod_revision);
         // The value may be that of an older write of ours that was delayed.
         let is_newest = kv.value == *self.value;
         if is_newest && self.leases.back() == Some(&kv.lease) {

@@ -17,7 +17,7 @@ use crate::sync::locked;
 pub(super) const LOG: &str = "gocore_etcd_core::registry";
 
 /// What to publish, and how.
-pub(crate) struct Plan {
+pub(crate) struct PublishSpec {
     pub(crate) key_kind: KeyKind,
     pub(crate) key: Vec<u8>,
     pub(crate) value: Vec<u8>,
@@ -27,7 +27,7 @@ pub(crate) struct Plan {
     /// Whether the caller does not wait until the key is written.
     pub(crate) background: bool,
     /// Whether the key is only written after its health check has passed.
-    pub(crate) is_checked: bool,
+    pub(crate) has_health_check: bool,
 }
 
 /// The kind of a published key. Only errors and the log differ.
@@ -41,10 +41,10 @@ pub(crate) enum KeyKind {
 
 impl KeyKind {
     pub(crate) fn op(self) -> &'static str {
-        self.choose("registry.register", "kv.publish")
+        self.instance_or_key("registry.register", "kv.publish")
     }
 
-    pub(super) fn choose<T>(self, instance: T, key: T) -> T {
+    pub(super) fn instance_or_key<T>(self, instance: T, key: T) -> T {
         if self == Self::Instance { instance } else { key }
     }
 }
@@ -71,7 +71,7 @@ pub enum RegistrationState {
 /// The status of a registration, shared by its owner, its background task and the tasks that wait for a change.
 ///
 /// A program may keep many thousand registrations, so this is smaller than a channel.
-pub(super) struct Shared {
+pub(super) struct PublisherState {
     pub(super) key_kind: KeyKind,
     pub(super) key: Box<[u8]>,
     pub(super) kv_client: KvClient,
@@ -82,7 +82,7 @@ pub(super) struct Shared {
     changed: Notify,
 }
 
-impl StatusSource for Shared {
+impl StatusSource for PublisherState {
     fn key(&self) -> String {
         String::from_utf8_lossy(&self.key).into_owned()
     }
@@ -99,12 +99,12 @@ impl StatusSource for Shared {
     }
 }
 
-impl Shared {
-    pub(super) fn new(plan: &Plan, kv_client: KvClient) -> Self {
+impl PublisherState {
+    pub(super) fn new(plan: &PublishSpec, kv_client: KvClient) -> Self {
         let status = Status {
             value: plan.value.as_slice().into(),
             is_paused: false,
-            is_healthy: (!plan.is_checked).then_some(true),
+            is_healthy: (!plan.has_health_check).then_some(true),
             version: 1,
             is_ended: false,
             awaited: u64::from(!plan.background),
@@ -137,7 +137,7 @@ impl Shared {
     }
 
     /// Checks the lease against the clock, and publishes the state if it has changed.
-    pub(super) fn refresh(&self) {
+    pub(super) fn refresh_state(&self) {
         let (published, state) = {
             let status = self.status();
             (status.state, status.state())
@@ -148,7 +148,7 @@ impl Shared {
         self.change(|status| status.state = state);
         match (published, state) {
             (_, RegistrationState::Recovering) => {
-                let (key, what) = (self.printable_key(), self.key_kind.choose("an instance", "a published key"));
+                let (key, what) = (self.printable_key(), self.key_kind.instance_or_key("an instance", "a published key"));
                 tracing::warn!(target: LOG, key, "{what} may be gone: its lease was not renewed in time");
             }
             (RegistrationState::Recovering, _) => self.log_restored(),
@@ -158,12 +158,12 @@ impl Shared {
 
     /// Logs that others see the instance again.
     pub(super) fn log_restored(&self) {
-        self.kv_client.transport().monitor().metrics().registered_again();
-        let what = self.key_kind.choose("an instance is registered", "a key is published");
+        self.kv_client.transport().monitor().metrics().record_reregistration();
+        let what = self.key_kind.instance_or_key("an instance is registered", "a key is published");
         tracing::info!(target: LOG, key = self.printable_key(), "{what} again");
     }
 
-    /// Calls [`Shared::refresh`] after each change of the current lease.
+    /// Calls [`PublisherState::refresh_state`] after each change of the current lease.
     pub(super) async fn follow_lease(&self) -> Infallible {
         loop {
             let changed = self.changed.notified();
@@ -171,7 +171,7 @@ impl Shared {
             match &lease {
                 Some(lease) => {
                     let lease_changed = lease.changed();
-                    self.refresh();
+                    self.refresh_state();
                     tokio::select! {
                         () = changed => {}
                         () = lease_changed => {}
@@ -229,7 +229,7 @@ pub(super) struct Status {
 
 impl Status {
     /// The value that the key must have, or None if it must be absent; and the number of this version.
-    pub(super) fn newest(&self) -> (Option<Arc<[u8]>>, u64) {
+    pub(super) fn desired(&self) -> (Option<Arc<[u8]>>, u64) {
         (self.is_wanted().then(|| self.value.clone()), self.version)
     }
 
@@ -247,7 +247,7 @@ impl Status {
             self.value = value.into();
             self.begin_version();
         }
-        self.stop_awaiting_check();
+        self.stop_awaiting_health_check();
         self.version
     }
 
@@ -258,7 +258,7 @@ impl Status {
         if self.is_wanted() != was_wanted {
             self.begin_version();
         }
-        self.stop_awaiting_check();
+        self.stop_awaiting_health_check();
         self.version
     }
 
@@ -270,13 +270,13 @@ impl Status {
         }
     }
 
-    pub(super) fn awaits_check(&self) -> bool {
+    pub(super) fn awaits_health_check(&self) -> bool {
         self.is_healthy.is_none()
     }
 
     /// Called when a caller waits for the task. If the first health check has not ended, it counts as failed until it
     /// passes.
-    pub(super) fn stop_awaiting_check(&mut self) {
+    pub(super) fn stop_awaiting_health_check(&mut self) {
         self.is_healthy.get_or_insert(false);
     }
 
@@ -289,7 +289,7 @@ impl Status {
     pub(super) fn state(&self) -> RegistrationState {
         match &self.lease {
             Some(lease) if self.exists => match lease.is_held() {
-                true if lease.is_fresh() => RegistrationState::Registered,
+                true if lease.is_renewed_on_time() => RegistrationState::Registered,
                 true => RegistrationState::Suspect,
                 false => RegistrationState::Recovering,
             },
@@ -352,7 +352,7 @@ impl Status {
         match (self.state, &self.failure) {
             (RegistrationState::Conflict, Some((_, error))) => Some(Err(error.clone())),
             (RegistrationState::Deregistered, _) => {
-                let why = key_kind.choose("it was deregistered", "it was unpublished");
+                let why = key_kind.instance_or_key("it was deregistered", "it was unpublished");
                 Some(Err(Error::new(ErrorKind::Closed, key_kind.op()).with_detail(why)))
             }
             _ if self.stored >= version => Some(Ok(())),
@@ -365,12 +365,12 @@ impl Status {
 
 /// The changes of a registration's state. It does not keep the registration alive.
 pub struct RegistrationChanges {
-    shared: Arc<Shared>,
+    shared: Arc<PublisherState>,
     last: Option<RegistrationState>,
 }
 
 impl RegistrationChanges {
-    pub(super) fn new(shared: Arc<Shared>) -> Self {
+    pub(super) fn new(shared: Arc<PublisherState>) -> Self {
         Self { shared, last: None }
     }
 

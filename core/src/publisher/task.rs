@@ -1,24 +1,26 @@
 //! The background task of a publisher. It waits until the key must be written, retries, and removes the key at the end.
 //! `write.rs` sends the requests.
+//!
+//! A publisher keeps one key in etcd under a lease: a registered instance, or a key of `Kv::publish`.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use super::ownership::{KeyState, Ownership};
 use super::removals::Removals;
-use super::status::{KeyKind, LOG, Plan, RegistrationState, Shared, Status};
+use super::status::{KeyKind, LOG, PublishSpec, RegistrationState, PublisherState, Status};
 use crate::descriptor::Descriptor;
 use crate::error::{Error, ErrorKind, Result, printable};
-use crate::lease_client::{CLOSED, Lease, LeaseClient, Ttl};
-use crate::monitoring::{Kind, StatusGuard};
+use crate::lease_client::{CLIENT_CLOSED, Lease, LeaseClient, Ttl};
+use crate::monitoring::{HoldingKind, StatusGuard};
 use crate::tasks::Tasks;
 use crate::time::Backoff;
-use crate::watch::{WATCH_DELAY, Watch, Watches};
+use crate::watch::{OWN_KEY_WATCH_DELAY, Watch, Watches};
 
 mod write;
 
 /// The pause after etcd has refused a request, for example for lack of permission. Failures are followed by a pause
-/// that all requests share, see [`Tasks::limit`].
+/// that all requests share, see [`Tasks::request_limit`].
 const MIN_PAUSE: Duration = Duration::from_millis(50);
 const MAX_PAUSE: Duration = Duration::from_secs(5);
 
@@ -26,13 +28,13 @@ pub(super) struct Task {
     leases: LeaseClient,
     watches: Watches,
     tasks: Tasks,
-    shared: Arc<Shared>,
+    shared: Arc<PublisherState>,
     ttl: Ttl,
     exclusive: bool,
     /// Whether the caller still waits to learn from etcd whether the key can be written.
     caller_awaits_result: bool,
     /// Earlier publishers of this client whose key must be gone before the first write.
-    predecessors: Vec<Arc<Shared>>,
+    predecessors: Vec<Arc<PublisherState>>,
     removals: Arc<Removals>,
     ownership: Ownership,
     /// The current lease, and earlier ones that the key may still be under.
@@ -45,16 +47,16 @@ pub(super) struct Task {
 
 impl Task {
     pub(super) fn new(
-        shared: Arc<Shared>,
+        shared: Arc<PublisherState>,
         (leases, watches, tasks): (LeaseClient, Watches, Tasks),
         removals: Arc<Removals>,
-        plan: &Plan,
+        plan: &PublishSpec,
     ) -> Self {
         Self {
             leases,
             watches,
             tasks,
-            _status_guard: shared.kv_client.transport().monitor().list(Kind::Instance, shared.clone()),
+            _status_guard: shared.kv_client.transport().monitor().add_status_entry(HoldingKind::Instance, shared.clone()),
             shared,
             ttl: plan.ttl,
             exclusive: plan.exclusive,
@@ -75,7 +77,7 @@ impl Task {
     pub(super) async fn run(mut self: Box<Self>) {
         let mut found = KeyState::Outdated;
         let why = loop {
-            if let Some(why) = Box::pin(self.settle(found)).await {
+            if let Some(why) = Box::pin(self.publish_unless_ended(found)).await {
                 break why;
             }
             found = self.until_changed().await;
@@ -84,12 +86,12 @@ impl Task {
     }
 
     /// Acts on what was found, until the newest value is in etcd. If the registration ends first, returns why.
-    async fn settle(&mut self, found: KeyState) -> Option<&'static str> {
+    async fn publish_unless_ended(&mut self, found: KeyState) -> Option<&'static str> {
         let (shared, tasks) = (self.shared.clone(), self.tasks.clone());
         tokio::select! {
             biased;
             () = shared.until(|status| status.is_ended.then_some(())) => Some("deregistered"),
-            () = tasks.closing() => Some(CLOSED),
+            () = tasks.closing() => Some(CLIENT_CLOSED),
             () = self.publish(found) => None,
             never = shared.follow_lease() => match never {},
         }
@@ -97,22 +99,22 @@ impl Task {
 
     /// Publishes the newest value, with pauses after failures. Never returns if another process has the id.
     async fn publish(&mut self, found: KeyState) {
-        if let KeyState::Taken(other) = found {
+        if let KeyState::TakenByOther(other) = found {
             self.stop_on_conflict(&other).await;
         }
         for predecessor in std::mem::take(&mut self.predecessors) {
             predecessor.until(|status| status.removed).await;
         }
-        self.shared.until(|status| (!status.awaits_check()).then_some(())).await;
+        self.shared.until(|status| (!status.awaits_health_check()).then_some(())).await;
         let tasks = self.tasks.clone();
         let mut backoff = Backoff::new(MIN_PAUSE, MAX_PAUSE);
         loop {
             let awaited = self.shared.status().take_awaited();
-            match tasks.limit(awaited).run(Box::pin(self.attempt())).await {
+            match tasks.request_limit(awaited).run(Box::pin(self.attempt())).await {
                 Ok(None) => {
                     // The watch on the key starts after this. Until then, only a newer value matters.
                     let outdated = self.shared.until(|status| status.is_outdated().then_some(()));
-                    return tokio::time::timeout(WATCH_DELAY, outdated).await.unwrap_or_default();
+                    return tokio::time::timeout(OWN_KEY_WATCH_DELAY, outdated).await.unwrap_or_default();
                 }
                 Ok(Some(other)) => self.stop_on_conflict(&other).await,
                 Err(error) if error.is_retryable() => {}
@@ -123,13 +125,13 @@ impl Task {
 
     /// Calls [`Task::write`]. A failure is logged and stored in the status.
     async fn attempt(&mut self) -> Result<Option<Vec<u8>>> {
-        let (_, version) = self.shared.status().newest();
+        let (_, version) = self.shared.status().desired();
         self.write().await.inspect_err(|error| {
             // There may be no caller to receive this error, and only an operator can fix its cause.
             let is_new_error = self.shared.status().last_error().is_none_or(|last| last.kind() != error.kind());
             let key = self.shared.printable_key();
             if is_new_error && !error.is_retryable() {
-                let what = self.shared.key_kind.choose("an instance cannot be registered", "a key cannot be published");
+                let what = self.shared.key_kind.instance_or_key("an instance cannot be registered", "a key cannot be published");
                 tracing::warn!(target: LOG, %error, key, "{what}; trying again");
             } else {
                 tracing::debug!(target: LOG, %error, key, "registering failed, will be tried again");
@@ -148,7 +150,7 @@ impl Task {
                 self.leases.end(lease, why).await;
             }
         };
-        let removed = Box::pin(self.tasks.cleanup(ending)).await.is_some();
+        let removed = Box::pin(self.tasks.run_cleanup(ending)).await.is_some();
         self.shared.change(|status| status.removed = Some(removed));
     }
 
@@ -165,15 +167,15 @@ impl Task {
             // From here on, no change of the lease is missed.
             let lease_changed = lease.changed();
             match lease.why_lost() {
-                Some(CLOSED) => return KeyState::Outdated,
+                Some(CLIENT_CLOSED) => return KeyState::Outdated,
                 Some(why) => {
-                    let what = shared.key_kind.choose("a registration", "a published key");
+                    let what = shared.key_kind.instance_or_key("a registration", "a published key");
                     tracing::warn!(target: LOG, key = shared.printable_key(), why, "the lease of {what} has ended");
                     break;
                 }
                 None => {}
             }
-            shared.refresh();
+            shared.refresh_state();
             let found = tokio::select! {
                 biased;
                 () = tasks.closing() => return KeyState::Outdated,
@@ -226,9 +228,9 @@ impl Task {
         let key_kind = self.shared.key_kind;
         let what = match is_refused {
             // The other one may be of this process too.
-            true => key_kind.choose("the id is registered already", "the key exists already"),
+            true => key_kind.instance_or_key("the id is registered already", "the key exists already"),
             false => {
-                key_kind.choose("another process has registered the same id", "another process has written the key")
+                key_kind.instance_or_key("another process has registered the same id", "another process has written the key")
             }
         };
         let address = address_of(key_kind, other);

@@ -111,7 +111,7 @@ impl HealthCheck {
         let (mut verdicts, mut has_failed) = (Verdicts::new(self.failure_threshold), false);
         while let Some(outcome) = self.check_once(tasks).await {
             let pause = self.retry_interval.filter(|_| outcome.is_err()).unwrap_or(self.interval);
-            match verdicts.after(outcome.map_err(|why| reason::for_log(&why))) {
+            match verdicts.record(outcome.map_err(|why| reason::for_log(&why))) {
                 Some(Verdict::Healthy) => {
                     if has_failed {
                         tracing::info!(key, "the health check of an instance passes");
@@ -125,7 +125,7 @@ impl HealthCheck {
                 }
                 None => {}
             }
-            Deadline::after(pause).passed().await;
+            Deadline::after(pause).wait_until_passed().await;
         }
     }
 
@@ -138,7 +138,7 @@ impl HealthCheck {
         };
         // In a separate task, so that a panic affects nothing else, and the timeout fires even if the check blocks its
         // thread.
-        let mut running = AbortOnDropHandle::new(tasks.read(check));
+        let mut running = AbortOnDropHandle::new(tasks.spawn_with_result(check));
         let mut result = Deadline::after(timeout).limit(&mut running).await;
         if result.is_err() {
             // On a busy runtime, the task may have its result already, and only wait for its turn.

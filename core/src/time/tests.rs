@@ -22,19 +22,19 @@ async fn the_earlier_deadline_applies_and_a_huge_one_is_never() {
 
 #[test]
 fn boot_time_runs_forward_and_saturates() {
-    let earlier = BootTime::now();
-    assert!(earlier > BootTime::ZERO && BootTime::now() >= earlier);
-    assert_eq!(BootTime::from_nanos(5).minus(Duration::from_secs(1)), BootTime::ZERO);
+    let earlier = SuspendAwareInstant::now();
+    assert!(earlier > SuspendAwareInstant::ZERO && SuspendAwareInstant::now() >= earlier);
+    assert_eq!(SuspendAwareInstant::from_nanos(5).minus(Duration::from_secs(1)), SuspendAwareInstant::ZERO);
     assert_eq!(earlier.plus(Duration::MAX).as_nanos(), u64::MAX);
-    assert_eq!(earlier.until(earlier.plus(Duration::from_secs(1))), Duration::ZERO);
+    assert_eq!(earlier.duration_since(earlier.plus(Duration::from_secs(1))), Duration::ZERO);
 }
 
 #[tokio::test]
 async fn sleeping_until_a_past_moment_ends_at_once() {
-    sleep_until(BootTime::ZERO).await;
-    let soon = BootTime::now().plus(Duration::from_millis(20));
+    sleep_until(SuspendAwareInstant::ZERO).await;
+    let soon = SuspendAwareInstant::now().plus(Duration::from_millis(20));
     sleep_until(soon).await;
-    assert!(BootTime::now() >= soon);
+    assert!(SuspendAwareInstant::now() >= soon);
 }
 
 #[tokio::test(start_paused = true)]

@@ -9,7 +9,7 @@ use super::http2::message_body::Outgoing;
 use super::http2::unsent_message::UnsentMessage;
 use super::token::TokenVersion;
 use crate::sync::locked;
-use crate::time::BootTime;
+use crate::time::SuspendAwareInstant;
 
 #[derive(Default)]
 pub(super) struct Attempt {
@@ -20,7 +20,8 @@ pub(super) struct Attempt {
     /// Whether to prefer the endpoint that serves the watches.
     at_stream_endpoint: bool,
     target: Mutex<Option<AttemptTarget>>,
-    /// When `suspect` was first called, in nanoseconds of the clock of [`BootTime`]. 0 if it was never called.
+    /// When `report_no_response` was first called, in nanoseconds of the clock of [`SuspendAwareInstant`]. 0 if it was
+    /// never called.
     suspected: AtomicU64,
     /// The number of parts of the response received so far, and the number at the last check.
     progress: AtomicU32,
@@ -73,25 +74,25 @@ impl Attempt {
     /// Call this when no response came for a while. Requests a health probe of the endpoint. Only the first call also
     /// makes other requests avoid the endpoint: if the probe finds it healthy, only this request is slow. Returns the
     /// endpoint on the first call, then None.
-    pub(super) fn suspect(&self) -> Option<Arc<Endpoint>> {
+    pub(super) fn report_no_response(&self) -> Option<Arc<Endpoint>> {
         let target = self.target()?;
-        let now = BootTime::now().as_nanos().max(1);
+        let now = SuspendAwareInstant::now().as_nanos().max(1);
         let again = self.suspected.compare_exchange(0, now, Ordering::Relaxed, Ordering::Relaxed).is_err();
-        target.endpoint.report(if again { HealthSignal::RequestDropped } else { HealthSignal::Failed });
+        target.endpoint.report(if again { HealthSignal::ProbeRequested } else { HealthSignal::Failed });
         (!again).then_some(target.endpoint)
     }
 
     /// Whether the endpoint was suspected, and has not answered a probe since.
     pub(super) fn is_unresponsive(&self) -> bool {
         let suspected = self.suspected.load(Ordering::Relaxed);
-        let is_alive = |target: AttemptTarget| target.endpoint.was_alive_after(BootTime::from_nanos(suspected));
+        let is_alive = |target: AttemptTarget| target.endpoint.was_alive_after(SuspendAwareInstant::from_nanos(suspected));
         suspected > 0 && !self.target().is_some_and(is_alive)
     }
 
     /// Whether the connection that the attempt waits on was replaced. Another attempt may then reach another member,
     /// even at the same endpoint.
     pub(super) fn is_connection_replaced(&self) -> bool {
-        self.target().is_some_and(|target| target.endpoint.replacements() != target.replacements)
+        self.target().is_some_and(|target| target.endpoint.connection_replacements() != target.replacements)
     }
 
     /// Withdraws the message. Returns true if it was not sent yet; it then never will be.

@@ -41,7 +41,7 @@ impl Transport {
     /// create the watch on a new stream, after renewing the token if the error is `Unauthenticated`.
     pub(crate) fn stale_token_error(&self, reason: &str) -> Option<Error> {
         // A user that is identified by a certificate has no token, and only needs to try again.
-        let needs_token = self.has_user() || !error_class::is_old_revision(reason);
+        let needs_token = self.has_user() || !error_class::is_old_auth_revision(reason);
         let kind = if needs_token { ErrorKind::Unauthenticated } else { ErrorKind::Unavailable };
         error_class::is_stale_token(reason).then(|| Error::new(kind, "watch").with_detail(reason))
     }
@@ -60,11 +60,11 @@ impl Transport {
         let deadline = Deadline::after(self.0.renewal_timeout);
         let call = Call { op, key: &[], deadline, kind: CallKind::Repeatable, sent: None };
         let request = AuthenticateRequest { name: user.name, password: user.password.to_string() };
-        match self.call_once(call, &request).await {
+        match self.call_without_token_renewal(call, &request).await {
             Ok(response) => Ok(AuthOutcome::Token(response.token)),
-            Err(error) if error_class::is_not_enabled(&error.to_string()) => Ok(AuthOutcome::NotEnabled),
+            Err(error) if error_class::is_auth_disabled(&error.to_string()) => Ok(AuthOutcome::NotEnabled),
             Err(error) => {
-                self.monitor().failed(&error);
+                self.monitor().record_error(&error);
                 Err(error)
             }
         }
@@ -72,8 +72,8 @@ impl Transport {
 
     /// Renews the token after etcd refused it for a request of `raw()`. That request is not retried; the next one
     /// carries the new token. Our own calls renew the token themselves and are retried.
-    pub(super) async fn renew_for_raw(self) {
-        let mut refused = self.0.router.shared.refused.subscribe();
+    pub(super) async fn renew_token_for_raw_client(self) {
+        let mut refused = self.0.router.shared.refused_raw_token.subscribe();
         while refused.changed().await.is_ok() {
             let seen = *refused.borrow_and_update();
             if let Some(seen) = seen

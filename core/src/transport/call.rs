@@ -13,7 +13,7 @@ use super::handle::Transport;
 use super::retry::{Call, Outcome};
 use super::retry_policy::RetryPolicy;
 use crate::error::{ErrorKind, Result, printable};
-use crate::time::{BootTime, jittered};
+use crate::time::{SuspendAwareInstant, jittered};
 use crate::wire::{Method, Request};
 
 /// A member that lags behind may refuse a new token for a moment. If requests are still refused after this many
@@ -37,15 +37,15 @@ impl Transport {
     /// # Cancel safety
     /// Dropping the future discards the response. A write that was sent may still be applied.
     pub(crate) async fn call<R: Request>(&self, call: Call<'_>, request: &R) -> Result<R::Response> {
-        let started = BootTime::now();
+        let started = SuspendAwareInstant::now();
         let span = tracing::debug_span!("etcd_request", op = call.op, key = printable(call.key));
         // Boxed only if the span is enabled, because a future that is instrumented takes its space twice.
         let response = match span.is_disabled() {
             true => self.response(&call, request).await,
             false => Box::pin(self.response(&call, request)).instrument(span).await,
         };
-        let now = BootTime::now();
-        self.monitor().metrics().request(call.op, now.until(started), &response);
+        let now = SuspendAwareInstant::now();
+        self.monitor().metrics().record_request(call.op, now.duration_since(started), &response);
         if !response
             .as_ref()
             .is_err_and(|error| matches!(error.kind(), ErrorKind::Unavailable | ErrorKind::DeadlineExceeded))
@@ -53,25 +53,25 @@ impl Transport {
             self.monitor().activity().request_answered(now);
         }
         if let Err(error) = &response {
-            self.monitor().failed(error);
+            self.monitor().record_error(error);
         }
         response
     }
 
     async fn response<R: Request>(&self, call: &Call<'_>, request: &R) -> Result<R::Response> {
-        let message = call.framed(request)?;
-        call.read::<R>(self.run_with_token_renewal(call, request.method(), &message).await?)
+        let message = call.encode_request(request)?;
+        call.decode_response::<R>(self.run_with_token_renewal(call, request.method(), &message).await?)
     }
 
     async fn run_with_token_renewal(&self, call: &Call<'_>, method: Method, message: &Bytes) -> Result<BytesMut> {
         let mut policy = RetryPolicy::new(call.kind);
         let mut renewals = 0;
         loop {
-            let (seen, status) = match self.run(call, method, message, &mut policy).await {
+            let (seen, status) = match self.send_with_retries(call, method, message, &mut policy).await {
                 Outcome::Response(response) => return response,
                 Outcome::StaleToken(seen, status) => (seen, status),
             };
-            if !self.has_user() && error_class::is_old_revision(status.message()) && !call.deadline.has_passed() {
+            if !self.has_user() && error_class::is_old_auth_revision(status.message()) && !call.deadline.has_passed() {
                 // A certificate identifies the user, so there is no token to renew.
                 renewals += 1;
                 if renewals > IMMEDIATE_ATTEMPTS {

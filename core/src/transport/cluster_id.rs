@@ -9,7 +9,7 @@ use tower::BoxError;
 use super::cluster_vote::UNKNOWN_CLUSTER;
 use super::error_class::{self, RetryAction};
 use super::http2::connection::Connection;
-use super::http2::grpc::PREFIX;
+use super::http2::grpc::FRAME_PREFIX_LEN;
 use crate::wire::{StatusRequest, TxnRequest};
 
 /// The size limit for the status and transaction responses in `fetch`. Each has only a header and a few small fields.
@@ -22,7 +22,7 @@ const CLUSTER_ID: u8 = 0x08;
 
 /// The most bytes needed to read the cluster id: the gRPC prefix, two protobuf tags and the length of the header (one
 /// byte each), and a varint of up to 10 bytes.
-const MAX_START: usize = PREFIX + 3 + 10;
+const MAX_START: usize = FRAME_PREFIX_LEN + 3 + 10;
 
 /// A temporary error returned by a proxy, or by a member that cannot serve requests at the moment.
 #[derive(Debug, thiserror::Error)]
@@ -37,7 +37,7 @@ pub(super) struct TemporaryRefusal(String);
 /// # Errors
 /// [`TemporaryRefusal`], or the error of the connection. If the request is refused permanently, the id is unknown.
 pub(super) async fn fetch(connection: &Connection) -> Result<u64, BoxError> {
-    let is_temporary = |status: &Status| error_class::class(status).action == RetryAction::Retry;
+    let is_temporary = |status: &Status| error_class::classify(status).action == RetryAction::Retry;
     let response = match connection.call(None, &StatusRequest {}, MAX_RESPONSE).await {
         Err(status) if !is_temporary(&status) => connection.call(None, &TxnRequest::default(), MAX_RESPONSE).await,
         response => response,
@@ -66,12 +66,12 @@ fn of_start(start: &[u8]) -> Option<u64> {
 
 /// Reads the cluster id of a stream from its first bytes, which may arrive in several parts.
 #[derive(Default)]
-pub(super) struct StreamStart {
+pub(super) struct ClusterIdReader {
     bytes: Vec<u8>,
     is_over: bool,
 }
 
-impl StreamStart {
+impl ClusterIdReader {
     /// Takes the next part of the stream. Returns the cluster id once, when its last byte arrives. This is never later
     /// than the end of the first message.
     pub(super) fn read(&mut self, part: &[u8]) -> Option<u64> {
@@ -79,7 +79,7 @@ impl StreamStart {
             return None;
         }
         self.bytes.extend(part.iter().take(MAX_START - self.bytes.len()));
-        let id = of_start(self.bytes.get(PREFIX..)?);
+        let id = of_start(self.bytes.get(FRAME_PREFIX_LEN..)?);
         self.is_over = id.is_some() || self.bytes.len() == MAX_START;
         id
     }

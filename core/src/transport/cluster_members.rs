@@ -60,13 +60,13 @@ impl Transport {
         let call = Call { op: "client.sync", key: &[], deadline, kind: CallKind::Read, sent: None };
         let list = self.call(call, &MemberListRequest { linearizable: true }).await?;
         let urls = list.members.iter().filter(|member| !member.is_learner).flat_map(|member| &member.client_ur_ls);
-        let addresses = self.usable(urls);
+        let addresses = self.usable_addresses(urls);
         Ok(AdvertisedAddresses { cluster_id: cluster_id(&list), addresses })
     }
 
     /// Parses the URLs and keeps those with the scheme (http or https) that the user configured: a member that
     /// advertises an http:// address must never cause credentials to be sent without TLS.
-    pub(super) fn usable<'a, C: FromIterator<Address>>(&self, urls: impl IntoIterator<Item = &'a String>) -> C {
+    pub(super) fn usable_addresses<'a, C: FromIterator<Address>>(&self, urls: impl IntoIterator<Item = &'a String>) -> C {
         let tls = self.uses_tls();
         urls.into_iter()
             .filter_map(|url| Address::parse(url, tls).ok())
@@ -138,7 +138,7 @@ pub(super) async fn call_host<R: Request>(
     request: &R,
 ) -> Result<BytesMut, Status> {
     let call_at = |socket| {
-        let connection = Connection::new(&target.at(socket));
+        let connection = Connection::new(&target.with_socket(socket));
         Box::pin(async move { connection.call(token, request, R::METHOD.max_response).await })
     };
     let sockets = look_up(address).await.map_err(|error| Status::unavailable(error.to_string()))?;

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use crate::time::BootTime;
+use crate::time::SuspendAwareInstant;
 
 /// The cluster id that is used for a response that contains none.
 pub(super) const UNKNOWN_CLUSTER: u64 = 0;
@@ -25,7 +25,7 @@ const REPLACEMENT_REPORTS: u32 = 6;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Outcome {
     /// Count again at this time, or after the next report.
-    Wait(BootTime),
+    Wait(SuspendAwareInstant),
     /// None of these clusters has a majority.
     Tie(Vec<u64>),
     /// This is our cluster.
@@ -42,11 +42,11 @@ struct Voter {
     /// The last id that the address reported. None if it has never answered.
     id: Option<u64>,
     /// When the first and the last of the uninterrupted reports of `id` came.
-    reported: Option<(BootTime, BootTime)>,
+    reported: Option<(SuspendAwareInstant, SuspendAwareInstant)>,
     /// The number of these reports.
     reports: u32,
     /// When a probe last got no response.
-    failed: Option<BootTime>,
+    failed: Option<SuspendAwareInstant>,
 }
 
 impl Voter {
@@ -66,7 +66,7 @@ impl Voter {
 pub(super) struct ClusterVote {
     voters: BTreeMap<u32, Voter>,
     chosen: Option<u64>,
-    first_response: Option<BootTime>,
+    first_response: Option<SuspendAwareInstant>,
     start_wait: Duration,
 }
 
@@ -91,7 +91,7 @@ impl ClusterVote {
     }
 
     /// Records the socket address of an endpoint, so that endpoints with the same one share a vote.
-    pub(super) fn locate(&mut self, address: u32, socket: Option<SocketAddr>) {
+    pub(super) fn set_socket(&mut self, address: u32, socket: Option<SocketAddr>) {
         // All hosts of the simulation have the port 0.
         self.voters.entry(address).and_modify(|voter| voter.socket = socket.filter(|socket| socket.port() != 0));
     }
@@ -101,7 +101,7 @@ impl ClusterVote {
     }
 
     /// Records that the cluster `id` has answered at `address`.
-    pub(super) fn answered(&mut self, address: u32, id: u64, now: BootTime) {
+    pub(super) fn record_answer(&mut self, address: u32, id: u64, now: SuspendAwareInstant) {
         let Some(voter) = self.voters.get_mut(&address) else { return };
         let earlier = voter.reported.filter(|_| voter.id == Some(id));
         let (first, reports) = earlier.map_or((now, 1), |(first, _)| (first, voter.reports.saturating_add(1)));
@@ -110,21 +110,21 @@ impl ClusterVote {
     }
 
     /// Records a response on a connection that was found to reach our cluster.
-    pub(super) fn confirmed(&mut self, address: u32, now: BootTime) {
+    pub(super) fn record_our_cluster(&mut self, address: u32, now: SuspendAwareInstant) {
         if let Some(ours) = self.chosen {
-            self.answered(address, self.reported_by(address).map_or(UNKNOWN_CLUSTER, |_| ours), now);
+            self.record_answer(address, self.reported_by(address).map_or(UNKNOWN_CLUSTER, |_| ours), now);
         }
     }
 
     /// Records that no etcd answers at `address`.
-    pub(super) fn failed(&mut self, address: u32, now: BootTime) {
+    pub(super) fn record_failure(&mut self, address: u32, now: SuspendAwareInstant) {
         if let Some(voter) = self.voters.get_mut(&address) {
             *voter = Voter { reported: None, failed: Some(now), ..*voter };
         }
     }
 
     /// Counts the votes: chooses our cluster if there is none yet, or else checks whether it was replaced.
-    pub(super) fn count(&mut self, now: BootTime) -> Outcome {
+    pub(super) fn count_votes(&mut self, now: SuspendAwareInstant) -> Outcome {
         match self.chosen {
             Some(old) if old != UNKNOWN_CLUSTER => match self.successor(old) {
                 Some(new) => {
@@ -137,7 +137,7 @@ impl ClusterVote {
         }
     }
 
-    fn choose(&mut self, now: BootTime) -> Outcome {
+    fn choose(&mut self, now: SuspendAwareInstant) -> Outcome {
         let Some(first_response) = self.first_response else { return Outcome::Wait(now.plus(self.start_wait)) };
         let mut votes = self.tally(Voter::vote);
         // An address that failed long ago may have come up together with the one that has answered.

@@ -63,7 +63,7 @@ impl Transport {
         }
         tasks.spawn(transport.clone().probe_while_idle());
         if transport.has_user() {
-            tasks.spawn(transport.clone().renew_for_raw());
+            tasks.spawn(transport.clone().renew_token_for_raw_client());
         }
         if let Some(interval) = config.auto_sync_interval {
             tasks.spawn(transport.clone().follow_members(interval, config.request_timeout));
@@ -76,9 +76,9 @@ impl Transport {
         let uses_tls = resolved.addresses.iter().any(|address| address.is_tls());
         let settings = ConnectionSettings::new(config, resolved.tls);
         let tokens = Tokens::new(config.credentials.clone());
-        let shared = SharedState::new(tokens, keyspace.probe().into_bytes(), config.dial_timeout);
+        let shared = SharedState::new(tokens, keyspace.probe_key().into_bytes(), config.dial_timeout);
         let router = Arc::new(Router { picker: Picker::new(Vec::new()), shared });
-        let channel = etcd_client::Channel::Custom(router::channels(Arc::clone(&router)));
+        let channel = etcd_client::Channel::Custom(router::raw_channel(Arc::clone(&router)));
         // Given no user, etcd-client sends no request here.
         let client = etcd_client::Client::from_channel(channel, None).await;
         let client = client.map_err(|error| Error::new(ErrorKind::Internal, OP).with_source(error))?;
@@ -120,7 +120,7 @@ impl Transport {
     }
 
     /// If no endpoint is healthy, adds the failures of the endpoints to a timeout error as its cause.
-    pub(crate) fn expired(&self, error: Error) -> Error {
+    pub(crate) fn with_endpoint_failures(&self, error: Error) -> Error {
         let endpoints = self.endpoints();
         if endpoints.iter().any(|endpoint| endpoint.state() == HealthState::Healthy) {
             return error;
@@ -164,7 +164,7 @@ impl Transport {
 
     /// Returns when one endpoint has answered a probe.
     async fn wait_for_healthy_endpoint(&self, dial_timeout: Duration, deadline: Deadline) -> Result<()> {
-        let mut probed = self.0.router.shared.probed.subscribe();
+        let mut probed = self.0.router.shared.finished_probes.subscribe();
         loop {
             let endpoints = self.endpoints();
             if endpoints.iter().any(|endpoint| endpoint.state() == HealthState::Healthy) {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use tokio_util::sync::CancellationToken;
 
-use super::http2::connection::{Admission, Connection};
+use super::http2::connection::{AdmissionCheck, Connection};
 use super::http2::target::Target;
 use super::traffic_class::TrafficClass;
 
@@ -12,13 +12,13 @@ use super::traffic_class::TrafficClass;
 pub(super) struct Connector {
     pub(super) target: Arc<Target>,
     /// Checks which cluster a connection for unary requests reaches.
-    pub(super) admission: Admission,
+    pub(super) admission: AdmissionCheck,
 }
 
 impl Connector {
     pub(super) fn connection(&self, class: TrafficClass) -> Connection {
         match class {
-            TrafficClass::Unary => Connection::with_admission(&self.target, &self.admission),
+            TrafficClass::Unary => Connection::with_admission_check(&self.target, &self.admission),
             TrafficClass::Watch | TrafficClass::KeepAlive => Connection::new(&self.target),
         }
     }

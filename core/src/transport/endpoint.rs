@@ -13,9 +13,9 @@ use tokio_util::sync::CancellationToken;
 use super::cluster_id;
 use super::connection_set::{ConnectionSet, Connector};
 use super::health::{Change, Health, HealthSignal, HealthState, Verdict};
-use super::http2::connection::Admission;
+use super::http2::connection::AdmissionCheck;
 use super::http2::failure;
-use super::http2::target::{Location, Target};
+use super::http2::target::{GrpcProxyFlag, Location, Target};
 use super::our_cluster::WrongCluster;
 use super::probe::{Probe, ProbeResult};
 use super::shared_state::SharedState;
@@ -23,7 +23,7 @@ use super::traffic_class::TrafficClass;
 use crate::client_config::Address;
 use crate::monitoring::EndpointStatus;
 use crate::sync::locked;
-use crate::time::{self, BootTime, MAX_TIMER_DELAY};
+use crate::time::{self, SuspendAwareInstant, MAX_TIMER_DELAY};
 
 /// Identifies an endpoint for the lifetime of the client. Numbers are not reused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -51,7 +51,7 @@ pub(super) struct Endpoint {
     /// Wakes the probe task when the time of the next probe has changed.
     wake: Notify,
     has_answered: AtomicBool,
-    /// The start time of the last successful probe, in nanoseconds of the clock of [`BootTime`].
+    /// The start time of the last successful probe, in nanoseconds of the clock of [`SuspendAwareInstant`].
     alive: AtomicU64,
     /// The cause of the last failed probe.
     failure: Mutex<Option<Failure>>,
@@ -61,9 +61,9 @@ pub(super) struct Endpoint {
 impl Endpoint {
     pub(super) fn new(id: EndpointId, address: Address, target: Arc<Target>, shared: Arc<SharedState>) -> Arc<Self> {
         let health = Health::new();
-        shared.cluster.record(|vote| {
+        shared.cluster.update_vote(|vote| {
             vote.add(id.0);
-            vote.locate(id.0, target.socket());
+            vote.set_socket(id.0, target.socket());
         });
         let connector = Connector { target, admission: admission(id, &address, &shared) };
         Arc::new(Self {
@@ -96,9 +96,9 @@ impl Endpoint {
     }
 
     /// Sets the address that the lookup of the host name has found.
-    pub(super) fn locate(&self, socket: SocketAddr) {
-        self.shared.cluster.record(|vote| vote.locate(self.id.0, Some(socket)));
-        self.target().locate(Location::At(socket));
+    pub(super) fn set_socket(&self, socket: SocketAddr) {
+        self.shared.cluster.update_vote(|vote| vote.set_socket(self.id.0, Some(socket)));
+        self.target().set_location(Location::At(socket));
         self.report(HealthSignal::Answered);
     }
 
@@ -108,8 +108,8 @@ impl Endpoint {
         self.target().socket().filter(|_| is_name).map(|socket| socket.ip())
     }
 
-    /// Cancelled once it is known that this is etcd's gRPC proxy.
-    pub(super) fn grpc_proxy(&self) -> &CancellationToken {
+    /// Set once it is known that this is etcd's gRPC proxy.
+    pub(super) fn grpc_proxy(&self) -> &GrpcProxyFlag {
         self.target().grpc_proxy()
     }
 
@@ -119,7 +119,7 @@ impl Endpoint {
     }
 
     /// How often a probe has replaced the connection for unary requests.
-    pub(super) fn replacements(&self) -> u32 {
+    pub(super) fn connection_replacements(&self) -> u32 {
         self.replacements.load(Ordering::Acquire)
     }
 
@@ -128,8 +128,8 @@ impl Endpoint {
     }
 
     /// Whether the endpoint has answered a probe that began after `time`.
-    pub(super) fn was_alive_after(&self, time: BootTime) -> bool {
-        BootTime::from_nanos(self.alive.load(Ordering::Relaxed)) >= time
+    pub(super) fn was_alive_after(&self, time: SuspendAwareInstant) -> bool {
+        SuspendAwareInstant::from_nanos(self.alive.load(Ordering::Relaxed)) >= time
     }
 
     /// Why the last probe failed; None if it succeeded.
@@ -152,8 +152,8 @@ impl Endpoint {
     /// The cause with the endpoint's address, and a hint where the cause alone does not explain the problem.
     pub(super) fn describe_failure(&self, cause: &str) -> String {
         let tls = self.address.is_tls();
-        let before = if tls && failure::is_handshake(cause) { "TLS handshake failed: " } else { "" };
-        let after = match failure::is_closed(cause) && !self.has_answered.load(Ordering::Relaxed) {
+        let before = if tls && failure::is_handshake_error(cause) { "TLS handshake failed: " } else { "" };
+        let after = match failure::is_closed_by_peer(cause) && !self.has_answered.load(Ordering::Relaxed) {
             // With TLS 1.3 the server checks the client certificate only after the client has completed the handshake,
             // and its alert may get lost.
             true if tls => " (right after the TLS handshake: does it want another client certificate?)",
@@ -168,7 +168,7 @@ impl Endpoint {
         let (change, is_due) = {
             let mut health = locked(&self.health);
             let due = health.due();
-            let change = health.report(signal, BootTime::now());
+            let change = health.report(signal, SuspendAwareInstant::now());
             self.publish(health.state());
             (change, health.due() != due)
         };
@@ -205,7 +205,7 @@ impl Endpoint {
 
     /// Ends the probe task and all streams: the member has left the cluster, or the name no longer has this address.
     pub(super) fn remove(&self) {
-        self.shared.cluster.record(|vote| vote.remove(self.id.0));
+        self.shared.cluster.update_vote(|vote| vote.remove(self.id.0));
         {
             // Requests that end later no longer change the state.
             let _health = locked(&self.health);
@@ -238,7 +238,7 @@ impl Endpoint {
             let due = locked(&self.health).due();
             match due {
                 None => self.wake.notified().await,
-                Some(at) if at > BootTime::now() => tokio::select! {
+                Some(at) if at > SuspendAwareInstant::now() => tokio::select! {
                     () = time::sleep_until(at) => {}
                     () = self.wake.notified() => {}
                     // The members may have started together, and all should take part in choosing the cluster.
@@ -254,10 +254,10 @@ impl Endpoint {
         let probe =
             Probe::new(&self.shared.probe_key, self.shared.tokens.current().header.clone(), &self.shared.cluster);
         let connection = self.connections().connection(TrafficClass::Unary);
-        let started = BootTime::now();
+        let started = SuspendAwareInstant::now();
         let ProbeResult { verdict, cause, is_permanent, replacement, .. } =
             probe.run(connection, &self.connector, timeout).await;
-        if verdict == Verdict::Silent && BootTime::now() > started.plus(timeout + MAX_TIMER_DELAY) {
+        if verdict == Verdict::Silent && SuspendAwareInstant::now() > started.plus(timeout + MAX_TIMER_DELAY) {
             // This process was not scheduled for a while, so the endpoint did not get its full time. Probe again with
             // a longer timeout instead of marking it down.
             locked(&self.health).extend_timeout();
@@ -268,9 +268,9 @@ impl Endpoint {
             self.connections.rcu(|connections| connections.with(TrafficClass::Unary, connection.clone()));
             self.replacements.fetch_add(1, Ordering::Release);
         }
-        self.shared.cluster.record(|vote| match verdict {
-            Verdict::Alive | Verdict::NoQuorum => vote.confirmed(self.id.0, BootTime::now()),
-            Verdict::Unreachable | Verdict::Silent => vote.failed(self.id.0, BootTime::now()),
+        self.shared.cluster.update_vote(|vote| match verdict {
+            Verdict::Alive | Verdict::NoQuorum => vote.record_our_cluster(self.id.0, SuspendAwareInstant::now()),
+            Verdict::Unreachable | Verdict::Silent => vote.record_failure(self.id.0, SuspendAwareInstant::now()),
             // The cluster id was already recorded when the connection was checked.
             Verdict::OtherCluster => {}
         });
@@ -284,12 +284,12 @@ impl Endpoint {
         let change = {
             let mut health = locked(&self.health);
             let has_alternative = self.shared.has_other_healthy(health.state());
-            let change = health.apply_verdict(verdict, BootTime::now(), fastrand::f64(), has_alternative);
+            let change = health.apply_verdict(verdict, SuspendAwareInstant::now(), fastrand::f64(), has_alternative);
             self.publish(health.state());
             change
         };
         self.apply_change(change, &cause);
-        self.shared.probed.send_modify(|count| *count = count.wrapping_add(1));
+        self.shared.finished_probes.send_modify(|count| *count = count.wrapping_add(1));
     }
 
     /// Makes the health state visible to requests. Must be called with the health lock held, so that the newest state
@@ -299,7 +299,7 @@ impl Endpoint {
             return;
         }
         let before = self.state.swap(state as u8, Ordering::Relaxed);
-        self.shared.count(HealthState::from_number(before), state);
+        self.shared.update_healthy_count(HealthState::from_number(before), state);
     }
 
     fn apply_change(&self, change: Change, why: &str) {
@@ -309,7 +309,7 @@ impl Endpoint {
             Change::MarkedDown | Change::Disconnect => Some(HealthState::Down),
         };
         if let Some(state) = state {
-            self.shared.monitor.metrics().endpoint_changed(self.address.to_string(), state.name());
+            self.shared.monitor.metrics().record_endpoint_change(self.address.to_string(), state.name());
         }
         match change {
             Change::None => {}
@@ -347,7 +347,7 @@ impl fmt::Display for Endpoint {
 
 /// Returns the check that accepts a new connection only if it reaches our cluster. It warns once about each other
 /// cluster.
-fn admission(id: EndpointId, address: &Address, shared: &Arc<SharedState>) -> Admission {
+fn admission(id: EndpointId, address: &Address, shared: &Arc<SharedState>) -> AdmissionCheck {
     let context = Arc::new((address.clone(), Arc::clone(shared), AtomicU64::new(0)));
     Arc::new(move |connection| {
         let context = Arc::clone(&context);

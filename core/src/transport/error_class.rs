@@ -139,12 +139,12 @@ pub(super) fn is_stale_token(text: &str) -> bool {
 
 /// Whether permissions were changed while the server handled the request. With a new token, or at once if the
 /// certificate identifies the user, the same request succeeds.
-pub(super) fn is_old_revision(text: &str) -> bool {
+pub(super) fn is_old_auth_revision(text: &str) -> bool {
     text.contains("revision of auth store is old")
 }
 
 /// Whether the server has authentication disabled.
-pub(super) fn is_not_enabled(text: &str) -> bool {
+pub(super) fn is_auth_disabled(text: &str) -> bool {
     text.contains("authentication is not enabled")
 }
 
@@ -186,7 +186,7 @@ fn is_code_of_proxy(code: Code, text: &str) -> bool {
 }
 
 /// Whether the message can only come from an etcd that serves requests.
-pub(super) fn is_etcd(text: &str) -> bool {
+pub(super) fn is_from_serving_etcd(text: &str) -> bool {
     text.contains("etcdserver: ") && !is_leader_error(text)
 }
 
@@ -214,7 +214,7 @@ fn by_status(code: Code, text: &str) -> ErrorClass {
 }
 
 /// Classifies any error.
-pub(super) fn class(status: &Status) -> ErrorClass {
+pub(super) fn classify(status: &Status) -> ErrorClass {
     match status.source() {
         // A status sent by the server has no source. Errors with a source arose on our side of the connection.
         None => by_status(status.code(), status.message()),
@@ -228,8 +228,8 @@ fn by_source(source: &(dyn StdError + 'static)) -> ErrorClass {
 
 /// The error as users see it.
 pub(super) fn into_error(op: &'static str, key: &[u8], status: &Status) -> Error {
-    let class = class(status);
-    let retryable = class.action == RetryAction::Retry || is_old_revision(status.message());
+    let class = classify(status);
+    let retryable = class.action == RetryAction::Retry || is_old_auth_revision(status.message());
     let error = Error::new(class.kind, op).with_retryable(retryable).with_source(root_message(status));
     if key.is_empty() { error } else { error.with_key(key) }
 }

@@ -11,7 +11,7 @@ use http_body::{Body as HttpBody, Frame, SizeHint};
 use tokio_util::sync::WaitForCancellationFutureOwned;
 use tonic::Status;
 
-use super::cluster_id::StreamStart;
+use super::cluster_id::ClusterIdReader;
 use super::endpoint::Endpoint;
 use super::health::HealthSignal;
 use super::traffic_class::TrafficClass;
@@ -22,7 +22,7 @@ pub(super) struct GuardedBody<B, F> {
     abandoned: Pin<Box<WaitForCancellationFutureOwned>>,
     endpoint: Arc<Endpoint>,
     class: TrafficClass,
-    start: StreamStart,
+    start: ClusterIdReader,
     on_trailers: F,
     over: bool,
 }
@@ -41,7 +41,7 @@ impl<B, F> GuardedBody<B, F> {
             abandoned: Box::pin(abandoned),
             endpoint,
             class,
-            start: StreamStart::default(),
+            start: ClusterIdReader::default(),
             on_trailers,
             over: false,
         }
@@ -49,7 +49,7 @@ impl<B, F> GuardedBody<B, F> {
 }
 
 /// The status of a stream whose endpoint was abandoned.
-pub(super) fn abandoned(endpoint: &Endpoint) -> Status {
+pub(super) fn abandoned_error(endpoint: &Endpoint) -> Status {
     Status::unavailable(format!("{endpoint} was abandoned: it did not respond"))
 }
 
@@ -69,7 +69,7 @@ where
         let frame = match Pin::new(&mut this.inner).poll_frame(cx) {
             Poll::Ready(frame) => frame,
             Poll::Pending => match this.abandoned.as_mut().poll(cx) {
-                Poll::Ready(()) => Some(Err(abandoned(&this.endpoint))),
+                Poll::Ready(()) => Some(Err(abandoned_error(&this.endpoint))),
                 Poll::Pending => return Poll::Pending,
             },
         };

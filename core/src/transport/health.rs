@@ -7,7 +7,7 @@
 
 use std::time::Duration;
 
-use crate::time::BootTime;
+use crate::time::SuspendAwareInstant;
 
 /// Ordered by preference: the lowest value is preferred.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -44,8 +44,8 @@ impl HealthState {
 pub(super) enum HealthSignal {
     /// A response arrived. This only matters if the endpoint is down.
     Answered,
-    /// A request was cancelled before its response arrived. This triggers a probe, but the endpoint stays in use.
-    RequestDropped,
+    /// Triggers a probe, but the endpoint stays in use. For example, a request was cancelled before its response.
+    ProbeRequested,
     /// There was no response for a long time, or the member has no leader, or the connection broke.
     Failed,
     /// The connection could not be established.
@@ -100,10 +100,10 @@ const MAX_TIMEOUT: Duration = Duration::from_secs(4);
 pub(super) struct Health {
     state: HealthState,
     /// When to probe; None if no probe is needed.
-    due: Option<BootTime>,
+    due: Option<SuspendAwareInstant>,
     failures: u32,
-    no_quorum_since: Option<BootTime>,
-    last_drop_probe: BootTime,
+    no_quorum_since: Option<SuspendAwareInstant>,
+    last_drop_probe: SuspendAwareInstant,
 }
 
 impl Health {
@@ -111,10 +111,10 @@ impl Health {
     pub(super) fn new() -> Self {
         Self {
             state: HealthState::Suspect,
-            due: Some(BootTime::ZERO),
+            due: Some(SuspendAwareInstant::ZERO),
             failures: 0,
             no_quorum_since: None,
-            last_drop_probe: BootTime::ZERO,
+            last_drop_probe: SuspendAwareInstant::ZERO,
         }
     }
 
@@ -123,7 +123,7 @@ impl Health {
     }
 
     /// When the next probe is due; None while the endpoint looks healthy.
-    pub(super) fn due(&self) -> Option<BootTime> {
+    pub(super) fn due(&self) -> Option<SuspendAwareInstant> {
         self.due
     }
 
@@ -132,17 +132,17 @@ impl Health {
         doubled(MIN_TIMEOUT, self.failures, MAX_TIMEOUT)
     }
 
-    pub(super) fn report(&mut self, signal: HealthSignal, now: BootTime) -> Change {
+    pub(super) fn report(&mut self, signal: HealthSignal, now: SuspendAwareInstant) -> Change {
         match (signal, self.state) {
             (HealthSignal::Answered, HealthState::Down) => self.due = Some(now),
             (HealthSignal::Answered, _) => {}
-            (HealthSignal::RequestDropped, HealthState::Healthy) if self.due.is_none() => {
+            (HealthSignal::ProbeRequested, HealthState::Healthy) if self.due.is_none() => {
                 if self.last_drop_probe.plus(DROP_PROBE_INTERVAL) <= now {
                     self.last_drop_probe = now;
                     self.due = Some(now);
                 }
             }
-            (HealthSignal::RequestDropped, _) => {}
+            (HealthSignal::ProbeRequested, _) => {}
             (HealthSignal::Failed, HealthState::Healthy) => {
                 self.state = HealthState::Suspect;
                 self.due = Some(now);
@@ -168,7 +168,7 @@ impl Health {
     pub(super) fn apply_verdict(
         &mut self,
         verdict: Verdict,
-        now: BootTime,
+        now: SuspendAwareInstant,
         spread: f64,
         has_alternative: bool,
     ) -> Change {

@@ -13,7 +13,7 @@ use super::handle::Transport;
 use super::health::HealthState;
 use super::http2::target::{Location, look_up};
 use crate::client_config::Address;
-use crate::time::{Backoff, BootTime};
+use crate::time::{Backoff, SuspendAwareInstant};
 
 /// The pause between two lookups. It grows only while some address works and the result stays the same.
 const MIN_PAUSE: Duration = Duration::from_millis(500);
@@ -42,21 +42,21 @@ impl Transport {
     async fn follow_name(self, first: Arc<Endpoint>) {
         let name = first.address().clone();
         let mut endpoints = vec![first];
-        let mut probed = self.0.router.shared.probed.subscribe();
+        let mut probed = self.0.router.shared.finished_probes.subscribe();
         let mut backoff = Backoff::new(MIN_PAUSE, MAX_PAUSE);
         loop {
             let found = look_up(&name).await;
             if self.update_name(&mut endpoints, found) {
                 backoff.reset();
             }
-            let due = BootTime::now().plus(backoff.next_pause());
+            let due = SuspendAwareInstant::now().plus(backoff.next_pause());
             tokio::time::sleep(MIN_PAUSE).await;
             loop {
                 endpoints.retain(|endpoint| !endpoint.is_removed());
                 let failing = endpoints.iter().filter(|endpoint| endpoint.failure().is_some()).count();
                 if endpoints.is_empty() {
                     return;
-                } else if failing == endpoints.len() || (failing > 0 && due <= BootTime::now()) {
+                } else if failing == endpoints.len() || (failing > 0 && due <= SuspendAwareInstant::now()) {
                     break;
                 }
                 // Never fails: the transport owns the sender.
@@ -74,7 +74,7 @@ impl Transport {
             Err(error) => {
                 tracing::debug!(endpoint = %first.address(), %error, "the name cannot be looked up");
                 if !is_located {
-                    first.target().locate(Location::NotFound(error.to_string()));
+                    first.target().set_location(Location::NotFound(error.to_string()));
                 }
                 return false;
             }
@@ -88,10 +88,10 @@ impl Transport {
         let room = MAX_ADDRESSES.saturating_sub(endpoints.len());
         let mut new = found.iter().filter(is_new).take(room).copied();
         let own = if is_located { None } else { new.next() };
-        let added = self.add_endpoints(new.map(|socket| (first.address().clone(), first.target().at(socket))));
+        let added = self.add_endpoints(new.map(|socket| (first.address().clone(), first.target().with_socket(socket))));
         // `first` gets its address last, so that its response cannot decide the cluster vote before the others exist.
         if let Some(socket) = own {
-            first.locate(socket);
+            first.set_socket(socket);
         }
         self.remove_endpoints(&outdated, "the name no longer has this address");
         let has_changed = !added.is_empty() || !outdated.is_empty();

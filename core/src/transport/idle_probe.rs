@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::handle::Transport;
 use super::health::{HealthSignal, HealthState};
-use crate::time::{BootTime, jittered, sleep_until};
+use crate::time::{SuspendAwareInstant, jittered, sleep_until};
 
 /// After this long without any response, one endpoint is probed.
 const IDLE_INTERVAL: Duration = Duration::from_secs(10);
@@ -16,24 +16,24 @@ const OTHERS_DELAY: Duration = Duration::from_secs(1);
 impl Transport {
     /// Runs until the client closes. Skips endpoints that are not healthy, because their own tasks already probe them.
     pub(super) async fn probe_while_idle(self) {
-        let mut probed_at = BootTime::now();
+        let mut probed_at = SuspendAwareInstant::now();
         loop {
             let last_activity = self.monitor().activity().last_message().max(probed_at);
             sleep_until(last_activity.plus(jittered(IDLE_INTERVAL))).await;
             if self.monitor().activity().last_message() > last_activity {
                 continue;
             }
-            probed_at = BootTime::now();
+            probed_at = SuspendAwareInstant::now();
             let endpoints = self.endpoints();
             let healthy: Vec<_> =
                 endpoints.iter().filter(|endpoint| endpoint.state() == HealthState::Healthy).collect();
             let Some(first) = fastrand::choice(&healthy) else {
                 continue;
             };
-            first.report(HealthSignal::RequestDropped);
+            first.report(HealthSignal::ProbeRequested);
             tokio::time::sleep(OTHERS_DELAY).await;
             if !first.was_alive_after(probed_at) {
-                healthy.iter().for_each(|endpoint| endpoint.report(HealthSignal::RequestDropped));
+                healthy.iter().for_each(|endpoint| endpoint.report(HealthSignal::ProbeRequested));
             }
         }
     }

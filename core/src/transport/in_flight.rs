@@ -76,9 +76,9 @@ impl<'a, F> InFlightAttempts<'a, F> {
     /// Call this when no response came for a while. Requests health probes. If the request is a write that was not sent
     /// yet, also withdraws it. Any other request that is at its limit of attempts drops one whose connection was
     /// replaced. Returns how many attempts were removed.
-    pub(super) fn suspect(&mut self, kind: CallKind) -> u32 {
+    pub(super) fn handle_no_response(&mut self, kind: CallKind) -> u32 {
         for attempt in &self.attempts {
-            attempt.attempt.suspect();
+            attempt.attempt.report_no_response();
         }
         if kind != CallKind::Write
             && self.attempts.len() >= MAX_ATTEMPTS as usize

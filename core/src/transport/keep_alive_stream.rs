@@ -21,6 +21,7 @@ use super::attempt::Attempt;
 use super::endpoint::EndpointId;
 use super::error_class;
 use super::handle::Transport;
+use super::http2::target::GrpcProxyFlag;
 use super::router::{Router, route};
 use super::traffic_class::{KEEP_ALIVE, TrafficClass};
 use crate::error::{Error, ErrorKind, Result};
@@ -120,14 +121,14 @@ impl KeepAlive {
     /// Call this when responses are late. Requests a health probe of the endpoint. If nothing answers the probe, this
     /// stream ends as soon as another endpoint is healthy. If the member does respond, the connection may be stuck, so
     /// the next stream gets a new connection.
-    pub(crate) fn suspect(&self) {
-        if let Some(endpoint) = self.attempt.suspect() {
+    pub(crate) fn report_no_response(&self) {
+        if let Some(endpoint) = self.attempt.report_no_response() {
             endpoint.replace_connection(TrafficClass::KeepAlive);
         }
     }
 
-    /// Cancelled once it is known that etcd's gRPC proxy is at the stream's endpoint.
-    pub(crate) fn grpc_proxy(&self) -> CancellationToken {
+    /// Set once it is known that etcd's gRPC proxy is at the stream's endpoint.
+    pub(crate) fn grpc_proxy(&self) -> GrpcProxyFlag {
         self.attempt.target().map(|target| target.endpoint.grpc_proxy().clone()).unwrap_or_default()
     }
 

@@ -30,7 +30,7 @@ impl Transport {
         deadline: Deadline,
     ) -> Vec<Result<PbStatusResponse, String>> {
         let endpoints = self.endpoints();
-        let advertised: Vec<Vec<_>> = members.iter().map(|(_, urls)| self.usable(*urls)).collect();
+        let advertised: Vec<Vec<_>> = members.iter().map(|(_, urls)| self.usable_addresses(*urls)).collect();
         let others = advertised.iter().flatten().filter(|address| endpoints.iter().all(|it| it.address() != *address));
         let places = endpoints.iter().map(|endpoint| (endpoint.address(), endpoint.target().socket()));
         let mut asking = FuturesUnordered::new();
@@ -67,7 +67,7 @@ impl Transport {
     async fn status_at(&self, address: &Address, socket: Option<SocketAddr>) -> Result<PbStatusResponse, String> {
         let target = self.0.connection_settings.target(address).map_err(|error| error.to_string())?;
         let (token, request) = (self.0.router.shared.tokens.current().header.clone(), &StatusRequest {});
-        let response = match socket.map(|socket| Connection::new(&target.at(socket))) {
+        let response = match socket.map(|socket| Connection::new(&target.with_socket(socket))) {
             Some(connection) => connection.call(token.as_ref(), request, StatusRequest::METHOD.max_response).await,
             None => call_host(address, &target, token.as_ref(), request).await,
         };

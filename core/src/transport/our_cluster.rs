@@ -14,7 +14,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::cluster_vote::{ClusterVote, Outcome, UNKNOWN_CLUSTER};
 use crate::sync::locked;
-use crate::time::{BootTime, sleep_until};
+use crate::time::{SuspendAwareInstant, sleep_until};
 
 /// Why a connection or a response is refused. Ids are hexadecimal, as in etcd's log.
 #[derive(Clone, Debug, thiserror::Error)]
@@ -82,7 +82,7 @@ impl OurCluster {
     }
 
     /// Applies `report` to the vote, and wakes the connections that wait for a decision.
-    pub(super) fn record(&self, report: impl FnOnce(&mut ClusterVote)) {
+    pub(super) fn update_vote(&self, report: impl FnOnce(&mut ClusterVote)) {
         report(&mut locked(&self.state).vote);
         self.reported.notify_waiters();
     }
@@ -102,11 +102,11 @@ impl OurCluster {
     /// # Cancel safety
     /// Safe: the next call completes a change of the cluster.
     pub(super) async fn admit(&self, address: u32, found: u64) -> Result<(), WrongCluster> {
-        self.record(|vote| vote.answered(address, found, BootTime::now()));
+        self.update_vote(|vote| vote.record_answer(address, found, SuspendAwareInstant::now()));
         self.first_response.cancel();
         loop {
             let reported = self.reported.notified();
-            let (outcome, previous_epoch) = self.count();
+            let (outcome, previous_epoch) = self.count_votes();
             match outcome {
                 Outcome::Wait(end) => tokio::select! {
                     () = reported => {}
@@ -131,9 +131,9 @@ impl OurCluster {
     }
 
     /// Counts the votes, and ends the epoch if the cluster was replaced. Also returns the last epoch that has ended.
-    fn count(&self) -> (Outcome, watch::Sender<()>) {
+    fn count_votes(&self) -> (Outcome, watch::Sender<()>) {
         let mut state = locked(&self.state);
-        let outcome = state.vote.count(BootTime::now());
+        let outcome = state.vote.count_votes(SuspendAwareInstant::now());
         if matches!(outcome, Outcome::Replaced { .. }) {
             state.previous_epoch = std::mem::take(&mut state.epoch);
             state.previous_epoch.send_replace(());

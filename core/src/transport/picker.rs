@@ -49,7 +49,7 @@ impl Picker {
             return self.best_from(self.turn.fetch_add(1, Ordering::Relaxed), avoid);
         }
         let endpoint = self.pick_stream_endpoint(avoid)?;
-        self.affinity.opened(endpoint.id(), class == TrafficClass::KeepAlive);
+        self.affinity.stream_opened(endpoint.id(), class == TrafficClass::KeepAlive);
         Some(endpoint)
     }
 

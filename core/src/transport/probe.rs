@@ -150,7 +150,7 @@ impl<'a> Probe<'a> {
             let message = status.message();
             let Some(source) = status.source() else {
                 return match message {
-                    _ if error_class::is_etcd(message) => ProbeResult::alive(),
+                    _ if error_class::is_from_serving_etcd(message) => ProbeResult::alive(),
                     _ if error_class::is_leader_error(message) => ProbeResult::misdirected(Verdict::NoQuorum, message),
                     _ => ProbeResult::misdirected(Verdict::Unreachable, format!("no etcd answers there: {message}")),
                 };
@@ -163,7 +163,7 @@ impl<'a> Probe<'a> {
                 return ProbeResult::misdirected(Verdict::Unreachable, cause);
             }
             let is_final =
-                failure::is_handshake(&cause) || (failure::is_connect(source) && !failure::is_closed(&cause));
+                failure::is_handshake_error(&cause) || (failure::is_connect_error(source) && !failure::is_closed_by_peer(&cause));
             if tries == TRIES || is_final {
                 return ProbeResult::new(Verdict::Unreachable, cause);
             }

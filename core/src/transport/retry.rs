@@ -45,13 +45,13 @@ impl Call<'_> {
     }
 
     /// Encodes the request.
-    pub(super) fn framed(&self, request: &impl Message) -> Result<Bytes> {
-        grpc::framed(request)
+    pub(super) fn encode_request(&self, request: &impl Message) -> Result<Bytes> {
+        grpc::encode_frame(request)
             .ok_or_else(|| self.error(ErrorKind::ResourceExhausted).with_detail("a request of 2 GiB or more"))
     }
 
     /// Decodes the response.
-    pub(super) fn read<R: Request>(&self, response: BytesMut) -> Result<R::Response> {
+    pub(super) fn decode_response<R: Request>(&self, response: BytesMut) -> Result<R::Response> {
         R::Response::decode(response).map_err(|error| {
             // The request was executed even though its response cannot be decoded.
             self.error(ErrorKind::Malformed).with_source(error).with_maybe_applied(!self.kind.is_read())
@@ -77,17 +77,17 @@ impl Transport {
     ///
     /// # Cancel safety
     /// As for [`call`](Self::call).
-    pub(super) async fn call_once<R: Request>(&self, call: Call<'_>, request: &R) -> Result<R::Response> {
-        let message = call.framed(request)?;
+    pub(super) async fn call_without_token_renewal<R: Request>(&self, call: Call<'_>, request: &R) -> Result<R::Response> {
+        let message = call.encode_request(request)?;
         let mut policy = RetryPolicy::new(call.kind);
-        match self.run(&call, R::METHOD, &message, &mut policy).await {
-            Outcome::Response(response) => call.read::<R>(response?),
+        match self.send_with_retries(&call, R::METHOD, &message, &mut policy).await {
+            Outcome::Response(response) => call.decode_response::<R>(response?),
             Outcome::StaleToken(_, status) => Err(call.server_error(&status, policy.maybe_applied(0))),
         }
     }
 
     /// Sends the request until it is answered, cannot be sent again, or is refused because of its token.
-    pub(super) async fn run(
+    pub(super) async fn send_with_retries(
         &self,
         call: &Call<'_>,
         method: Method,
@@ -105,10 +105,10 @@ impl Transport {
                 }
                 let message = Outgoing::Message(message.clone());
                 if !attempts.is_empty() || last.is_some() {
-                    self.monitor().metrics().retried(call.op);
+                    self.monitor().metrics().record_retry(call.op);
                 }
                 attempts.start(message, call.kind, |attempt| router::send_unary(&self.0.router, method, attempt));
-                policy.started();
+                policy.on_attempt_started();
             }
             let wait = if let RetryDecision::Pause(pause) = next { jittered(pause) } else { SILENCE_TIMEOUT };
             let wait = call.deadline.remaining().map_or(wait, |left| left.min(wait));
@@ -119,14 +119,14 @@ impl Transport {
                         Ok(response) => return Outcome::Response(Ok(response)),
                         Err(status) => status,
                     };
-                    next = policy.failed(error_class::class(&status));
+                    next = policy.on_attempt_failed(error_class::classify(&status));
                     if policy.maybe_applied(0)
                         && let Some(sent) = call.sent
                     {
                         sent.store(true, Ordering::Relaxed);
                     }
                     if matches!(next, RetryDecision::Stop | RetryDecision::NewToken) {
-                        policy.gave_up(attempts.withdraw_unsent());
+                        policy.on_attempts_dropped(attempts.withdraw_unsent());
                     }
                     match next {
                         RetryDecision::Stop => {
@@ -156,7 +156,7 @@ impl Transport {
                         continue;
                     }
                     let are_unresponsive = attempts.are_unresponsive();
-                    next = policy.silent(attempts.suspect(call.kind), are_unresponsive);
+                    next = policy.on_no_response(attempts.handle_no_response(call.kind), are_unresponsive);
                 }
             }
         }

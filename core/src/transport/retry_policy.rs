@@ -61,12 +61,12 @@ impl RetryPolicy {
         Self { kind, in_flight: 0, failures: 0, uncertain: false }
     }
 
-    pub(super) fn started(&mut self) {
+    pub(super) fn on_attempt_started(&mut self) {
         self.in_flight += 1;
     }
 
     /// Call this when an attempt has failed. Returns what to do next.
-    pub(super) fn failed(&mut self, class: ErrorClass) -> RetryDecision {
+    pub(super) fn on_attempt_failed(&mut self, class: ErrorClass) -> RetryDecision {
         self.in_flight = self.in_flight.saturating_sub(1);
         self.uncertain |= class.outcome == SendOutcome::Unknown;
         match class.action {
@@ -85,7 +85,7 @@ impl RetryPolicy {
     /// Call this when no response came for a while. `withdrawn` is the number of attempts that were removed: writes
     /// that will never be sent, or dropped attempts of another kind. `are_unresponsive` says that the endpoints of the
     /// others do not answer probes either.
-    pub(super) fn silent(&mut self, withdrawn: u32, are_unresponsive: bool) -> RetryDecision {
+    pub(super) fn on_no_response(&mut self, withdrawn: u32, are_unresponsive: bool) -> RetryDecision {
         self.in_flight = self.in_flight.saturating_sub(withdrawn);
         self.uncertain |= self.kind == CallKind::Repeatable && withdrawn > 0;
         match self.kind {
@@ -97,7 +97,7 @@ impl RetryPolicy {
     }
 
     /// Call this when the other attempts are dropped; `sent` of them were sent.
-    pub(super) fn gave_up(&mut self, sent: u32) {
+    pub(super) fn on_attempts_dropped(&mut self, sent: u32) {
         self.uncertain |= sent > 0;
         self.in_flight = 0;
     }

@@ -22,7 +22,7 @@ use super::cluster_id;
 use super::connection_set::ConnectionSet;
 use super::endpoint::{Endpoint, EndpointId};
 use super::error_class;
-use super::guarded_body::{GuardedBody, abandoned};
+use super::guarded_body::{GuardedBody, abandoned_error};
 use super::health::{HealthSignal, HealthState};
 use super::http2::failure::{self, ConnectError};
 use super::http2::grpc;
@@ -42,17 +42,17 @@ pub(super) struct Router {
 }
 
 /// The service in the form that etcd-client and tonic accept.
-pub(super) type Channels = BoxCloneSyncService<Request<Body>, Response<Body>, BoxError>;
+pub(super) type RawChannel = BoxCloneSyncService<Request<Body>, Response<Body>, BoxError>;
 
 /// The service for the requests and streams of `raw()`.
-pub(super) fn channels(router: Arc<Router>) -> Channels {
+pub(super) fn raw_channel(router: Arc<Router>) -> RawChannel {
     let route = move |request| {
         let (shared, attempt) = (Arc::clone(&router.shared), Arc::<Attempt>::default());
         let of = Arc::clone(&attempt);
         // Our own calls and streams renew the token themselves. For requests of `raw()`, a background task does it.
         let on_status = move |text: &str| {
             if error_class::is_stale_token(text) {
-                shared.refused.send_replace(of.target().map(|target| target.token));
+                shared.refused_raw_token.send_replace(of.target().map(|target| target.token));
             }
         };
         route(Arc::clone(&router), request, attempt, on_status)
@@ -97,7 +97,7 @@ pub(super) async fn send_unary(router: &Router, method: Method, attempt: Arc<Att
     let routed = RoutedRequest::new(router, grpc::head(method.path).into_parts().0, &attempt, false);
     let (response, _, endpoint) = routed.run().await.map_err(failure::unavailable)?;
     attempt.mark_progress();
-    let response = grpc::unframed(response, method.max_response, || attempt.mark_progress()).await;
+    let response = grpc::read_unary_response(response, method.max_response, || attempt.mark_progress()).await;
     let response = response.inspect_err(|status| report_error(status, &endpoint, TrafficClass::Unary))?;
     endpoint.check_cluster(cluster_id::of_response(&response), TrafficClass::Unary)?;
     Ok(response)
@@ -142,7 +142,7 @@ impl<'a> RoutedRequest<'a> {
             if self.causes.iter().any(|(id, _)| *id == endpoint.id()) {
                 return Err(never_sent(&self.causes));
             }
-            let (replacements, connections) = (endpoint.replacements(), endpoint.connections());
+            let (replacements, connections) = (endpoint.connection_replacements(), endpoint.connections());
             let token = self.router.shared.tokens.current();
             self.attempt.set_target(AttemptTarget {
                 endpoint: Arc::clone(&endpoint),
@@ -158,7 +158,7 @@ impl<'a> RoutedRequest<'a> {
                 }
                 Err(error) => error,
             };
-            let unreachable = failure::is_connect(&*error);
+            let unreachable = failure::is_connect_error(&*error);
             endpoint.report(if unreachable { HealthSignal::Unreachable } else { HealthSignal::Failed });
             if !self.attempt.unsent.is_pending() {
                 return Err(error);
@@ -238,13 +238,13 @@ async fn wait_guarded<T>(
     tokio::select! {
         biased;
         outcome = &mut sent => return outcome,
-        () = connections.abandoned.cancelled() => return Err(Box::new(abandoned(endpoint))),
+        () = connections.abandoned.cancelled() => return Err(Box::new(abandoned_error(endpoint))),
         () = tokio::time::sleep(SILENCE_TIMEOUT) => endpoint.report(HealthSignal::Failed),
     }
     tokio::select! {
         biased;
         outcome = &mut sent => outcome,
-        () = connections.abandoned.cancelled() => Err(Box::new(abandoned(endpoint))),
+        () = connections.abandoned.cancelled() => Err(Box::new(abandoned_error(endpoint))),
     }
 }
 
@@ -261,7 +261,7 @@ impl ProbeOnDrop<'_> {
 impl Drop for ProbeOnDrop<'_> {
     fn drop(&mut self) {
         if let Some(endpoint) = self.0 {
-            endpoint.report(HealthSignal::RequestDropped);
+            endpoint.report(HealthSignal::ProbeRequested);
             // etcd answers a new watch at once. The probe does not find out whether this connection is stuck.
             if self.1 == TrafficClass::Watch {
                 endpoint.replace_connection(TrafficClass::Watch);

@@ -23,9 +23,9 @@ pub(super) struct SharedState {
     connected_since: AtomicU64,
     pub(super) monitor: Monitor,
     /// Incremented after each probe.
-    pub(super) probed: watch::Sender<u64>,
+    pub(super) finished_probes: watch::Sender<u64>,
     /// The token of the last `raw()` request that was refused because of its token.
-    pub(super) refused: watch::Sender<Option<TokenVersion>>,
+    pub(super) refused_raw_token: watch::Sender<Option<TokenVersion>>,
 }
 
 impl SharedState {
@@ -37,13 +37,13 @@ impl SharedState {
             healthy: AtomicUsize::new(0),
             connected_since: AtomicU64::new(unix_seconds()),
             monitor: Monitor::default(),
-            probed: watch::Sender::new(0),
-            refused: watch::Sender::new(None),
+            finished_probes: watch::Sender::new(0),
+            refused_raw_token: watch::Sender::new(None),
         })
     }
 
     /// Updates the number of healthy endpoints after a change of state.
-    pub(super) fn count(&self, before: HealthState, after: HealthState) {
+    pub(super) fn update_healthy_count(&self, before: HealthState, after: HealthState) {
         let others = match (before == HealthState::Healthy, after == HealthState::Healthy) {
             (false, true) => self.healthy.fetch_add(1, Ordering::Relaxed),
             (true, false) => self.healthy.fetch_sub(1, Ordering::Relaxed).saturating_sub(1),

@@ -34,7 +34,7 @@ impl StreamAffinity {
 
     /// Records that a stream was opened at `endpoint`. A watch stream changes the preferred endpoint only while no
     /// keep-alive stream is open.
-    pub(super) fn opened(&self, endpoint: EndpointId, is_keep_alive: bool) {
+    pub(super) fn stream_opened(&self, endpoint: EndpointId, is_keep_alive: bool) {
         self.0.send_if_modified(|state| {
             let moves = state.endpoint != Some(endpoint) && (is_keep_alive || state.keep_alives == 0);
             if moves {
@@ -70,7 +70,7 @@ impl StreamAffinity {
 
     /// Returns when a stream at `endpoint` should move to the preferred one: renewals are answered there, and it stayed
     /// preferred for a pause. The pause grows with `times`, the number of moves that did not help.
-    pub(super) async fn wait_until_elsewhere(&self, endpoint: EndpointId, times: u32) {
+    pub(super) async fn wait_until_should_move(&self, endpoint: EndpointId, times: u32) {
         let pause = PAUSE * 2u32.pow(times.min(MAX_DOUBLINGS));
         self.wait_until_moved(endpoint, pause.mul_f64(0.5 + fastrand::f64())).await;
     }

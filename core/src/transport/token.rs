@@ -18,7 +18,7 @@ use crate::client_config::{Credentials, Password};
 use crate::error::{Error, ErrorKind, Result};
 use crate::sync::locked;
 use crate::tasks::Tasks;
-use crate::time::{BootTime, Deadline};
+use crate::time::{SuspendAwareInstant, Deadline};
 
 /// Identifies the token that a request carried.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -64,11 +64,11 @@ struct Refusal {
     error: Error,
     password: Zeroizing<String>,
     pause: Duration,
-    until: BootTime,
+    until: SuspendAwareInstant,
 }
 
 impl Refusal {
-    fn after(last: Option<&Refusal>, error: Error, password: Zeroizing<String>, now: BootTime) -> Self {
+    fn after(last: Option<&Refusal>, error: Error, password: Zeroizing<String>, now: SuspendAwareInstant) -> Self {
         let last = last.filter(|last| last.password == password);
         let pause = last.map_or(REFUSAL_PAUSE, |last| (last.pause * 2).min(MAX_REFUSAL_PAUSE));
         Self { error, password, pause, until: now.plus(pause) }
@@ -129,7 +129,7 @@ impl Tokens {
                 let password = password.current().await.map_err(unreadable)?;
                 if let Some(Refusal { error, password: refused, until, .. }) = &*refusal
                     && *refused == password
-                    && BootTime::now() < *until
+                    && SuspendAwareInstant::now() < *until
                 {
                     return Err(error.clone().with_op(op));
                 }
@@ -188,7 +188,7 @@ impl Tokens {
                 if refusal.is_none() && self.current().version != TokenVersion(0) {
                     tracing::warn!(%error, "etcd refuses the user's name or password, which it has accepted before");
                 }
-                *refusal = Some(Refusal::after(refusal.as_ref(), error.clone(), password, BootTime::now()));
+                *refusal = Some(Refusal::after(refusal.as_ref(), error.clone(), password, SuspendAwareInstant::now()));
             }
             Err(_) => {}
         }

@@ -29,7 +29,7 @@ use super::router::{Router, route};
 use super::token::TokenVersion;
 use super::traffic_class::{TrafficClass, WATCH};
 use crate::error::Result;
-use crate::time::BootTime;
+use crate::time::SuspendAwareInstant;
 use crate::wire::{MAX_RESPONSE_BYTES, WatchRequest, WatchResponse};
 
 const OP: &str = "watch";
@@ -115,28 +115,28 @@ impl StreamPlacement {
     }
 
     /// Records that the responses show that etcd's gRPC proxy is at the stream's endpoint.
-    pub(crate) fn found_grpc_proxy(&self) {
+    pub(crate) fn mark_grpc_proxy_detected(&self) {
         if let Some(target) = self.attempt.target() {
-            target.endpoint.grpc_proxy().cancel();
+            target.endpoint.grpc_proxy().mark_detected();
         }
     }
 
     /// Requests a probe of the endpoint, which stays in use meanwhile.
-    pub(crate) fn probe(&self) {
+    pub(crate) fn request_probe(&self) {
         if let Some(target) = self.attempt.target() {
-            target.endpoint.report(HealthSignal::RequestDropped);
+            target.endpoint.report(HealthSignal::ProbeRequested);
         }
     }
 
     /// Whether the endpoint has answered a probe that began after `time`.
-    pub(crate) fn was_alive_after(&self, time: BootTime) -> bool {
+    pub(crate) fn was_alive_after(&self, time: SuspendAwareInstant) -> bool {
         self.attempt.target().is_some_and(|target| target.endpoint.was_alive_after(time))
     }
 
     /// Call this before leaving a silent stream. The next one gets a new connection, and avoids the endpoint until that
     /// has answered a probe.
-    pub(crate) fn suspect(&self) {
-        if let Some(endpoint) = self.attempt.suspect() {
+    pub(crate) fn report_no_response(&self) {
+        if let Some(endpoint) = self.attempt.report_no_response() {
             endpoint.replace_connection(TrafficClass::Watch);
         }
     }
@@ -147,9 +147,9 @@ impl StreamPlacement {
     ///
     /// # Cancel safety
     /// Safe: the next call starts the pause again.
-    pub(crate) async fn wait_until_misplaced(&self, times: u32) {
+    pub(crate) async fn wait_until_should_move(&self, times: u32) {
         match self.endpoint() {
-            Some(endpoint) => self.router.picker.affinity.wait_until_elsewhere(endpoint, times).await,
+            Some(endpoint) => self.router.picker.affinity.wait_until_should_move(endpoint, times).await,
             None => std::future::pending().await,
         }
     }

@@ -9,10 +9,10 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::task::{Poll, Waker};
 
 use super::target::Target;
-use super::{Cause, Change};
+use super::{ResyncCause, Change};
 
 use crate::sync::locked;
-use crate::time::BootTime;
+use crate::time::SuspendAwareInstant;
 
 /// With more changes than this, only the newest change of each key is kept.
 const MAX_CHANGES: usize = 4096;
@@ -34,7 +34,7 @@ pub(super) enum BufferItem {
     /// A snapshot must be read once. The events after it follow.
     Gap,
     /// Events are missing. Read a snapshot and start a new watch.
-    Invalidated(Cause),
+    Invalidated(ResyncCause),
 }
 
 #[derive(Debug)]
@@ -49,13 +49,13 @@ struct Queue {
     changes: VecDeque<Change>,
     bytes: usize,
     /// While there are changes: when the oldest one may have happened.
-    oldest_at: Option<BootTime>,
+    oldest_at: Option<SuspendAwareInstant>,
     /// The changes up to this revision are coalesced.
     coalesced_until: i64,
     /// Whether the consumer has been too slow and has not caught up since.
     is_behind: bool,
     gap: bool,
-    invalidated: Option<Cause>,
+    invalidated: Option<ResyncCause>,
     /// The connection state that the consumer has yet to receive, and the one that it received last.
     connected: Option<bool>,
     reported: Option<bool>,
@@ -73,7 +73,7 @@ impl Buffer {
     /// Returns true if the consumer has just become too slow to get every change. This happens only once until it has
     /// caught up.
     pub(super) fn push(&self, changes: Vec<Change>) -> bool {
-        self.target.metrics.received(changes.len());
+        self.target.metrics.record_received(changes.len());
         self.change(|queue| {
             queue.oldest_at.get_or_insert_with(|| self.target.staleness.earliest_change());
             queue.push(changes, MAX_CHANGES, MAX_BYTES)
@@ -84,13 +84,13 @@ impl Buffer {
         self.change(|queue| queue.gap = true);
     }
 
-    pub(super) fn invalidated(&self, why: Cause) {
+    pub(super) fn invalidated(&self, why: ResyncCause) {
         self.change(|queue| queue.invalidate(why));
     }
 
     /// Records that changes arrive, or since when they do not. After an invalidation, the watch's next buffer records
     /// this.
-    pub(super) fn set_disconnected_since(&self, since: Option<BootTime>) {
+    pub(super) fn set_disconnected_since(&self, since: Option<SuspendAwareInstant>) {
         let queue = self.queue();
         match since {
             _ if queue.invalidated.is_some() => {}
@@ -119,7 +119,7 @@ impl Buffer {
                 None => self.target.staleness.snapshot_needed(),
             }
         }
-        self.target.metrics.waiting(before, queue.changes.len());
+        self.target.metrics.update_backlog(before, queue.changes.len());
         let consumer = queue.consumer.take();
         drop(queue);
         if let Some(consumer) = consumer {
@@ -142,7 +142,7 @@ impl Buffer {
             let before = queue.changes.len();
             match queue.take() {
                 Some(taken) => {
-                    self.target.metrics.waiting(before, queue.changes.len());
+                    self.target.metrics.update_backlog(before, queue.changes.len());
                     Poll::Ready(taken)
                 }
                 None => {
@@ -156,7 +156,7 @@ impl Buffer {
 
 impl Drop for Buffer {
     fn drop(&mut self) {
-        self.target.metrics.waiting(self.queue().changes.len(), 0);
+        self.target.metrics.update_backlog(self.queue().changes.len(), 0);
     }
 }
 
@@ -165,7 +165,7 @@ impl Queue {
         if self.invalidated.is_some() {
             return false;
         }
-        self.bytes += changes.iter().map(Change::weight).sum::<usize>();
+        self.bytes += changes.iter().map(Change::memory_size).sum::<usize>();
         match self.changes.is_empty() {
             // The usual case: the consumer has taken everything, so nothing needs to be copied.
             true => self.changes = changes.into(),
@@ -177,7 +177,7 @@ impl Queue {
         self.coalesce();
         // Still more than half full. Coalescing at every push would cost more than a snapshot.
         if self.changes.len() > max_changes / 2 || self.bytes > max_bytes / 2 {
-            self.invalidate(Cause::SlowConsumer);
+            self.invalidate(ResyncCause::SlowConsumer);
         }
         !std::mem::replace(&mut self.is_behind, true)
     }
@@ -190,10 +190,10 @@ impl Queue {
         let mut keep = keep.into_iter();
         self.coalesced_until = self.changes.back().map_or(0, Change::revision);
         self.changes.retain(|_| keep.next().unwrap_or(true));
-        self.bytes = self.changes.iter().map(Change::weight).sum();
+        self.bytes = self.changes.iter().map(Change::memory_size).sum();
     }
 
-    fn invalidate(&mut self, why: Cause) {
+    fn invalidate(&mut self, why: ResyncCause) {
         self.changes = VecDeque::new();
         self.bytes = 0;
         // Later causes are consequences of the first.
@@ -218,7 +218,7 @@ impl Queue {
             true => Vec::from(std::mem::take(&mut self.changes)),
             false => self.changes.drain(..end).collect::<Vec<_>>(),
         };
-        self.bytes = self.bytes.saturating_sub(changes.iter().map(Change::weight).sum());
+        self.bytes = self.bytes.saturating_sub(changes.iter().map(Change::memory_size).sum());
         self.is_behind &= !self.changes.is_empty();
         self.oldest_at = self.oldest_at.filter(|_| !self.changes.is_empty());
         // The last change is always kept.

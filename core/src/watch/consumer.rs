@@ -11,12 +11,12 @@ use super::cursor::Cursor;
 use super::staleness::Staleness;
 use super::subscription::Subscription;
 use super::target::Target;
-use super::{Cause, Update, Watches, stream};
+use super::{ResyncCause, Update, Watches, stream};
 use crate::error::{ErrorKind, Result, printable};
 use crate::kv_client::{Range, Snapshot};
-use crate::monitoring::{Kind, StatusGuard};
+use crate::monitoring::{HoldingKind, StatusGuard};
 use crate::tasks::PendingRead;
-use crate::time::{Backoff, BootTime};
+use crate::time::{Backoff, SuspendAwareInstant};
 
 /// The name of the operation that reads a snapshot, for errors.
 const RESYNC: &str = "watch.resync";
@@ -37,11 +37,11 @@ pub(crate) struct Watch {
     /// Whether a snapshot must still be read although the events after it are already arriving.
     in_gap: bool,
     /// Why the next snapshot is needed. None for the first one.
-    resync_cause: Option<Cause>,
+    resync_cause: Option<ResyncCause>,
     /// Events up to this revision are contained in a snapshot that was returned.
     seen: i64,
     /// When the read of that snapshot was sent.
-    requested_at: BootTime,
+    requested_at: SuspendAwareInstant,
     /// Whether the consumer calls [`Staleness::snapshot_applied`].
     applies_later: bool,
     /// The connection state that the consumer received last; None if it received none.
@@ -56,7 +56,7 @@ pub(crate) struct Watch {
 }
 
 /// A snapshot, when its read was sent and, if the watch had none, the feed of the changes after it.
-type SnapshotRead = (Snapshot, BootTime, Option<Feed>);
+type SnapshotRead = (Snapshot, SuspendAwareInstant, Option<Feed>);
 
 /// A subscription to a stream. Dropping it ends the subscription.
 #[derive(Debug)]
@@ -95,7 +95,7 @@ impl Watch {
             in_gap: false,
             resync_cause: None,
             seen: 0,
-            requested_at: BootTime::ZERO,
+            requested_at: SuspendAwareInstant::ZERO,
             applies_later: false,
             connected: None,
             reading: PendingRead::none(),
@@ -106,9 +106,9 @@ impl Watch {
     }
 
     /// Lists the watch in the client's status. The library's internal watches are not listed.
-    pub(super) fn listed(mut self) -> Self {
+    pub(super) fn listed_in_status(mut self) -> Self {
         let monitor = self.watches.0.kv_client.transport().monitor();
-        self.listed = Some(monitor.list(Kind::Watch, self.target.clone()));
+        self.listed = Some(monitor.add_status_entry(HoldingKind::Watch, self.target.clone()));
         self
     }
 
@@ -124,7 +124,7 @@ impl Watch {
     }
 
     /// When the read of the last snapshot was sent. No update since that snapshot is older.
-    pub(crate) fn snapshot_requested_at(&self) -> BootTime {
+    pub(crate) fn snapshot_requested_at(&self) -> SuspendAwareInstant {
         self.requested_at
     }
 
@@ -201,7 +201,7 @@ impl Watch {
     }
 
     /// Returns a function that says whether changes arrive without delay. Any thread may call it at any time.
-    pub(crate) fn is_current(&self) -> impl Fn() -> bool + Send + Sync + 'static + use<> {
+    pub(crate) fn is_current_fn(&self) -> impl Fn() -> bool + Send + Sync + 'static + use<> {
         let staleness = self.staleness().clone();
         move || staleness.is_current()
     }
@@ -216,16 +216,16 @@ impl Watch {
                 let connected = self.feed.is_none().then_some(self.connected);
                 // After an outage, many watches may need a snapshot at once.
                 let is_first = self.resync_cause.is_none() && pause.is_zero();
-                self.watches.0.tasks.read(async move {
+                self.watches.0.tasks.spawn_with_result(async move {
                     if !pause.is_zero() {
                         tokio::time::sleep(pause).await;
                     }
                     let range = Range::between(target.key.as_slice(), target.end.as_slice());
                     let mut kvs = Vec::new();
-                    let kv_client = watches.0.kv_client.clone().named(RESYNC);
+                    let kv_client = watches.0.kv_client.clone().with_op(RESYNC);
                     let reading = kv_client.for_each_page(range, |page| kvs.extend(page));
-                    let requested_at = BootTime::now();
-                    let read = watches.0.tasks.limit(is_first).run(reading).await?;
+                    let requested_at = SuspendAwareInstant::now();
+                    let read = watches.0.tasks.request_limit(is_first).run(reading).await?;
                     let feed = connected.map(|connected| {
                         // Set before subscribing, because the new stream may report a lost connection at once.
                         target.staleness.connected();

@@ -1,7 +1,7 @@
 //! The position of a watch: what it has seen, what a response of the server means, and where to resume. No I/O.
 
-use super::{Cause, Change};
-use crate::kv_client::Position;
+use super::{ResyncCause, Change};
+use crate::kv_client::StoreRevision;
 use crate::wire::WatchResponse;
 
 /// A response of the server to one watch, decoded.
@@ -45,7 +45,7 @@ pub(super) enum Step {
     /// Read a snapshot once, then continue.
     Gap,
     /// The next events are not available any more. Read a snapshot and start a new watch.
-    Invalidated(Cause),
+    Invalidated(ResyncCause),
     /// The server ended this watch for another reason: resume it.
     Resume,
 }
@@ -86,12 +86,12 @@ impl Cursor {
     }
 
     /// Starts after a read. Detects if the read came from another cluster.
-    pub(super) fn after(read: Position) -> Self {
+    pub(super) fn after(read: StoreRevision) -> Self {
         Self { cluster: read.cluster, ..Self::new(read.revision.saturating_add(1)) }
     }
 
     /// As [`Cursor::new`], for a revision chosen by the user, which the store may not have reached yet.
-    pub(super) fn requested(revision: i64) -> Self {
+    pub(super) fn at_user_revision(revision: i64) -> Self {
         Self { may_lie_ahead: true, ..Self::new(revision) }
     }
 
@@ -100,7 +100,7 @@ impl Cursor {
     /// This avoids a delay. If a watch starts at a past revision, etcd sends its missed events in a loop that runs
     /// every 100 ms, and no newer events until then. A watch from the current revision gets its events at once. If the
     /// store changed after `known`, that costs one read.
-    pub(super) fn now(known: i64) -> Self {
+    pub(super) fn at_current_revision(known: i64) -> Self {
         Self { now_after: Some(known), ..Self::new(1) }
     }
 
@@ -122,10 +122,10 @@ impl Cursor {
 
     pub(super) fn step(&mut self, message: Message) -> Step {
         if message.canceled {
-            return if message.compact_revision > 0 { Step::Invalidated(Cause::Compacted) } else { Step::Resume };
+            return if message.compact_revision > 0 { Step::Invalidated(ResyncCause::Compacted) } else { Step::Resume };
         }
         if self.cluster != 0 && message.cluster != 0 && self.cluster != message.cluster {
-            return Step::Invalidated(Cause::OtherCluster);
+            return Step::Invalidated(ResyncCause::OtherCluster);
         }
         // If the store is behind what was seen, or in an earlier term, when a watch resumes, it was restored from a
         // backup. When a watch is created right after its start revision was read, its member may only lag behind
@@ -133,7 +133,7 @@ impl Cursor {
         let lacks_what_was_seen = message.revision.saturating_add(1) < self.next && !self.may_lie_ahead;
         let is_behind = lacks_what_was_seen || (1..self.term).contains(&message.term);
         if !self.may_lag && message.created && is_behind {
-            return Step::Invalidated(Cause::StoreBehind);
+            return Step::Invalidated(ResyncCause::StoreBehind);
         }
         (self.has_started, self.may_lag) = (true, false);
         self.may_lie_ahead &= message.revision.saturating_add(1) < self.next;

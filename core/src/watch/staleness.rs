@@ -4,7 +4,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use crate::sync::locked;
-use crate::time::BootTime;
+use crate::time::SuspendAwareInstant;
 
 /// etcd confirms a watch before it sends the changes that the watch has missed, or reports that they are compacted. So
 /// if a watch fails again within this time, its age keeps counting from the earlier failure.
@@ -19,7 +19,7 @@ pub struct Staleness(Arc<Mutex<State>>);
 impl Staleness {
     /// For a watch that is not connected yet.
     pub(super) fn new(needs_snapshot: bool) -> Self {
-        Self(Arc::new(Mutex::new(State::new(needs_snapshot, BootTime::now()))))
+        Self(Arc::new(Mutex::new(State::new(needs_snapshot, SuspendAwareInstant::now()))))
     }
 
     /// Whether changes arrive as they happen.
@@ -29,7 +29,7 @@ impl Staleness {
 
     /// For how long changes may have been missed. Zero while the state is current.
     pub(crate) fn age(&self) -> Duration {
-        locked(&self.0).age(BootTime::now())
+        locked(&self.0).age(SuspendAwareInstant::now())
     }
 
     /// As [`Staleness::age`], without the age of a state from the cache. None while the state is current.
@@ -45,7 +45,7 @@ impl Staleness {
 
     /// The consumer starts with a state from the cache, which is `age` old.
     pub(crate) fn start_from_cache(&self, age: Duration) {
-        locked(&self.0).start_from_cache(age, BootTime::now());
+        locked(&self.0).start_from_cache(age, SuspendAwareInstant::now());
     }
 
     /// The consumer has applied the last snapshot that it received. Has no effect if there is none to apply.
@@ -53,34 +53,34 @@ impl Staleness {
         locked(&self.0).snapshot_applied();
     }
 
-    pub(super) fn snapshot_delivered(&self, requested_at: BootTime) {
+    pub(super) fn snapshot_delivered(&self, requested_at: SuspendAwareInstant) {
         locked(&self.0).snapshot = SnapshotState::Delivered(requested_at);
     }
 
     pub(super) fn snapshot_needed(&self) {
         let mut state = locked(&self.0);
-        state.mark_stale(BootTime::now());
+        state.mark_stale(SuspendAwareInstant::now());
         state.snapshot = SnapshotState::Needed;
     }
 
     /// The earliest time at which a change that arrives now may have happened.
-    pub(super) fn earliest_change(&self) -> BootTime {
-        locked(&self.0).earliest_change(BootTime::now())
+    pub(super) fn earliest_change(&self) -> SuspendAwareInstant {
+        locked(&self.0).earliest_change(SuspendAwareInstant::now())
     }
 
     /// As [`Staleness::snapshot_needed`], because changes since this time were discarded before the consumer took them.
-    pub(super) fn changes_discarded(&self, since: BootTime) {
+    pub(super) fn changes_discarded(&self, since: SuspendAwareInstant) {
         self.snapshot_needed();
         let mut state = locked(&self.0);
         state.since = state.since.min(since);
     }
 
     pub(super) fn connected(&self) {
-        locked(&self.0).connected(BootTime::now);
+        locked(&self.0).connected(SuspendAwareInstant::now);
     }
 
     /// Changes after `since` may be missing.
-    pub(super) fn disconnected(&self, since: BootTime) {
+    pub(super) fn disconnected(&self, since: SuspendAwareInstant) {
         locked(&self.0).disconnected(since);
     }
 }
@@ -89,7 +89,7 @@ impl Staleness {
 enum SnapshotState {
     Needed,
     /// The consumer has received one that was requested at this time, and is applying it.
-    Delivered(BootTime),
+    Delivered(SuspendAwareInstant),
     Applied,
 }
 
@@ -97,17 +97,17 @@ enum SnapshotState {
 #[derive(Debug)]
 struct State {
     /// None while the watch is not connected.
-    connected_at: Option<BootTime>,
+    connected_at: Option<SuspendAwareInstant>,
     snapshot: SnapshotState,
     has_snapshot: bool,
     /// While the state is not current: since when.
-    since: BootTime,
+    since: SuspendAwareInstant,
     /// How old a state from the cache was at that time.
     initial_age: Duration,
 }
 
 impl State {
-    fn new(needs_snapshot: bool, now: BootTime) -> Self {
+    fn new(needs_snapshot: bool, now: SuspendAwareInstant) -> Self {
         let snapshot = if needs_snapshot { SnapshotState::Needed } else { SnapshotState::Applied };
         Self { connected_at: None, snapshot, has_snapshot: false, since: now, initial_age: Duration::ZERO }
     }
@@ -116,29 +116,29 @@ impl State {
         self.connected_at.is_some() && self.snapshot == SnapshotState::Applied
     }
 
-    fn age(&self, now: BootTime) -> Duration {
-        if self.is_current() { Duration::ZERO } else { now.until(self.since).saturating_add(self.initial_age) }
+    fn age(&self, now: SuspendAwareInstant) -> Duration {
+        if self.is_current() { Duration::ZERO } else { now.duration_since(self.since).saturating_add(self.initial_age) }
     }
 
-    fn earliest_change(&self, now: BootTime) -> BootTime {
+    fn earliest_change(&self, now: SuspendAwareInstant) -> SuspendAwareInstant {
         let has_caught_up = self.is_current() && self.connected_at.is_some_and(|at| now > at.plus(CATCH_UP_TIME));
         if has_caught_up { now } else { self.since }
     }
 
-    fn mark_stale(&mut self, since: BootTime) {
+    fn mark_stale(&mut self, since: SuspendAwareInstant) {
         self.since = self.earliest_change(since);
     }
 
-    fn connected(&mut self, now: impl FnOnce() -> BootTime) {
+    fn connected(&mut self, now: impl FnOnce() -> SuspendAwareInstant) {
         self.connected_at.get_or_insert_with(now);
     }
 
-    fn disconnected(&mut self, since: BootTime) {
+    fn disconnected(&mut self, since: SuspendAwareInstant) {
         self.mark_stale(since);
         self.connected_at = None;
     }
 
-    fn start_from_cache(&mut self, age: Duration, now: BootTime) {
+    fn start_from_cache(&mut self, age: Duration, now: SuspendAwareInstant) {
         if !self.has_snapshot {
             (self.since, self.initial_age) = (now, age);
         }

@@ -23,11 +23,11 @@ use self::heartbeat::{Action, CheckKind, Heartbeat, PROBE_TIMEOUT};
 use self::requests::{Request, Requests};
 pub(super) use self::watch_ids::FIRST_ID;
 use self::watch_ids::WatchIds;
-use super::Cause;
+use super::ResyncCause;
 use super::subscription::{Progress, Subscription};
 use crate::error::{Error, ErrorKind, Result};
 use crate::tasks::Tasks;
-use crate::time::{BootTime, Deadline, jittered, sleep_until};
+use crate::time::{SuspendAwareInstant, Deadline, jittered, sleep_until};
 use crate::transport::{TokenVersion, Transport, WatchStream};
 use crate::wire::{WatchRequest, WatchResponse};
 
@@ -123,7 +123,7 @@ impl Task {
                 }
             }
             let token = self.transport.token_version();
-            let mut heartbeat = Heartbeat::new(BootTime::now());
+            let mut heartbeat = Heartbeat::new(SuspendAwareInstant::now());
             let error = match self.serve(&mut heartbeat).await {
                 Ok(()) => return,
                 Err(error) => error,
@@ -131,7 +131,7 @@ impl Task {
             tracing::debug!(%error, watches = self.watches.len(), "watch stream ended");
             self.is_down = true;
             // A probe may end a silent stream before its own heartbeat does.
-            if let Some(since) = heartbeat.silent_since(BootTime::now()) {
+            if let Some(since) = heartbeat.silent_since(SuspendAwareInstant::now()) {
                 self.watches.values().for_each(|watch| watch.mark_unresponsive(since));
             }
             // Watches that were added while the stream was being opened are disconnected too.
@@ -162,7 +162,7 @@ impl Task {
         let creations: VecDeque<i64> = self.watches.keys().copied().collect();
         let unanswered = creations.iter().map(|id| (deadline, *id)).collect();
         let mut requests = Requests { creations, unanswered, ..Requests::default() };
-        self.watches.values_mut().for_each(Subscription::begin_again);
+        self.watches.values_mut().for_each(Subscription::reset_for_new_stream);
         let Some(first) = requests.creations.pop_front().and_then(|id| self.watches.get(&id)) else { return Ok(()) };
         let mut ids = WatchIds::default();
         ids.sent(first.id());
@@ -173,19 +173,19 @@ impl Task {
         };
         let WatchStream { requests: sender, mut responses, placement } = opened?;
         self.misplaced = if placement.is_at_stream_endpoint() { 0 } else { self.misplaced.saturating_add(1) };
-        let mut moved = pin!(placement.wait_until_misplaced(self.misplaced));
-        *heartbeat = Heartbeat::new(BootTime::now());
+        let mut moved = pin!(placement.wait_until_should_move(self.misplaced));
+        *heartbeat = Heartbeat::new(SuspendAwareInstant::now());
         heartbeat.creation_sent(first_start);
         let mut tick = pin!(sleep_until(heartbeat.due()));
         // Ordered by time, because all pauses have the same length.
-        let mut later: VecDeque<(BootTime, i64)> = VecDeque::new();
-        let mut responded_at: Option<BootTime> = None;
+        let mut later: VecDeque<(SuspendAwareInstant, i64)> = VecDeque::new();
+        let mut responded_at: Option<SuspendAwareInstant> = None;
 
         loop {
-            let overdue = requests.overdue(&self.watches);
+            let overdue = requests.next_creation_deadline(&self.watches);
             let sending = async {
                 if let Some(id) = requests.cancellations.front() {
-                    return match ids.of_server(*id) {
+                    return match ids.server_id(*id) {
                         Some(id) => sender.send(WatchRequest::cancel(id)).await,
                         // It is not created yet, and will be cancelled as soon as it is.
                         None => Ok(()),
@@ -203,7 +203,7 @@ impl Task {
                 biased;
                 response = responses.message() => {
                     let response = response?.ok_or_else(|| failed("the server ended the stream"))?;
-                    let (now, revision) = (BootTime::now(), response.header.as_ref().map_or(0, |header| header.revision));
+                    let (now, revision) = (SuspendAwareInstant::now(), response.header.as_ref().map_or(0, |header| header.revision));
                     self.transport.monitor().activity().stream_answered(now);
                     responded_at = Some(now);
                     if heartbeat.answered(revision, response.created && response.canceled, now) {
@@ -212,15 +212,15 @@ impl Task {
                     match self.answered(response, &mut ids, placement.token())? {
                         FollowUp::Nothing => {}
                         FollowUp::Cancel(id) => requests.push(Request::Cancel(id)),
-                        FollowUp::Later(id) => later.push_back((BootTime::now().plus(PAUSE), id)),
+                        FollowUp::Later(id) => later.push_back((SuspendAwareInstant::now().plus(PAUSE), id)),
                     }
-                    if ids.ignores_ours() {
-                        placement.found_grpc_proxy();
+                    if ids.server_assigns_ids() {
+                        placement.mark_grpc_proxy_detected();
                     }
-                    while let Some((id, reason)) = ids.refused() {
+                    while let Some((id, reason)) = ids.next_refusal() {
                         if let Some(watch) = self.watches.get_mut(&id) {
                             watch.refused(&reason);
-                            later.push_back((BootTime::now().plus(PAUSE), id));
+                            later.push_back((SuspendAwareInstant::now().plus(PAUSE), id));
                         }
                     }
                 }
@@ -233,15 +233,15 @@ impl Task {
                 }
                 () = due(later.front()) => {
                     let refused = later.pop_front().and_then(|(_, id)| self.watches.remove(&id));
-                    refused.iter().for_each(|watch| watch.invalidated(Cause::Refused));
+                    refused.iter().for_each(|watch| watch.invalidated(ResyncCause::Refused));
                 }
-                () = overdue.passed() => {
+                () = overdue.wait_until_passed() => {
                     let has_responded = responded_at.is_some_and(|at| at.elapsed() < OPEN_TIMEOUT);
                     let checked = self.check_unanswered(&mut requests, &mut ids, has_responded).await;
-                    checked.inspect_err(|_| if !has_responded { placement.suspect() })?;
+                    checked.inspect_err(|_| if !has_responded { placement.report_no_response() })?;
                 }
                 () = &mut tick => {
-                    let now = BootTime::now();
+                    let now = SuspendAwareInstant::now();
                     if self.watches.is_empty() || responses.is_receiving() {
                         heartbeat.record_activity(now);
                     }
@@ -250,14 +250,14 @@ impl Task {
                         // If the queue is full, the connection takes nothing, and no response will come.
                         Action::Check(CheckKind::Progress) => sender.try_send(WatchRequest::progress()).unwrap_or_default(),
                         Action::Check(CheckKind::EmptyWatch) => sender.try_send(WatchRequest::empty_watch()).unwrap_or_default(),
-                        Action::Check(CheckKind::Probe) => placement.probe(),
+                        Action::Check(CheckKind::Probe) => placement.request_probe(),
                         // A probe that was running already counts as ours.
                         Action::Unanswered(CheckKind::Probe, at) if placement.was_alive_after(at.minus(PROBE_TIMEOUT)) => {
                             heartbeat.record_activity(at);
                         }
                         Action::Unanswered(..) => {
                             self.watches.values().for_each(|watch| watch.mark_unresponsive(heartbeat.last_activity()));
-                            placement.suspect();
+                            placement.report_no_response();
                             tracing::warn!(watches = self.watches.len(), "a watch stream is silent; a new one replaces it");
                             return Err(failed("no response to a liveness check"));
                         }
@@ -301,7 +301,7 @@ impl Task {
             return Err(Error::new(ErrorKind::Unavailable, "watch").with_detail("no answer to the creation of a watch"));
         }
         let mut count = 0;
-        while requests.overdue(&self.watches).has_passed()
+        while requests.next_creation_deadline(&self.watches).has_passed()
             && let Some((_, id)) = requests.unanswered.pop_front()
         {
             ids.give_up(id);
@@ -323,7 +323,7 @@ impl Task {
     fn refuse_all(&mut self, why: &Error) {
         tracing::warn!(error = %why, watches = self.watches.len(), "the server refuses the user of these watches");
         for (_, watch) in self.watches.drain() {
-            watch.invalidated(Cause::Refused);
+            watch.invalidated(ResyncCause::Refused);
         }
         self.load.store(self.commands.len(), Ordering::Relaxed);
     }
@@ -352,7 +352,7 @@ impl Task {
         ids: &mut WatchIds,
         token: Option<TokenVersion>,
     ) -> Result<FollowUp> {
-        let id = ids.of_response(&response);
+        let id = ids.id_of_response(&response);
         if response.canceled
             && let Some(error) = self.transport.stale_token_error(&response.cancel_reason)
         {
@@ -401,12 +401,12 @@ impl Drop for Task {
     fn drop(&mut self) {
         // When the client closes, this has no effect. After a panic, the consumers start again on another stream.
         for watch in self.watches.values() {
-            watch.invalidated(Cause::StreamGone);
+            watch.invalidated(ResyncCause::StreamGone);
         }
     }
 }
 
-async fn due(next: Option<&(BootTime, i64)>) {
+async fn due(next: Option<&(SuspendAwareInstant, i64)>) {
     match next {
         Some((at, _)) => sleep_until(*at).await,
         None => std::future::pending().await,

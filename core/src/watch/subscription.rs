@@ -3,11 +3,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::Cause;
+use super::ResyncCause;
 use super::buffer::Buffer;
 use super::cursor::{Cursor, Message, Step};
 use crate::error::printable;
-use crate::time::BootTime;
+use crate::time::SuspendAwareInstant;
 use crate::wire::{WatchRequest, WatchResponse};
 
 /// The start revision that stands for the current revision.
@@ -30,7 +30,7 @@ pub(super) enum Progress {
 pub(super) struct Subscription {
     id: i64,
     cursor: Cursor,
-    began: BootTime,
+    began: SuspendAwareInstant,
     buffer: Arc<Buffer>,
     /// The connection state that the consumer received last; None if it received none.
     connected: Option<bool>,
@@ -43,7 +43,7 @@ pub(super) struct Subscription {
 impl Subscription {
     /// `connected` is the state that the consumer received last.
     pub(super) fn new(id: i64, cursor: Cursor, buffer: Arc<Buffer>, connected: Option<bool>) -> Self {
-        Self { id, cursor, began: BootTime::now(), buffer, connected, is_answered: false, warned: false }
+        Self { id, cursor, began: SuspendAwareInstant::now(), buffer, connected, is_answered: false, warned: false }
     }
 
     pub(super) fn id(&self) -> i64 {
@@ -56,7 +56,7 @@ impl Subscription {
     }
 
     /// The watch is created again, on another stream.
-    pub(super) fn begin_again(&mut self) {
+    pub(super) fn reset_for_new_stream(&mut self) {
         self.is_answered = false;
     }
 
@@ -93,7 +93,7 @@ impl Subscription {
     }
 
     /// The consumer must start again with a snapshot.
-    pub(super) fn invalidated(&self, why: Cause) {
+    pub(super) fn invalidated(&self, why: ResyncCause) {
         self.buffer.invalidated(why);
     }
 
@@ -101,7 +101,7 @@ impl Subscription {
         if !connected {
             self.cursor.expect_no_lag();
         }
-        self.buffer.set_disconnected_since((!connected).then(BootTime::now));
+        self.buffer.set_disconnected_since((!connected).then(SuspendAwareInstant::now));
         if self.connected.unwrap_or(false) != connected {
             self.connected = Some(connected);
             self.buffer.connected(connected);
@@ -109,7 +109,7 @@ impl Subscription {
     }
 
     /// The stream is abandoned. Its last activity was at `last_activity`.
-    pub(super) fn mark_unresponsive(&self, last_activity: BootTime) {
+    pub(super) fn mark_unresponsive(&self, last_activity: SuspendAwareInstant) {
         self.buffer.set_disconnected_since(Some(last_activity));
     }
 
@@ -128,7 +128,7 @@ impl Subscription {
         if self.connected != Some(false) {
             self.buffer.connected(false);
         }
-        self.invalidated(Cause::Unanswered);
+        self.invalidated(ResyncCause::Unanswered);
     }
 
     pub(super) fn start_revision(&self) -> i64 {

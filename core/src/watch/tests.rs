@@ -22,19 +22,19 @@ fn events(change: Change, coalesced: bool) -> Update {
 #[test]
 fn a_generation_of_a_key_is_gone_when_it_is_deleted_or_another_one_is_seen() {
     let deleted = Change::delete(b"k".to_vec(), 9);
-    assert!(events(deleted, false).shows_end(Some(5)));
-    assert!(!events(put(5, 9), false).shows_end(Some(5)), "put again by its owner");
-    assert!(events(put(9, 9), true).shows_end(Some(5)), "coalescing hid the delete, not the new generation");
-    assert!(!events(put(9, 9), false).shows_end(None), "any generation will do");
-    assert!(!Update::Connected(false).shows_end(Some(5)));
+    assert!(events(deleted, false).shows_key_gone(Some(5)));
+    assert!(!events(put(5, 9), false).shows_key_gone(Some(5)), "put again by its owner");
+    assert!(events(put(9, 9), true).shows_key_gone(Some(5)), "coalescing hid the delete, not the new generation");
+    assert!(!events(put(9, 9), false).shows_key_gone(None), "any generation will do");
+    assert!(!Update::Connected(false).shows_key_gone(Some(5)));
 }
 
 #[test]
 fn the_delete_of_an_earlier_generation_from_a_lagging_member_is_ignored() {
     let deleted = Change::delete(b"k".to_vec(), 4);
-    assert!(!events(deleted, false).shows_end(Some(5)));
-    assert!(!events(put(2, 3), false).shows_end(Some(5)));
-    assert!(!events(put(5, 5), false).shows_end(Some(5)), "it begins");
+    assert!(!events(deleted, false).shows_key_gone(Some(5)));
+    assert!(!events(put(2, 3), false).shows_key_gone(Some(5)));
+    assert!(!events(put(5, 5), false).shows_key_gone(Some(5)), "it begins");
 }
 
 #[test]
@@ -42,8 +42,8 @@ fn a_snapshot_shows_whether_it_is_gone() {
     let snapshot = |kvs: Vec<KeyValue>| Update::Resync(Snapshot { revision: 20, kvs });
     let Change::Put { kv: same, .. } = put(5, 9) else { unreachable!() };
     let Change::Put { kv: other, .. } = put(9, 9) else { unreachable!() };
-    assert!(snapshot(vec![]).shows_end(Some(5)));
-    assert!(snapshot(vec![other.clone()]).shows_end(Some(5)));
-    assert!(snapshot(vec![other]).shows_end(Some(15)), "a cluster restored from a backup begins with lower revisions");
-    assert!(!snapshot(vec![same]).shows_end(Some(5)));
+    assert!(snapshot(vec![]).shows_key_gone(Some(5)));
+    assert!(snapshot(vec![other.clone()]).shows_key_gone(Some(5)));
+    assert!(snapshot(vec![other]).shows_key_gone(Some(15)), "a cluster restored from a backup begins with lower revisions");
+    assert!(!snapshot(vec![same]).shows_key_gone(Some(5)));
 }

@@ -13,9 +13,9 @@ use gocore_etcd_core::bridge::{CancelToken, Operation, Timeout};
 
 use crate::client::{CALLBACK_TIMEOUT, gocore_etcd_client};
 use crate::common::args::{handle, parse_timeout};
-use crate::common::callback::completion::{AsyncCall, begin};
+use crate::common::callback::completion::{AsyncCall, ffi_call_async};
 use crate::common::client_shared::{ClientShared, OptionalDeadline, time_left};
-use crate::common::entry_point::{OK, enter};
+use crate::common::entry_point::{OK, ffi_call};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::executor::dispatch::Queue;
 use crate::common::executor::{self, CallbackExecutor};
@@ -40,11 +40,11 @@ pub extern "C" fn gocore_etcd_client_close_async(
     user_free: gocore_etcd_user_free,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    begin("client.close_async", callback, (user_data, user_free), err, |op| {
+    ffi_call_async("client.close_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let until = client.set_close_deadline(parse_timeout(op, timeout_ms)?, CALLBACK_TIMEOUT);
         client.closing.cancel();
-        let (closing, others) = (client.client.clone(), client.others_ended());
+        let (closing, others) = (client.client.clone(), client.other_callbacks_ended());
         let work = client.unless_abandoned(op, async move {
             let closed = closing.close().await;
             others.await;
@@ -79,7 +79,7 @@ pub extern "C" fn gocore_etcd_client_finish(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "client.finish";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let client = handle(op, "client", client)?;
         let until = match (parse_timeout(op, timeout_ms)?, client.close_deadline()) {
             (Timeout::Default, Some(until)) => until,
@@ -97,7 +97,7 @@ pub extern "C" fn gocore_etcd_client_finish(
 fn finish(op: &'static str, client: &ClientShared, queue: &Arc<Queue>, until: OptionalDeadline) -> Result<()> {
     let runtime = client.runtime(op)?;
     client.closing.cancel();
-    let (closing, ended) = (client.client.clone(), client.all_ended());
+    let (closing, ended) = (client.client.clone(), client.callbacks_and_work_ended());
     let close = async move {
         let closed = closing.close().await;
         ended.await;

@@ -9,7 +9,7 @@ use gocore_etcd_core::bridge::invalid;
 use gocore_etcd_core::{ClientConfig, Pem, Result, TlsConfig};
 
 use crate::common::args::{
-    Input, array, bytes, choice, flag, input, milliseconds, must_be_zero, optional_string, string,
+    VersionedStruct, array, bytes, enum_value, flag, versioned_struct, milliseconds, must_be_zero, optional_string, string,
 };
 use crate::descriptor::{gocore_etcd_metadata, metadata};
 
@@ -49,7 +49,7 @@ pub struct gocore_etcd_tls_config {
 }
 
 // SAFETY: repr(C), begins with the size; numbers and raw pointers.
-unsafe impl Input for gocore_etcd_tls_config {
+unsafe impl VersionedStruct for gocore_etcd_tls_config {
     const FIRST_SIZE: usize = std::mem::offset_of!(Self, server_name) + size_of::<usize>();
 }
 
@@ -111,7 +111,7 @@ pub struct gocore_etcd_client_config {
 }
 
 // SAFETY: repr(C), begins with the size; numbers and raw pointers.
-unsafe impl Input for gocore_etcd_client_config {
+unsafe impl VersionedStruct for gocore_etcd_client_config {
     const FIRST_SIZE: usize = std::mem::offset_of!(Self, reserved) + size_of::<i32>();
 }
 
@@ -125,7 +125,7 @@ pub(crate) struct Settings {
 }
 
 pub(crate) fn read(op: &'static str, config: *const gocore_etcd_client_config) -> Result<Settings> {
-    let given = input(op, "config", config)?.ok_or_else(|| invalid(op, "config", "must not be NULL"))?;
+    let given = versioned_struct(op, "config", config)?.ok_or_else(|| invalid(op, "config", "must not be NULL"))?;
     let endpoints = array(op, "config.endpoints", given.endpoints, given.endpoints_len)?;
     let endpoints: Result<Vec<&str>> = endpoints.iter().map(|one| string(op, "config.endpoints", *one)).collect();
     let mut config = ClientConfig::new(endpoints?);
@@ -145,7 +145,7 @@ pub(crate) fn read(op: &'static str, config: *const gocore_etcd_client_config) -
     for (name, value) in metadata(op, "config.metric_labels", given.metric_labels, given.metric_labels_len)? {
         config = config.metric_label(name, value);
     }
-    if let Some(tls) = input(op, "config.tls", given.tls)? {
+    if let Some(tls) = versioned_struct(op, "config.tls", given.tls)? {
         config = config.tls(read_tls(op, tls)?);
     }
     let ms = |argument, ms| milliseconds(op, argument, ms);
@@ -158,7 +158,7 @@ pub(crate) fn read(op: &'static str, config: *const gocore_etcd_client_config) -
             ms("config.keep_alive_timeout_ms", given.keep_alive_timeout_ms)?,
         );
     let choices = [(GOCORE_ETCD_CALLBACKS_THREADS, false), (GOCORE_ETCD_CALLBACKS_DISPATCH, true)];
-    let dispatched = choice(op, "config.callbacks", given.callbacks, &choices)?;
+    let dispatched = enum_value(op, "config.callbacks", given.callbacks, &choices)?;
     let config = config.lazy(flag(op, "config.lazy", given.lazy)?);
     let config = config.cache_dir(optional_string(op, "config.cache_dir", given.cache_dir)?.unwrap_or_default());
     must_be_zero(op, "config.reserved", given.reserved)?;

@@ -5,11 +5,11 @@
 //! (Callbacks of the log belong to no client and run on threads of the library.)
 
 use gocore_etcd_core::ErrorKind;
-use gocore_etcd_core::bridge::failed;
+use gocore_etcd_core::bridge::new_error;
 
 use crate::client::gocore_etcd_client;
 use crate::common::args::{Handle, getter, handle, parse_timeout};
-use crate::common::entry_point::{OK, enter};
+use crate::common::entry_point::{OK, ffi_call};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::executor::CallbackExecutor;
 use crate::common::out::OutValue;
@@ -34,13 +34,13 @@ pub extern "C" fn gocore_etcd_client_dispatch(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "client.dispatch";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let out = OutValue::new(count);
         let client = handle(op, "client", client)?;
         let timeout = parse_timeout(op, timeout_ms)?;
         let CallbackExecutor::Dispatch(queue) = &client.executor else {
             let why = "connected without GOCORE_ETCD_CALLBACKS_DISPATCH: its callbacks run on the library's threads";
-            return Err(failed(ErrorKind::WrongContext, op, why));
+            return Err(new_error(ErrorKind::WrongContext, op, why));
         };
         out.put(queue.dispatch(max, timeout));
         Ok(OK)
@@ -54,7 +54,7 @@ pub extern "C" fn gocore_etcd_client_dispatch(
 /// connected without GOCORE_ETCD_CALLBACKS_DISPATCH. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_client_dispatch_fd(client: *const gocore_etcd_client) -> i32 {
-    getter(client, -1, |client| match Handle::shared(client).peek().executor {
+    getter(client, -1, |client| match Handle::shared(client).get_ignoring_fork().executor {
         CallbackExecutor::Dispatch(ref queue) => queue.fd(),
         CallbackExecutor::Threads | CallbackExecutor::Own(_) => -1,
     })

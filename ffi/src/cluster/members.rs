@@ -29,16 +29,16 @@ struct MemberEntry {
 }
 
 impl gocore_etcd_member_listing {
-    pub(crate) fn of_members(members: Vec<Member>) -> Self {
+    pub(crate) fn from_members(members: Vec<Member>) -> Self {
         let without_status = |member| {
             let mut status = MemberStatus::default();
             status.member = member;
             status
         };
-        Self::of_status(members.into_iter().map(without_status).collect())
+        Self::from_status(members.into_iter().map(without_status).collect())
     }
 
-    pub(crate) fn of_status(members: Vec<MemberStatus>) -> Self {
+    pub(crate) fn from_status(members: Vec<MemberStatus>) -> Self {
         let texts = |strings: &[String]| strings.iter().cloned().map(BorrowedString::from).collect();
         let entry = |status: MemberStatus| MemberEntry {
             name: status.member.name.clone().into(),

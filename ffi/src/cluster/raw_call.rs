@@ -10,9 +10,9 @@ use gocore_etcd_core::bridge::{Timeout, with_op_name};
 
 use crate::client::gocore_etcd_client;
 use crate::common::args::{bytes, getter, handle, parse_timeout, string};
-use crate::common::callback::completion::begin;
+use crate::common::callback::completion::ffi_call_async;
 use crate::common::client_shared::ClientShared;
-use crate::common::entry_point::{OK, enter};
+use crate::common::entry_point::{OK, ffi_call};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::out::{self, Out, OutValue, borrowed_bytes};
 use crate::common::request::{Request, async_call};
@@ -75,7 +75,7 @@ pub extern "C" fn gocore_etcd_client_raw_call(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "client.raw_call";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let out = Out::new(op, "response", response)?;
         let client = handle(op, "client", client)?;
         let work = prepare(op, &client, method, (request, request_len), timeout_ms)?;
@@ -105,7 +105,7 @@ pub extern "C" fn gocore_etcd_client_raw_call_async(
     user_free: gocore_etcd_user_free,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    begin("client.raw_call_async", callback, (user_data, user_free), err, |op| {
+    ffi_call_async("client.raw_call_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let work = prepare(op, &client, method, (request, request_len), timeout_ms)?;
         async_call(op, client, work)

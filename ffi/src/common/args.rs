@@ -13,7 +13,7 @@ use std::slice;
 use std::sync::Arc;
 use std::time::Duration;
 
-use gocore_etcd_core::bridge::{BlockedSignals, ForkGuarded, Timeout, failed, invalid};
+use gocore_etcd_core::bridge::{BlockedSignals, ForkGuarded, Timeout, new_error, invalid};
 use gocore_etcd_core::{Error, ErrorKind, Result};
 
 /// The longest timeout: a year. A longer one is a mistake, or was meant to be -1.
@@ -49,7 +49,7 @@ pub(crate) fn getter<T, R>(handle: *const T, zero: R, read: impl FnOnce(&T) -> R
 }
 
 /// As [`getter`], with signals blocked, for a value that the runtime changes under a lock.
-pub(crate) fn shared_getter<T, R>(handle: *const T, zero: R, read: impl FnOnce(&T) -> R) -> R {
+pub(crate) fn getter_with_signals_blocked<T, R>(handle: *const T, zero: R, read: impl FnOnce(&T) -> R) -> R {
     let _blocked = BlockedSignals::new();
     getter(handle, zero, read)
 }
@@ -112,7 +112,7 @@ pub(crate) fn array<'a, T>(op: &'static str, argument: impl Display, first: *con
 /// # Safety
 /// The type must be `repr(C)` and begin with a `usize`. Every bit pattern, including all zeros, must be a valid value
 /// of it (numbers, raw pointers, optional function pointers).
-pub(crate) unsafe trait Input: Copy {
+pub(crate) unsafe trait VersionedStruct: Copy {
     /// Its size in the first version of the library.
     const FIRST_SIZE: usize;
 }
@@ -120,7 +120,7 @@ pub(crate) unsafe trait Input: Copy {
 /// Copies such a struct. None for NULL. Fields that the caller's version does not have are zero, which is their
 /// default. Fields that this version does not have must be zero. A struct that is smaller than in the first version is
 /// refused.
-pub(crate) fn input<T: Input>(op: &'static str, argument: impl Display, given: *const T) -> Result<Option<T>> {
+pub(crate) fn versioned_struct<T: VersionedStruct>(op: &'static str, argument: impl Display, given: *const T) -> Result<Option<T>> {
     if given.is_null() {
         return Ok(None);
     }
@@ -135,7 +135,7 @@ pub(crate) fn input<T: Input>(op: &'static str, argument: impl Display, given: *
     let (known, unknown) = given.split_at(size.min(size_of::<T>()));
     if unknown.iter().any(|byte| *byte != 0) {
         let why = format!("{argument}: uses options that this version of the library does not have");
-        return Err(failed(ErrorKind::Unsupported, op, why));
+        return Err(new_error(ErrorKind::Unsupported, op, why));
     }
     let mut copy = MaybeUninit::<T>::zeroed();
     // SAFETY: `known` is at most as long as T and does not overlap `copy`. Every bit pattern is a valid T, as the trait
@@ -164,7 +164,7 @@ pub(crate) fn milliseconds(op: &'static str, argument: &str, ms: i64) -> Result<
 }
 
 /// The value of an enumeration for its number in C.
-pub(crate) fn choice<T: Copy>(
+pub(crate) fn enum_value<T: Copy>(
     op: &'static str,
     argument: impl Display,
     number: i32,
@@ -178,7 +178,7 @@ pub(crate) fn choice<T: Copy>(
 
 /// An option that is switched off with 0 and on with 1.
 pub(crate) fn flag(op: &'static str, argument: impl Display, number: i32) -> Result<bool> {
-    choice(op, argument, number, &[(0, false), (1, true)])
+    enum_value(op, argument, number, &[(0, false), (1, true)])
 }
 
 /// Checks a reserved field, so that later versions can use it.

@@ -10,13 +10,13 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 use gocore_etcd_core::bridge::{
-    CancelToken, ForkGuarded, PerProcess, Runtime, Timeout, failed, happens_before, wait_for_threads,
+    CancelToken, ForkGuarded, PerProcess, Runtime, Timeout, new_error, happens_before, wait_for_threads,
 };
 use gocore_etcd_core::{ErrorKind, Result};
 use tokio::sync::watch;
 
-use crate::common::entry_point::{CALLS, wait};
-use crate::common::executor::{CallbackExecutor, ThreadReservation, end_unless_needed};
+use crate::common::entry_point::{TSAN_CALL_ORDER, wait};
+use crate::common::executor::{CallbackExecutor, ThreadReservation, try_stop_pool};
 
 pub(crate) struct Background {
     /// None after a client was closed.
@@ -97,7 +97,7 @@ impl Background {
             Timeout::After(timeout) => timeout.min(THREADS_TIMEOUT),
             Timeout::Default | Timeout::Never => THREADS_TIMEOUT,
         };
-        wait_for_threads(timeout, || RUNNING.get().load(Ordering::Relaxed) == 0 && end_unless_needed());
+        wait_for_threads(timeout, || RUNNING.get().load(Ordering::Relaxed) == 0 && try_stop_pool());
     }
 
     /// Runs `work` on the runtime and blocks until it ends.
@@ -114,19 +114,20 @@ impl Background {
     /// # Errors
     /// DeadlineExceeded if a callback still runs at the timeout.
     pub(crate) fn wait_for_callbacks(&self, op: &'static str, timeout: Timeout) -> Result<()> {
-        let ended = self.all_ended();
+        let ended = self.callbacks_and_work_ended();
         self.wait(op, timeout, ended.map(Ok)).map_err(|error| match error.kind() {
-            ErrorKind::DeadlineExceeded => failed(error.kind(), op, "callbacks still run"),
+            ErrorKind::DeadlineExceeded => new_error(error.kind(), op, "callbacks still run"),
             _ => error,
         })
     }
 
     /// Completes when no callback can come any more.
-    pub(crate) fn all_ended(&self) -> impl Future<Output = ()> + Send + 'static + use<> {
+    pub(crate) fn callbacks_and_work_ended(&self) -> impl Future<Output = ()> + Send + 'static + use<> {
         self.until(|counts| counts.callbacks + counts.work_functions == 0)
     }
 
-    /// As [`all_ended`](Self::all_ended), but without waiting for work that has its own thread.
+    /// As [`callbacks_and_work_ended`](Self::callbacks_and_work_ended), but without waiting for work that has its own
+    /// thread.
     pub(crate) fn callbacks_ended(&self) -> impl Future<Output = ()> + Send + 'static + use<> {
         self.until(|counts| counts.callbacks == 0)
     }
@@ -147,13 +148,14 @@ impl Background {
             tokio::select! {
                 biased;
                 result = work => result,
-                () = abandoned.cancelled() => Err(failed(ErrorKind::Closed, op, "the client was closed meanwhile")),
+                () = abandoned.cancelled() => Err(new_error(ErrorKind::Closed, op, "the client was closed meanwhile")),
             }
         }
     }
 
-    /// As [`all_ended`](Self::all_ended), for a call that has a callback itself: waits for all others.
-    pub(crate) fn others_ended(&self) -> impl Future<Output = ()> + Send + 'static + use<> {
+    /// As [`callbacks_and_work_ended`](Self::callbacks_and_work_ended), for a call that has a callback itself: waits
+    /// for all others.
+    pub(crate) fn other_callbacks_ended(&self) -> impl Future<Output = ()> + Send + 'static + use<> {
         let pending = self.pending.clone();
         async move {
             pending.send_modify(|counts| counts.waiting += 1);
@@ -199,7 +201,7 @@ impl PendingCallback {
     }
 
     /// As `begin`, for work that has its own thread.
-    pub(crate) fn begin_work(background: &Background, op: &'static str) -> Result<Self> {
+    pub(crate) fn begin_work_function(background: &Background, op: &'static str) -> Result<Self> {
         Self::increment(background, op, |counts| &mut counts.work_functions)
     }
 
@@ -209,7 +211,7 @@ impl PendingCallback {
         let pending = Self { counts: ForkGuarded::new(background.pending.clone()), field, _reservation: reservation };
         // Checked after counting: cancelling `abandoned` either happens before this check, or waits for this count.
         if background.abandoned.is_cancelled() {
-            return Err(failed(ErrorKind::Closed, op, "the client is closed"));
+            return Err(new_error(ErrorKind::Closed, op, "the client is closed"));
         }
         Ok(pending)
     }
@@ -218,7 +220,7 @@ impl PendingCallback {
 impl Drop for PendingCallback {
     fn drop(&mut self) {
         // Closing the client waits for this.
-        happens_before(&CALLS);
+        happens_before(&TSAN_CALL_ORDER);
         if let Ok(pending) = self.counts.get("pending") {
             pending.send_modify(|counts| *(self.field)(counts) -= 1);
         }

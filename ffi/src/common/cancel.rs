@@ -8,8 +8,8 @@ use std::sync::Arc;
 
 use gocore_etcd_core::bridge::{CancelToken, ForkGuarded};
 
-use crate::common::args::{Handle, optional_handle, shared_getter};
-use crate::common::entry_point::enter_without_status;
+use crate::common::args::{Handle, optional_handle, getter_with_signals_blocked};
+use crate::common::entry_point::ffi_call_without_status;
 use crate::common::out;
 use gocore_etcd_core::Result;
 
@@ -33,7 +33,7 @@ impl Handle for gocore_etcd_cancel_token {
 /// Ownership: the caller frees it. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_cancel_token_new() -> *mut gocore_etcd_cancel_token {
-    let new = enter_without_status("cancel_token.new", || {
+    let new = ffi_call_without_status("cancel_token.new", || {
         Ok(out::into_raw(gocore_etcd_cancel_token(ForkGuarded::new(Arc::new(CancelToken::new())))))
     });
     new.unwrap_or(std::ptr::null_mut())
@@ -46,7 +46,7 @@ pub extern "C" fn gocore_etcd_cancel_token_new() -> *mut gocore_etcd_cancel_toke
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_cancel_token_cancel(token: *mut gocore_etcd_cancel_token) {
     let op = "cancel_token.cancel";
-    let cancelled = enter_without_status(op, || {
+    let cancelled = ffi_call_without_status(op, || {
         if let Some(token) = optional_handle(op, token)? {
             token.cancel();
         }
@@ -61,7 +61,7 @@ pub extern "C" fn gocore_etcd_cancel_token_cancel(token: *mut gocore_etcd_cancel
 /// Ownership: borrows `token`; returns false if it is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_cancel_token_is_cancelled(token: *const gocore_etcd_cancel_token) -> bool {
-    shared_getter(token, false, |token| {
+    getter_with_signals_blocked(token, false, |token| {
         token.0.get("cancel_token.is_cancelled").is_ok_and(|token| token.is_cancelled())
     })
 }
@@ -71,7 +71,7 @@ pub extern "C" fn gocore_etcd_cancel_token_is_cancelled(token: *const gocore_etc
 /// Ownership: takes `token`. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_cancel_token_free(token: *mut gocore_etcd_cancel_token) {
-    out::free_shared(token);
+    out::free_with_signals_blocked(token);
 }
 
 /// The cancel token of a call. NULL means one that is never cancelled.

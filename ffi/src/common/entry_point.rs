@@ -1,14 +1,15 @@
 //! The start of every C function, and how a blocking one waits.
 //!
 //! A signal handler must not run while its thread holds a lock that the runtime needs. So signals are blocked in
-//! [`enter`], [`enter_without_status`], `shared_getter` and `free_shared`, and allowed again while the thread waits or
-//! runs a function of the application. Functions that take no such lock save the two system calls.
+//! [`ffi_call`], [`ffi_call_without_status`], `getter_with_signals_blocked` and `free_with_signals_blocked`, and
+//! allowed again while the thread waits or runs a function of the application. Functions that take no such lock save
+//! the two system calls.
 
 use std::future::Future;
 
 pub(crate) use gocore_etcd_core::bridge::{BlockedSignals, panic_for_a_test};
 use gocore_etcd_core::bridge::{
-    CancelToken, Operation, Runtime, Timeout, failed, guarded, happens_after, happens_before, maybe_applied, or_key,
+    CancelToken, Operation, Runtime, Timeout, new_error, catch_panic, happens_after, happens_before, mark_maybe_applied, or_key,
 };
 use gocore_etcd_core::{Error, ErrorKind, Result};
 
@@ -20,27 +21,27 @@ pub(crate) const OK: gocore_etcd_status = gocore_etcd_status::GOCORE_ETCD_STATUS
 /// An address on which ThreadSanitizer is told about ordering: what a thread does before a call happens before what
 /// another does after a later call, or in a later callback. For example, one has released a lock and the other has
 /// acquired it.
-pub(crate) static CALLS: u8 = 0;
+pub(crate) static TSAN_CALL_ORDER: u8 = 0;
 
 /// Runs `work` with signals blocked and catches panics. For functions without a status.
-pub(crate) fn enter_without_status<T>(op: &'static str, work: impl FnOnce() -> Result<T>) -> Result<T> {
+pub(crate) fn ffi_call_without_status<T>(op: &'static str, work: impl FnOnce() -> Result<T>) -> Result<T> {
     let _blocked = BlockedSignals::new();
-    guarded(op, work)
+    catch_panic(op, work)
 }
 
 /// Runs `work` with signals blocked and catches panics. `*err` is NULL at first, and receives the error if there is
 /// one.
-pub(crate) fn enter(
+pub(crate) fn ffi_call(
     op: &'static str,
     err: *mut *mut gocore_etcd_error,
     work: impl FnOnce() -> Result<gocore_etcd_status>,
 ) -> gocore_etcd_status {
     let _blocked = BlockedSignals::new();
-    enter_without_signal_mask(op, err, work)
+    ffi_call_without_signal_mask(op, err, work)
 }
 
-/// As [`enter`], without blocking signals, for work that shares nothing with the runtime.
-pub(crate) fn enter_without_signal_mask(
+/// As [`ffi_call`], without blocking signals, for work that shares nothing with the runtime.
+pub(crate) fn ffi_call_without_signal_mask(
     op: &'static str,
     err: *mut *mut gocore_etcd_error,
     work: impl FnOnce() -> Result<gocore_etcd_status>,
@@ -50,9 +51,9 @@ pub(crate) fn enter_without_signal_mask(
         panic_for_a_test(op, "entry");
         work()
     };
-    happens_before(&CALLS);
-    let result = guarded(op, work);
-    happens_after(&CALLS);
+    happens_before(&TSAN_CALL_ORDER);
+    let result = catch_panic(op, work);
+    happens_after(&TSAN_CALL_ORDER);
     match result {
         Ok(status) => status,
         Err(error) => {
@@ -73,8 +74,8 @@ pub(crate) fn wait<T: Send + 'static>(
     cancel: CancelToken,
     work: impl Future<Output = Result<T>> + Send + 'static,
 ) -> Result<T> {
-    if Runtime::is_this_thread() {
-        return Err(failed(ErrorKind::WrongContext, op, "a blocking call on the library's own thread"));
+    if Runtime::is_on_runtime_thread() {
+        return Err(new_error(ErrorKind::WrongContext, op, "a blocking call on the library's own thread"));
     }
     Operation::run(runtime, op, timeout, cancel, work)
 }
@@ -82,5 +83,5 @@ pub(crate) fn wait<T: Send + 'static>(
 /// Marks the error of a write as "maybe applied" if the caller's timeout ended it. Adds `key` if it names none.
 pub(crate) fn mark_timed_out_write(error: Error, timeout: Timeout, key: &str) -> Error {
     let timed_out = error.kind() == ErrorKind::DeadlineExceeded && matches!(timeout, Timeout::After(_));
-    or_key(if timed_out { maybe_applied(error) } else { error }, key)
+    or_key(if timed_out { mark_maybe_applied(error) } else { error }, key)
 }

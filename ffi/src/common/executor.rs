@@ -3,10 +3,10 @@
 //! - `pool`: threads for callbacks, which are added so that a slow callback delays no other
 //! - `dispatch`: the queue of a client whose application runs the callbacks itself
 //! - `thread`: a separate thread for a callback that does the application's work
-//! - `events`: a subscription, which runs one callback at a time, can be cancelled from any thread, and ends once
+//! - `subscriber`: a subscription, which runs one callback at a time, can be cancelled from any thread, and ends once
 
 pub(crate) mod dispatch;
-pub(crate) mod events;
+pub(crate) mod subscriber;
 mod pool;
 mod thread;
 
@@ -17,9 +17,9 @@ use std::sync::Arc;
 use gocore_etcd_core::bridge::happens_after;
 
 use self::dispatch::Queue;
-pub(crate) use self::pool::{ThreadReservation, end_unless_needed};
-pub(crate) use self::thread::OwnThread;
-use crate::common::entry_point::CALLS;
+pub(crate) use self::pool::{ThreadReservation, try_stop_pool};
+pub(crate) use self::thread::DedicatedThread;
+use crate::common::entry_point::TSAN_CALL_ORDER;
 
 /// A function to run where callbacks run.
 pub(crate) type Job = Box<dyn FnOnce() + Send>;
@@ -32,7 +32,7 @@ pub(crate) enum CallbackExecutor {
     /// On threads of the application, when it dispatches.
     Dispatch(Arc<Queue>),
     /// On a separate thread for one subscription.
-    Own(OwnThread),
+    Own(DedicatedThread),
 }
 
 impl CallbackExecutor {
@@ -114,7 +114,7 @@ pub(crate) fn is_inside_callback() -> bool {
 /// Runs a job in its context, so that a call that would wait for itself can be refused. Catches panics of the library.
 fn run(context: CallbackContext, job: Job) {
     let _entered = context.enter();
-    happens_after(&CALLS);
+    happens_after(&TSAN_CALL_ORDER);
     if let Err(panic) = catch_unwind(AssertUnwindSafe(job)) {
         let text = panic.downcast_ref::<String>().map(String::as_str).or_else(|| panic.downcast_ref::<&str>().copied());
         tracing::error!(text, "caught a panic around a callback: please report it");

@@ -20,7 +20,7 @@ use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::OK;
 use crate::common::entry_point::mark_timed_out_write;
 use crate::common::error::gocore_etcd_status;
-use crate::common::request::{Identity, Request};
+use crate::common::request::{NoConversion, Request};
 
 /// The state that a handle shares with the calls on it. Only short calls keep a reference, so that freeing the handle
 /// soon releases what is held.
@@ -31,7 +31,7 @@ pub(crate) struct HeldShared<T> {
 }
 
 /// Runs `change`, which changes the owner's own `key` in etcd, such as a release or a proclamation.
-pub(crate) fn change(
+pub(crate) fn blocking_write(
     op: &'static str,
     client: &ClientShared,
     key: &str,
@@ -56,21 +56,21 @@ impl IntoFuture for EagerRequest {
 
     fn into_future(self) -> Request<()> {
         match self.runtime {
-            Some(runtime) => Box::pin(runtime.begin(self.work)),
+            Some(runtime) => Box::pin(runtime.start_inline(self.work)),
             None => self.work,
         }
     }
 }
 
-/// As [`change`], for a call that does not block. When the call returns, a release has already begun, so the object no
-/// longer reports that it is held.
-pub(crate) fn change_async(
+/// As [`blocking_write`], for a call that does not block. When the call returns, a release has already begun, so the
+/// object no longer reports that it is held.
+pub(crate) fn async_write(
     op: &'static str,
     client: &Arc<ClientShared>,
     key: &str,
     timeout: Timeout,
     change: impl Future<Output = Result<()>> + Send + 'static,
-) -> AsyncCall<ClientShared, EagerRequest, Identity<()>> {
+) -> AsyncCall<ClientShared, EagerRequest, NoConversion<()>> {
     // A release continues while the client closes.
     let work = EagerRequest { runtime: client.runtime(op).ok(), work: Box::pin(client.unless_abandoned(op, change)) };
     let (owner, wait, key) = (client.clone(), (timeout, CancelToken::new()), key.to_owned());

@@ -9,11 +9,11 @@ use std::sync::Arc;
 
 use gocore_etcd_core::bridge::{CancelToken, Log, LogLevel, LogRecord, invalid};
 
-use crate::common::args::{choice, getter, lossy_string};
+use crate::common::args::{enum_value, getter, lossy_string};
 use crate::common::callback::user_data::UserData;
-use crate::common::entry_point::{OK, enter, enter_without_status};
+use crate::common::entry_point::{OK, ffi_call, ffi_call_without_status};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::common::executor::events::{Events, Handler, NextStep};
+use crate::common::executor::subscriber::{Subscriber, Handler, NextStep};
 use crate::common::executor::{CallbackExecutor, ThreadReservation};
 use crate::common::out::Out;
 use crate::common::subscription::{gocore_etcd_subscription, gocore_etcd_user_free};
@@ -70,18 +70,18 @@ pub extern "C" fn gocore_etcd_log_subscribe(
     let op = "log.subscribe";
     // Dropped after any failure below, which runs `user_free`.
     let user = UserData::new(user_data, user_free);
-    enter(op, err, move || {
+    ffi_call(op, err, move || {
         let out = Out::new(op, "subscription", subscription)?;
-        let level = choice(op, "level", level, &LEVELS)?;
+        let level = enum_value(op, "level", level, &LEVELS)?;
         let callback = callback.ok_or_else(|| invalid(op, "callback", "must not be NULL"))?;
         let reservation = ThreadReservation::new(op)?;
         let log = Log::new(level);
-        let events = Events::new(
+        let subscriber = Subscriber::new(
             CallbackExecutor::Threads,
             Sink { callback, user, log: log.clone(), _reservation: reservation },
         );
-        out.give(events.clone().into());
-        log.listen(move || events.wake());
+        out.give(subscriber.clone().into());
+        log.listen(move || subscriber.wake());
         Ok(OK)
     })
 }
@@ -97,9 +97,9 @@ pub extern "C" fn gocore_etcd_log_subscribe(
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_log_write(level: i32, message: *const c_char) -> bool {
     const TARGET: &str = "gocore_etcd::host";
-    let written = enter_without_status("log.write", || {
+    let written = ffi_call_without_status("log.write", || {
         let message = lossy_string("log.write", "message", message)?;
-        let level = choice("log.write", "level", level, &LEVELS)?;
+        let level = enum_value("log.write", "level", level, &LEVELS)?;
         match level {
             LogLevel::Error => tracing::error!(target: TARGET, "{message}"),
             LogLevel::Warn => tracing::warn!(target: TARGET, "{message}"),

@@ -96,7 +96,7 @@ pub(crate) fn free<T>(value: *mut T) {
         return;
     }
     // A panic in a destructor would be a bug of the library, and must not end the application.
-    let freed = gocore_etcd_core::bridge::guarded("free", || {
+    let freed = gocore_etcd_core::bridge::catch_panic("free", || {
         // SAFETY: by the header's conventions it came from this library with this type, and is freed once.
         drop(unsafe { Box::from_raw(value) });
         Ok(())
@@ -105,7 +105,7 @@ pub(crate) fn free<T>(value: *mut T) {
 }
 
 /// As [`free`], with signals blocked, for a handle whose content the runtime uses too.
-pub(crate) fn free_shared<T>(value: *mut T) {
+pub(crate) fn free_with_signals_blocked<T>(value: *mut T) {
     let _blocked = (!value.is_null()).then(BlockedSignals::new);
     free(value);
 }

@@ -3,7 +3,7 @@
 use std::pin::Pin;
 use std::sync::Arc;
 
-use gocore_etcd_core::bridge::{CancelToken, Timeout, failed};
+use gocore_etcd_core::bridge::{CancelToken, Timeout, new_error};
 use gocore_etcd_core::{ErrorKind, Result};
 
 use crate::common::callback::completion::AsyncCall;
@@ -14,16 +14,16 @@ use crate::common::client_shared::ClientShared;
 pub(crate) type Request<T> = Pin<Box<dyn Future<Output = Result<T>> + Send>>;
 
 /// For calls whose result the callback receives unchanged.
-pub(crate) type Identity<T> = fn(T, Arc<ClientShared>) -> T;
+pub(crate) type NoConversion<T> = fn(T, Arc<ClientShared>) -> T;
 
 /// A request for a call that does not block. The request has its own timeout, and its errors name the key.
 pub(crate) fn async_call<T>(
     op: &'static str,
     client: Arc<ClientShared>,
     work: Request<T>,
-) -> Result<AsyncCall<ClientShared, Request<T>, Identity<T>>> {
+) -> Result<AsyncCall<ClientShared, Request<T>, NoConversion<T>>> {
     if client.closing.is_cancelled() {
-        return Err(failed(ErrorKind::Closed, op, "the client is closed"));
+        return Err(new_error(ErrorKind::Closed, op, "the client is closed"));
     }
     let wait = (Timeout::Never, CancelToken::new());
     Ok(AsyncCall { owner: client, wait, key: String::new(), writes: false, work, convert: |given, _| given })

@@ -8,10 +8,10 @@ use std::sync::Arc;
 
 use gocore_etcd_core::bridge::ForkGuarded;
 
-use crate::common::args::{Handle, handle, optional_handle, parse_timeout, shared_getter};
-use crate::common::entry_point::{OK, enter, enter_without_status};
+use crate::common::args::{Handle, handle, optional_handle, parse_timeout, getter_with_signals_blocked};
+use crate::common::entry_point::{OK, ffi_call, ffi_call_without_status};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::common::executor::events::{self, Events};
+use crate::common::executor::subscriber::{self, Subscriber};
 use crate::common::out;
 
 /// Lets the application free `user_data`. It runs exactly once: after the last callback has returned, or before a
@@ -27,38 +27,38 @@ pub type gocore_etcd_done_callback =
 ///
 /// Ownership: freed with gocore_etcd_subscription_free, also inside its own callback. Threads: any.
 pub struct gocore_etcd_subscription {
-    events: ForkGuarded<Arc<Events>>,
+    subscriber: ForkGuarded<Arc<Subscriber>>,
     is_current: Option<ForkGuarded<IsCurrent>>,
 }
 
 /// Whether the source receives changes as they happen.
 type IsCurrent = Box<dyn Fn() -> bool + Send + Sync>;
 
-impl From<Arc<Events>> for gocore_etcd_subscription {
-    fn from(events: Arc<Events>) -> Self {
-        Self { events: ForkGuarded::new(events), is_current: None }
+impl From<Arc<Subscriber>> for gocore_etcd_subscription {
+    fn from(subscriber: Arc<Subscriber>) -> Self {
+        Self { subscriber: ForkGuarded::new(subscriber), is_current: None }
     }
 }
 
 impl gocore_etcd_subscription {
     /// A subscription to a source that knows whether it is current.
-    pub(crate) fn with_is_current(events: Arc<Events>, is_current: impl Fn() -> bool + Send + Sync + 'static) -> Self {
-        Self { events: ForkGuarded::new(events), is_current: Some(ForkGuarded::new(Box::new(is_current))) }
+    pub(crate) fn with_is_current(subscriber: Arc<Subscriber>, is_current: impl Fn() -> bool + Send + Sync + 'static) -> Self {
+        Self { subscriber: ForkGuarded::new(subscriber), is_current: Some(ForkGuarded::new(Box::new(is_current))) }
     }
 }
 
 impl Handle for gocore_etcd_subscription {
-    type Shared = Events;
-    fn shared(&self) -> &ForkGuarded<Arc<Events>> {
-        &self.events
+    type Shared = Subscriber;
+    fn shared(&self) -> &ForkGuarded<Arc<Subscriber>> {
+        &self.subscriber
     }
 }
 
 /// Freeing the handle cancels the subscription. A forked child has nothing to cancel.
 impl Drop for gocore_etcd_subscription {
     fn drop(&mut self) {
-        if let Ok(events) = self.events.get("subscription.free") {
-            events.cancel();
+        if let Ok(subscriber) = self.subscriber.get("subscription.free") {
+            subscriber.cancel();
         }
     }
 }
@@ -73,11 +73,11 @@ impl Drop for gocore_etcd_subscription {
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_subscription_is_current(subscription: *const gocore_etcd_subscription) -> bool {
     let op = "subscription.is_current";
-    shared_getter(subscription, false, |subscription| {
-        let (Ok(events), Some(is_current)) = (subscription.events.get(op), &subscription.is_current) else {
+    getter_with_signals_blocked(subscription, false, |subscription| {
+        let (Ok(subscriber), Some(is_current)) = (subscription.subscriber.get(op), &subscription.is_current) else {
             return false;
         };
-        !events.cancelled().is_cancelled() && is_current.get(op).is_ok_and(|is_current| is_current())
+        !subscriber.cancelled().is_cancelled() && is_current.get(op).is_ok_and(|is_current| is_current())
     })
 }
 
@@ -88,9 +88,9 @@ pub extern "C" fn gocore_etcd_subscription_is_current(subscription: *const gocor
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_subscription_cancel(subscription: *mut gocore_etcd_subscription) {
     let op = "subscription.cancel";
-    let cancelled = enter_without_status(op, || {
-        if let Some(events) = optional_handle(op, subscription)? {
-            events.cancel();
+    let cancelled = ffi_call_without_status(op, || {
+        if let Some(subscriber) = optional_handle(op, subscription)? {
+            subscriber.cancel();
         }
         Ok(())
     });
@@ -107,7 +107,7 @@ pub extern "C" fn gocore_etcd_subscription_cancel(subscription: *mut gocore_etcd
 /// Threads: any; never waits. Errors: none; false in a forked child. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_subscription_cancel_current() -> bool {
-    enter_without_status("subscription.cancel_current", || Ok(events::cancel_current())).unwrap_or(false)
+    ffi_call_without_status("subscription.cancel_current", || Ok(subscriber::cancel_current())).unwrap_or(false)
 }
 
 /// Ends a subscription, and waits until a running callback has returned and `user_free` has run, which may happen on
@@ -127,10 +127,10 @@ pub extern "C" fn gocore_etcd_subscription_cancel_wait(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "subscription.cancel_wait";
-    enter(op, err, || {
-        let events = handle(op, "subscription", subscription)?;
+    ffi_call(op, err, || {
+        let subscriber = handle(op, "subscription", subscription)?;
         let timeout = parse_timeout(op, timeout_ms)?;
-        events.cancel_wait(op, timeout).map(|()| OK)
+        subscriber.cancel_wait(op, timeout).map(|()| OK)
     })
 }
 
@@ -140,5 +140,5 @@ pub extern "C" fn gocore_etcd_subscription_cancel_wait(
 /// never waits. Errors: none; in a forked child it does nothing. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_subscription_free(subscription: *mut gocore_etcd_subscription) {
-    out::free_shared(subscription);
+    out::free_with_signals_blocked(subscription);
 }

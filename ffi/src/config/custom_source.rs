@@ -15,11 +15,11 @@ use gocore_etcd_core::bridge::{Runtime, invalid};
 use gocore_etcd_core::config::engine::{CustomSource, CustomSourceOptions, SourceRequest};
 use gocore_etcd_core::{Document, ErrorKind, Result};
 
-use crate::common::args::{Handle, Input, input, milliseconds, optional_string, shared_getter};
+use crate::common::args::{Handle, VersionedStruct, versioned_struct, milliseconds, optional_string, getter_with_signals_blocked};
 use crate::common::background::Background;
 use crate::common::callback::stream::subscribe;
 use crate::common::callback::user_data::UserData;
-use crate::common::entry_point::{OK, enter};
+use crate::common::entry_point::{OK, ffi_call};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::executor::CallbackExecutor;
 use crate::common::out::Out;
@@ -61,7 +61,7 @@ pub struct gocore_etcd_config_custom_source {
 }
 
 // SAFETY: repr(C), begins with the size; numbers, a raw pointer and optional function pointers.
-unsafe impl Input for gocore_etcd_config_custom_source {
+unsafe impl VersionedStruct for gocore_etcd_config_custom_source {
     const FIRST_SIZE: usize = std::mem::offset_of!(Self, request_timeout_ms) + size_of::<i64>();
 }
 
@@ -81,9 +81,9 @@ pub extern "C" fn gocore_etcd_config_source_open_custom(
     let op = "config.custom_source";
     // Dropped after any failure below, which runs `user_free`.
     let user = UserData::new(user_data, user_free);
-    enter(op, err, move || {
+    ffi_call(op, err, move || {
         let out = Out::new(op, "source", source)?;
-        let given = input(op, "custom", custom)?.ok_or_else(|| invalid(op, "custom", "must not be NULL"))?;
+        let given = versioned_struct(op, "custom", custom)?.ok_or_else(|| invalid(op, "custom", "must not be NULL"))?;
         let load = given.load.ok_or_else(|| invalid(op, "custom.load", "must not be NULL"))?;
         let save = given.save;
         let (source, requests) = CustomSource::new(CustomSourceOptions {
@@ -127,10 +127,10 @@ fn run_callback(callback: impl FnOnce(*mut c_char, usize) -> i32) -> Result<(), 
 
 /// Runs the load callback and returns the document that it has set in the draft.
 fn run_load(load: impl FnOnce(*mut gocore_etcd_config_draft, *mut c_char, usize) -> i32) -> Result<Document, Failure> {
-    let mut draft = gocore_etcd_config_draft { document: None, keeps_texts: true };
+    let mut draft = gocore_etcd_config_draft { document: None, keeps_number_spelling: true };
     run_callback(|why, len| load(&mut draft, why, len))?;
     match draft.document {
-        Some(document) => document.map_err(|error| (ErrorKind::Malformed, gocore_etcd_core::bridge::reason(&error))),
+        Some(document) => document.map_err(|error| (ErrorKind::Malformed, gocore_etcd_core::bridge::error_reason(&error))),
         None => Err((ErrorKind::NotFound, "nothing is stored".to_owned())),
     }
 }
@@ -141,7 +141,7 @@ fn run_load(load: impl FnOnce(*mut gocore_etcd_config_draft, *mut c_char, usize)
 /// Ownership: borrows `source`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_source_notify(source: *const gocore_etcd_config_source) {
-    shared_getter(source, (), |source| {
+    getter_with_signals_blocked(source, (), |source| {
         if let Ok(Location::Custom(source)) = source.shared().get("config.notify").map(|shared| &shared.location) {
             source.notifier().notify();
         }

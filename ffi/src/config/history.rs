@@ -13,8 +13,8 @@ use gocore_etcd_core::{Document, EtcdSource, Result, Source};
 
 use crate::common::args::{handle, parse_timeout};
 use crate::common::background::Background;
-use crate::common::callback::completion::{AsyncCall, begin};
-use crate::common::entry_point::{OK, enter, mark_timed_out_write};
+use crate::common::callback::completion::{AsyncCall, ffi_call_async};
+use crate::common::entry_point::{OK, ffi_call, mark_timed_out_write};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::out::{Out, OutValue};
 use crate::common::subscription::{gocore_etcd_done_callback, gocore_etcd_user_free};
@@ -51,7 +51,7 @@ impl<T: Send + 'static, W: Future<Output = Result<T>> + Send + 'static> Call<W> 
         work: impl FnOnce(EtcdSource) -> W,
     ) -> Result<Self> {
         let source = handle(op, "source", source)?;
-        let in_etcd = source.in_etcd(op, parse_timeout(op, timeout_ms)?)?;
+        let in_etcd = source.etcd_source(op, parse_timeout(op, timeout_ms)?)?;
         Ok(Self { background: source.background.clone(), key: in_etcd.name().to_owned(), work: work(in_etcd) })
     }
 
@@ -103,7 +103,7 @@ pub extern "C" fn gocore_etcd_config_source_history(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "config.history";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let out = Out::new(op, "history", history)?;
         out.give(Call::new(op, source, timeout_ms, async |source| source.history().await)?.wait(op, false)?.into());
         Ok(OK)
@@ -127,7 +127,7 @@ pub extern "C" fn gocore_etcd_config_source_load_version(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "config.load_version";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let out = Out::new(op, "json", json)?;
         let call = Call::new(op, source, timeout_ms, |source| async move {
             source.load_version(requested_version(version)).await
@@ -159,7 +159,7 @@ pub extern "C" fn gocore_etcd_config_source_rollback(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "config.rollback";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let out = OutValue::new(revision);
         let options = SaveOptions::read(op, options)?;
         out.put(Call::new(op, source, timeout_ms, |source| roll_back(source, version, options))?.wait(op, true)?);
@@ -181,7 +181,7 @@ pub extern "C" fn gocore_etcd_config_source_forget_history(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "config.forget_history";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         Call::new(op, source, timeout_ms, async |source| source.forget_history().await)?.wait(op, true)?;
         Ok(OK)
     })
@@ -206,7 +206,7 @@ pub extern "C" fn gocore_etcd_config_source_history_async(
     user_free: gocore_etcd_user_free,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    begin("config.history_async", callback, (user_data, user_free), err, |op| {
+    ffi_call_async("config.history_async", callback, (user_data, user_free), err, |op| {
         Ok(Call::new(op, source, timeout_ms, async |source| source.history().await)?
             .into_async_call::<gocore_etcd_config_history>(false))
     })
@@ -232,7 +232,7 @@ pub extern "C" fn gocore_etcd_config_source_load_version_async(
     user_free: gocore_etcd_user_free,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    begin("config.load_version_async", callback, (user_data, user_free), err, |op| {
+    ffi_call_async("config.load_version_async", callback, (user_data, user_free), err, |op| {
         let call = Call::new(op, source, timeout_ms, |source| async move {
             source.load_version(requested_version(version)).await
         })?;
@@ -261,7 +261,7 @@ pub extern "C" fn gocore_etcd_config_source_rollback_async(
     user_free: gocore_etcd_user_free,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    begin("config.rollback_async", callback, (user_data, user_free), err, |op| {
+    ffi_call_async("config.rollback_async", callback, (user_data, user_free), err, |op| {
         let options = SaveOptions::read(op, options)?;
         Ok(Call::new(op, source, timeout_ms, |source| roll_back(source, version, options))?
             .into_async_call::<i64>(true))
@@ -287,7 +287,7 @@ pub extern "C" fn gocore_etcd_config_source_forget_history_async(
     user_free: gocore_etcd_user_free,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    begin("config.forget_history_async", callback, (user_data, user_free), err, |op| {
+    ffi_call_async("config.forget_history_async", callback, (user_data, user_free), err, |op| {
         Ok(Call::new(op, source, timeout_ms, async |source| source.forget_history().await)?.into_async_call::<()>(true))
     })
 }

@@ -28,10 +28,10 @@ use gocore_etcd_core::{Document, ErrorKind, Result};
 use self::inner::Validator;
 pub(crate) use self::inner::{ManagerInner, ManagerShared};
 pub(crate) use self::update_callback::{CompletionCallback, UpdateCallback};
-use crate::common::args::{Handle, Input, handle, optional_handle, parse_timeout, shared_getter, string};
+use crate::common::args::{Handle, VersionedStruct, handle, optional_handle, parse_timeout, getter_with_signals_blocked, string};
 use crate::common::background::{Background, RuntimeGuard};
 use crate::common::callback::user_data::UserData;
-use crate::common::entry_point::{OK, enter, enter_without_status};
+use crate::common::entry_point::{OK, ffi_call, ffi_call_without_status};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::executor::CallbackExecutor;
 use crate::common::out::{self, Out};
@@ -88,7 +88,7 @@ pub struct gocore_etcd_config_manager_settings {
 }
 
 // SAFETY: repr(C), begins with the size; numbers and raw pointers.
-unsafe impl Input for gocore_etcd_config_manager_settings {
+unsafe impl VersionedStruct for gocore_etcd_config_manager_settings {
     const FIRST_SIZE: usize = std::mem::offset_of!(Self, reserved) + size_of::<i32>();
 }
 
@@ -142,7 +142,7 @@ pub extern "C" fn gocore_etcd_config_manager_new(
     let op = "config.manager";
     // Dropped after any failure below, which runs `user_free`.
     let user = UserData::new(user_data, user_free);
-    enter(op, err, move || {
+    ffi_call(op, err, move || {
         let out = Out::new(op, "manager", manager)?;
         let (setup, background) = settings::read(op, settings)?;
         let background = match background {
@@ -177,7 +177,7 @@ pub extern "C" fn gocore_etcd_config_manager_read(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "config.read";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let manager = handle(op, "manager", manager)?;
         manager.inner.read(op, parse_timeout(op, timeout_ms)?)?;
         Ok(OK)
@@ -207,7 +207,7 @@ pub extern "C" fn gocore_etcd_config_manager_write(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "config.write";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let manager = handle(op, "manager", manager)?;
         let document = document(op, "json", json)?;
         manager.inner.write(op, parse_timeout(op, timeout_ms)?, document)?;
@@ -219,7 +219,7 @@ pub extern "C" fn gocore_etcd_config_manager_write(
 pub struct gocore_etcd_config_draft {
     pub(crate) document: Option<Result<Document>>,
     /// Whether numbers stay as they are written in the JSON. Not in an update, whose JSON has already changed them.
-    pub(crate) keeps_texts: bool,
+    pub(crate) keeps_number_spelling: bool,
 }
 
 /// Changes a configuration: passes the whole new one to gocore_etcd_config_draft_set. If it does not, the update ends
@@ -236,9 +236,9 @@ pub type gocore_etcd_config_update_callback =
 pub extern "C" fn gocore_etcd_config_draft_set(draft: *mut gocore_etcd_config_draft, json: *const c_char) {
     let op = "config.update";
     if let Some(draft) = borrow_draft(draft) {
-        draft.document = Some(enter_without_status(op, || {
+        draft.document = Some(ffi_call_without_status(op, || {
             let parsed = document(op, "json", json)?;
-            Ok(if draft.keeps_texts { parsed.with_texts_of_json(string(op, "json", json)?) } else { parsed })
+            Ok(if draft.keeps_number_spelling { parsed.with_texts_of_json(string(op, "json", json)?) } else { parsed })
         }));
     }
 }
@@ -247,7 +247,7 @@ type Change = extern "C" fn(*mut c_void, *const c_char, *mut gocore_etcd_config_
 
 /// Lets the application change a configuration. None if it has set nothing.
 fn draft_of(change: Change, user_data: *mut c_void, json: &CStr) -> Option<Result<Document>> {
-    let mut draft = gocore_etcd_config_draft { document: None, keeps_texts: false };
+    let mut draft = gocore_etcd_config_draft { document: None, keeps_number_spelling: false };
     allow_signals(|| change(user_data, json.as_ptr(), &mut draft));
     draft.document
 }
@@ -275,7 +275,7 @@ pub extern "C" fn gocore_etcd_config_manager_update(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "config.update";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let manager = handle(op, "manager", manager)?;
         let change = change.ok_or_else(|| invalid(op, "change", "must not be NULL"))?;
         manager.inner.update(op, parse_timeout(op, timeout_ms)?, |json| draft_of(change, user_data, json))?;
@@ -290,7 +290,7 @@ pub extern "C" fn gocore_etcd_config_manager_update(
 /// Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_manager_age(manager: *const gocore_etcd_config_manager) -> i64 {
-    shared_getter(manager, 0, |manager| {
+    getter_with_signals_blocked(manager, 0, |manager| {
         let age = manager.0.get("config.age").ok().and_then(|shared| shared.inner.engine.age());
         age.map_or(-1, |age| i64::try_from(age.as_millis()).unwrap_or(i64::MAX))
     })
@@ -302,7 +302,7 @@ pub extern "C" fn gocore_etcd_config_manager_age(manager: *const gocore_etcd_con
 /// waits. Errors: none; NULL in a forked child. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_manager_get(manager: *const gocore_etcd_config_manager) -> *mut c_char {
-    shared_getter(manager, ptr::null_mut(), |manager| {
+    getter_with_signals_blocked(manager, ptr::null_mut(), |manager| {
         let shared = manager.0.get("config.get");
         shared.map_or(ptr::null_mut(), |shared| CStr::to_owned(&shared.inner.engine.get()).into_raw())
     })
@@ -326,7 +326,7 @@ pub extern "C" fn gocore_etcd_config_manager_start_watch(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "config.watch";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let manager = handle(op, "manager", manager)?;
         manager.start_watch(op, parse_timeout(op, timeout_ms)?)?;
         Ok(OK)
@@ -347,12 +347,12 @@ pub extern "C" fn gocore_etcd_config_manager_stop_watch(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "config.stop_watch";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let manager = handle(op, "manager", manager)?;
         let timeout = parse_timeout(op, timeout_ms)?;
-        let Some(events) = manager.watching() else { return Ok(OK) };
-        events.cancel();
-        match events.cancel_wait(op, timeout) {
+        let Some(subscriber) = manager.watch_subscriber() else { return Ok(OK) };
+        subscriber.cancel();
+        match subscriber.cancel_wait(op, timeout) {
             // Inside a callback it would wait for itself.
             Err(error) if error.kind() == ErrorKind::WrongContext => Ok(OK),
             waited => waited.map(|()| OK),
@@ -370,7 +370,7 @@ pub extern "C" fn gocore_etcd_config_manager_stop_watch(
 pub extern "C" fn gocore_etcd_config_manager_last_error(
     manager: *const gocore_etcd_config_manager,
 ) -> *mut gocore_etcd_error {
-    shared_getter(manager, ptr::null_mut(), |manager| {
+    getter_with_signals_blocked(manager, ptr::null_mut(), |manager| {
         let error = manager.0.get("config.last_error").ok().and_then(|shared| shared.inner.engine.last_error());
         error.map_or(ptr::null_mut(), |error| out::into_raw(error.into()))
     })
@@ -383,7 +383,7 @@ pub extern "C" fn gocore_etcd_config_manager_last_error(
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_manager_reset(manager: *mut gocore_etcd_config_manager) {
     let op = "config.reset";
-    let reset = enter_without_status(op, || {
+    let reset = ffi_call_without_status(op, || {
         if let Some(manager) = optional_handle(op, manager)? {
             manager.stop();
             manager.inner.reset();
@@ -399,5 +399,5 @@ pub extern "C" fn gocore_etcd_config_manager_reset(manager: *mut gocore_etcd_con
 /// Ownership: takes `manager`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_manager_free(manager: *mut gocore_etcd_config_manager) {
-    out::free_shared(manager);
+    out::free_with_signals_blocked(manager);
 }

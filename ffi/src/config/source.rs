@@ -14,15 +14,15 @@ pub mod change;
 use std::ffi::{CString, c_char};
 use std::sync::Arc;
 
-use gocore_etcd_core::bridge::{ForkGuarded, Runtime, Timeout, failed, invalid, unreadable};
+use gocore_etcd_core::bridge::{ForkGuarded, Runtime, Timeout, new_error, invalid, unparsable_argument};
 use gocore_etcd_core::config::HistoryOptions;
 use gocore_etcd_core::config::engine::CustomSource;
 use gocore_etcd_core::{ConfigSourceOptions, Document, ErrorKind, EtcdSource, FileSource, Result, Source};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{Handle, Input, flag, handle, input, must_be_zero, optional_string, parse_timeout, string};
+use crate::common::args::{Handle, VersionedStruct, flag, handle, versioned_struct, must_be_zero, optional_string, parse_timeout, string};
 use crate::common::background::Background;
-use crate::common::entry_point::{OK, enter, mark_timed_out_write};
+use crate::common::entry_point::{OK, ffi_call, mark_timed_out_write};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::executor::CallbackExecutor;
 use crate::common::out::{self, Out, OutValue};
@@ -52,7 +52,7 @@ pub struct gocore_etcd_config_source_options {
 }
 
 // SAFETY: repr(C), begins with the size; numbers.
-unsafe impl Input for gocore_etcd_config_source_options {
+unsafe impl VersionedStruct for gocore_etcd_config_source_options {
     const FIRST_SIZE: usize = std::mem::offset_of!(Self, reserved) + size_of::<i32>();
 }
 
@@ -71,7 +71,7 @@ pub struct gocore_etcd_config_save_options {
 }
 
 // SAFETY: repr(C), begins with the size; numbers and raw pointers.
-unsafe impl Input for gocore_etcd_config_save_options {
+unsafe impl VersionedStruct for gocore_etcd_config_save_options {
     const FIRST_SIZE: usize = std::mem::offset_of!(Self, if_revision) + size_of::<i64>();
 }
 
@@ -106,7 +106,7 @@ pub(crate) enum Location {
 
 impl SourceShared {
     /// The `Background` of the source's client. None if the source is not in etcd.
-    pub(crate) fn of_client(&self) -> Option<&Arc<Background>> {
+    pub(crate) fn client_background(&self) -> Option<&Arc<Background>> {
         matches!(self.location, Location::Etcd(_)).then_some(&self.background)
     }
 
@@ -125,12 +125,12 @@ impl SourceShared {
     }
 
     /// The source in etcd for one call, which enforces the timeout itself.
-    pub(crate) fn in_etcd(&self, op: &'static str, timeout: Timeout) -> Result<EtcdSource> {
+    pub(crate) fn etcd_source(&self, op: &'static str, timeout: Timeout) -> Result<EtcdSource> {
         match (&self.location, timeout.for_request()) {
             (Location::Etcd(source), Some(timeout)) => Ok(source.clone().with_timeout(timeout)),
             (Location::Etcd(source), None) => Ok(source.clone()),
-            (Location::File(_), _) => Err(failed(ErrorKind::Unsupported, op, "a file has no history")),
-            (Location::Custom(_), _) => Err(failed(ErrorKind::Unsupported, op, "a custom source has no history")),
+            (Location::File(_), _) => Err(new_error(ErrorKind::Unsupported, op, "a file has no history")),
+            (Location::Custom(_), _) => Err(new_error(ErrorKind::Unsupported, op, "a custom source has no history")),
         }
     }
 
@@ -147,7 +147,7 @@ impl SourceShared {
 
 /// Parses a document that C passes as a JSON string.
 pub(crate) fn document(op: &'static str, argument: &str, json: *const c_char) -> Result<Document> {
-    Document::from_json(string(op, argument, json)?).map_err(|error| unreadable(op, argument, &error))
+    Document::from_json(string(op, argument, json)?).map_err(|error| unparsable_argument(op, argument, &error))
 }
 
 /// A document as a string for C. Cannot fail: JSON writes NUL as \u0000.
@@ -165,7 +165,7 @@ pub(crate) struct SaveOptions {
 
 impl SaveOptions {
     pub(crate) fn read(op: &'static str, options: *const gocore_etcd_config_save_options) -> Result<Self> {
-        let Some(options) = input(op, "options", options)? else { return Ok(Self::default()) };
+        let Some(options) = versioned_struct(op, "options", options)? else { return Ok(Self::default()) };
         let if_revision = match options.if_revision {
             0 => None,
             -1 => Some(0),
@@ -178,12 +178,12 @@ impl SaveOptions {
 }
 
 /// Where a document is saved, and on which condition.
-pub(crate) struct Save {
+pub(crate) struct SaveRequest {
     source: Box<dyn Source>,
     if_revision: Option<i64>,
 }
 
-impl Save {
+impl SaveRequest {
     /// Reads the options of a save. Also returns the timeout for waiting for its result.
     pub(crate) fn new(
         op: &'static str,
@@ -195,7 +195,7 @@ impl Save {
             (SaveOptions::read(op, options)?, parse_timeout(op, timeout_ms)?);
         let (source, timeout): (Box<dyn Source>, _) = match message.is_empty() {
             true => source.with_timeout(timeout),
-            false => (Box::new(source.in_etcd(op, timeout)?.with_message(&message)), Timeout::Never),
+            false => (Box::new(source.etcd_source(op, timeout)?.with_message(&message)), Timeout::Never),
         };
         Ok((Self { source, if_revision }, timeout))
     }
@@ -245,13 +245,13 @@ pub extern "C" fn gocore_etcd_config_source_open(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "config.source";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let out = Out::new(op, "source", source)?;
         let client = handle(op, "client", client)?;
         let name = string(op, "name", name)?;
         let mut given = ConfigSourceOptions::default();
         let mut history = None;
-        if let Some(options) = input(op, "options", options)? {
+        if let Some(options) = versioned_struct(op, "options", options)? {
             history = history_options(op, &options)?;
             given.allow_nested_name = flag(op, "options.allow_nested_name", options.allow_nested_name)?;
             must_be_zero(op, "options.reserved", options.reserved)?;
@@ -285,7 +285,7 @@ pub extern "C" fn gocore_etcd_config_source_open_file(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "config.file";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let out = Out::new(op, "source", source)?;
         let location = Location::File(FileSource::new(string(op, "path", path)?, string(op, "name", name)?)?);
         let background = Arc::new(Background::new(Runtime::shared(op)?, CallbackExecutor::Threads));
@@ -316,7 +316,7 @@ pub extern "C" fn gocore_etcd_config_source_load(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "config.load";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let (revision, out) = (OutValue::new(revision), Out::new(op, "json", json)?);
         let document = handle(op, "source", source)?.load(op, timeout_ms)?;
         revision.put(document.revision());
@@ -341,7 +341,7 @@ pub extern "C" fn gocore_etcd_config_source_warnings(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "config.load";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let out = Out::new(op, "warnings", warnings)?;
         let document = handle(op, "source", source)?.load(op, timeout_ms)?;
         let lines = document.warnings().iter().map(|warning| warning.replace(['\0', '\n'], " ") + "\n");
@@ -372,11 +372,11 @@ pub extern "C" fn gocore_etcd_config_source_save(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "config.save";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let out = OutValue::new(revision);
         let source = handle(op, "source", source)?;
         let document = document(op, "json", json)?;
-        let (save, timeout) = Save::new(op, &source, options, timeout_ms)?;
+        let (save, timeout) = SaveRequest::new(op, &source, options, timeout_ms)?;
         let key = save.key();
         let saved = source.background.wait(op, timeout, save.run(document));
         out.put(saved.map_err(|error| mark_timed_out_write(error, timeout, &key))?);
@@ -401,10 +401,10 @@ pub extern "C" fn gocore_etcd_config_source_save_from(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "config.save";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let out = OutValue::new(revision);
         let (source, other) = (handle(op, "source", source)?, handle(op, "other", other)?);
-        let (save, save_timeout) = Save::new(op, &source, options, timeout_ms)?;
+        let (save, save_timeout) = SaveRequest::new(op, &source, options, timeout_ms)?;
         let document = other.load(op, timeout_ms)?;
         let key = save.key();
         let saved = source.background.wait(op, save_timeout, save.run(document));
@@ -418,5 +418,5 @@ pub extern "C" fn gocore_etcd_config_source_save_from(
 /// Ownership: takes `source`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_source_free(source: *mut gocore_etcd_config_source) {
-    out::free_shared(source);
+    out::free_with_signals_blocked(source);
 }

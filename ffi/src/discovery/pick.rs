@@ -8,9 +8,9 @@ use gocore_etcd_core::bridge::ForkGuarded;
 use gocore_etcd_core::{Descriptor, PickOptions, Result, ServiceCall, ServiceView};
 
 use crate::common::args::{
-    Input, array, flag, getter, handle, input, must_be_zero, optional_string, shared_getter, string,
+    VersionedStruct, array, flag, getter, handle, versioned_struct, must_be_zero, optional_string, getter_with_signals_blocked, string,
 };
-use crate::common::entry_point::{OK, enter};
+use crate::common::entry_point::{OK, ffi_call};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::out::{self, Out};
 use crate::descriptor::{gocore_etcd_instance, gocore_etcd_metadata};
@@ -54,7 +54,7 @@ pub struct gocore_etcd_pick_options {
 }
 
 // SAFETY: repr(C), begins with the size; numbers, raw pointers and an optional function pointer.
-unsafe impl Input for gocore_etcd_pick_options {
+unsafe impl VersionedStruct for gocore_etcd_pick_options {
     const FIRST_SIZE: usize = std::mem::offset_of!(Self, reserved) + size_of::<i32>();
 }
 
@@ -72,7 +72,7 @@ pub extern "C" fn gocore_etcd_service_view_pick_with(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "service_view.pick";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let out = Out::new(op, "instance", instance)?;
         let shared = handle(op, "view", view)?;
         if let Some(picked) = with_options(op, options, |options| shared.view.pick_with(options))? {
@@ -87,7 +87,7 @@ fn with_options<T>(
     options: *const gocore_etcd_pick_options,
     pick: impl FnOnce(&PickOptions<'_>) -> T,
 ) -> Result<T> {
-    let Some(given) = input(op, "options", options)? else { return Ok(pick(&PickOptions::new())) };
+    let Some(given) = versioned_struct(op, "options", options)? else { return Ok(pick(&PickOptions::new())) };
     must_be_zero(op, "options.reserved", given.reserved)?;
     let mut options = PickOptions::new().weighted(flag(op, "options.weighted", given.weighted)?);
     for entry in array(op, "options.metadata", given.metadata, given.metadata_len)? {
@@ -131,7 +131,7 @@ pub extern "C" fn gocore_etcd_service_view_call(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "service_view.call";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let out = Out::new(op, "call", call)?;
         let shared = handle(op, "view", view)?;
         if let Some(call) = with_options(op, options, |options| shared.view.call(options))? {
@@ -159,7 +159,7 @@ pub extern "C" fn gocore_etcd_service_call_instance(
 /// does nothing. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_service_call_succeeded(call: *const gocore_etcd_service_call) {
-    shared_getter(call, (), |call| call.call.get("service_call.succeeded").map_or((), ServiceCall::succeeded));
+    getter_with_signals_blocked(call, (), |call| call.call.get("service_call.succeeded").map_or((), ServiceCall::succeeded));
 }
 
 /// Reports that the call has failed, as gocore_etcd_service_view_report_failure does.
@@ -169,7 +169,7 @@ pub extern "C" fn gocore_etcd_service_call_succeeded(call: *const gocore_etcd_se
 /// does nothing. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_service_call_failed(call: *const gocore_etcd_service_call) {
-    shared_getter(call, (), |call| call.call.get("service_call.failed").map_or((), ServiceCall::failed));
+    getter_with_signals_blocked(call, (), |call| call.call.get("service_call.failed").map_or((), ServiceCall::failed));
 }
 
 /// Frees a call, which reports nothing. NULL is allowed.
@@ -177,7 +177,7 @@ pub extern "C" fn gocore_etcd_service_call_failed(call: *const gocore_etcd_servi
 /// Ownership: takes `call`. Threads: any; never waits. Errors: none. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_service_call_free(call: *mut gocore_etcd_service_call) {
-    out::free_shared(call);
+    out::free_with_signals_blocked(call);
 }
 
 /// Reports that a call of `instance` has failed, because it could not be reached or did not answer. Picks avoid it for

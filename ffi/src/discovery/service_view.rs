@@ -10,15 +10,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::stream;
-use gocore_etcd_core::bridge::{ForkGuarded, key_of, or_key};
+use gocore_etcd_core::bridge::{ForkGuarded, service_key, or_key};
 use gocore_etcd_core::{Descriptor, Result, ServiceView, ViewOptions};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{Handle, Input, getter, handle, input, milliseconds, parse_timeout, shared_getter, string};
-use crate::common::callback::stream::{listen, subscribe};
+use crate::common::args::{Handle, VersionedStruct, getter, handle, versioned_struct, milliseconds, parse_timeout, getter_with_signals_blocked, string};
+use crate::common::callback::stream::{ffi_subscribe, subscribe};
 use crate::common::cancel::{cancel_token, gocore_etcd_cancel_token};
 use crate::common::client_shared::ClientShared;
-use crate::common::entry_point::{OK, enter, wait};
+use crate::common::entry_point::{OK, ffi_call, wait};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::out::ceil_milliseconds;
 use crate::common::out::{self, Out};
@@ -73,7 +73,7 @@ pub struct gocore_etcd_view_options {
 }
 
 // SAFETY: repr(C), begins with the size; numbers.
-unsafe impl Input for gocore_etcd_view_options {
+unsafe impl VersionedStruct for gocore_etcd_view_options {
     const FIRST_SIZE: usize = std::mem::offset_of!(Self, keep_last_ms) + size_of::<i64>();
 }
 
@@ -90,11 +90,11 @@ pub extern "C" fn gocore_etcd_discovery_view_with(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "discovery.view";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let out = Out::new(op, "view", view)?;
         let client = handle(op, "client", client)?;
         let name = string(op, "name", name)?;
-        let keep_last = match input(op, "options", options)? {
+        let keep_last = match versioned_struct(op, "options", options)? {
             Some(given) => milliseconds(op, "options.keep_last_ms", given.keep_last_ms)?,
             None => Duration::ZERO,
         };
@@ -110,7 +110,7 @@ pub(crate) fn read<R: Copy>(
     zero: R,
     select: impl FnOnce(&ServiceView) -> R,
 ) -> R {
-    shared_getter(view, zero, |view| view.0.get("service_view").map_or(zero, |shared| select(&shared.view)))
+    getter_with_signals_blocked(view, zero, |view| view.0.get("service_view").map_or(zero, |shared| select(&shared.view)))
 }
 
 /// The last known instances. Empty before the first read.
@@ -183,14 +183,14 @@ pub extern "C" fn gocore_etcd_service_view_wait_synced(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "service_view.wait_synced";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let shared = handle(op, "view", view)?;
         let timeout = parse_timeout(op, timeout_ms)?;
         let cancel = cancel_token(op, cancel)?;
         let view = shared.view.clone();
         let synced = async move { view.wait_synced(min_instances).await };
         wait(&shared.client.runtime(op)?, op, timeout, cancel, synced)
-            .map_err(|error| or_key(error, key_of(&shared.view)))?;
+            .map_err(|error| or_key(error, service_key(&shared.view)))?;
         Ok(OK)
     })
 }
@@ -225,7 +225,7 @@ pub extern "C" fn gocore_etcd_service_view_on_change(
     subscription: *mut *mut gocore_etcd_subscription,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    listen("service_view.on_change", callback, (user_data, user_free), subscription, err, |op, callback, user, out| {
+    ffi_subscribe("service_view.on_change", callback, (user_data, user_free), subscription, err, |op, callback, user, out| {
         let shared = handle(op, "view", view)?;
         let changes =
             stream::unfold(shared.view.changes(), |mut changes| async { Some((changes.next().await, changes)) });
@@ -233,7 +233,7 @@ pub extern "C" fn gocore_etcd_service_view_on_change(
             Ok(instances) => callback(user_data, &instances.into(), ptr::null()),
             Err(problem) => callback(user_data, ptr::null(), &problem.into()),
         };
-        subscribe(op, &shared.client, changes, user, call, |events| out.give(events.into()))
+        subscribe(op, &shared.client, changes, user, call, |subscriber| out.give(subscriber.into()))
     })
 }
 
@@ -242,5 +242,5 @@ pub extern "C" fn gocore_etcd_service_view_on_change(
 /// Ownership: takes `view`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_service_view_free(view: *mut gocore_etcd_service_view) {
-    out::free_shared(view);
+    out::free_with_signals_blocked(view);
 }

@@ -6,13 +6,13 @@ use std::ffi::{c_char, c_void};
 use std::ptr;
 
 use futures_util::stream;
-use gocore_etcd_core::bridge::current;
+use gocore_etcd_core::bridge::is_current_fn;
 use gocore_etcd_core::{Observation, Result};
 
 use crate::client::gocore_etcd_client;
 use crate::common::args::{handle, parse_timeout, string};
-use crate::common::callback::completion::{AsyncCall, begin};
-use crate::common::callback::stream::{listen, subscribe};
+use crate::common::callback::completion::{AsyncCall, ffi_call_async};
+use crate::common::callback::stream::{ffi_subscribe, subscribe};
 use crate::common::callback::user_data::UserData;
 use crate::common::cancel::{cancel_token, gocore_etcd_cancel_token};
 use crate::common::client_shared::ClientShared;
@@ -71,7 +71,7 @@ pub extern "C" fn gocore_etcd_election_campaign_async(
     user_free: gocore_etcd_user_free,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    begin("election.campaign_async", callback, (user_data, user_free), err, |op| {
+    ffi_call_async("election.campaign_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let candidate = Candidate::read(op, key, identity, options)?;
         let wait = (parse_timeout(op, timeout_ms)?, cancel_token(op, cancel)?);
@@ -104,11 +104,11 @@ pub extern "C" fn gocore_etcd_leadership_resign_async(
     user_free: gocore_etcd_user_free,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    begin("leadership.resign_async", callback, (user_data, user_free), err, |op| {
+    ffi_call_async("leadership.resign_async", callback, (user_data, user_free), err, |op| {
         let leadership = handle(op, "leadership", leadership)?;
         let (resigned, timeout) = (leadership.held.clone(), parse_timeout(op, timeout_ms)?);
         let work = async move { resigned.resign().await };
-        Ok(lock_like::change_async(op, &leadership.client, leadership.held.key(), timeout, work))
+        Ok(lock_like::async_write(op, &leadership.client, leadership.held.key(), timeout, work))
     })
 }
 
@@ -128,7 +128,7 @@ pub extern "C" fn gocore_etcd_leadership_on_lost(
     subscription: *mut *mut gocore_etcd_subscription,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    listen("leadership.on_lost", callback, (user_data, user_free), subscription, err, |op, callback, user, out| {
+    ffi_subscribe("leadership.on_lost", callback, (user_data, user_free), subscription, err, |op, callback, user, out| {
         let leadership = handle(op, "leadership", leadership)?;
         loss::on_lost(op, &leadership, callback, user, out)
     })
@@ -160,7 +160,7 @@ pub extern "C" fn gocore_etcd_election_observe(
     subscription: *mut *mut gocore_etcd_subscription,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    listen("election.observe", callback, (user_data, user_free), subscription, err, |op, callback, user, out| {
+    ffi_subscribe("election.observe", callback, (user_data, user_free), subscription, err, |op, callback, user, out| {
         let client = handle(op, "client", client)?;
         let key = string(op, "key", key)?;
         let observation = client.client.observe(key)?;
@@ -185,7 +185,7 @@ pub extern "C" fn gocore_etcd_leadership_observe(
     subscription: *mut *mut gocore_etcd_subscription,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    listen("leadership.observe", callback, (user_data, user_free), subscription, err, |op, callback, user, out| {
+    ffi_subscribe("leadership.observe", callback, (user_data, user_free), subscription, err, |op, callback, user, out| {
         let leadership = handle(op, "leadership", leadership)?;
         subscribe_to_leaders(op, &leadership.client, leadership.held.observe()?, callback, user, out)
     })
@@ -204,10 +204,10 @@ fn subscribe_to_leaders(
         Ok(leader) => callback(user_data, leader.as_ref().map_or(ptr::null(), ptr::from_ref), ptr::null()),
         Err(problem) => callback(user_data, ptr::null(), &problem.into()),
     };
-    let is_current = current(&observation);
+    let is_current = is_current_fn(&observation);
     let leaders = stream::unfold(observation, |mut observation| async {
         Some((observation.next().await.map(|leader| leader.map(gocore_etcd_leader::from)), observation))
     });
-    let on_subscribed = |events| out.give(gocore_etcd_subscription::with_is_current(events, is_current));
+    let on_subscribed = |subscriber| out.give(gocore_etcd_subscription::with_is_current(subscriber, is_current));
     subscribe(op, client, leaders, user, call, on_subscribed)
 }

@@ -11,14 +11,14 @@ use gocore_etcd_core::bridge::{ForkGuarded, candidacy_states};
 use gocore_etcd_core::{Candidacy, CandidacyState, Result};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{Handle, getter, handle, parse_timeout, shared_getter};
-use crate::common::callback::completion::begin;
+use crate::common::args::{Handle, getter, handle, parse_timeout, getter_with_signals_blocked};
+use crate::common::callback::completion::ffi_call_async;
 use crate::common::callback::stream::subscribe;
 use crate::common::callback::user_data::UserData;
 use crate::common::client_shared::ClientShared;
-use crate::common::entry_point::{OK, enter};
+use crate::common::entry_point::{OK, ffi_call};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::common::executor::events::Events;
+use crate::common::executor::subscriber::Subscriber;
 use crate::common::lock_like;
 use crate::common::lock_like::handles::gocore_etcd_leadership;
 use crate::common::out::{self, Out};
@@ -48,7 +48,7 @@ pub(crate) struct CandidacyShared {
     key: String,
     candidacy: Candidacy,
     client: Arc<ClientShared>,
-    events: Arc<Events>,
+    subscriber: Arc<Subscriber>,
 }
 
 impl Handle for gocore_etcd_candidacy {
@@ -62,7 +62,7 @@ impl Handle for gocore_etcd_candidacy {
 impl Drop for gocore_etcd_candidacy {
     fn drop(&mut self) {
         if let Ok(shared) = self.shared.get("candidacy.free") {
-            shared.events.cancel();
+            shared.subscriber.cancel();
         }
     }
 }
@@ -107,7 +107,7 @@ pub extern "C" fn gocore_etcd_election_candidacy(
     let op = "election.candidacy";
     // Dropped after any failure below, which runs `user_free`.
     let user = UserData::new(user_data, user_free);
-    enter(op, err, move || {
+    ffi_call(op, err, move || {
         let out = Out::new(op, "candidacy", candidacy)?;
         let client = handle(op, "client", client)?;
         let Candidate { key, identity, ttl, .. } = Candidate::read(op, key, identity, options)?;
@@ -127,9 +127,9 @@ pub extern "C" fn gocore_etcd_election_candidacy(
             let problem = problem.as_ref().map_or(ptr::null(), ptr::from_ref);
             callback(user_data, number(state), place(state), token(state), problem);
         };
-        subscribe(op, &client, states, user, call, |events| {
-            events.make_urgent();
-            let shared = CandidacyShared { key: full, candidacy: started, client: client.clone(), events };
+        subscribe(op, &client, states, user, call, |subscriber| {
+            subscriber.make_urgent();
+            let shared = CandidacyShared { key: full, candidacy: started, client: client.clone(), subscriber };
             out.give(gocore_etcd_candidacy { shared: ForkGuarded::new(Arc::new(shared)), key });
         })?;
         Ok(OK)
@@ -162,7 +162,7 @@ fn token(state: CandidacyState) -> i64 {
 
 /// Reads the current state. Returns `zero` for NULL and in a forked child.
 fn read<T: Copy>(candidacy: *const gocore_etcd_candidacy, zero: T, select: impl FnOnce(&Candidacy) -> T) -> T {
-    shared_getter(candidacy, zero, |candidacy| {
+    getter_with_signals_blocked(candidacy, zero, |candidacy| {
         candidacy.shared.get("candidacy").map_or(zero, |shared| select(&shared.candidacy))
     })
 }
@@ -225,7 +225,7 @@ pub extern "C" fn gocore_etcd_candidacy_is_leader(candidacy: *const gocore_etcd_
 pub extern "C" fn gocore_etcd_candidacy_leadership(
     candidacy: *const gocore_etcd_candidacy,
 ) -> *mut gocore_etcd_leadership {
-    shared_getter(candidacy, ptr::null_mut(), |candidacy| {
+    getter_with_signals_blocked(candidacy, ptr::null_mut(), |candidacy| {
         let Ok(shared) = candidacy.shared.get("candidacy.leadership") else { return ptr::null_mut() };
         let leadership = shared.candidacy.leadership();
         leadership.map_or(ptr::null_mut(), |leadership| {
@@ -249,11 +249,11 @@ pub extern "C" fn gocore_etcd_candidacy_resign(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "candidacy.resign";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let candidacy = handle(op, "candidacy", candidacy)?;
         let resigned = candidacy.clone();
         let resigned = async move { resigned.candidacy.resign().await };
-        lock_like::change(op, &candidacy.client, &candidacy.key, timeout_ms, resigned)
+        lock_like::blocking_write(op, &candidacy.client, &candidacy.key, timeout_ms, resigned)
     })
 }
 
@@ -274,11 +274,11 @@ pub extern "C" fn gocore_etcd_candidacy_resign_async(
     user_free: gocore_etcd_user_free,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    begin("candidacy.resign_async", callback, (user_data, user_free), err, |op| {
+    ffi_call_async("candidacy.resign_async", callback, (user_data, user_free), err, |op| {
         let candidacy = handle(op, "candidacy", candidacy)?;
         let (resigned, timeout) = (candidacy.clone(), parse_timeout(op, timeout_ms)?);
         let work = async move { resigned.candidacy.resign().await };
-        Ok(lock_like::change_async(op, &candidacy.client, &candidacy.key, timeout, work))
+        Ok(lock_like::async_write(op, &candidacy.client, &candidacy.key, timeout, work))
     })
 }
 
@@ -298,10 +298,10 @@ pub extern "C" fn gocore_etcd_candidacy_cancel_wait(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "candidacy.cancel_wait";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let candidacy = handle(op, "candidacy", candidacy)?;
         let timeout = parse_timeout(op, timeout_ms)?;
-        candidacy.events.cancel_wait(op, timeout).map(|()| OK)
+        candidacy.subscriber.cancel_wait(op, timeout).map(|()| OK)
     })
 }
 
@@ -313,5 +313,5 @@ pub extern "C" fn gocore_etcd_candidacy_cancel_wait(
 /// never waits. Errors: none; in a forked child it does nothing. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_candidacy_free(candidacy: *mut gocore_etcd_candidacy) {
-    out::free_shared(candidacy);
+    out::free_with_signals_blocked(candidacy);
 }

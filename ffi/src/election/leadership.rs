@@ -8,7 +8,7 @@ use gocore_etcd_core::bridge::or_key;
 
 use crate::common::args::{getter, handle, parse_timeout, string};
 use crate::common::cancel::gocore_etcd_cancel_token;
-use crate::common::entry_point::{OK, enter};
+use crate::common::entry_point::{OK, ffi_call};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::lock_like::handles::gocore_etcd_leadership;
 use crate::common::lock_like::loss;
@@ -40,7 +40,7 @@ pub extern "C" fn gocore_etcd_leadership_identity(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "leadership.identity";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let out = Out::new(op, "identity", identity)?;
         let leadership = handle(op, "leadership", leadership)?;
         // Cannot fail: the core refuses identities with NUL.
@@ -103,7 +103,7 @@ pub extern "C" fn gocore_etcd_leadership_wait_lost(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "leadership.wait_lost";
-    enter(op, err, || loss::wait_lost(op, handle(op, "leadership", leadership)?, timeout_ms, cancel))
+    ffi_call(op, err, || loss::wait_lost(op, handle(op, "leadership", leadership)?, timeout_ms, cancel))
 }
 
 /// Changes the identity that others see. The leadership and its token stay the same. Concurrent calls are applied one
@@ -124,12 +124,12 @@ pub extern "C" fn gocore_etcd_leadership_proclaim(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "leadership.proclaim";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let leadership = handle(op, "leadership", leadership)?;
         let identity = string(op, "identity", identity)?.to_owned();
         let leader = leadership.held.clone();
         let proclaimed = async move { leader.proclaim(&identity).await };
-        lock_like::change(op, &leadership.client, leadership.held.key(), timeout_ms, proclaimed)
+        lock_like::blocking_write(op, &leadership.client, leadership.held.key(), timeout_ms, proclaimed)
     })
 }
 
@@ -148,10 +148,10 @@ pub extern "C" fn gocore_etcd_leadership_resign(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "leadership.resign";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let leadership = handle(op, "leadership", leadership)?;
         let resigned = leadership.held.clone();
-        lock_like::change(
+        lock_like::blocking_write(
             op,
             &leadership.client,
             leadership.held.key(),
@@ -177,7 +177,7 @@ pub extern "C" fn gocore_etcd_leadership_leader(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "leadership.leader";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let out = Out::new(op, "leader", leader)?;
         let leadership = handle(op, "leadership", leadership)?;
         let timeout = parse_timeout(op, timeout_ms)?;
@@ -211,7 +211,7 @@ pub extern "C" fn gocore_etcd_leadership_put(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "leadership.put";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let out = OutValue::new(revision);
         let leadership = handle(op, "leadership", leadership)?;
         let put = Put::read(op, (key, key_len), (value, value_len), options, timeout_ms)?;
@@ -226,5 +226,5 @@ pub extern "C" fn gocore_etcd_leadership_put(
 /// 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leadership_free(leadership: *mut gocore_etcd_leadership) {
-    out::free_shared(leadership);
+    out::free_with_signals_blocked(leadership);
 }

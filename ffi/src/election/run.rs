@@ -9,16 +9,16 @@ use std::time::Duration;
 use gocore_etcd_core::bridge::{Operation, RestartBackoff, Timeout, invalid};
 use gocore_etcd_core::{Candidacy, ErrorKind, Leadership, Result};
 
-use self::state::{RunState, Turn};
+use self::state::{RunState, LeadershipTerm};
 use crate::client::gocore_etcd_client;
 use crate::common::args::handle;
 use crate::common::background::PendingCallback;
 use crate::common::callback::user_data::UserData;
 use crate::common::client_shared::ClientShared;
-use crate::common::entry_point::{OK, enter};
+use crate::common::entry_point::{OK, ffi_call};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::common::executor::events::Events;
-use crate::common::executor::{CallbackExecutor, OwnThread};
+use crate::common::executor::subscriber::Subscriber;
+use crate::common::executor::{CallbackExecutor, DedicatedThread};
 use crate::common::lock_like::handles::gocore_etcd_leadership;
 use crate::common::out::Out;
 use crate::common::subscription::{gocore_etcd_subscription, gocore_etcd_user_free};
@@ -86,23 +86,23 @@ pub extern "C" fn gocore_etcd_election_run(
     let op = "election.run";
     // Dropped after any failure below, which runs `user_free`.
     let user = UserData::new(user_data, user_free);
-    enter(op, err, move || {
+    ffi_call(op, err, move || {
         let out = Out::new(op, "subscription", subscription)?;
         let client = handle(op, "client", client)?;
         let candidate = Candidate::read(op, key, identity, options)?;
         let start = start.ok_or_else(|| invalid(op, "start", "must not be NULL"))?;
         let stop = stop.ok_or_else(|| invalid(op, "stop", "must not be NULL"))?;
         let runtime = client.runtime(op)?;
-        let pending = PendingCallback::begin_work(&client, op)?;
-        let thread = OwnThread::start(op, "gocore-etcd-run")?;
+        let pending = PendingCallback::begin_work_function(&client, op)?;
+        let thread = DedicatedThread::start(op, "gocore-etcd-run")?;
         let (state, work) = RunState::new(start, stop, user, pending);
         let run = Run { state, candidate, client: client.clone() };
         // Campaign before the subscription is created, so that this call returns the errors of the core.
         let first = run.campaign()?;
-        let events = Events::new(CallbackExecutor::Own(thread), work);
-        out.give(events.clone().into());
-        let (cancelled, ended) = (events.cancelled().clone(), events.clone());
-        let work = async move { run.until_done(first, &events).await };
+        let subscriber = Subscriber::new(CallbackExecutor::Own(thread), work);
+        out.give(subscriber.clone().into());
+        let (cancelled, ended) = (subscriber.cancelled().clone(), subscriber.clone());
+        let work = async move { run.until_done(first, &subscriber).await };
         Operation::start(&runtime, op, Timeout::Never, cancelled, work, move |_: Result<()>| ended.cancel());
         Ok(OK)
     })
@@ -128,19 +128,19 @@ impl Run {
         self.client.client.candidacy(key, identity, *ttl)
     }
 
-    async fn until_done(&self, first: Candidacy, events: &Arc<Events>) -> Result<()> {
+    async fn until_done(&self, first: Candidacy, subscriber: &Arc<Subscriber>) -> Result<()> {
         let mut candidacy = first;
         let mut backoff = RestartBackoff::new(MIN_PAUSE, MAX_PAUSE);
         loop {
             let leadership = wait_until_leading(candidacy).await?;
-            backoff.begin();
-            if self.lead(leadership, events).await != GOCORE_ETCD_RUN_AGAIN {
+            backoff.begin_run();
+            if self.lead(leadership, subscriber).await != GOCORE_ETCD_RUN_AGAIN {
                 return Ok(());
             }
             // Back off. Otherwise work that fails at once would use up leaderships as fast as etcd grants them.
             tokio::select! {
                 () = self.client.closing.cancelled() => {}
-                () = backoff.end() => {}
+                () = backoff.pause_after_short_run() => {}
             }
             candidacy = self.campaign()?;
         }
@@ -148,7 +148,7 @@ impl Run {
 
     /// Runs the work under one leadership. If the future is dropped, the work is asked to stop, and the leadership is
     /// released when it returns.
-    async fn lead(&self, leadership: Arc<Leadership>, events: &Arc<Events>) -> i32 {
+    async fn lead(&self, leadership: Arc<Leadership>, subscriber: &Arc<Subscriber>) -> i32 {
         let loss = leadership.loss();
         // If the leadership was released, either the work has resigned or the client is closing, which is checked
         // separately.
@@ -157,13 +157,13 @@ impl Run {
                 std::future::pending().await
             }
         };
-        let mut turn = Turn::begin(&self.state, gocore_etcd_leadership::new(leadership.clone(), self.client.clone()));
-        events.wake();
+        let mut term = LeadershipTerm::begin(&self.state, gocore_etcd_leadership::new(leadership.clone(), self.client.clone()));
+        subscriber.wake();
         let result = tokio::select! {
             biased;
-            result = turn.wait() => result,
-            () = lost => turn.stop_and_wait().await,
-            () = self.client.closing.cancelled() => turn.stop_and_wait().await,
+            result = term.wait() => result,
+            () = lost => term.stop_and_wait().await,
+            () = self.client.closing.cancelled() => term.stop_and_wait().await,
         };
         if let Err(error) = leadership.resign().await {
             // It was lost, or etcd is unavailable. In that case it is released in the background.

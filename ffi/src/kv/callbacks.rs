@@ -6,7 +6,7 @@ use std::ffi::c_void;
 
 use crate::client::gocore_etcd_client;
 use crate::common::args::handle;
-use crate::common::callback::completion::begin;
+use crate::common::callback::completion::ffi_call_async;
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::request::async_call;
 use crate::common::subscription::gocore_etcd_user_free;
@@ -82,7 +82,7 @@ pub extern "C" fn gocore_etcd_kv_get_async(
     user_free: gocore_etcd_user_free,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    begin("kv.get_async", callback, (user_data, user_free), err, |op| {
+    ffi_call_async("kv.get_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let found = kv::get(op, &client, (key, key_len), options, timeout_ms)?;
         async_call(op, client, found)
@@ -108,7 +108,7 @@ pub extern "C" fn gocore_etcd_kv_list_async(
     user_free: gocore_etcd_user_free,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    begin("kv.list_async", callback, (user_data, user_free), err, |op| {
+    ffi_call_async("kv.list_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let found = kv::list(op, &client, (key, key_len), options, timeout_ms)?;
         async_call(op, client, found)
@@ -139,7 +139,7 @@ pub extern "C" fn gocore_etcd_kv_put_async(
     user_free: gocore_etcd_user_free,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    begin("kv.put_async", callback, (user_data, user_free), err, |op| {
+    ffi_call_async("kv.put_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let put = Put::read(op, (key, key_len), (value, value_len), options, timeout_ms)?;
         let written = kv::put(op, &client, put);
@@ -167,7 +167,7 @@ pub extern "C" fn gocore_etcd_kv_delete_async(
     user_free: gocore_etcd_user_free,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    begin("kv.delete_async", callback, (user_data, user_free), err, |op| {
+    ffi_call_async("kv.delete_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let gone = kv::delete(op, &client, (key, key_len), options, timeout_ms)?;
         async_call(op, client, gone)
@@ -191,7 +191,7 @@ pub extern "C" fn gocore_etcd_kv_txn_async(
     user_free: gocore_etcd_user_free,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    begin("kv.txn_async", callback, (user_data, user_free), err, |op| {
+    ffi_call_async("kv.txn_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let done = txn::commit(op, &client, txn, timeout_ms)?;
         async_call(op, client, done)

@@ -110,7 +110,7 @@ impl From<Listing> for gocore_etcd_kv_listing {
 
 impl gocore_etcd_kv_listing {
     /// A listing that was read with `range`. It remembers the range of the next page.
-    pub(crate) fn page(listing: Listing, range: &Range) -> Self {
+    pub(crate) fn from_page(listing: Listing, range: &Range) -> Self {
         let next = range.next_page(&listing);
         Self { next, ..listing.into() }
     }

@@ -11,9 +11,9 @@ use gocore_etcd_core::bridge::{Timeout, invalid, with_op_name};
 
 use crate::client::gocore_etcd_client;
 use crate::common::args::{getter, handle, parse_timeout};
-use crate::common::callback::completion::begin;
+use crate::common::callback::completion::ffi_call_async;
 use crate::common::client_shared::ClientShared;
-use crate::common::entry_point::{OK, enter};
+use crate::common::entry_point::{OK, ffi_call};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::out::Out;
 use crate::common::request::{Request, async_call};
@@ -58,7 +58,7 @@ pub extern "C" fn gocore_etcd_kv_next_page(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "kv.next_page";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let out = Out::new(op, "next", next)?;
         let client = handle(op, "client", client)?;
         let found = next_page(op, &client, page, timeout_ms)?;
@@ -87,7 +87,7 @@ pub extern "C" fn gocore_etcd_kv_next_page_async(
     user_free: gocore_etcd_user_free,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    begin("kv.next_page_async", callback, (user_data, user_free), err, |op| {
+    ffi_call_async("kv.next_page_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let found = next_page(op, &client, page, timeout_ms)?;
         async_call(op, client, found)

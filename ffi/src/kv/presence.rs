@@ -10,10 +10,10 @@ use gocore_etcd_core::bridge::{Timeout, check_key};
 
 use crate::client::gocore_etcd_client;
 use crate::common::args::{bytes, handle, parse_timeout};
-use crate::common::callback::completion::{AsyncCall, begin};
+use crate::common::callback::completion::{AsyncCall, ffi_call_async};
 use crate::common::cancel::{cancel_token, gocore_etcd_cancel_token};
 use crate::common::client_shared::ClientShared;
-use crate::common::entry_point::{OK, enter, wait};
+use crate::common::entry_point::{OK, ffi_call, wait};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::out::{Out, OutValue};
 use crate::common::request::{Request, async_call};
@@ -61,7 +61,7 @@ pub extern "C" fn gocore_etcd_kv_put_if_absent(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "kv.put_if_absent";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let out = OutValue::new(revision);
         let client = handle(op, "client", client)?;
         let put = Put::read(op, (key, key_len), (value, value_len), options, timeout_ms)?;
@@ -93,7 +93,7 @@ pub extern "C" fn gocore_etcd_kv_put_if_absent_async(
     user_free: gocore_etcd_user_free,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    begin("kv.put_if_absent_async", callback, (user_data, user_free), err, |op| {
+    ffi_call_async("kv.put_if_absent_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let work = put_if_absent(op, &client, Put::read(op, (key, key_len), (value, value_len), options, timeout_ms)?);
         async_call(op, client, work)
@@ -118,7 +118,7 @@ pub extern "C" fn gocore_etcd_kv_wait_for(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "kv.wait_for";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let out = Out::new(op, "entry", entry)?;
         let client = handle(op, "client", client)?;
         let work = wait_for(op, &client, (key, key_len), timeout_ms)?;
@@ -147,7 +147,7 @@ pub extern "C" fn gocore_etcd_kv_wait_for_async(
     user_free: gocore_etcd_user_free,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    begin("kv.wait_for_async", callback, (user_data, user_free), err, |op| {
+    ffi_call_async("kv.wait_for_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let work = wait_for(op, &client, (key, key_len), timeout_ms)?;
         Ok(AsyncCall { wait: (Timeout::Never, cancel_token(op, cancel)?), ..async_call(op, client, work)? })

@@ -10,9 +10,9 @@ use gocore_etcd_core::{PutResult, Result};
 
 use crate::client::gocore_etcd_client;
 use crate::common::args::{handle, parse_timeout};
-use crate::common::callback::completion::{Callback, begin};
+use crate::common::callback::completion::{Callback, ffi_call_async};
 use crate::common::client_shared::ClientShared;
-use crate::common::entry_point::{OK, enter};
+use crate::common::entry_point::{OK, ffi_call};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::out::{self, Out, OutValue};
 use crate::common::request::{Request, async_call};
@@ -88,7 +88,7 @@ pub extern "C" fn gocore_etcd_kv_put_with_prev(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "kv.put_with_prev";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let (out, prev) = (OutValue::new(revision), Out::new(op, "prev_kv", prev_kv)?);
         let client = handle(op, "client", client)?;
         let written = put(op, &client, Put::read(op, (key, key_len), (value, value_len), options, timeout_ms)?);
@@ -124,7 +124,7 @@ pub extern "C" fn gocore_etcd_kv_put_with_prev_async(
     user_free: gocore_etcd_user_free,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    begin("kv.put_with_prev_async", callback, (user_data, user_free), err, |op| {
+    ffi_call_async("kv.put_with_prev_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let written = put(op, &client, Put::read(op, (key, key_len), (value, value_len), options, timeout_ms)?);
         async_call(op, client, written)
@@ -150,7 +150,7 @@ pub extern "C" fn gocore_etcd_kv_delete_with_prev(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "kv.delete_with_prev";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let out = Out::new(op, "deleted", deleted)?;
         let client = handle(op, "client", client)?;
         let gone = delete(op, &client, (key, key_len), options, timeout_ms)?;
@@ -180,7 +180,7 @@ pub extern "C" fn gocore_etcd_kv_delete_with_prev_async(
     user_free: gocore_etcd_user_free,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    begin("kv.delete_with_prev_async", callback, (user_data, user_free), err, |op| {
+    ffi_call_async("kv.delete_with_prev_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let gone = delete(op, &client, (key, key_len), options, timeout_ms)?;
         async_call(op, client, gone)

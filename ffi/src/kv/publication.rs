@@ -9,11 +9,11 @@ use std::sync::Arc;
 use gocore_etcd_core::bridge::{ForkGuarded, checked_publication_update, start_publication_pause};
 use gocore_etcd_core::{Publication, Result};
 
-use crate::common::args::{Handle, bytes, getter, handle, parse_timeout, shared_getter};
-use crate::common::callback::completion::begin;
-use crate::common::callback::stream::listen;
+use crate::common::args::{Handle, bytes, getter, handle, parse_timeout, getter_with_signals_blocked};
+use crate::common::callback::completion::ffi_call_async;
+use crate::common::callback::stream::ffi_subscribe;
 use crate::common::client_shared::ClientShared;
-use crate::common::entry_point::enter;
+use crate::common::entry_point::ffi_call;
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::lock_like::state::{gocore_etcd_registration_state_callback, on_state};
 use crate::common::lock_like::{self, HeldShared};
@@ -41,7 +41,7 @@ impl gocore_etcd_publication {
 
 /// Reads from the publication. Returns 0 for NULL and in a forked child.
 fn read<R: Copy + Default>(publication: *const gocore_etcd_publication, select: impl FnOnce(&Publication) -> R) -> R {
-    shared_getter(publication, R::default(), |it| {
+    getter_with_signals_blocked(publication, R::default(), |it| {
         it.0.get("publication").map_or(R::default(), |shared| select(&shared.held))
     })
 }
@@ -75,11 +75,11 @@ fn change(
     err: *mut *mut gocore_etcd_error,
     change: impl Change,
 ) -> gocore_etcd_status {
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let HeldShared { held, client } = &*handle(op, "publication", publication)?;
         // Check the timeout first, so that an invalid one changes nothing.
         parse_timeout(op, timeout_ms)?;
-        lock_like::change(op, client, &String::from_utf8_lossy(held.key()), timeout_ms, change(op, held)?)
+        lock_like::blocking_write(op, client, &String::from_utf8_lossy(held.key()), timeout_ms, change(op, held)?)
     })
 }
 
@@ -91,10 +91,10 @@ fn change_async(
     err: *mut *mut gocore_etcd_error,
     change: impl Change,
 ) -> gocore_etcd_status {
-    begin(op, callback, (user_data, user_free), err, |op| {
+    ffi_call_async(op, callback, (user_data, user_free), err, |op| {
         let HeldShared { held, client } = &*handle(op, "publication", publication)?;
         let timeout = parse_timeout(op, timeout_ms)?;
-        Ok(lock_like::change_async(op, client, &String::from_utf8_lossy(held.key()), timeout, change(op, held)?))
+        Ok(lock_like::async_write(op, client, &String::from_utf8_lossy(held.key()), timeout, change(op, held)?))
     })
 }
 
@@ -108,7 +108,7 @@ pub extern "C" fn gocore_etcd_publication_key(
     len: *mut usize,
 ) -> *const u8 {
     OutValue::new(len);
-    getter(publication, ptr::null(), |publication| borrowed_bytes(publication.0.peek().held.key(), len))
+    getter(publication, ptr::null(), |publication| borrowed_bytes(publication.0.get_ignoring_fork().held.key(), len))
 }
 
 /// The id of the key's current lease. It changes whenever the key is restored, and is 0 before the first write.
@@ -144,7 +144,7 @@ pub extern "C" fn gocore_etcd_publication_on_state(
     subscription: *mut *mut gocore_etcd_subscription,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    listen("publication.on_state", callback, (user_data, user_free), subscription, err, |op, callback, user, out| {
+    ffi_subscribe("publication.on_state", callback, (user_data, user_free), subscription, err, |op, callback, user, out| {
         let publication = handle(op, "publication", publication)?;
         on_state(op, &publication.client, publication.held.changes(), callback, user, out)
     })
@@ -311,5 +311,5 @@ pub extern "C" fn gocore_etcd_publication_unpublish_async(
 /// 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_publication_free(publication: *mut gocore_etcd_publication) {
-    out::free_shared(publication);
+    out::free_with_signals_blocked(publication);
 }

@@ -12,10 +12,10 @@ use gocore_etcd_core::bridge::{CancelToken, Timeout, checked_publish};
 use gocore_etcd_core::{Publication, PublishOptions, Result};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{Input, bytes, flag, handle, input, milliseconds, parse_timeout};
-use crate::common::callback::completion::{AsyncCall, begin};
+use crate::common::args::{VersionedStruct, bytes, flag, handle, versioned_struct, milliseconds, parse_timeout};
+use crate::common::callback::completion::{AsyncCall, ffi_call_async};
 use crate::common::client_shared::ClientShared;
-use crate::common::entry_point::{OK, enter};
+use crate::common::entry_point::{OK, ffi_call};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::out::Out;
 use crate::common::request::Request;
@@ -39,7 +39,7 @@ pub struct gocore_etcd_publish_options {
 }
 
 // SAFETY: repr(C), begins with the size; numbers.
-unsafe impl Input for gocore_etcd_publish_options {
+unsafe impl VersionedStruct for gocore_etcd_publish_options {
     const FIRST_SIZE: usize = std::mem::offset_of!(Self, background) + size_of::<i32>();
 }
 
@@ -53,7 +53,7 @@ fn publish(
 ) -> Result<Request<Publication>> {
     let (key, value) = (bytes(op, "key", key, key_len)?.to_vec(), bytes(op, "value", value, value_len)?.to_vec());
     let (mut ttl, mut how) = (Duration::ZERO, PublishOptions::new());
-    if let Some(given) = input(op, "options", options)? {
+    if let Some(given) = versioned_struct(op, "options", options)? {
         ttl = milliseconds(op, "options.ttl_ms", given.ttl_ms)?;
         how = how.exclusive(flag(op, "options.exclusive", given.exclusive)?);
         how = how.background(flag(op, "options.background", given.background)?);
@@ -85,7 +85,7 @@ pub extern "C" fn gocore_etcd_kv_publish(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "kv.publish";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let out = Out::new(op, "publication", publication)?;
         let client = handle(op, "client", client)?;
         let work = publish(op, &client, (key, key_len), (value, value_len), options, timeout_ms)?;
@@ -127,7 +127,7 @@ pub extern "C" fn gocore_etcd_kv_publish_async(
     user_free: gocore_etcd_user_free,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    begin("kv.publish_async", callback, (user_data, user_free), err, |op| {
+    ffi_call_async("kv.publish_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let work = publish(op, &client, (key, key_len), (value, value_len), options, timeout_ms)?;
         let (wait, convert) = ((Timeout::Never, CancelToken::new()), gocore_etcd_publication::new);

@@ -4,10 +4,10 @@
 
 use std::ffi::c_void;
 
-use gocore_etcd_core::bridge::from_key;
+use gocore_etcd_core::bridge::range_starting_at;
 use gocore_etcd_core::{Order, Range, Result, WatchOptions};
 
-use crate::common::args::{Input, bytes, choice, flag, input, invalid_argument, must_be_zero};
+use crate::common::args::{VersionedStruct, bytes, enum_value, flag, versioned_struct, invalid_argument, must_be_zero};
 
 /// Only this key. This is the default.
 pub const GOCORE_ETCD_SCOPE_KEY: i32 = 0;
@@ -77,7 +77,7 @@ pub struct gocore_etcd_range_options {
 }
 
 // SAFETY: repr(C), begins with the size; numbers and raw pointers.
-unsafe impl Input for gocore_etcd_range_options {
+unsafe impl VersionedStruct for gocore_etcd_range_options {
     const FIRST_SIZE: usize = std::mem::offset_of!(Self, max_create_revision) + size_of::<i64>();
 }
 
@@ -91,7 +91,7 @@ pub(crate) enum RangeUsage {
 
 /// The options that only a watch uses.
 pub(crate) fn watch_options(op: &'static str, options: *const gocore_etcd_range_options) -> Result<WatchOptions> {
-    let Some(given) = input(op, "options", options)? else { return Ok(WatchOptions::new()) };
+    let Some(given) = versioned_struct(op, "options", options)? else { return Ok(WatchOptions::new()) };
     let options = WatchOptions::new().start_revision(given.start_revision).prev_kv(given.prev_kv != 0);
     Ok(options.no_put(given.no_put != 0).no_delete(given.no_delete != 0))
 }
@@ -130,7 +130,7 @@ fn prefix(op: &'static str, key: &[u8], len: i64, name: &str) -> Result<Range> {
     };
     let prefix =
         prefix.ok_or_else(|| invalid_argument(op, format_args!("{name}.prefix_len"), "is more than key_len"))?;
-    Ok(from_key(Range::prefix(prefix), key))
+    Ok(range_starting_at(Range::prefix(prefix), key))
 }
 
 /// Builds a range from a key and its options. `name` is the name of the options in error messages.
@@ -146,14 +146,14 @@ fn read_named(
         Prefix,
         Between,
     }
-    let Some(given) = input(op, name, options)? else { return Ok(Range::key(key)) };
+    let Some(given) = versioned_struct(op, name, options)? else { return Ok(Range::key(key)) };
     let scopes = [
         (GOCORE_ETCD_SCOPE_KEY, Scope::Key),
         (GOCORE_ETCD_SCOPE_PREFIX, Scope::Prefix),
         (GOCORE_ETCD_SCOPE_BETWEEN, Scope::Between),
     ];
     let end = bytes(op, format_args!("{name}.end"), given.end, given.end_len)?;
-    let mut range = match choice(op, format_args!("{name}.scope"), given.scope, &scopes)? {
+    let mut range = match enum_value(op, format_args!("{name}.scope"), given.scope, &scopes)? {
         Scope::Between if end.is_empty() => {
             return Err(invalid_argument(op, format_args!("{name}.end"), "must not be empty"));
         }
@@ -170,13 +170,13 @@ fn read_named(
         (GOCORE_ETCD_ORDER_NEWEST_CREATED, |range| range.order(Order::NewestCreated)),
         (GOCORE_ETCD_ORDER_KEY_DESCENDING, Range::descending),
     ];
-    let order = choice(op, format_args!("{name}.order"), given.order, &orders)?;
+    let order = enum_value(op, format_args!("{name}.order"), given.order, &orders)?;
     let contents: [(i32, ApplyOption); 3] = [
         (GOCORE_ETCD_CONTENT_ALL, |range| range),
         (GOCORE_ETCD_CONTENT_KEYS, Range::keys_only),
         (GOCORE_ETCD_CONTENT_COUNT, Range::count_only),
     ];
-    let content = choice(op, format_args!("{name}.content"), given.content, &contents)?;
+    let content = enum_value(op, format_args!("{name}.content"), given.content, &contents)?;
     if given.max_create_revision < 0 {
         return Err(invalid_argument(op, format_args!("{name}.max_create_revision"), "must not be negative"));
     }

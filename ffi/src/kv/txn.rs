@@ -11,9 +11,9 @@ use gocore_etcd_core::bridge::{Timeout, checked_txn, invalid};
 use gocore_etcd_core::{Cmp, Compare, Op, Result, Txn};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{Input, array, bytes, choice, handle, input, must_be_zero, optional_handle, parse_timeout};
+use crate::common::args::{VersionedStruct, array, bytes, enum_value, handle, versioned_struct, must_be_zero, optional_handle, parse_timeout};
 use crate::common::client_shared::ClientShared;
-use crate::common::entry_point::{OK, enter};
+use crate::common::entry_point::{OK, ffi_call};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::lock_like::handles::{gocore_etcd_leadership, gocore_etcd_lock};
 use crate::common::out::Out;
@@ -134,7 +134,7 @@ pub struct gocore_etcd_txn {
 }
 
 // SAFETY: repr(C), begins with the size; numbers and raw pointers.
-unsafe impl Input for gocore_etcd_txn {
+unsafe impl VersionedStruct for gocore_etcd_txn {
     const FIRST_SIZE: usize = std::mem::offset_of!(Self, guard) + size_of::<usize>();
 }
 
@@ -156,7 +156,7 @@ pub extern "C" fn gocore_etcd_kv_txn(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "kv.txn";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let out = Out::new(op, "result", result)?;
         let client = handle(op, "client", client)?;
         let done = commit(op, &client, txn, timeout_ms)?;
@@ -181,7 +181,7 @@ fn to_txn(op: &'static str, txn: *const gocore_etcd_txn, depth: usize) -> Result
     if depth > MAX_DEPTH {
         return Err(invalid(op, "txn", format!("is nested deeper than {MAX_DEPTH}")));
     }
-    let given = input(op, "txn", txn)?.ok_or_else(|| invalid(op, "txn", "must not be NULL"))?;
+    let given = versioned_struct(op, "txn", txn)?.ok_or_else(|| invalid(op, "txn", "must not be NULL"))?;
     let mut to_txn = Txn::new();
     for one in array(op, "txn.compares", given.compares, given.compares_len)? {
         to_txn = match one.target {
@@ -217,7 +217,7 @@ fn condition(op: &'static str, given: &gocore_etcd_compare) -> Result<Compare> {
         (GOCORE_ETCD_COMPARE_GREATER, Cmp::Greater),
         (GOCORE_ETCD_COMPARE_LESS, Cmp::Less),
     ];
-    let cmp = choice(op, "txn.compares.compare", given.compare, &compares)?;
+    let cmp = enum_value(op, "txn.compares.compare", given.compare, &compares)?;
     let key = bytes(op, "txn.compares.key", given.key, given.key_len)?;
     let end = bytes(op, "txn.compares.end", given.end, given.end_len)?;
     let value = bytes(op, "txn.compares.value", given.value, given.value_len)?;
@@ -229,7 +229,7 @@ fn condition(op: &'static str, given: &gocore_etcd_compare) -> Result<Compare> {
         (GOCORE_ETCD_TARGET_LEASE, |key, cmp, number, _| Compare::lease(key, cmp, number)),
         (GOCORE_ETCD_TARGET_VALUE, |key, cmp, _, value| Compare::value(key, cmp, value)),
     ];
-    let constructor = choice(op, "txn.compares.target", given.target, &targets)?;
+    let constructor = enum_value(op, "txn.compares.target", given.target, &targets)?;
     let compare = constructor(key, cmp, given.number, value);
     Ok(if end.is_empty() { compare } else { compare.until(end) })
 }

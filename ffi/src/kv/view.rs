@@ -12,11 +12,11 @@ use gocore_etcd_core::bridge::{ForkGuarded, or_key};
 use gocore_etcd_core::{KvView, Result, WatchOptions};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{Handle, bytes, handle, invalid_argument, parse_timeout, shared_getter};
-use crate::common::callback::stream::{listen, subscribe};
+use crate::common::args::{Handle, bytes, handle, invalid_argument, parse_timeout, getter_with_signals_blocked};
+use crate::common::callback::stream::{ffi_subscribe, subscribe};
 use crate::common::cancel::{cancel_token, gocore_etcd_cancel_token};
 use crate::common::client_shared::ClientShared;
-use crate::common::entry_point::{OK, enter, wait};
+use crate::common::entry_point::{OK, ffi_call, wait};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::out::{self, Out, ceil_milliseconds};
 use crate::common::subscription::{gocore_etcd_subscription, gocore_etcd_user_free};
@@ -44,7 +44,7 @@ impl Handle for gocore_etcd_kv_view {
 
 /// Reads from the view. Returns `zero` for NULL and in a forked child.
 fn read<R: Copy>(view: *const gocore_etcd_kv_view, zero: R, select: impl FnOnce(&KvView) -> R) -> R {
-    shared_getter(view, zero, |view| view.0.get("kv_view").map_or(zero, |shared| select(&shared.view)))
+    getter_with_signals_blocked(view, zero, |view| view.0.get("kv_view").map_or(zero, |shared| select(&shared.view)))
 }
 
 /// Creates a view of the range that `key` and `options` select. `*view` is the view. It starts to read in the
@@ -65,7 +65,7 @@ pub extern "C" fn gocore_etcd_kv_view_new(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "kv.view";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let out = Out::new(op, "view", view)?;
         let client = handle(op, "client", client)?;
         let range = range::read(op, key, key_len, options, RangeUsage::Watch)?;
@@ -95,7 +95,7 @@ pub extern "C" fn gocore_etcd_kv_view_get(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "kv_view.get";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let out = Out::new(op, "entry", entry)?;
         if let Some(found) = handle(op, "view", view)?.view.get(bytes(op, "key", key, key_len)?) {
             out.give(found.into());
@@ -157,7 +157,7 @@ pub extern "C" fn gocore_etcd_kv_view_wait_synced(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "kv_view.wait_synced";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let KvViewShared { view, key, client } = &*handle(op, "view", view)?;
         let (view, timeout, cancel) = (view.clone(), parse_timeout(op, timeout_ms)?, cancel_token(op, cancel)?);
         let synced = async move { view.wait_synced(min_keys).await };
@@ -188,14 +188,14 @@ pub extern "C" fn gocore_etcd_kv_view_on_change(
     subscription: *mut *mut gocore_etcd_subscription,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    listen("kv_view.on_change", callback, (user_data, user_free), subscription, err, |op, callback, user, out| {
+    ffi_subscribe("kv_view.on_change", callback, (user_data, user_free), subscription, err, |op, callback, user, out| {
         let KvViewShared { view, client, .. } = &*handle(op, "view", view)?;
         let revisions = stream::unfold(view.changes(), |mut changes| async { Some((changes.next().await, changes)) });
         let call = move |user_data, revision: Result<i64>| match revision {
             Ok(revision) => callback(user_data, revision, ptr::null()),
             Err(problem) => callback(user_data, 0, &problem.into()),
         };
-        subscribe(op, client, revisions, user, call, |events| out.give(events.into()))
+        subscribe(op, client, revisions, user, call, |subscriber| out.give(subscriber.into()))
     })
 }
 
@@ -204,5 +204,5 @@ pub extern "C" fn gocore_etcd_kv_view_on_change(
 /// Ownership: takes `view`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_view_free(view: *mut gocore_etcd_kv_view) {
-    out::free_shared(view);
+    out::free_with_signals_blocked(view);
 }

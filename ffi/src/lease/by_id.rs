@@ -14,10 +14,10 @@ use gocore_etcd_core::bridge::{Timeout, invalid, with_op_name};
 use gocore_etcd_core::{LeaseInfo, Leases, Result};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{Input, flag, getter, handle, input, milliseconds, must_be_zero, parse_timeout};
-use crate::common::callback::completion::begin;
+use crate::common::args::{VersionedStruct, flag, getter, handle, versioned_struct, milliseconds, must_be_zero, parse_timeout};
+use crate::common::callback::completion::ffi_call_async;
 use crate::common::client_shared::ClientShared;
-use crate::common::entry_point::{OK, enter};
+use crate::common::entry_point::{OK, ffi_call};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::out::{self, Out, OutValue, borrowed_bytes};
 use crate::common::request::{Request, async_call};
@@ -36,7 +36,7 @@ pub struct gocore_etcd_time_to_live_options {
 }
 
 // SAFETY: repr(C), begins with the size; numbers.
-unsafe impl Input for gocore_etcd_time_to_live_options {
+unsafe impl VersionedStruct for gocore_etcd_time_to_live_options {
     const FIRST_SIZE: usize = std::mem::offset_of!(Self, reserved) + size_of::<i32>();
 }
 
@@ -105,7 +105,7 @@ fn time_to_live(
     timeout_ms: i64,
 ) -> Result<Request<Option<gocore_etcd_lease_info>>> {
     let id = checked_id(op, id)?;
-    let keys = match input(op, "options", options)? {
+    let keys = match versioned_struct(op, "options", options)? {
         None => false,
         Some(options) => {
             must_be_zero(op, "options.reserved", options.reserved)?;
@@ -140,7 +140,7 @@ pub extern "C" fn gocore_etcd_leases_grant(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "leases.grant";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let out = OutValue::new(id);
         if id.is_null() {
             return Err(invalid(op, "id", "must not be NULL"));
@@ -167,7 +167,7 @@ pub extern "C" fn gocore_etcd_leases_renew(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "leases.renew";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let out = OutValue::new(ttl_ms);
         let client = handle(op, "client", client)?;
         let renewed = renew(op, &client, id, timeout_ms)?;
@@ -194,7 +194,7 @@ pub extern "C" fn gocore_etcd_leases_time_to_live(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "leases.time_to_live";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let out = Out::new(op, "info", info)?;
         let client = handle(op, "client", client)?;
         let found = time_to_live(op, &client, id, options, timeout_ms)?;
@@ -220,7 +220,7 @@ pub extern "C" fn gocore_etcd_leases_revoke(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "leases.revoke";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let client = handle(op, "client", client)?;
         let revoked = revoke(op, &client, id, timeout_ms)?;
         client.wait(op, Timeout::Never, revoked)?;
@@ -246,7 +246,7 @@ pub extern "C" fn gocore_etcd_leases_grant_async(
     user_free: gocore_etcd_user_free,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    begin("leases.grant_async", callback, (user_data, user_free), err, |op| {
+    ffi_call_async("leases.grant_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let granted = grant(op, &client, ttl_ms, timeout_ms)?;
         async_call(op, client, granted)
@@ -271,7 +271,7 @@ pub extern "C" fn gocore_etcd_leases_renew_async(
     user_free: gocore_etcd_user_free,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    begin("leases.renew_async", callback, (user_data, user_free), err, |op| {
+    ffi_call_async("leases.renew_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let renewed = renew(op, &client, id, timeout_ms)?;
         async_call(op, client, renewed)
@@ -298,7 +298,7 @@ pub extern "C" fn gocore_etcd_leases_time_to_live_async(
     user_free: gocore_etcd_user_free,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    begin("leases.time_to_live_async", callback, (user_data, user_free), err, |op| {
+    ffi_call_async("leases.time_to_live_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let found = time_to_live(op, &client, id, options, timeout_ms)?;
         async_call(op, client, found)
@@ -324,7 +324,7 @@ pub extern "C" fn gocore_etcd_leases_revoke_async(
     user_free: gocore_etcd_user_free,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    begin("leases.revoke_async", callback, (user_data, user_free), err, |op| {
+    ffi_call_async("leases.revoke_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let revoked = revoke(op, &client, id, timeout_ms)?;
         async_call(op, client, revoked)

@@ -5,12 +5,12 @@
 use std::ffi::c_void;
 
 use gocore_etcd_core::ErrorKind;
-use gocore_etcd_core::bridge::{CancelToken, failed};
+use gocore_etcd_core::bridge::{CancelToken, new_error};
 
 use crate::client::gocore_etcd_client;
 use crate::common::args::{handle, parse_timeout};
-use crate::common::callback::completion::{AsyncCall, begin};
-use crate::common::callback::stream::listen;
+use crate::common::callback::completion::{AsyncCall, ffi_call_async};
+use crate::common::callback::stream::ffi_subscribe;
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::lock_like;
 use crate::common::lock_like::loss::{self, gocore_etcd_lost_callback};
@@ -48,12 +48,12 @@ pub extern "C" fn gocore_etcd_lease_grant_async(
     user_free: gocore_etcd_user_free,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    begin("lease.grant_async", callback, (user_data, user_free), err, |op| {
+    ffi_call_async("lease.grant_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let work = lease::grant(op, &client, ttl_ms)?;
         let wait = (parse_timeout(op, timeout_ms)?, CancelToken::new());
         if client.closing.is_cancelled() {
-            return Err(failed(ErrorKind::Closed, op, "the client is closed"));
+            return Err(new_error(ErrorKind::Closed, op, "the client is closed"));
         }
         Ok(AsyncCall { owner: client, wait, key: String::new(), writes: false, work, convert: gocore_etcd_lease::new })
     })
@@ -76,10 +76,10 @@ pub extern "C" fn gocore_etcd_lease_release_async(
     user_free: gocore_etcd_user_free,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    begin("lease.release_async", callback, (user_data, user_free), err, |op| {
+    ffi_call_async("lease.release_async", callback, (user_data, user_free), err, |op| {
         let lease = handle(op, "lease", lease)?;
         let (released, timeout) = (lease.held.clone(), parse_timeout(op, timeout_ms)?);
-        Ok(lock_like::change_async(op, &lease.client, "", timeout, async move { released.release().await }))
+        Ok(lock_like::async_write(op, &lease.client, "", timeout, async move { released.release().await }))
     })
 }
 
@@ -99,7 +99,7 @@ pub extern "C" fn gocore_etcd_lease_on_lost(
     subscription: *mut *mut gocore_etcd_subscription,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    listen("lease.on_lost", callback, (user_data, user_free), subscription, err, |op, callback, user, out| {
+    ffi_subscribe("lease.on_lost", callback, (user_data, user_free), subscription, err, |op, callback, user, out| {
         let lease = handle(op, "lease", lease)?;
         loss::on_lost(op, &lease, callback, user, out)
     })

@@ -9,9 +9,9 @@ use gocore_etcd_core::bridge::Timeout;
 
 use crate::client::gocore_etcd_client;
 use crate::common::args::{getter, handle};
-use crate::common::callback::completion::begin;
+use crate::common::callback::completion::ffi_call_async;
 use crate::common::client_shared::ClientShared;
-use crate::common::entry_point::{OK, enter};
+use crate::common::entry_point::{OK, ffi_call};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::out::{self, Out};
 use crate::common::request::{Request, async_call};
@@ -54,7 +54,7 @@ pub extern "C" fn gocore_etcd_leases_list(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "leases.list";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let out = Out::new(op, "listing", listing)?;
         let client = handle(op, "client", client)?;
         let work = list(op, &client, timeout_ms)?;
@@ -80,7 +80,7 @@ pub extern "C" fn gocore_etcd_leases_list_async(
     user_free: gocore_etcd_user_free,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    begin("leases.list_async", callback, (user_data, user_free), err, |op| {
+    ffi_call_async("leases.list_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let work = list(op, &client, timeout_ms)?;
         async_call(op, client, work)

@@ -6,8 +6,8 @@ use std::ffi::{c_char, c_void};
 
 use crate::client::gocore_etcd_client;
 use crate::common::args::{handle, parse_timeout};
-use crate::common::callback::completion::{AsyncCall, begin};
-use crate::common::callback::stream::listen;
+use crate::common::callback::completion::{AsyncCall, ffi_call_async};
+use crate::common::callback::stream::ffi_subscribe;
 use crate::common::cancel::{cancel_token, gocore_etcd_cancel_token};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::lock_like;
@@ -50,7 +50,7 @@ pub extern "C" fn gocore_etcd_lock_acquire_async(
     user_free: gocore_etcd_user_free,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    begin("lock.acquire_async", callback, (user_data, user_free), err, |op| {
+    ffi_call_async("lock.acquire_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let request = LockRequest::read(op, key, options)?;
         let wait = (parse_timeout(op, timeout_ms)?, cancel_token(op, cancel)?);
@@ -77,10 +77,10 @@ pub extern "C" fn gocore_etcd_lock_unlock_async(
     user_free: gocore_etcd_user_free,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    begin("lock.unlock_async", callback, (user_data, user_free), err, |op| {
+    ffi_call_async("lock.unlock_async", callback, (user_data, user_free), err, |op| {
         let lock = handle(op, "lock", lock)?;
         let (released, timeout) = (lock.held.clone(), parse_timeout(op, timeout_ms)?);
-        Ok(lock_like::change_async(op, &lock.client, lock.held.key(), timeout, async move { released.unlock().await }))
+        Ok(lock_like::async_write(op, &lock.client, lock.held.key(), timeout, async move { released.unlock().await }))
     })
 }
 
@@ -100,7 +100,7 @@ pub extern "C" fn gocore_etcd_lock_on_lost(
     subscription: *mut *mut gocore_etcd_subscription,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    listen("lock.on_lost", callback, (user_data, user_free), subscription, err, |op, callback, user, out| {
+    ffi_subscribe("lock.on_lost", callback, (user_data, user_free), subscription, err, |op, callback, user, out| {
         let lock = handle(op, "lock", lock)?;
         loss::on_lost(op, &lock, callback, user, out)
     })

@@ -12,8 +12,8 @@ use gocore_etcd_core::{Contender, ContenderKind};
 
 use crate::client::gocore_etcd_client;
 use crate::common::args::{getter, handle, parse_timeout, string};
-use crate::common::callback::completion::{AsyncCall, begin};
-use crate::common::entry_point::{OK, enter};
+use crate::common::callback::completion::{AsyncCall, ffi_call_async};
+use crate::common::entry_point::{OK, ffi_call};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::out::{self, BorrowedString, Out, OutValue};
 use crate::common::subscription::gocore_etcd_user_free;
@@ -61,7 +61,7 @@ pub extern "C" fn gocore_etcd_contenders_list(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "contenders.list";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let out = Out::new(op, "listing", listing)?;
         let client = handle(op, "client", client)?;
         let (name, timeout) = (string(op, "name", name)?, parse_timeout(op, timeout_ms)?);
@@ -100,7 +100,7 @@ pub extern "C" fn gocore_etcd_contenders_list_async(
     user_free: gocore_etcd_user_free,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    begin("contenders.list_async", callback, (user_data, user_free), err, |op| {
+    ffi_call_async("contenders.list_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let (name, wait) = (string(op, "name", name)?, (parse_timeout(op, timeout_ms)?, CancelToken::new()));
         let work = checked_contenders(&client.client, name)?;

@@ -18,11 +18,11 @@ use gocore_etcd_core::{ErrorKind, OnceOptions, Result, Run};
 
 use crate::client::gocore_etcd_client;
 use crate::common::args::{
-    Handle, Input, flag, getter, handle, input, milliseconds, must_be_zero, optional_string, parse_timeout, string,
+    Handle, VersionedStruct, flag, getter, handle, versioned_struct, milliseconds, must_be_zero, optional_string, parse_timeout, string,
 };
-use crate::common::callback::completion::{AsyncCall, Callback, begin};
+use crate::common::callback::completion::{AsyncCall, Callback, ffi_call_async};
 use crate::common::client_shared::ClientShared;
-use crate::common::entry_point::{OK, enter, mark_timed_out_write};
+use crate::common::entry_point::{OK, ffi_call, mark_timed_out_write};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::lock_like::handles::gocore_etcd_lock;
 use crate::common::lock_like::{self, HeldShared};
@@ -53,12 +53,12 @@ pub struct gocore_etcd_once_options {
 }
 
 // SAFETY: repr(C), begins with the size; numbers.
-unsafe impl Input for gocore_etcd_once_options {
+unsafe impl VersionedStruct for gocore_etcd_once_options {
     const FIRST_SIZE: usize = std::mem::offset_of!(Self, reserved) + size_of::<i32>();
 }
 
 fn read_options(op: &'static str, options: *const gocore_etcd_once_options) -> Result<OnceOptions> {
-    let options = input(op, "options", options)?.ok_or_else(|| invalid(op, "options", "must not be NULL"))?;
+    let options = versioned_struct(op, "options", options)?.ok_or_else(|| invalid(op, "options", "must not be NULL"))?;
     must_be_zero(op, "options.reserved", options.reserved)?;
     let schedule = match (milliseconds(op, "options.every_ms", options.every_ms)?, options.due_ms) {
         (_, ..0) => return Err(invalid(op, "options.due_ms", "must not be negative")),
@@ -112,7 +112,7 @@ pub extern "C" fn gocore_etcd_job_once(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "job.once";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let out = Out::new(op, "run", run)?;
         let client = handle(op, "client", client)?;
         let (name, timeout) = (string(op, "name", name)?, parse_timeout(op, timeout_ms)?);
@@ -173,7 +173,7 @@ pub extern "C" fn gocore_etcd_job_once_async(
     user_free: gocore_etcd_user_free,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    begin("job.once_async", callback.map(OnceCallback), (user_data, user_free), err, |op| {
+    ffi_call_async("job.once_async", callback.map(OnceCallback), (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let (name, wait) = (string(op, "name", name)?, (parse_timeout(op, timeout_ms)?, CancelToken::new()));
         let work = checked_once(&client.client, name, read_options(op, options)?)?;
@@ -187,7 +187,7 @@ pub extern "C" fn gocore_etcd_job_once_async(
 /// Ownership: borrows `run`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_run_due_ms(run: *const gocore_etcd_run) -> i64 {
-    getter(run, 0, |run| unix_millis(run.0.peek().held.due()))
+    getter(run, 0, |run| unix_millis(run.0.get_ignoring_fork().held.due()))
 }
 
 /// 1 for the first run of this due time, and more for retries.
@@ -195,7 +195,7 @@ pub extern "C" fn gocore_etcd_run_due_ms(run: *const gocore_etcd_run) -> i64 {
 /// Ownership: borrows `run`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_run_attempt(run: *const gocore_etcd_run) -> i64 {
-    getter(run, 0, |run| run.0.peek().held.attempt().into())
+    getter(run, 0, |run| run.0.get_ignoring_fork().held.attempt().into())
 }
 
 /// A handle of the run's lock, for its token, guarded writes and its loss.
@@ -242,9 +242,9 @@ pub extern "C" fn gocore_etcd_run_finish(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "job.finish";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let run = handle(op, "run", run)?;
-        lock_like::change(op, &run.client, run.held.key(), timeout_ms, finish(op, &run.held, failure)?)
+        lock_like::blocking_write(op, &run.client, run.held.key(), timeout_ms, finish(op, &run.held, failure)?)
     })
 }
 
@@ -267,10 +267,10 @@ pub extern "C" fn gocore_etcd_run_finish_async(
     user_free: gocore_etcd_user_free,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    begin("job.finish_async", callback, (user_data, user_free), err, |op| {
+    ffi_call_async("job.finish_async", callback, (user_data, user_free), err, |op| {
         let run = handle(op, "run", run)?;
         let (finish, timeout) = (finish(op, &run.held, failure)?, parse_timeout(op, timeout_ms)?);
-        Ok(lock_like::change_async(op, &run.client, run.held.key(), timeout, finish))
+        Ok(lock_like::async_write(op, &run.client, run.held.key(), timeout, finish))
     })
 }
 
@@ -280,5 +280,5 @@ pub extern "C" fn gocore_etcd_run_finish_async(
 /// Ownership: takes `run`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_run_free(run: *mut gocore_etcd_run) {
-    out::free_shared(run);
+    out::free_with_signals_blocked(run);
 }

@@ -11,11 +11,11 @@ use std::sync::Arc;
 use gocore_etcd_core::bridge::{ForkGuarded, invalid, start_pause};
 use gocore_etcd_core::{DescriptorUpdate, Registration, Result};
 
-use crate::common::args::{Handle, Input, getter, handle, input, optional_string, parse_timeout, shared_getter};
+use crate::common::args::{Handle, VersionedStruct, getter, handle, versioned_struct, optional_string, parse_timeout, getter_with_signals_blocked};
 use crate::common::client_shared::ClientShared;
-use crate::common::entry_point::{OK, enter};
+use crate::common::entry_point::{OK, ffi_call};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::common::executor::events::Events;
+use crate::common::executor::subscriber::Subscriber;
 use crate::common::lock_like::{self, HeldShared};
 use crate::common::out;
 use crate::descriptor::{self, gocore_etcd_instance, gocore_etcd_metadata};
@@ -49,12 +49,12 @@ pub struct gocore_etcd_descriptor_update {
 }
 
 // SAFETY: repr(C), begins with the size; numbers and raw pointers.
-unsafe impl Input for gocore_etcd_descriptor_update {
+unsafe impl VersionedStruct for gocore_etcd_descriptor_update {
     const FIRST_SIZE: usize = std::mem::offset_of!(Self, metadata_len) + size_of::<usize>();
 }
 
 pub(crate) fn read_update(op: &'static str, update: *const gocore_etcd_descriptor_update) -> Result<DescriptorUpdate> {
-    let given = input(op, "update", update)?.ok_or_else(|| invalid(op, "update", "must not be NULL"))?;
+    let given = versioned_struct(op, "update", update)?.ok_or_else(|| invalid(op, "update", "must not be NULL"))?;
     let changes_metadata = !given.metadata.is_null() || given.metadata_len != 0;
     let metadata = || descriptor::metadata(op, "update.metadata", given.metadata, given.metadata_len);
     Ok(DescriptorUpdate {
@@ -69,13 +69,13 @@ pub(crate) fn read_update(op: &'static str, update: *const gocore_etcd_descripto
 pub struct gocore_etcd_registration {
     shared: ForkGuarded<Arc<HeldShared<Registration>>>,
     key: CString,
-    check: ForkGuarded<Option<CheckCallbacks>>,
+    check: ForkGuarded<Option<HealthCheckCallbacks>>,
 }
 
 /// The callbacks of a health check. Dropping this ends them.
-pub(crate) struct CheckCallbacks(pub(crate) Arc<Events>);
+pub(crate) struct HealthCheckCallbacks(pub(crate) Arc<Subscriber>);
 
-impl Drop for CheckCallbacks {
+impl Drop for HealthCheckCallbacks {
     fn drop(&mut self) {
         self.0.cancel();
     }
@@ -89,7 +89,7 @@ impl Handle for gocore_etcd_registration {
 }
 
 impl gocore_etcd_registration {
-    pub(crate) fn new(registration: Registration, client: Arc<ClientShared>, check: Option<CheckCallbacks>) -> Self {
+    pub(crate) fn new(registration: Registration, client: Arc<ClientShared>, check: Option<HealthCheckCallbacks>) -> Self {
         // Cannot fail: the core refuses names with NUL.
         let key = CString::new(registration.key()).unwrap_or_default();
         let shared = ForkGuarded::new(Arc::new(HeldShared { held: Arc::new(registration), client }));
@@ -99,7 +99,7 @@ impl gocore_etcd_registration {
 
 /// Reads from the registration. Returns `zero` for NULL and in a forked child.
 fn read<R: Copy>(registration: *const gocore_etcd_registration, zero: R, select: impl FnOnce(&Registration) -> R) -> R {
-    shared_getter(registration, zero, |registration| {
+    getter_with_signals_blocked(registration, zero, |registration| {
         registration.shared.get("registration").map_or(zero, |shared| select(&shared.held))
     })
 }
@@ -161,12 +161,12 @@ pub extern "C" fn gocore_etcd_registration_update(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "registration.update";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let registration = handle(op, "registration", registration)?;
         let update = read_update(op, update)?;
         let updated = registration.held.clone();
         let updated = async move { updated.update(update).await };
-        lock_like::change(op, &registration.client, registration.held.key(), timeout_ms, updated)
+        lock_like::blocking_write(op, &registration.client, registration.held.key(), timeout_ms, updated)
     })
 }
 
@@ -213,12 +213,12 @@ fn pause(
     timeout_ms: i64,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let registration = handle(op, "registration", registration)?;
         // Check the timeout first, so that an invalid one changes nothing.
         parse_timeout(op, timeout_ms)?;
         let paused = start_pause(&registration.held, is_paused);
-        lock_like::change(op, &registration.client, registration.held.key(), timeout_ms, paused)
+        lock_like::blocking_write(op, &registration.client, registration.held.key(), timeout_ms, paused)
     })
 }
 
@@ -237,11 +237,11 @@ pub extern "C" fn gocore_etcd_registration_deregister(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "registration.deregister";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let registration = handle(op, "registration", registration)?;
         let ended = registration.held.clone();
         let ended = async move { ended.deregister().await };
-        lock_like::change(op, &registration.client, registration.held.key(), timeout_ms, ended)
+        lock_like::blocking_write(op, &registration.client, registration.held.key(), timeout_ms, ended)
     })
 }
 
@@ -260,12 +260,12 @@ pub extern "C" fn gocore_etcd_registration_cancel_wait(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "registration.cancel_wait";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         handle(op, "registration", registration)?;
         let timeout = parse_timeout(op, timeout_ms)?;
-        let mut events = None;
-        getter(registration, (), |it| events = it.check.peek().as_ref().map(|check| check.0.clone()));
-        events.map_or(Ok(()), |events| events.cancel_wait(op, timeout)).map(|()| OK)
+        let mut subscriber = None;
+        getter(registration, (), |it| subscriber = it.check.get_ignoring_fork().as_ref().map(|check| check.0.clone()));
+        subscriber.map_or(Ok(()), |subscriber| subscriber.cancel_wait(op, timeout)).map(|()| OK)
     })
 }
 
@@ -276,5 +276,5 @@ pub extern "C" fn gocore_etcd_registration_cancel_wait(
 /// 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_registration_free(registration: *mut gocore_etcd_registration) {
-    out::free_shared(registration);
+    out::free_with_signals_blocked(registration);
 }

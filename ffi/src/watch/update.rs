@@ -84,7 +84,7 @@ impl gocore_etcd_kv_update {
         Some(Self(Arc::new(update)))
     }
 
-    pub(crate) fn problem(error: Error) -> Self {
+    pub(crate) fn from_error(error: Error) -> Self {
         Self(Arc::new(Update::Problem(error.into())))
     }
 

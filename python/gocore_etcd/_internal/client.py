@@ -8,10 +8,10 @@ from gocore_etcd import _native
 from gocore_etcd._errors import ClosedError, WrongContextError
 from gocore_etcd._internal.shared import dispatch, lifetime
 from gocore_etcd._internal.shared import lazy as _lazy
-from gocore_etcd._internal.shared.arguments import string
-from gocore_etcd._internal.shared.block_exit import Outage
+from gocore_etcd._internal.shared.arguments import check_str
+from gocore_etcd._internal.shared.block_exit import OutageWaitTime
 from gocore_etcd._internal.shared.call import Call, keep_result
-from gocore_etcd._time import DEFAULT, DEFAULT_TIMEOUT, wait_timeout_ns
+from gocore_etcd._time import DEFAULT, USE_DEFAULT_TIMEOUT, wait_timeout_ns
 
 if TYPE_CHECKING:
     import os
@@ -62,22 +62,22 @@ class ClientBase:
             lazy=config.check_type("lazy", lazy, bool, "bool"),
             cache_dir=config.optional_path("cache_dir", cache_dir),
             password_file=config.optional_path("password_file", password_file),
-            metric_labels=config.labels(metric_labels),
+            metric_labels=config.check_labels(metric_labels),
         )
-        self._kept: dict[object, None] = {}
+        self._kept_alive: dict[object, None] = {}
         """Objects that the client keeps alive until it is closed. A dict serves as a set, because adding to it calls no
         function, after which a signal handler could run."""
-        self._outage = Outage()
-        self._begin()
+        self._outage = OutageWaitTime()
+        self._finish_init()
 
     @property
     def prefix(self) -> str:
         """The prefix of all keys of this client."""
-        return self._connected("client.prefix").prefix
+        return self._native_client("client.prefix").prefix
 
     def key(self, *parts: str) -> str:
         """Build a key below the prefix. Slashes around each part are trimmed, and empty parts are skipped."""
-        return self._connected("client.key").key([string("client.key", "parts", part) for part in parts])
+        return self._native_client("client.key").key([check_str("client.key", "parts", part) for part in parts])
 
     def below(self, *parts: str) -> Range:
         """Return the range of all keys below the key that :meth:`key` builds, without that key itself.
@@ -92,7 +92,7 @@ class ClientBase:
 
         The result is a dict that can be returned as JSON, for instance by a health endpoint.
         """
-        return self._connected("client.status").status()
+        return self._native_client("client.status").status()
 
     def metrics(self) -> str:
         """Return the metrics of the client in the text format of Prometheus. Sends no request.
@@ -100,7 +100,7 @@ class ClientBase:
         The content type is ``text/plain; version=0.0.4``. For ``prometheus_client``, there is
         :class:`gocore_etcd.prometheus.Collector`.
         """
-        return self._connected("client.metrics").metrics()
+        return self._native_client("client.metrics").metrics()
 
     def set_password(self, password: str) -> None:
         """Replace the user's password, or the file with it. Sends no request.
@@ -112,7 +112,7 @@ class ClientBase:
             UnauthenticatedError: the client has no user.
 
         """
-        self._connected("client.set_password").set_password(_lazy.config.check_type("password", password, str, "str"))
+        self._native_client("client.set_password").set_password(_lazy.config.check_type("password", password, str, "str"))
 
     def __repr__(self) -> str:
         state = "closed" if self._closing else "open" if self._handle else "not connected"
@@ -122,21 +122,21 @@ class ClientBase:
         return f"<{kind.__module__.removesuffix('.client')}.{kind.__name__} {endpoints} {state}>"
 
     def __del__(self) -> None:
-        if self._handle is None or self._closed or self._process is not dispatch.process():
+        if self._handle is None or self._closed or self._process is not dispatch.process_state():
             return
         shown = None if self._closing else repr(self)
         lifetime.close_in_background(self)
         if shown is not None:
             lifetime.warn_unclosed(self, shown)
 
-    def _is_inherited(self) -> bool:
+    def _is_from_parent_process(self) -> bool:
         """Whether the client belongs to the parent of this forked process, which may neither use nor close it."""
-        return self._handle is not None and self._process is not dispatch.process()
+        return self._handle is not None and self._process is not dispatch.process_state()
 
-    def _begin(self) -> None:
+    def _finish_init(self) -> None:
         """Finish the construction. The blocking client connects here."""
 
-    def _connected(self, op: str) -> _native.Client:
+    def _native_client(self, op: str) -> _native.Client:
         if self._handle is None:
             raise WrongContextError(f"{op}: wrong context: the client is not connected: await it first", op=op)
         return self._handle
@@ -151,28 +151,28 @@ class ClientBase:
         wanted = self._settings
         return Call(op, lambda: _native.client_connect(wanted), keep_result)
 
-    def _adopt(self, handle: _native.Client) -> None:
+    def _set_native_client(self, handle: _native.Client) -> None:
         self._handle = handle
-        self._process = dispatch.process()
+        self._process = dispatch.process_state()
         lifetime.add_client(self)
 
     def _close_call(self, timeout: Timeout) -> Call[None]:
-        native, nanos = self._connected("client.close"), wait_timeout_ns("client.close", timeout)
+        native, nanos = self._native_client("client.close"), wait_timeout_ns("client.close", timeout)
 
         def start() -> _native.Operation:
             operation = _native.client_close(native, nanos)
             self._closing = True
             return operation
 
-        return Call("client.close", start, self._mark_closed, cancels=False)
+        return Call("client.close", start, self._mark_closed, cancellable=False)
 
     def _mark_closed(self, _answer: None = None) -> None:
         # `_closed` is set only here, so that program exit waits for a close that was interrupted.
         self._closed = True
-        self._kept.clear()
+        self._kept_alive.clear()
         lifetime.remove_client(self)
 
     def _begin_close(self) -> _native.Operation:
-        operation = _native.client_close(self._connected("client.close"), DEFAULT_TIMEOUT)
+        operation = _native.client_close(self._native_client("client.close"), USE_DEFAULT_TIMEOUT)
         self._closing = True
         return operation

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 from gocore_etcd import _native
 from gocore_etcd._internal.shared import lazy
-from gocore_etcd._internal.shared.arguments import string
+from gocore_etcd._internal.shared.arguments import check_str
 from gocore_etcd._internal.shared.call import Call, discard_result, keep_result
 from gocore_etcd._time import Timeout, request_timeout_ns
 
@@ -21,7 +21,7 @@ class ClusterBase:
     def __init__(self, client: ClientBase) -> None:
         # Keeps the client alive.
         self._client = client
-        self._native = client._connected("cluster")  # noqa: SLF001
+        self._native = client._native_client("cluster")  # noqa: SLF001
 
     def _members(self, timeout: Timeout) -> Call[list[Member]]:
         op, native = "cluster.members", self._native
@@ -40,7 +40,7 @@ class ClusterBase:
 
     def _compact(self, revision: int, timeout: Timeout) -> Call[None]:
         op, native = "cluster.compact", self._native
-        nanos, number = request_timeout_ns(op, timeout), lazy.txn.revision_number(op, "revision", revision)
+        nanos, number = request_timeout_ns(op, timeout), lazy.txn.check_revision(op, "revision", revision)
         return Call(op, lambda: _native.cluster_compact(native, nanos, number), discard_result)
 
 
@@ -49,8 +49,8 @@ def raw_call(client: ClientBase, method: str, request: bytes | bytearray | memor
     op = "client.raw_call"
     if not isinstance(request, bytes | bytearray | memoryview):
         raise TypeError(f"request must be bytes, not {type(request).__name__}")
-    native, nanos = client._connected(op), request_timeout_ns(op, timeout)  # noqa: SLF001
-    name, message = string(op, "method", method), bytes(request)
+    native, nanos = client._native_client(op), request_timeout_ns(op, timeout)  # noqa: SLF001
+    name, message = check_str(op, "method", method), bytes(request)
     return Call(op, lambda: _native.client_raw_call(native, nanos, name, message), keep_result)
 
 

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Self
 
 from gocore_etcd._errors import ClosedError
 from gocore_etcd._internal.client import ClientBase
-from gocore_etcd._internal.election.candidacy import CandidacyBase, begin
+from gocore_etcd._internal.election.candidacy import CandidacyBase, start_candidacy
 from gocore_etcd._internal.shared.call_async import run_async
 from gocore_etcd._internal.shared.handlers import Subscription
 from gocore_etcd._internal.shared.lock_like_async import Releasable
@@ -34,7 +34,7 @@ class Candidacy(CandidacyBase, Releasable):
         super().__init__(client, native)
         self._watch = Watch(self._state_events())
         if handler is not None:
-            Subscription(self._state_events(), handler, self._runner()).begin()
+            Subscription(self._state_events(), handler, self._handler_runner()).begin()
 
     @property
     def leadership(self) -> Leadership | None:
@@ -79,4 +79,4 @@ class WithCandidacies(ClientBase):
         A handler runs in the running loop. If it is ``async def``, it is awaited before the next state. It is no longer
         called once the loop has ended, but the candidacy continues.
         """
-        return Candidacy(self, begin(self, key, identity, ttl), handler)
+        return Candidacy(self, start_candidacy(self, key, identity, ttl), handler)

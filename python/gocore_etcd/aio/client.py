@@ -65,7 +65,7 @@ class Client(
     The arguments and errors are those of :class:`gocore_etcd.Client`.
     """
 
-    def _begin(self) -> None:
+    def _finish_init(self) -> None:
         self._connecting: dict[asyncio.Task[Any] | None, Coroutine[Any, Any, Client]] = {}
         """What the tasks run that were created from this client."""
 
@@ -78,7 +78,7 @@ class Client(
     async def __aexit__(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
-        if not self._is_inherited():
+        if not self._is_from_parent_process():
             with BlockExit(self._outage, error) as timeout:
                 await self._close(timeout)
 
@@ -91,7 +91,7 @@ class Client(
         await self._close(timeout)
 
     async def _close(self, timeout: Timeout) -> None:
-        if self._closed or dispatch.has_ended():
+        if self._closed or dispatch.is_exiting():
             return
         if self._handle is None:
             self._closing = self._closed = True
@@ -129,7 +129,7 @@ class Client(
             # closes in the background when it is deleted, so this frame, to which a traceback may refer, must not keep
             # it.
             if self._handle is None and not self._closing:
-                self._adopt(handle)
+                self._set_native_client(handle)
             del handle
             self._check_not_closed("client.connect")
         return self

@@ -23,8 +23,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from gocore_etcd._internal.config.plain import Settings
-    from gocore_etcd._internal.config.steps import Steps
-    from gocore_etcd._internal.shared.handlers import Runner
+    from gocore_etcd._internal.config.calls import CallGenerator
+    from gocore_etcd._internal.shared.handlers import HandlerRunner
     from gocore_etcd._native import ConfigCandidate
 
 __all__ = ["CustomSource", "Manager", "changed"]
@@ -51,40 +51,40 @@ class Manager(ManagerBase[T]):
 
     async def read(self, *, timeout: Timeout = DEFAULT) -> T:
         """Read the settings, activate them and return them, as :meth:`gocore_etcd.config.Manager.read`."""
-        return await self._run(self._read_steps(timeout))
+        return await self._run(self._read_calls(timeout))
 
     async def write(self, settings: T, *, timeout: Timeout = DEFAULT) -> None:
         """Store settings and activate them, as :meth:`gocore_etcd.config.Manager.write`.
 
         If cancelled, the settings may or may not be stored; they are not active.
         """
-        await self._run(self._write_steps(settings, timeout))
+        await self._run(self._write_calls(settings, timeout))
 
     async def update(self, change: Callable[[T], T | None], *, timeout: Timeout = DEFAULT) -> T:
         """Change the newest settings, as :meth:`gocore_etcd.config.Manager.update`. ``change`` is a plain function."""
-        return await self._run(self._update_steps(change, timeout))
+        return await self._run(self._update_calls(change, timeout))
 
     async def start_watch(self, *, timeout: Timeout = DEFAULT) -> None:
         """Read the settings and watch all sources, as :meth:`gocore_etcd.config.Manager.start_watch`."""
-        await self._run(self._start_watch_steps(timeout))
+        await self._run(self._start_watch_calls(timeout))
 
-    async def _run(self, steps: Steps[R]) -> R:
+    async def _run(self, calls: CallGenerator[R]) -> R:
         for runner in self._source_runners:
             runner.loop = asyncio.get_running_loop()
-        return await _run(steps)
+        return await _run(calls)
 
-    def _runner(self) -> Runner:
+    def _handler_runner(self) -> HandlerRunner:
         return IN_LOOP
 
-    async def _follow(self, candidate: ConfigCandidate) -> None:
+    async def _on_watch_candidate(self, candidate: ConfigCandidate) -> None:
         # The handlers of `on_error` receive the reason why settings were refused.
         with suppress(EtcdError):
             await self._run(self._accept_or_refuse(candidate))
 
 
-async def _run(steps: Steps[R]) -> R:
+async def _run(calls: CallGenerator[R]) -> R:
     try:
-        call = next(steps)
+        call = next(calls)
         while True:
             problem = None
             try:
@@ -93,9 +93,9 @@ async def _run(steps: Steps[R]) -> R:
                 problem = error
             try:
                 # The steps decide whether they continue after an error.
-                call = steps.send(answer) if problem is None else steps.throw(problem)
+                call = calls.send(answer) if problem is None else calls.throw(problem)
             finally:
-                # Its traceback refers to this frame, see `call.result`.
+                # Its traceback refers to this frame, see `call.convert_answer`.
                 del problem
     except StopIteration as end:
         result: R = end.value

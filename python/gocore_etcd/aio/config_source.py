@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, overload
 
 from gocore_etcd._internal.client import ClientBase
-from gocore_etcd._internal.config.source import SourceBase, history_limits, in_etcd, in_file
+from gocore_etcd._internal.config.source import SourceBase, history_limits, native_etcd_source, native_file_source
 from gocore_etcd._internal.shared.call_async import run_async
 from gocore_etcd._time import DEFAULT, Timeout
 
@@ -97,7 +97,7 @@ class FileSource(DocumentSource):
     """A document in a YAML file, as :class:`gocore_etcd.FileSource`. It is not bound to an event loop."""
 
     def __init__(self, path: str | os.PathLike[str] = "", name: str = "config") -> None:
-        super().__init__(in_file(path, name))
+        super().__init__(native_file_source(path, name))
 
 
 class WithConfigSources(ClientBase):
@@ -115,4 +115,4 @@ class WithConfigSources(ClientBase):
     ) -> ConfigSource:
         """Return the configuration ``name``, as :meth:`gocore_etcd.Client.config_source`. Not a coroutine."""
         limits = history_limits(history, history_max_versions, history_max_bytes)
-        return ConfigSource(in_etcd(self, name, allow_nested_name, limits, timeout), self)
+        return ConfigSource(native_etcd_source(self, name, allow_nested_name, limits, timeout), self)

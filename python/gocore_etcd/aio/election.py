@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, Concatenate, ParamSpec, TypeVar, overload
 
 from gocore_etcd._internal.client import ClientBase
 from gocore_etcd._internal.election import calls
-from gocore_etcd._internal.election.run_async import run
+from gocore_etcd._internal.election.run_async import lead_until_done
 from gocore_etcd._internal.shared.call_async import run_async
 from gocore_etcd._internal.shared.handlers_async import IN_LOOP
 from gocore_etcd._internal.shared.lock_like_async import LockLike
@@ -110,7 +110,7 @@ class WithElections(ClientBase):
         ) -> Callable[P, Coroutine[Any, Any, T]]:
             @functools.wraps(work)
             async def run_work(*args: P.args, **kwargs: P.kwargs) -> T:
-                return await run(
+                return await lead_until_done(
                     lambda: self.campaign(key, identity, ttl), lambda leadership: work(leadership, *args, **kwargs)
                 )
 

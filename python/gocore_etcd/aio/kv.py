@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, overload
 
 from gocore_etcd._internal.client import ClientBase
 from gocore_etcd._internal.kv.calls import KvBase
-from gocore_etcd._internal.kv.publication import keep
+from gocore_etcd._internal.kv.publication import keep_alive_in_client
 from gocore_etcd._internal.shared.call_async import run_async
 from gocore_etcd._internal.shared.pending import Pending
 from gocore_etcd._time import DEFAULT, Seconds, Timeout
@@ -91,7 +91,7 @@ class Kv(KvBase):
         """
 
         async def publish() -> Publication:
-            return keep(await run_async(self._publish(Publication, key, value, ttl, (exclusive, background), timeout)))
+            return keep_alive_in_client(await run_async(self._publish(Publication, key, value, ttl, (exclusive, background), timeout)))
 
         return Pending("publish(...)", publish())
 

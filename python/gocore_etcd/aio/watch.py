@@ -7,11 +7,11 @@ from typing import TYPE_CHECKING, Final, Self, TypeVar
 
 from gocore_etcd._errors import ClosedError
 from gocore_etcd._internal.shared.call_async import run_async
-from gocore_etcd._internal.shared.events import NOTHING
+from gocore_etcd._internal.shared.events import NO_EVENT
 from gocore_etcd._internal.shared.handlers import Subscription
 from gocore_etcd._internal.shared.handlers_async import IN_LOOP
 from gocore_etcd._internal.watch import WatchBase
-from gocore_etcd._time import DEFAULT, NANOSECONDS, Timeout, wait_timeout_ns
+from gocore_etcd._time import DEFAULT, NANOS_PER_SECOND, Timeout, wait_timeout_ns
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -39,7 +39,7 @@ class Watch(WatchBase[E]):
         """Wait for the next update, as :meth:`gocore_etcd.Watch.next`."""
         nanos = wait_timeout_ns(self._events.op, timeout)
         now = asyncio.get_running_loop().time()
-        return await self._next(None if nanos is None or nanos < 0 else now + nanos / NANOSECONDS)
+        return await self._next(None if nanos is None or nanos < 0 else now + nanos / NANOS_PER_SECOND)
 
     def __aiter__(self) -> Self:
         return self
@@ -67,7 +67,7 @@ class Watch(WatchBase[E]):
             # Let other tasks run, even if there is always another update.
             await asyncio.sleep(0)
         # Nothing is awaited between taking an update and returning it, so a cancellation loses none.
-        while (event := self._events.pop()) is NOTHING:
+        while (event := self._events.pop()) is NO_EVENT:
             # One event, so that none waits here for a task that is busy, while another waits for the next.
             if not self._events.fill(1):
                 left = None if until is None else until - asyncio.get_running_loop().time()

@@ -12,11 +12,11 @@ use pyo3::prelude::*;
 use pyo3::types::{PyDict, PyTuple, PyType};
 use serde::de::DeserializeOwned;
 
-use crate::shared::error::raise;
+use crate::shared::error::to_py_err;
 
 /// Returns the document as a new tree of dicts.
-pub(crate) fn dict<'py>(py: Python<'py>, document: &CoreDocument) -> PyResult<Bound<'py, PyDict>> {
-    values::dict(py, document.nested())
+pub(crate) fn to_dict<'py>(py: Python<'py>, document: &CoreDocument) -> PyResult<Bound<'py, PyDict>> {
+    values::to_dict(py, document.nested())
 }
 
 /// A configuration: a tree of values with string keys, and the revision at which it was read or saved.
@@ -31,7 +31,7 @@ impl Document {
     #[new]
     #[pyo3(signature = (values=None, revision=0))]
     fn new(values: Option<&Bound<'_, PyAny>>, revision: i64) -> PyResult<Self> {
-        let root = values.map(values::root).transpose()?.unwrap_or_default();
+        let root = values.map(values::root_from_py).transpose()?.unwrap_or_default();
         Ok(Self(CoreDocument::new(root).with_revision(revision)))
     }
 
@@ -53,17 +53,17 @@ impl Document {
     /// Case does not matter. The value may be a whole dict.
     #[pyo3(signature = (path, default=None))]
     fn get(&self, py: Python<'_>, path: &str, default: Option<Py<PyAny>>) -> PyResult<Option<Py<PyAny>>> {
-        self.0.get(path).map_or(Ok(default), |value| values::object(py, value).map(Some))
+        self.0.get(path).map_or(Ok(default), |value| values::to_py(py, value).map(Some))
     }
 
     /// Return every leaf (a scalar, a list or an empty dict) by its lower-case dotted path, in a new dict.
     fn flat<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyDict>> {
-        values::dict(py, &self.0.flat())
+        values::to_dict(py, &self.0.flat())
     }
 
     /// Return the document as a new tree of dicts.
     fn nested<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyDict>> {
-        dict(py, &self.0)
+        to_dict(py, &self.0)
     }
 
     /// The values together with how they were written, as `gocore_etcd._internal.config.raw_value` has them.
@@ -73,7 +73,7 @@ impl Document {
 
     fn __getitem__(&self, py: Python<'_>, path: &str) -> PyResult<Py<PyAny>> {
         let value = self.0.get(path).ok_or_else(|| PyKeyError::new_err(path.to_owned()))?;
-        values::object(py, value)
+        values::to_py(py, value)
     }
 
     fn __contains__(&self, path: &str) -> bool {
@@ -104,7 +104,7 @@ impl Document {
     /// Restores a document that knows how its values were written. Stored pickles contain this name.
     #[classmethod]
     fn _unpickled(class: &Bound<'_, PyType>, yaml: &str, revision: i64, warnings: Vec<String>) -> PyResult<Self> {
-        let document = CoreDocument::from_yaml(yaml).map_err(|error| raise(class.py(), &error))?;
+        let document = CoreDocument::from_yaml(yaml).map_err(|error| to_py_err(class.py(), &error))?;
         Ok(Self(document.with_revision(revision).with_warnings(warnings)))
     }
 }
@@ -112,15 +112,15 @@ impl Document {
 /// Converts a scalar, for example a string from an environment variable, to the type `kind` ("bool", "int", "float" or
 /// "str") by the core's rules. None if that is impossible.
 #[pyfunction]
-pub(crate) fn config_scalar(value: &Bound<'_, PyAny>, kind: &str) -> PyResult<Option<Py<PyAny>>> {
-    let document = CoreDocument::new(Map::from([(String::new(), values::plain_value(value)?)]));
+pub(crate) fn config_convert_scalar(value: &Bound<'_, PyAny>, kind: &str) -> PyResult<Option<Py<PyAny>>> {
+    let document = CoreDocument::new(Map::from([(String::new(), values::from_py(value)?)]));
     let read = match kind {
         "bool" => read::<bool>(&document),
         "int" => read::<i64>(&document).or_else(|| read::<u64>(&document)),
         "float" => read::<f64>(&document),
         _ => read::<String>(&document),
     };
-    read.map(|read| values::object(value.py(), &read)).transpose()
+    read.map(|read| values::to_py(value.py(), &read)).transpose()
 }
 
 /// The nanoseconds of a duration as Go writes it. None if the string is not one.

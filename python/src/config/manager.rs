@@ -15,7 +15,7 @@ use tokio::sync::broadcast;
 
 use self::setup::SetupArgument;
 use crate::shared::call::catch_errors;
-use crate::shared::error::exception;
+use crate::shared::error::to_py_exception;
 
 /// How many problems are kept for a slow handler. The log contains all of them.
 const MAX_PROBLEMS: usize = 64;
@@ -67,14 +67,14 @@ impl ConfigManager {
     /// The active configuration. This takes no lock, so it also works in a forked child, which sees the parent's last
     /// value.
     fn get(&self, py: Python<'_>) -> Py<PyAny> {
-        self.0.peek().engine.get().clone_ref(py)
+        self.0.get_ignoring_fork().engine.get().clone_ref(py)
     }
 
     /// Why the active configuration may not be the newest, as an exception; None if nothing is known to be wrong.
     fn last_error(&self, py: Python<'_>) -> PyResult<Option<Py<PyAny>>> {
         let op = "config.last_error";
         let error = catch_errors(py, op, || Ok(self.0.get(op)?.engine.last_error()))?;
-        error.map(|error| exception(py, &error)).transpose()
+        error.map(|error| to_py_exception(py, &error)).transpose()
     }
 
     /// For how many seconds there may have been a newer configuration than the active one; None before the first read.

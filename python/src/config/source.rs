@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::SystemTime;
 
-use gocore_etcd_core::bridge::{ForkGuarded, Runtime, Timeout, failed};
+use gocore_etcd_core::bridge::{ForkGuarded, Runtime, Timeout, new_error};
 use gocore_etcd_core::config::engine::CustomSource;
 use gocore_etcd_core::config::{ConfigVersion, HistoryOptions};
 use gocore_etcd_core::{
@@ -15,8 +15,8 @@ use pyo3::prelude::*;
 
 use crate::client::Client;
 use crate::config::document::Document;
-use crate::shared::call::{Call, catch_errors, timeout_of};
-use crate::shared::event_stream::{EventStream, until_closed};
+use crate::shared::call::{Call, catch_errors, timeout_from_ns};
+use crate::shared::event_stream::{EventStream, stream_until_closed};
 use crate::shared::operation::Operation;
 
 /// A source that stores one document.
@@ -48,8 +48,8 @@ impl Location {
     fn in_etcd(self, op: &'static str) -> Result<EtcdSource> {
         match self {
             Self::Etcd(source) => Ok(source),
-            Self::File(_) => Err(failed(ErrorKind::Unsupported, op, "a file has no history")),
-            Self::Custom(_) => Err(failed(ErrorKind::Unsupported, op, "a custom source has no history")),
+            Self::File(_) => Err(new_error(ErrorKind::Unsupported, op, "a file has no history")),
+            Self::Custom(_) => Err(new_error(ErrorKind::Unsupported, op, "a custom source has no history")),
         }
     }
 
@@ -70,7 +70,7 @@ impl ConfigSource {
     /// The key prefix of the document in etcd, or the path of its file.
     #[getter]
     fn location(&self) -> &str {
-        self.0.peek().location.source().name()
+        self.0.get_ignoring_fork().location.source().name()
     }
 
     /// Starts listing the recorded versions; the result is a list of tuples with the fields of `ConfigVersion`.
@@ -84,14 +84,14 @@ impl ConfigSource {
             };
         let convert =
             move |py: Python<'_>, all: Vec<_>| all.into_iter().map(fields).collect::<Vec<_>>().into_py_any(py);
-        catch_errors(py, op, || self.begin(Call::read(op, timeout_ns), list, convert))
+        catch_errors(py, op, || self.prepare(Call::read(op, timeout_ns), list, convert))
     }
 
     /// Starts reading the document of a version, or the one before the last change; the result is a `Document`.
     fn load_version(&self, py: Python<'_>, timeout_ns: Option<i64>, version: Option<i64>) -> PyResult<Operation> {
         let op = "config.load_version";
         let load = |location: Location| async move { location.in_etcd(op)?.load_version(version).await };
-        catch_errors(py, op, || self.begin(Call::read(op, timeout_ns), load, document))
+        catch_errors(py, op, || self.prepare(Call::read(op, timeout_ns), load, document))
     }
 
     /// Starts saving a version again, or undoing the last change; the result is the new revision.
@@ -111,14 +111,14 @@ impl ConfigSource {
                 None => source.rollback(version).await,
             }
         };
-        catch_errors(py, op, || self.begin(Call::write(op, timeout_ns), save, |py, revision| revision.into_py_any(py)))
+        catch_errors(py, op, || self.prepare(Call::write(op, timeout_ns), save, |py, revision| revision.into_py_any(py)))
     }
 
     /// Starts deleting all recorded versions; the result is None.
     fn forget_history(&self, py: Python<'_>, timeout_ns: Option<i64>) -> PyResult<Operation> {
         let op = "config.forget_history";
         let forget = |location: Location| async move { location.in_etcd(op)?.forget_history().await };
-        catch_errors(py, op, || self.begin(Call::write(op, timeout_ns), forget, |py, ()| Ok(py.None())))
+        catch_errors(py, op, || self.prepare(Call::write(op, timeout_ns), forget, |py, ()| Ok(py.None())))
     }
 }
 
@@ -139,7 +139,7 @@ impl ConfigSource {
         })
     }
 
-    fn begin<T, F>(
+    fn prepare<T, F>(
         &self,
         call: Call<'_>,
         work: impl FnOnce(Location) -> F,
@@ -176,7 +176,7 @@ pub(crate) fn config_source(
             let options = versions.map_or(options, |max| options.max_versions(max));
             source = source.with_history(bytes.map_or(options, |max| options.max_bytes(max)))?;
         }
-        let (location, _) = Location::Etcd(source).within(timeout_of(timeout_ns));
+        let (location, _) = Location::Etcd(source).within(timeout_from_ns(timeout_ns));
         Ok(ConfigSource(ForkGuarded::new(Inner { location, runtime: connection.runtime.clone() })))
     })
 }
@@ -196,7 +196,7 @@ pub(crate) fn config_file(py: Python<'_>, path: PathBuf, name: &str) -> PyResult
 pub(crate) fn config_load(py: Python<'_>, source: &ConfigSource, timeout_ns: Option<i64>) -> PyResult<Operation> {
     let op = "config.load";
     let call = Call::read(op, timeout_ns);
-    catch_errors(py, op, || source.begin(call, |location| async move { location.source().load().await }, document))
+    catch_errors(py, op, || source.prepare(call, |location| async move { location.source().load().await }, document))
 }
 
 /// Starts replacing the document, with `if_revision` only if it still has that revision; the result is the new
@@ -221,7 +221,7 @@ pub(crate) fn config_save(
             None => location.source().save(&document).await,
         }
     };
-    catch_errors(py, op, || source.begin(call, save, |py, revision| revision.into_py_any(py)))
+    catch_errors(py, op, || source.prepare(call, save, |py, revision| revision.into_py_any(py)))
 }
 
 /// Starts watching the document; it yields (`Document` or None, revision, changed paths).
@@ -231,7 +231,7 @@ pub(crate) fn config_watch(py: Python<'_>, source: &ConfigSource) -> PyResult<Ev
     catch_errors(py, op, || {
         let Inner { location, runtime } = source.0.get(op)?;
         let watch = location.source().watch()?;
-        Ok(EventStream::new(runtime, op, until_closed!(watch), change))
+        Ok(EventStream::new(runtime, op, stream_until_closed!(watch), change))
     })
 }
 

@@ -4,33 +4,33 @@ use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use gocore_etcd_core::bridge::{ForkGuarded, key_of};
+use gocore_etcd_core::bridge::{ForkGuarded, service_key};
 use gocore_etcd_core::{Descriptor, PickOptions, ServiceView as CoreView, ViewOptions};
 use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
 
 use crate::client::Client;
-use crate::closable::Closable;
-use crate::discovery::descriptors;
-use crate::registry::descriptor::descriptor;
+use crate::closable::ClosableView;
+use crate::discovery::descriptors_to_py;
+use crate::registry::descriptor::descriptor_to_py;
 use crate::shared::call::{Call, catch_errors};
-use crate::shared::event_stream::{EventStream, until_closed};
+use crate::shared::event_stream::{EventStream, stream_until_closed};
 use crate::shared::operation::Operation;
 
 const OP: &str = "discovery.view";
 
 /// A live list of instances. It ends when it is closed, or when its last reference is dropped.
 #[pyclass(frozen, module = "gocore_etcd._native")]
-pub(crate) struct ServiceView(Closable<CoreView>);
+pub(crate) struct ServiceView(ClosableView<CoreView>);
 
 #[pymethods]
 impl ServiceView {
     fn instances(&self, py: Python<'_>) -> PyResult<Vec<Py<PyAny>>> {
-        descriptors(py, self.0.view(py)?.instances())
+        descriptors_to_py(py, self.0.view(py)?.instances())
     }
 
     fn pick(&self, py: Python<'_>) -> PyResult<Option<Py<PyAny>>> {
-        self.0.view(py)?.pick().map(|picked| descriptor(py, picked)).transpose()
+        self.0.view(py)?.pick().map(|picked| descriptor_to_py(py, picked)).transpose()
     }
 
     /// Picks an instance. `metadata`: the entries that it must have, and those that are preferred. `filter` must return
@@ -46,7 +46,7 @@ impl ServiceView {
         let raised = Cell::new(None);
         let accepts = |instance: &Descriptor| {
             let accepts =
-                || filter.map_or(Ok(true), |filter| filter.call1((descriptor(py, instance.clone())?,))?.is_truthy());
+                || filter.map_or(Ok(true), |filter| filter.call1((descriptor_to_py(py, instance.clone())?,))?.is_truthy());
             // After an exception, which is raised in the end, no further instance matters.
             let first = raised.take();
             let (accepted, error) = match first {
@@ -81,7 +81,7 @@ impl ServiceView {
     /// The key of the service, for errors.
     #[getter]
     fn key(&self, py: Python<'_>) -> PyResult<String> {
-        Ok(key_of(&self.0.view(py)?).to_owned())
+        Ok(service_key(&self.0.view(py)?).to_owned())
     }
 
     #[getter]
@@ -111,7 +111,7 @@ pub(crate) struct ServiceCall(ForkGuarded<gocore_etcd_core::ServiceCall>);
 #[pymethods]
 impl ServiceCall {
     fn instance(&self, py: Python<'_>) -> PyResult<Py<PyAny>> {
-        descriptor(py, self.0.peek().instance().clone())
+        descriptor_to_py(py, self.0.get_ignoring_fork().instance().clone())
     }
 
     /// Does nothing in a forked child, where the view belongs to the parent.
@@ -128,7 +128,7 @@ pub(crate) fn discovery_view(py: Python<'_>, client: &Client, name: &str, keep_l
         let connection = client.connection(OP)?.clone();
         let options = ViewOptions { keep_last: Duration::from_nanos(keep_last) };
         let view = connection.client.service_view_with(name, options)?;
-        Ok(ServiceView(Closable::new(OP, key_of(&view).to_owned(), connection, view)))
+        Ok(ServiceView(ClosableView::new(OP, service_key(&view).to_owned(), connection, view)))
     })
 }
 
@@ -148,5 +148,5 @@ pub(crate) fn view_wait_synced(
 /// The current list, then each new one.
 #[pyfunction]
 pub(crate) fn view_changes(py: Python<'_>, view: &ServiceView) -> PyResult<EventStream> {
-    view.0.events(py, |view| until_closed!(view.changes()), |py, list| descriptors(py, list)?.into_py_any(py))
+    view.0.events(py, |view| stream_until_closed!(view.changes()), |py, list| descriptors_to_py(py, list)?.into_py_any(py))
 }

@@ -11,7 +11,7 @@ use crate::client::Client;
 use crate::election::leadership::Leadership;
 use crate::lock_like::Releasable;
 use crate::shared::call::{Call, catch_errors};
-use crate::shared::error::{raise, unknown};
+use crate::shared::error::{to_py_err, unknown_variant};
 use crate::shared::event_stream::EventStream;
 use crate::shared::operation::Operation;
 
@@ -90,6 +90,6 @@ fn state(py: Python<'_>, state: CandidacyState) -> PyResult<Py<PyAny>> {
         CandidacyState::Leading { token } => ("leading", token).into_py_any(py),
         CandidacyState::Lost => ("lost",).into_py_any(py),
         CandidacyState::Resigned => ("resigned",).into_py_any(py),
-        other => Err(raise(py, &unknown("election.candidacy", other))),
+        other => Err(to_py_err(py, &unknown_variant("election.candidacy", other))),
     }
 }

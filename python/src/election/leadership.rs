@@ -7,9 +7,9 @@ use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
 
 use crate::client::Connection;
-use crate::election::{leader, leader_stream};
+use crate::election::{leader_to_py, leader_stream};
 use crate::lock_like::Releasable;
-use crate::lock_like::methods::owned_methods;
+use crate::lock_like::methods::lock_like_methods;
 use crate::shared::call::{Call, catch_errors};
 use crate::shared::event_stream::EventStream;
 use crate::shared::operation::Operation;
@@ -25,7 +25,7 @@ impl Leadership {
     }
 }
 
-owned_methods! { Leadership, "election", is_leader, resign as "election.resign", {
+lock_like_methods! { Leadership, "election", is_leader, resign as "election.resign", {
     /// `proclaim` can change the identity, so it is read under a lock, which a forked child must not take.
     #[getter]
     fn identity(&self, py: Python<'_>) -> PyResult<String> {
@@ -45,7 +45,7 @@ pub(crate) fn leadership_proclaim(
     let op = "election.proclaim";
     let proclaim = |leadership: Arc<CoreLeadership>| async move { leadership.proclaim(&identity).await };
     let call = Call::write(op, timeout_ns);
-    catch_errors(py, op, || leadership.0.begin(call, proclaim, |py, ()| Ok(py.None())))
+    catch_errors(py, op, || leadership.0.prepare(call, proclaim, |py, ()| Ok(py.None())))
 }
 
 /// Starts reading who leads this election; the result is that of `election_leader`.
@@ -58,7 +58,7 @@ pub(crate) fn leadership_leader(
     let op = "election.leader";
     let read = |leadership: Arc<CoreLeadership>| async move { leadership.leader().await };
     let call = Call::read(op, timeout_ns);
-    catch_errors(py, op, || leadership.0.begin(call, read, leader))
+    catch_errors(py, op, || leadership.0.prepare(call, read, leader_to_py))
 }
 
 /// Starts observing this election. It yields values like the result of `election_leader`.

@@ -9,7 +9,7 @@ use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
 
 use crate::client::Client;
-use crate::kv::begin;
+use crate::kv::prepare;
 use crate::lock_like::Releasable;
 use crate::registry::published_methods;
 use crate::shared::call::{Call, catch_errors};
@@ -23,14 +23,14 @@ pub(crate) struct Publication(Releasable<CorePublication>);
 published_methods! { Publication, "publication", start_publication_pause, unpublish, {
     #[getter]
     fn key(&self) -> &[u8] {
-        self.0.peek().key()
+        self.0.get_ignoring_fork().key()
     }
 
     /// Starts changing the value; the result is None.
     fn update(&self, py: Python<'_>, timeout_ns: Option<i64>, value: &[u8]) -> PyResult<Operation> {
         let (call, value) = (Call::write("publication.update", timeout_ns), value.to_vec());
         let update = |publication: Arc<CorePublication>| async move { publication.update(value).await };
-        catch_errors(py, call.op, || self.0.begin(call, update, |py, ()| Ok(py.None())))
+        catch_errors(py, call.op, || self.0.prepare(call, update, |py, ()| Ok(py.None())))
     }
 } }
 
@@ -51,7 +51,7 @@ pub(crate) fn kv_publish(
     catch_errors(py, call.op, || {
         let (owner, name) = (client.connection(call.op)?.clone(), String::from_utf8_lossy(&key).into_owned());
         let publish = |kv: Kv| async move { kv.publish_with(key, value, ttl, options).await };
-        begin(client, call, publish, |py, held| {
+        prepare(client, call, publish, |py, held| {
             Publication(Releasable::new(owner, name, Arc::new(held))).into_py_any(py)
         })
     })

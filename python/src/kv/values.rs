@@ -226,16 +226,16 @@ value! {
 }
 
 impl KeyValue {
-    pub(crate) fn of(py: Python<'_>, kv: core::KeyValue) -> PyResult<Py<Self>> {
+    pub(crate) fn from_core(py: Python<'_>, kv: core::KeyValue) -> PyResult<Py<Self>> {
         let core::KeyValue { key, value, create_revision, mod_revision, version, lease } = kv;
         let (key, value) = (PyBytes::new(py, &key).unbind(), PyBytes::new(py, &value).unbind());
-        untracked(py, Self { key, value, create_revision, mod_revision, version, lease })
+        new_gc_untracked(py, Self { key, value, create_revision, mod_revision, version, lease })
     }
 }
 
 /// Creates a value that refers only to bytes and numbers, and excludes it from garbage collection. Otherwise the
 /// collector would examine it again and again for as long as the program keeps it.
-pub(crate) fn untracked<T: PyClass>(py: Python<'_>, value: impl Into<PyClassInitializer<T>>) -> PyResult<Py<T>> {
+pub(crate) fn new_gc_untracked<T: PyClass>(py: Python<'_>, value: impl Into<PyClassInitializer<T>>) -> PyResult<Py<T>> {
     let object = Py::new(py, value)?;
     // SAFETY: every pyclass instance is an object of the garbage collector, and nothing else refers to this one yet.
     // Untracking an object twice is allowed, so its deallocation may do it again.

@@ -5,23 +5,23 @@ use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
 
 use crate::client::Client;
-use crate::closable::Closable;
+use crate::closable::ClosableView;
 use crate::kv::values::KeyValue;
 use crate::kv::{RangeArgument, listing_tuple};
 use crate::shared::call::{Call, catch_errors};
-use crate::shared::event_stream::{EventStream, until_closed};
+use crate::shared::event_stream::{EventStream, stream_until_closed};
 use crate::shared::operation::Operation;
 
 const OP: &str = "kv.view";
 
 /// A local copy of a range of keys. It ends when it is closed, or when its last reference is dropped.
 #[pyclass(frozen, module = "gocore_etcd._native")]
-pub(crate) struct KvView(Closable<CoreView>);
+pub(crate) struct KvView(ClosableView<CoreView>);
 
 #[pymethods]
 impl KvView {
     fn get(&self, py: Python<'_>, key: &[u8]) -> PyResult<Option<Py<KeyValue>>> {
-        self.0.view(py)?.get(key).map(|kv| KeyValue::of(py, kv)).transpose()
+        self.0.view(py)?.get(key).map(|kv| KeyValue::from_core(py, kv)).transpose()
     }
 
     /// As the result of `kv_list`.
@@ -52,7 +52,7 @@ impl KvView {
 
     /// The revision after the first read, and after each change.
     fn changes(&self, py: Python<'_>) -> PyResult<EventStream> {
-        self.0.events(py, |view| until_closed!(view.changes()), |py, revision| revision.into_py_any(py))
+        self.0.events(py, |view| stream_until_closed!(view.changes()), |py, revision| revision.into_py_any(py))
     }
 
     fn close(&self) {
@@ -66,6 +66,6 @@ pub(crate) fn kv_view(py: Python<'_>, client: &Client, wanted: RangeArgument) ->
     catch_errors(py, OP, || {
         let (connection, first) = (client.connection(OP)?.clone(), wanted.first.to_vec());
         let view = connection.client.kv().view(wanted.into_range(OP)?)?;
-        Ok(KvView(Closable::new(OP, first, connection, view)))
+        Ok(KvView(ClosableView::new(OP, first, connection, view)))
     })
 }

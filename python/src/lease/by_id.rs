@@ -14,7 +14,7 @@ use crate::shared::operation::Operation;
 
 /// Starts a request. The timeout is passed to the request, so that a timeout error can report whether the request may
 /// have been applied.
-fn begin<T, F>(
+fn prepare<T, F>(
     client: &Client,
     call: Call<'_>,
     request: impl FnOnce(Leases) -> F,
@@ -33,7 +33,7 @@ where
             None => leases,
         }))
     };
-    client.begin(call, request, convert)
+    client.prepare(call, request, convert)
 }
 
 /// Starts granting a lease; the result is its id.
@@ -42,7 +42,7 @@ pub(crate) fn leases_grant(py: Python<'_>, client: &Client, timeout_ns: Option<i
     let op = "leases.grant";
     catch_errors(py, op, || {
         let grant = |leases: Leases| async move { leases.grant(Duration::from_nanos(ttl)).await };
-        begin(client, Call::write(op, timeout_ns), grant, |py, id| id.into_py_any(py))
+        prepare(client, Call::write(op, timeout_ns), grant, |py, id| id.into_py_any(py))
     })
 }
 
@@ -57,7 +57,7 @@ pub(crate) fn leases_renew(
     let op = "leases.renew";
     catch_errors(py, op, || {
         let renew = |leases: Leases| async move { leases.renew(lease).await };
-        begin(client, Call::write(op, timeout_ns), renew, |py, ttl| ttl.as_secs_f64().into_py_any(py))
+        prepare(client, Call::write(op, timeout_ns), renew, |py, ttl| ttl.as_secs_f64().into_py_any(py))
     })
 }
 
@@ -73,7 +73,7 @@ pub(crate) fn leases_time_to_live(
     let op = "leases.time_to_live";
     catch_errors(py, op, || {
         let read = |leases: Leases| async move { leases.time_to_live(lease, keys).await };
-        begin(client, Call::read(op, timeout_ns), read, |py, info| {
+        prepare(client, Call::read(op, timeout_ns), read, |py, info| {
             let Some(info) = info else { return Ok(py.None()) };
             let keys = PyList::new(py, info.keys.iter().map(|key| PyBytes::new(py, key)))?;
             (info.ttl.as_secs_f64(), info.granted_ttl.as_secs_f64(), keys).into_py_any(py)
@@ -87,7 +87,7 @@ pub(crate) fn leases_list(py: Python<'_>, client: &Client, timeout_ns: Option<i6
     let op = "leases.list";
     catch_errors(py, op, || {
         let list = |leases: Leases| async move { leases.list().await };
-        begin(client, Call::read(op, timeout_ns), list, |py, ids| ids.into_py_any(py))
+        prepare(client, Call::read(op, timeout_ns), list, |py, ids| ids.into_py_any(py))
     })
 }
 
@@ -102,6 +102,6 @@ pub(crate) fn leases_revoke(
     let op = "leases.revoke";
     catch_errors(py, op, || {
         let revoke = |leases: Leases| async move { leases.revoke(lease).await };
-        begin(client, Call::write(op, timeout_ns), revoke, |py, ()| Ok(py.None()))
+        prepare(client, Call::write(op, timeout_ns), revoke, |py, ()| Ok(py.None()))
     })
 }

@@ -10,7 +10,7 @@ use pyo3::prelude::*;
 
 use crate::client::Client;
 use crate::lock_like::Releasable;
-use crate::lock_like::methods::owned_methods;
+use crate::lock_like::methods::lock_like_methods;
 use crate::shared::call::{Call, catch_errors};
 use crate::shared::operation::Operation;
 
@@ -18,16 +18,16 @@ use crate::shared::operation::Operation;
 #[pyclass(frozen, module = "gocore_etcd._native")]
 pub(crate) struct Run(Releasable<CoreRun>);
 
-owned_methods! { Run, "job", is_held, finish as "job.finish", {
+lock_like_methods! { Run, "job", is_held, finish as "job.finish", {
     /// In milliseconds since 1970.
     #[getter]
     fn due(&self) -> i64 {
-        unix_millis(self.0.peek().due())
+        unix_millis(self.0.get_ignoring_fork().due())
     }
 
     #[getter]
     fn attempt(&self) -> u32 {
-        self.0.peek().attempt()
+        self.0.get_ignoring_fork().attempt()
     }
 
     /// Starts recording a failure and releasing the lock; the result is None.
@@ -57,7 +57,7 @@ pub(crate) fn job_once(
         };
         let (owner, options) = (client.connection(op)?.clone(), options.ttl(Duration::from_nanos(ttl)).retry(retry));
         let start = |client: CoreClient| async move { client.once_with(&name, options).await };
-        client.begin(call, start, |py, run| {
+        client.prepare(call, start, |py, run| {
             run.map(|run| Run(Releasable::new(owner, run.key().to_owned(), Arc::new(run)))).into_py_any(py)
         })
     })
@@ -73,7 +73,7 @@ pub(crate) fn job_list(py: Python<'_>, client: &Client, timeout_ns: Option<i64>)
     };
     catch_errors(py, op, || {
         let list = |client: CoreClient| async move { client.jobs().await };
-        client.begin(Call::read(op, timeout_ns), list, move |py, jobs| {
+        client.prepare(Call::read(op, timeout_ns), list, move |py, jobs| {
             jobs.into_iter().map(fields).collect::<Vec<_>>().into_py_any(py)
         })
     })

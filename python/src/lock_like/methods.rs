@@ -5,7 +5,7 @@ use gocore_etcd_core::LossReason;
 use gocore_etcd_core::Result;
 use pyo3::prelude::*;
 
-use crate::shared::error::unknown;
+use crate::shared::error::unknown_variant;
 
 /// Defines the methods of a class that can be lost. `$op` is the prefix of the names of its operations. `$is_held` and
 /// `$release` are methods of the core's type.
@@ -31,7 +31,7 @@ macro_rules! losable_methods {
                 let call = crate::shared::call::Call::read(concat!($op, ".wait_lost"), timeout_ns);
                 crate::shared::call::catch_errors(py, call.op, || {
                     let loss = self.0.get(call.op)?.loss();
-                    self.0.begin(call, |_| async move { Ok(loss.await) }, |py, lost| lost.into_py_any(py))
+                    self.0.prepare(call, |_| async move { Ok(loss.await) }, |py, lost| lost.into_py_any(py))
                 })
             }
 
@@ -47,7 +47,7 @@ macro_rules! losable_methods {
 }
 
 /// Defines the methods of a class that has one owner at a time: those of [`losable_methods`], and guarded writes.
-macro_rules! owned_methods {
+macro_rules! lock_like_methods {
     ($class:ident, $op:literal, $is_held:ident, $release:ident as $release_op:literal, { $($own:tt)* }) => {
         crate::lock_like::methods::losable_methods! { $class, $op, $is_held, $release as $release_op, {
             #[getter]
@@ -57,7 +57,7 @@ macro_rules! owned_methods {
 
             #[getter]
             fn token(&self) -> i64 {
-                self.0.peek().token()
+                self.0.get_ignoring_fork().token()
             }
 
             /// In seconds. 0 in a forked child.
@@ -67,7 +67,7 @@ macro_rules! owned_methods {
 
             /// A condition for transactions: this owner still holds it.
             fn guard(&self) -> crate::lock_like::methods::Guard {
-                crate::lock_like::methods::Guard(self.0.peek().guard())
+                crate::lock_like::methods::Guard(self.0.get_ignoring_fork().guard())
             }
 
             /// Starts a put that etcd applies only if it is still held; the result is its revision.
@@ -83,7 +83,7 @@ macro_rules! owned_methods {
                 let (key, value) = (key.to_vec(), value.to_vec());
                 let options = gocore_etcd_core::PutOptions { lease, ..gocore_etcd_core::PutOptions::default() };
                 crate::shared::call::catch_errors(py, call.op, || {
-                    self.0.begin(
+                    self.0.prepare(
                         call,
                         |held| async move { held.put_with(key, value, options).await },
                         |py, revision| revision.into_py_any(py),
@@ -96,7 +96,7 @@ macro_rules! owned_methods {
     };
 }
 
-pub(crate) use {losable_methods, owned_methods};
+pub(crate) use {losable_methods, lock_like_methods};
 
 /// The name of a loss reason in Python.
 pub(crate) fn reason_name(op: &'static str, reason: Option<LossReason>) -> Result<Option<&'static str>> {
@@ -105,7 +105,7 @@ pub(crate) fn reason_name(op: &'static str, reason: Option<LossReason>) -> Resul
         Some(LossReason::Expired) => Ok(Some("expired")),
         Some(LossReason::Deleted) => Ok(Some("deleted")),
         Some(LossReason::Closed) => Ok(Some("closed")),
-        Some(other) => Err(unknown(op, other)),
+        Some(other) => Err(unknown_variant(op, other)),
     }
 }
 

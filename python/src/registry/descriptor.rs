@@ -32,7 +32,7 @@ pub(crate) fn descriptor_validate(py: Python<'_>, info: DescriptorArgument) -> P
 
 /// Creates a Python `Descriptor` without calling its constructor, which would take more time than all the rest of
 /// `ServiceView.pick`.
-pub(crate) fn descriptor(py: Python<'_>, descriptor: Descriptor) -> PyResult<Py<PyAny>> {
+pub(crate) fn descriptor_to_py(py: Python<'_>, descriptor: Descriptor) -> PyResult<Py<PyAny>> {
     static CLASS: PyOnceLock<Py<PyType>> = PyOnceLock::new();
     let class = CLASS.import(py, "gocore_etcd._registry", "Descriptor")?;
     // SAFETY: `Descriptor` is a Python class without a base, so this is how `object.__new__` creates its instances. The

@@ -10,18 +10,18 @@ use gocore_etcd_core::bridge::ForkGuarded;
 use pyo3::prelude::*;
 
 use crate::shared::call::catch_errors;
-use crate::shared::error::exception;
+use crate::shared::error::to_py_exception;
 
 /// Converts a result to a Python object. This happens on the thread that takes the answer, not on the dispatcher's.
-pub(crate) type Convert = Box<dyn FnOnce(Python<'_>) -> PyResult<Py<PyAny>> + Send>;
+pub(crate) type ToPython = Box<dyn FnOnce(Python<'_>) -> PyResult<Py<PyAny>> + Send>;
 
 /// The answer to a call. It can be taken once. If it is not taken, dropping it releases the result, except in a forked
 /// child, where the result belongs to the parent.
 #[pyclass(frozen, module = "gocore_etcd._native")]
-pub(crate) struct Answer(ForkGuarded<Mutex<Option<Result<Convert>>>>);
+pub(crate) struct Answer(ForkGuarded<Mutex<Option<Result<ToPython>>>>);
 
 impl Answer {
-    pub(crate) fn new(result: Result<Convert>) -> Self {
+    pub(crate) fn new(result: Result<ToPython>) -> Self {
         Self(ForkGuarded::new(Mutex::new(Some(result))))
     }
 }
@@ -35,7 +35,7 @@ impl Answer {
             catch_errors(py, op, || Ok(self.0.get(op)?.lock().unwrap_or_else(PoisonError::into_inner).take()))?;
         match answer {
             Some(Ok(convert)) => convert(py),
-            Some(Err(error)) => exception(py, &error),
+            Some(Err(error)) => to_py_exception(py, &error),
             None => Ok(py.None()),
         }
     }
@@ -120,7 +120,7 @@ impl PendingAnswer {
     }
 
     /// Sends the answer to this waiter, now or when it arrives.
-    pub(crate) fn send(&self, waiters: Arc<dyn Waiters>, waiter: u64) {
+    pub(crate) fn deliver_to(&self, waiters: Arc<dyn Waiters>, waiter: u64) {
         let mut state = self.state();
         match mem::replace(&mut *state, State::Finished) {
             State::Awaited { .. } => *state = State::Sent(waiters, waiter),

@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use gocore_etcd_core::Result;
-use gocore_etcd_core::bridge::{Timeout, guarded, panic_for_a_test};
+use gocore_etcd_core::bridge::{Timeout, catch_panic, panic_for_a_test};
 use pyo3::prelude::*;
 
-use crate::shared::error::raise;
+use crate::shared::error::to_py_err;
 
 /// The parameters of an operation.
 #[derive(Clone, Copy)]
@@ -22,7 +22,7 @@ pub(crate) struct Call<'a> {
 
 impl<'a> Call<'a> {
     pub(crate) fn read(op: &'static str, timeout_ns: Option<i64>) -> Self {
-        Self { op, key: b"", writes: false, timeout: timeout_of(timeout_ns) }
+        Self { op, key: b"", writes: false, timeout: timeout_from_ns(timeout_ns) }
     }
 
     pub(crate) fn write(op: &'static str, timeout_ns: Option<i64>) -> Self {
@@ -35,10 +35,10 @@ impl<'a> Call<'a> {
 }
 
 /// The `timeout_ns` that selects the default timeout of a call.
-pub(crate) const DEFAULT_TIMEOUT: Option<i64> = Some(-1);
+pub(crate) const USE_DEFAULT_TIMEOUT: Option<i64> = Some(-1);
 
 /// Converts a timeout in nanoseconds. None means no timeout, a negative number the default of the call.
-pub(crate) fn timeout_of(nanos: Option<i64>) -> Timeout {
+pub(crate) fn timeout_from_ns(nanos: Option<i64>) -> Timeout {
     match nanos.map(u64::try_from) {
         None => Timeout::Never,
         Some(Ok(nanos)) => Timeout::After(Duration::from_nanos(nanos)),
@@ -52,5 +52,5 @@ pub(crate) fn catch_errors<T>(py: Python<'_>, op: &'static str, work: impl FnOnc
         panic_for_a_test(op, "entry");
         work()
     };
-    guarded(op, work).map_err(|error| raise(py, &error))
+    catch_panic(op, work).map_err(|error| to_py_err(py, &error))
 }

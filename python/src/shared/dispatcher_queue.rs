@@ -52,7 +52,7 @@ impl Queue {
     fn post(&self, py: Python<'_>, operation: &Operation, waiter: u64) -> PyResult<()> {
         let op = "operation.post";
         catch_errors(py, op, || {
-            if let Some((runtime, work)) = operation.send(op, self.answers.clone(), waiter)? {
+            if let Some((runtime, work)) = operation.deliver_to(op, self.answers.clone(), waiter)? {
                 runtime.spawn(work);
             }
             Ok(())

@@ -2,18 +2,18 @@
 
 use std::fmt;
 
-use gocore_etcd_core::bridge::failed;
+use gocore_etcd_core::bridge::new_error;
 use gocore_etcd_core::{Error, ErrorKind};
 use pyo3::prelude::*;
 use pyo3::sync::PyOnceLock;
 
 /// The exception for `error`, to be raised by Rust.
-pub(crate) fn raise(py: Python<'_>, error: &Error) -> PyErr {
-    exception(py, error).map_or_else(|failed| failed, |exception| PyErr::from_value(exception.into_bound(py)))
+pub(crate) fn to_py_err(py: Python<'_>, error: &Error) -> PyErr {
+    to_py_exception(py, error).map_or_else(|failed| failed, |exception| PyErr::from_value(exception.into_bound(py)))
 }
 
 /// The exception for `error`, to be raised by Python code, which chains it to the exception being handled.
-pub(crate) fn exception(py: Python<'_>, error: &Error) -> PyResult<Py<PyAny>> {
+pub(crate) fn to_py_exception(py: Python<'_>, error: &Error) -> PyResult<Py<PyAny>> {
     static MAKE: PyOnceLock<Py<PyAny>> = PyOnceLock::new();
     let make = MAKE.get_or_try_init(py, || -> PyResult<Py<PyAny>> {
         Ok(py.import("gocore_etcd._errors")?.getattr("from_native")?.unbind())
@@ -25,20 +25,20 @@ pub(crate) fn exception(py: Python<'_>, error: &Error) -> PyResult<Py<PyAny>> {
 
 /// The error for a variant of an enum of the core that has no counterpart in Python. The enum may grow, but this module
 /// is always built together with the core.
-pub(crate) fn unknown(op: &'static str, value: impl fmt::Debug) -> Error {
-    failed(ErrorKind::Internal, op, format!("Python has no value for {value:?}"))
+pub(crate) fn unknown_variant(op: &'static str, value: impl fmt::Debug) -> Error {
+    new_error(ErrorKind::Internal, op, format!("Python has no value for {value:?}"))
 }
 
 /// An error among events. The consumer makes the exception when it raises it, because that runs Python code, which a
 /// signal handler can interrupt.
 #[pyclass(frozen, module = "gocore_etcd._native")]
-pub(crate) struct Failure(pub(crate) Error);
+pub(crate) struct ErrorEvent(pub(crate) Error);
 
 #[pymethods]
-impl Failure {
+impl ErrorEvent {
     /// A new exception, not raised.
     fn exception(&self, py: Python<'_>) -> PyResult<Py<PyAny>> {
-        exception(py, &self.0)
+        to_py_exception(py, &self.0)
     }
 }
 

@@ -5,21 +5,21 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
 use futures_util::{Stream, StreamExt};
-use gocore_etcd_core::bridge::{self, ForkGuarded, Runtime, failed};
+use gocore_etcd_core::bridge::{self, ForkGuarded, Runtime, new_error};
 use gocore_etcd_core::{ErrorKind, Result};
 use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
 use pyo3::types::PyList;
 
-use crate::shared::answer::Convert;
+use crate::shared::answer::ToPython;
 use crate::shared::call::{Call, catch_errors};
 use crate::shared::dispatcher_queue::Queue;
-use crate::shared::error::Failure;
+use crate::shared::error::ErrorEvent;
 use crate::shared::interpreter_gate::without_gil;
 use crate::shared::operation::Operation;
 
 /// Turns a source with a `next` method into a stream. It continues after errors, except Closed, which ends it.
-macro_rules! until_closed {
+macro_rules! stream_until_closed {
     ($source:expr) => {
         futures_util::stream::unfold(Some($source), |source| async move {
             let mut source = source?;
@@ -30,7 +30,7 @@ macro_rules! until_closed {
     };
 }
 
-pub(crate) use until_closed;
+pub(crate) use stream_until_closed;
 
 /// Events for one consumer. The source ends when the stream is closed, or when its last reference is dropped.
 #[pyclass(frozen, module = "gocore_etcd._native")]
@@ -42,7 +42,7 @@ struct Inner {
     op: &'static str,
     runtime: Runtime,
     /// None once it was closed.
-    open: Mutex<Option<Arc<bridge::EventStream<Convert>>>>,
+    open: Mutex<Option<Arc<bridge::EventStream<ToPython>>>>,
     /// Set for an observation.
     is_current: OnceLock<IsCurrent>,
 }
@@ -57,7 +57,7 @@ impl EventStream {
     ) -> Self {
         let source = source.map(move |event| {
             let convert = convert.clone();
-            event.map(|event| Box::new(move |py: Python<'_>| convert(py, event)) as Convert)
+            event.map(|event| Box::new(move |py: Python<'_>| convert(py, event)) as ToPython)
         });
         let open = Mutex::new(Some(Arc::new(bridge::EventStream::new(runtime, op, source))));
         Self(ForkGuarded::new(Inner { op, runtime: runtime.clone(), open, is_current: OnceLock::new() }))
@@ -65,29 +65,29 @@ impl EventStream {
 
     /// Sets the function that returns whether the source is up to date.
     pub(crate) fn with_is_current(self, is_current: impl Fn() -> bool + Send + Sync + 'static) -> Self {
-        self.0.peek().is_current.get_or_init(|| Box::new(is_current));
+        self.0.get_ignoring_fork().is_current.get_or_init(|| Box::new(is_current));
         self
     }
 
     fn inner(&self) -> Result<&Inner> {
-        self.0.get(self.0.peek().op)
+        self.0.get(self.0.get_ignoring_fork().op)
     }
 }
 
 #[pymethods]
 impl EventStream {
-    /// Appends up to `most` available events to `into`, the oldest last. An error among the events is appended as a
-    /// `Failure`, and an event that cannot be converted as the exception for that. Returns whether the stream has
+    /// Appends up to `most` available events to `into`, the oldest last. An error among the events is appended as an
+    /// `ErrorEvent`, and an event that cannot be converted as the exception for that. Returns whether the stream has
     /// ended, so that no event follows. Never blocks.
     ///
     /// The events go into a list because a return value is lost if a signal interrupts the caller before it has stored
     /// it. This method runs no Python code, because a signal handler could raise an exception there and an event would
     /// be lost. It also keeps the GIL: a daemon thread that released it could return to a finalized interpreter.
     fn take(&self, py: Python<'_>, into: &Bound<'_, PyList>, most: usize) -> PyResult<bool> {
-        let taken = catch_errors(py, self.0.peek().op, || Ok(self.inner()?.events()?.take(most)))?;
+        let taken = catch_errors(py, self.0.get_ignoring_fork().op, || Ok(self.inner()?.events()?.take(most)))?;
         for event in taken.events.into_iter().rev() {
             // If one event cannot be converted, the others must still arrive.
-            let object = event.map_or_else(|error| Failure(error).into_py_any(py), |convert| convert(py));
+            let object = event.map_or_else(|error| ErrorEvent(error).into_py_any(py), |convert| convert(py));
             into.append(object.unwrap_or_else(|failed| failed.into_value(py).into_any()))?;
         }
         Ok(taken.is_over)
@@ -95,7 +95,7 @@ impl EventStream {
 
     /// Starts a call that ends when there is something to take, when nothing will ever follow, or when this is closed.
     fn ready(&self, py: Python<'_>, timeout_ns: Option<i64>) -> PyResult<Operation> {
-        catch_errors(py, self.0.peek().op, || {
+        catch_errors(py, self.0.get_ignoring_fork().op, || {
             let inner = self.inner()?;
             let events = inner.events()?;
             let ready = async move {
@@ -110,7 +110,7 @@ impl EventStream {
     /// nanoseconds. Returns whether that is so. Signals are not handled meanwhile. If the wait ends after the queue's
     /// `abandon_waiters`, this call never returns.
     fn wait_timeout(&self, py: Python<'_>, queue: &Queue, nanos: u64) -> PyResult<bool> {
-        let events = catch_errors(py, self.0.peek().op, || self.inner()?.events())?;
+        let events = catch_errors(py, self.0.get_ignoring_fork().op, || self.inner()?.events())?;
         Ok(without_gil(py, &queue.gate, move || events.wait_timeout(Duration::from_nanos(nanos)), drop))
     }
 
@@ -133,11 +133,11 @@ impl EventStream {
 }
 
 impl Inner {
-    fn events(&self) -> Result<Arc<bridge::EventStream<Convert>>> {
-        self.open().clone().ok_or_else(|| failed(ErrorKind::Closed, self.op, "it was closed by its owner"))
+    fn events(&self) -> Result<Arc<bridge::EventStream<ToPython>>> {
+        self.open().clone().ok_or_else(|| new_error(ErrorKind::Closed, self.op, "it was closed by its owner"))
     }
 
-    fn open(&self) -> MutexGuard<'_, Option<Arc<bridge::EventStream<Convert>>>> {
+    fn open(&self) -> MutexGuard<'_, Option<Arc<bridge::EventStream<ToPython>>>> {
         self.open.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

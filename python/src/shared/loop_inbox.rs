@@ -127,7 +127,7 @@ impl Inbox {
     fn post(&self, py: Python<'_>, operation: &Operation, waiter: u64, later: bool) -> PyResult<()> {
         let op = "operation.post";
         self.with_shared(py, op, |shared| {
-            if let Some((runtime, work)) = operation.send(op, shared.clone(), waiter)? {
+            if let Some((runtime, work)) = operation.deliver_to(op, shared.clone(), waiter)? {
                 match later {
                     true => shared.add((runtime, work), |state| &mut state.postponed),
                     false => runtime.spawn(work),

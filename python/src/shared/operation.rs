@@ -7,7 +7,7 @@ use gocore_etcd_core::bridge::{self, CancelToken, ForkGuarded, Runtime, Work};
 use gocore_etcd_core::{Error, Result};
 use pyo3::prelude::*;
 
-use crate::shared::answer::{Answer, Convert, PendingAnswer, Waiters};
+use crate::shared::answer::{Answer, ToPython, PendingAnswer, Waiters};
 use crate::shared::call::Call;
 
 /// An operation. Dropping it cancels it, because a signal may interrupt the caller before it has stored the operation.
@@ -59,7 +59,7 @@ impl Operation {
         let arrives = pending.clone();
         let complete = move |result: Result<T>| {
             arrives.put(Answer::new(match result {
-                Ok(value) => Ok(Box::new(move |py: Python<'_>| convert(py, value)) as Convert),
+                Ok(value) => Ok(Box::new(move |py: Python<'_>| convert(py, value)) as ToPython),
                 Err(error) => Err(with_key(error, &key)),
             }));
         };
@@ -89,14 +89,14 @@ impl Operation {
     ///
     /// # Errors
     /// WrongContext in a forked child.
-    pub(crate) fn send(
+    pub(crate) fn deliver_to(
         &self,
         op: &'static str,
         waiters: Arc<dyn Waiters>,
         waiter: u64,
     ) -> Result<Option<(Runtime, Work)>> {
         let shared = self.shared.get(op)?;
-        shared.pending.send(waiters, waiter);
+        shared.pending.deliver_to(waiters, waiter);
         Ok(shared.take_not_started())
     }
 }

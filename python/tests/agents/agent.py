@@ -18,7 +18,7 @@ from concurrent.futures import ThreadPoolExecutor
 from config_commands import Configuration
 from election_commands import Elections
 from gocore_etcd import Client, ClosedError, EtcdError, Leading, LostError, Op
-from output import emit, emit_failure, now
+from output import emit, emit_failure, boottime_ns
 from service_commands import Services
 
 # The log lines appear between the events, as with the Rust agent. They are shown when a test fails.
@@ -47,7 +47,7 @@ class Agent(Elections, Services, Configuration):
         self._on_acquired((yield self.client.lock(key, ttl_ms / 1000, shared=bool(shared))))
 
     def do_is_held(self):
-        emit("held", held=self.held is not None and self.held.is_held(), at_ns=now())
+        emit("held", held=self.held is not None and self.held.is_held(), at_ns=boottime_ns())
 
     def do_put(self, key="", value=""):
         # Not `lock.put`, which would notice the loss itself. Here etcd must decide.
@@ -58,7 +58,7 @@ class Agent(Elections, Services, Configuration):
         held, self.held = self.held, None
         if held is not None:
             yield held.unlock()
-        emit("unlocked", at_ns=now())
+        emit("unlocked", at_ns=boottime_ns())
 
     def do_count(self, key="", ttl_ms=0, counter="", turns=0):
         # Reads, adds one and writes, all without a guard. So the sum is only right if the lock excludes others.
@@ -80,8 +80,8 @@ class Agent(Elections, Services, Configuration):
         emit("failed", do=str(command), kind="Unknown", message="no such command")
 
     def _on_acquired(self, lock):
-        emit("acquired", key=lock.key, token=lock.token, at_ns=now())
-        lock.on_lost(lambda: emit("lost", at_ns=now()))
+        emit("acquired", key=lock.key, token=lock.token, at_ns=boottime_ns())
+        lock.on_lost(lambda: emit("lost", at_ns=boottime_ns()))
         self.held = lock
 
 

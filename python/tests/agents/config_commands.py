@@ -3,7 +3,7 @@
 from dataclasses import dataclass
 
 from gocore_etcd import config
-from output import emit, now
+from output import emit, boottime_ns
 
 
 @dataclass
@@ -31,12 +31,12 @@ class Configuration:
     def do_configure(self, name="", path=""):
         overlay = self.client.config_source(name)
         settings = self.managers.Manager(name, defaults=Settings(), path=path, overlays=[overlay], validate=validate)
-        settings.on_change(lambda old, new: emit("changed", old=str(old), new=str(new), at_ns=now()))
-        settings.on_error(lambda error: emit("refused", message=str(error), at_ns=now()))
+        settings.on_change(lambda old, new: emit("changed", old=str(old), new=str(new), at_ns=boottime_ns()))
+        settings.on_error(lambda error: emit("refused", message=str(error), at_ns=boottime_ns()))
         yield settings.start_watch()
-        emit("configured", settings=str(settings.get()), at_ns=now())
+        emit("configured", settings=str(settings.get()), at_ns=boottime_ns())
         self.settings = settings
 
     def do_save_config(self, name="", **values):
         revision = yield self.client.config_source(name).save(values)
-        emit("saved", revision=revision, at_ns=now())
+        emit("saved", revision=revision, at_ns=boottime_ns())

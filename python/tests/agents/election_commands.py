@@ -1,7 +1,7 @@
 """The commands of the Python agents for elections, and what a candidacy does while it leads."""
 
 from gocore_etcd import Op
-from output import emit, now
+from output import emit, boottime_ns
 
 
 class Elections:
@@ -17,12 +17,12 @@ class Elections:
     def do_campaign(self, key="", identity="", ttl_ms=0):
         emit("campaigning", key=key)
         leadership = yield self.client.campaign(key, identity, ttl_ms / 1000)
-        emit("leading", key=leadership.key, identity=leadership.identity, token=leadership.token, at_ns=now())
-        leadership.on_lost(lambda: emit("lost", at_ns=now()))
+        emit("leading", key=leadership.key, identity=leadership.identity, token=leadership.token, at_ns=boottime_ns())
+        leadership.on_lost(lambda: emit("lost", at_ns=boottime_ns()))
         self._leadership = leadership
 
     def do_is_leader(self):
-        emit("leads", leads=self._leadership is not None and self._leadership.is_leader(), at_ns=now())
+        emit("leads", leads=self._leadership is not None and self._leadership.is_leader(), at_ns=boottime_ns())
 
     def do_lead_put(self, key="", value=""):
         # Not `leadership.put`, which would notice the loss itself. Here etcd must decide.
@@ -34,14 +34,14 @@ class Elections:
             _no_leadership("proclaim")
         else:
             yield self._leadership.proclaim(identity)
-            emit("proclaimed", at_ns=now())
+            emit("proclaimed", at_ns=boottime_ns())
 
     def do_resign(self):
         if self._leadership is None:
             _no_leadership("resign")
         else:
             yield self._leadership.resign()
-            emit("resigned", at_ns=now())
+            emit("resigned", at_ns=boottime_ns())
 
     def do_observe(self, key=""):
         self.client.observe(key, _emit_leader)
@@ -57,14 +57,14 @@ class Elections:
         is earlier than the belief, and never later. After it has stopped believing, it continues to write for a while,
         because etcd must refuse these writes.
         """
-        token, identity, started = leadership.token, leadership.identity, now()
+        token, identity, started = leadership.token, leadership.identity, boottime_ns()
         if not leadership.is_leader():
             return
         emit("leading", identity=identity, token=token, at_ns=started)
         writing = proclaiming = None
         until, turn, late = started, 0, 0
         while late < 100:
-            moment = now()
+            moment = boottime_ns()
             if late == 0 and leadership.is_leader():
                 until = moment
             else:
@@ -82,7 +82,7 @@ class Elections:
 
 def _emit_leader(leader):
     fields = ("identity", "token", "revision")
-    emit("observed", **{field: leader and getattr(leader, field) for field in fields}, at_ns=now())
+    emit("observed", **{field: leader and getattr(leader, field) for field in fields}, at_ns=boottime_ns())
 
 
 def _no_leadership(what):

@@ -11,7 +11,7 @@ def emit(event, **fields):
     sys.stdout.flush()
 
 
-def now():
+def boottime_ns():
     return time.clock_gettime_ns(time.CLOCK_BOOTTIME)
 
 

@@ -1,7 +1,7 @@
 """The commands of the Python agents for service registration and discovery."""
 
 from gocore_etcd import Descriptor
-from output import emit, now
+from output import emit, boottime_ns
 
 
 def tags(info):
@@ -11,7 +11,7 @@ def tags(info):
 def report(event):
     info = event.info
     shown = {"id": info.id, "address": info.address, "metadata": tags(info)}
-    emit("service", type=event.type, **shown, revision=event.revision, at_ns=now())
+    emit("service", type=event.type, **shown, revision=event.revision, at_ns=boottime_ns())
 
 
 class Services:
@@ -23,17 +23,17 @@ class Services:
     def do_register(self, name="", id="", address="", ttl_ms=0, metadata=()):  # noqa: A002
         instance = Descriptor(name=name, id=id, address=address, metadata=dict(metadata))
         registration = yield self.client.register(instance, ttl=ttl_ms / 1000)
-        emit("registered", key=registration.key, lease=registration.lease_id, at_ns=now())
-        registration.on_state(lambda state: emit("registration", state=state.name.lower(), at_ns=now()))
+        emit("registered", key=registration.key, lease=registration.lease_id, at_ns=boottime_ns())
+        registration.on_state(lambda state: emit("registration", state=state.name.lower(), at_ns=boottime_ns()))
         self.registration = registration
 
     def do_update(self, address=""):
         yield self.registration.update(address=address)
-        emit("updated", at_ns=now())
+        emit("updated", at_ns=boottime_ns())
 
     def do_deregister(self):
         yield self.registration.deregister()
-        emit("deregistered", at_ns=now())
+        emit("deregistered", at_ns=boottime_ns())
 
     def do_discover(self, name=""):
         found = yield self.client.discover(name)
@@ -45,7 +45,7 @@ class Services:
         view = self.client.service_view(name)
         yield view.wait_synced(min_instances=1, timeout=None)
         instance = view.pick()
-        emit("picked", id=instance.id, address=instance.address, at_ns=now())
+        emit("picked", id=instance.id, address=instance.address, at_ns=boottime_ns())
 
     def do_watch_service(self, name=""):
         self.watching = self.client.watch_service(name, report)

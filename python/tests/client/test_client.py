@@ -32,7 +32,7 @@ def test_a_key_lies_below_the_prefix(client, prefix):
     assert client.key("a/", "", "/b") == f"{prefix}/a/b"
 
 
-def test_what_is_below_a_key_does_not_include_its_neighbours(client, run, prefix):
+def test_what_is_below_a_key_does_not_include_its_neighbours(client, run_with_aio_client, prefix):
     for name in ("user/1", "user/1/name", "user/1/a/b", "user/10", "user/10/name"):
         client.kv.put(f"{prefix}/{name}", "")
     below = client.below("user", "1")
@@ -43,7 +43,7 @@ def test_what_is_below_a_key_does_not_include_its_neighbours(client, run, prefix
     async def scenario(client):
         assert client.below("user", "1") == below
 
-    run(scenario)
+    run_with_aio_client(scenario)
 
 
 def test_the_default_prefix_is_that_of_go(endpoint):
@@ -139,7 +139,7 @@ def test_secrets_are_not_shown():
 
 
 @each_api
-def test_closing_a_client_ends_what_it_has_and_every_later_call_fails(api, endpoint, prefix, other):
+def test_closing_a_client_ends_what_it_has_and_every_later_call_fails(api, endpoint, prefix, other_client):
     instance = Descriptor("shop", "1", "h:1")
     with api.Client(endpoint, prefix=prefix) as client:
         kv, source = client.kv, client.config_source("app")
@@ -152,10 +152,10 @@ def test_closing_a_client_ends_what_it_has_and_every_later_call_fails(api, endpo
     assert registration.state is RegistrationState.DEREGISTERED
     assert list(candidacy)[-1:] in ([Resigned()], [])
     assert view.instances() == [instance], "a program may still need them"
-    other.lock("k", timeout=60).unlock()
+    other_client.lock("k", timeout=60).unlock()
     for key in ("k", "other"):
-        other.campaign(key, "other", timeout=60).resign()
-    assert other.discover("shop") == []
+        other_client.campaign(key, "other", timeout=60).resign()
+    assert other_client.discover("shop") == []
     for call in (
         lambda: kv.get("/k"),
         lambda: kv.watch("/k"),
@@ -173,7 +173,7 @@ def test_closing_a_client_ends_what_it_has_and_every_later_call_fails(api, endpo
     assert "closed" in repr(client)
 
 
-def test_closing_ends_the_calls_of_other_threads(endpoint, client, prefix, contenders, until):
+def test_closing_ends_the_calls_of_other_threads(endpoint, client, prefix, lock_queue, until):
     held = client.lock("busy", ttl=10)
     failures = []
 
@@ -186,14 +186,14 @@ def test_closing_ends_the_calls_of_other_threads(endpoint, client, prefix, conte
     with Client(endpoint, prefix=prefix) as waiting:
         thread = threading.Thread(target=wait, args=[waiting])
         thread.start()
-        until(lambda: len(contenders("busy")) == 2)
+        until(lambda: len(lock_queue("busy")) == 2)
     thread.join(60)
     assert len(failures) == 1
-    assert until(lambda: len(contenders("busy")) == 1)
+    assert until(lambda: len(lock_queue("busy")) == 1)
     held.unlock()
 
 
-def test_an_unclosed_client_causes_a_warning_and_is_closed(endpoint, prefix, contenders, until):
+def test_an_unclosed_client_causes_a_warning_and_is_closed(endpoint, prefix, lock_queue, until):
     client = Client(endpoint, prefix=prefix)
     lock = client.lock("unclosed", ttl=30)
     with pytest.warns(ResourceWarning, match=r"^unclosed <gocore_etcd\.Client .* open>$"):
@@ -203,15 +203,15 @@ def test_an_unclosed_client_causes_a_warning_and_is_closed(endpoint, prefix, con
         other.lock("unclosed", timeout=60).unlock()
 
 
-def test_an_operation_without_references_is_cancelled(client, other, contenders, until):
+def test_an_operation_without_references_is_cancelled(client, other_client, lock_queue, until):
     # As if a signal had interrupted the caller before it could store the operation.
-    with other.lock("k", ttl=30):
+    with other_client.lock("k", ttl=30):
         operation = gocore_etcd._native.lock_acquire(client._handle, None, "k", 30 * 10**9, (False, None))
-        gocore_etcd._internal.shared.dispatch.process().queue.post(operation, 10**9)
+        gocore_etcd._internal.shared.dispatch.process_state().queue.post(operation, 10**9)
         del operation
-        until(lambda: len(contenders("k")) == 1)
+        until(lambda: len(lock_queue("k")) == 1)
         time.sleep(0.2)
-        assert len(contenders("k")) == 1
+        assert len(lock_queue("k")) == 1
 
 
 def test_a_client_reports_its_status_and_its_metrics(endpoint, prefix):

@@ -217,12 +217,12 @@ class Prices(pydantic.BaseModel):
     ratio: float = 0.0
 
 
-def test_a_decimal_in_a_model_keeps_its_digits(manager, config_dir):
+def test_a_decimal_in_a_model_keeps_its_digits(make_manager, config_dir):
     long = "0.12345678901234567890123"
     config_dir.write(
         f"{{price: {long}, limit: 1.10, by_name: {{a: [{10**30 + 1}]}}, pair: [1.50, {long}], ratio: 1.10}}"
     )
-    settings = manager(Prices)
+    settings = make_manager(Prices)
     for read in settings.read(), settings.update(lambda newest: setattr(newest, "ratio", 2.0)), settings.read():
         found = read.price, read.limit, read.by_name["a"][0], *read.pair
         assert list(map(str, found)) == [long, "1.10", str(10**30 + 1), "1.5", long]
@@ -234,8 +234,8 @@ class Timeouts(pydantic.BaseModel):
     idle: timedelta | None = timedelta(days=2)
 
 
-def test_durations_of_a_model_are_stored_as_go_writes_them(manager, config_dir):
-    settings = manager(Timeouts)
+def test_durations_of_a_model_are_stored_as_go_writes_them(make_manager, config_dir):
+    settings = make_manager(Timeouts)
     assert settings.read() == Timeouts()
     stored = FileSource(config_dir.path, "app").load().flat()
     assert stored == {"read": "1m30s", "retries": ["0s", "-5ms"], "idle": "48h0m0s"}

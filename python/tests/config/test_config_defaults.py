@@ -25,20 +25,20 @@ def test_a_loaded_document_is_saved_as_it_was_written_also_after_a_copy(client, 
     assert config.Manager("app", dict.fromkeys(expected, ""), source=source).read() == expected
 
 
-def test_a_value_of_another_kind_than_its_default_is_logged_or_refused(manager, config_dir, caplog, until):
+def test_a_value_of_another_kind_than_its_default_is_logged_or_refused(make_manager, config_dir, caplog, until):
     config_dir.write("port: 80a")
-    assert manager({"port": 80}).read() == {"port": "80a"}
+    assert make_manager({"port": 80}).read() == {"port": "80a"}
     until(lambda: "port: expected a number, found a string" in caplog.text)
     with pytest.raises(MalformedError, match="port: expected a number"):
-        manager({"port": 80}, strict=True).read()
+        make_manager({"port": 80}, strict=True).read()
     config_dir.write("port: {a: 1}")
     with pytest.raises(MalformedError, match="found a map"):
-        manager({"port": 80}).read()
+        make_manager({"port": 80}).read()
 
 
 @pytest.mark.parametrize("defaults", [Settings(), {"server": {"port": 1}}])
-def test_an_override_without_a_field_is_named(manager, caplog, until, defaults):
-    manager(defaults, overrides={"Server.Port": 2, "server_port": 3, "unset": None}).read()
+def test_an_override_without_a_field_is_named(make_manager, caplog, until, defaults):
+    make_manager(defaults, overrides={"Server.Port": 2, "server_port": 3, "unset": None}).read()
     until(lambda: "server_port" in caplog.text)
     assert caplog.text.count("the override") == 1
 
@@ -73,7 +73,7 @@ class Outer(pydantic.BaseModel):
 
 @pytest.mark.parametrize("first", ["read", "write"])
 @pytest.mark.parametrize("outer", [None, Outer, Plain, dict])
-def test_what_pydantic_settings_has_read_is_not_saved(manager, config_dir, monkeypatch, first, outer):
+def test_what_pydantic_settings_has_read_is_not_saved(make_manager, config_dir, monkeypatch, first, outer):
     tmp_path = config_dir.path
     monkeypatch.setenv("SHOP_NODE", "hush-node")
     monkeypatch.setenv("SHOP_DATABASE__PASSWORD", "hush-password")
@@ -81,7 +81,7 @@ def test_what_pydantic_settings_has_read_is_not_saved(manager, config_dir, monke
     (tmp_path / "shop_key").write_text("hush-key")
     shop = Shop(_env_file=tmp_path / "env", _secrets_dir=tmp_path)
     assert repr(shop).count("hush") == 5
-    settings = manager(shop if outer is None else outer(shop=shop))
+    settings = make_manager(shop if outer is None else outer(shop=shop))
     settings.read() if first == "read" else settings.write(settings.get())
     assert FileSource(config_dir.path, "app").load().flat() == {"port" if outer is None else "shop.port": 80}
     assert repr(settings.read()).count("hush") == 5
@@ -98,9 +98,9 @@ class Accounts(pydantic.BaseModel):
     port: int = 80
 
 
-def test_an_excluded_field_keeps_its_value_and_is_not_stored(manager, config_dir):
+def test_an_excluded_field_keeps_its_value_and_is_not_stored(make_manager, config_dir):
     defaults = Accounts(main=Account(token="hush"), others=[Account(name="b", token="hush too")])
-    settings = manager(defaults)
+    settings = make_manager(defaults)
     assert settings.read() == defaults
     changed = defaults.model_copy(update={"port": 81, "main": Account(token="hush again")})
     assert settings.update(lambda _: changed) == changed
@@ -115,8 +115,8 @@ class AccountHolder:
     main: Account
 
 
-def test_an_excluded_field_of_a_model_in_a_dataclass_keeps_its_value(manager):
-    assert manager(AccountHolder(Account(token="hush"))).read() == AccountHolder(Account(token="hush"))
+def test_an_excluded_field_of_a_model_in_a_dataclass_keeps_its_value(make_manager):
+    assert make_manager(AccountHolder(Account(token="hush"))).read() == AccountHolder(Account(token="hush"))
 
 
 class Inner(pydantic.BaseModel):
@@ -129,9 +129,9 @@ class AliasSettings(BaseSettings):
     inner: Inner = Inner(SIZE_OF=2)
 
 
-def test_an_aliased_field_keeps_its_value(manager, config_dir, monkeypatch):
+def test_an_aliased_field_keeps_its_value(make_manager, config_dir, monkeypatch):
     monkeypatch.setenv("SHOP_ZONE", "us")
-    settings = manager(AliasSettings())
+    settings = make_manager(AliasSettings())
     assert settings.read().model_dump() == {"queue": "jobs", "region": "us", "inner": {"size": 2}}
     config_dir.write("{queue: 1.10, region: asia, inner: {size: 3}}")
     assert settings.read().model_dump() == {"queue": "1.10", "region": "asia", "inner": {"size": 3}}
@@ -147,13 +147,13 @@ class Hosts:
     hosts: list[Host]
 
 
-def test_items_of_a_changed_list_keep_the_values_without_a_field(manager, config_dir):
+def test_items_of_a_changed_list_keep_the_values_without_a_field(make_manager, config_dir):
     config_dir.write("hosts: [{host: a, ver: 1.10}, {host: b, ver: NO}]")
-    settings = manager(Hosts([]))
+    settings = make_manager(Hosts([]))
     for names in ["ba", "nba", "nbc"]:
         settings.update(lambda _, names=names: Hosts([Host(name) for name in names]))
     expected = [{"host": "n"}, {"host": "b", "ver": "NO"}, {"host": "c", "ver": "1.10"}]
-    assert manager({"hosts": [{"ver": ""}]}).read() == {"hosts": expected}
+    assert make_manager({"hosts": [{"ver": ""}]}).read() == {"hosts": expected}
 
 
 class HostSettings(BaseSettings, env_prefix="APP_"):
@@ -161,9 +161,9 @@ class HostSettings(BaseSettings, env_prefix="APP_"):
 
 
 @pytest.mark.parametrize("environment", [False, True])
-def test_items_from_the_environment_are_not_stored_with_a_changed_list(manager, monkeypatch, environment):
+def test_items_from_the_environment_are_not_stored_with_a_changed_list(make_manager, monkeypatch, environment):
     monkeypatch.setenv("APP_HOSTS", '["hush"]')
-    settings = manager(HostSettings(), environment=environment)
+    settings = make_manager(HostSettings(), environment=environment)
     with pytest.raises(InvalidArgumentError, match='the list "hosts"'):
         settings.update(lambda newest: newest.hosts.append("x"))
     settings.update(lambda _: HostSettings(hosts=["x"]))
@@ -180,26 +180,26 @@ class Weights:
     items: list[Weight]
 
 
-def test_unknown_fields_follow_their_items_when_all_items_change(manager, config_dir):
+def test_unknown_fields_follow_their_items_when_all_items_change(make_manager, config_dir):
     config_dir.write("items: [{host: a, weight: 1, pw: A}, {host: b, weight: 1, pw: B}, {host: c, weight: 1, pw: C}]")
-    settings = manager(Weights([]))
+    settings = make_manager(Weights([]))
     # z may be a new item, or a with another name.
     with pytest.raises(InvalidArgumentError, match="not clear where they belong"):
         settings.update(lambda _: Weights([Weight(host, 2) for host in "bcz"]))
     settings.update(lambda _: Weights([Weight(host, 2) for host in "bca"]))
-    assert [item.get("pw") for item in manager({"items": []}).read()["items"]] == ["B", "C", "A"]
+    assert [item.get("pw") for item in make_manager({"items": []}).read()["items"]] == ["B", "C", "A"]
 
 
-def test_a_changed_item_from_the_environment_is_not_stored(manager, monkeypatch):
+def test_a_changed_item_from_the_environment_is_not_stored(make_manager, monkeypatch):
     monkeypatch.setenv("APP_ITEMS", '[{"host": "hush", "weight": 1}]')
-    settings = manager(Weights([]), environment=True)
+    settings = make_manager(Weights([]), environment=True)
     with pytest.raises(InvalidArgumentError, match='the list "items"'):
         settings.update(lambda _: Weights([Weight("hush", 2)]))
 
 
 @pytest.mark.parametrize("origin", ["environment", ".env", "secrets_dir"])
 def test_items_that_pydantic_settings_has_read_are_not_stored_without_save_defaults(
-    manager, config_dir, monkeypatch, origin
+    make_manager, config_dir, monkeypatch, origin
 ):
     if origin == "environment":
         monkeypatch.setenv("APP_HOSTS", '["hush"]')
@@ -207,7 +207,7 @@ def test_items_that_pydantic_settings_has_read_are_not_stored_without_save_defau
         (config_dir.path / "env").write_text('APP_HOSTS=["hush"]')
     else:
         (config_dir.path / "app_hosts").write_text('["hush"]')
-    settings = manager(
+    settings = make_manager(
         HostSettings(_env_file=config_dir.path / "env", _secrets_dir=config_dir.path), save_defaults=False
     )
     with pytest.raises(InvalidArgumentError, match='the list "hosts"'):
@@ -227,10 +227,10 @@ class EnvironmentFirst(HostSettings):
         return env_settings, init_settings
 
 
-def test_items_from_the_environment_are_not_stored_if_the_class_prefers_them(manager, config_dir, monkeypatch):
+def test_items_from_the_environment_are_not_stored_if_the_class_prefers_them(make_manager, config_dir, monkeypatch):
     monkeypatch.setenv("APP_HOSTS", '["hush"]')
     config_dir.write("hosts: [stored]")
-    settings = manager(EnvironmentFirst())
+    settings = make_manager(EnvironmentFirst())
     with pytest.raises(InvalidArgumentError, match='the list "hosts"'):
         settings.update(lambda newest: newest.hosts.append("x"))
     settings.update(lambda newest: setattr(newest, "port", 81))
@@ -254,18 +254,18 @@ class Gateway(pydantic.BaseModel):
     spare: Upstream | None = None
 
 
-def test_a_secret_in_an_item_is_saved_neither_with_the_defaults_nor_with_another_item(manager, config_dir):
-    manager(Gateway(users=[User(name="a")])).read()
+def test_a_secret_in_an_item_is_saved_neither_with_the_defaults_nor_with_another_item(make_manager, config_dir):
+    make_manager(Gateway(users=[User(name="a")])).read()
     assert "users" not in FileSource(config_dir.path, "app").load()
     config_dir.write("users: [{name: a}]")
-    manager(Gateway).update(lambda newest: newest.users.append(User(name="b", password="given")))
+    make_manager(Gateway).update(lambda newest: newest.users.append(User(name="b", password="given")))
     assert FileSource(config_dir.path, "app").load()["users"] == [{"name": "a"}, {"name": "b", "password": "given"}]
 
 
-def test_what_a_nested_settings_class_takes_from_the_environment_is_not_stored(manager, config_dir, monkeypatch):
+def test_what_a_nested_settings_class_takes_from_the_environment_is_not_stored(make_manager, config_dir, monkeypatch):
     monkeypatch.setenv("UPSTREAM_TOKEN", "hush")
     config_dir.write("upstreams: [{name: a}, {name: b}]")
-    settings = manager(Gateway)
+    settings = make_manager(Gateway)
     settings.update(lambda newest: setattr(newest.upstreams[0], "name", "c"))
     for change in (lambda it: it.upstreams.append(Upstream(name="d")), lambda it: setattr(it, "spare", Upstream())):
         with pytest.raises(InvalidArgumentError, match=r"Upstream\.upstream_token has its value from the environment"):
@@ -285,11 +285,11 @@ class Service(BaseSettings):
     replicas: list[Replica] = []
 
 
-def test_a_new_or_copied_settings_object_does_not_store_the_environment(manager, config_dir, tmp_path):
+def test_a_new_or_copied_settings_object_does_not_store_the_environment(make_manager, config_dir, tmp_path):
     file = tmp_path / "dotenv"
     file.write_text("APP_DB__PASSWORD=hush\nAPP_DB__HOST=here\nAPP_PORT=82\n")
     config_dir.write("port: 81\ndb: {host: there}")
-    settings = manager(Service(_env_file=file))
+    settings = make_manager(Service(_env_file=file))
     settings.read()
     with pytest.raises(InvalidArgumentError, match=r"Service\.db\.host has its value from the environment"):
         settings.write(Service(_env_file=file, port=4))
@@ -309,9 +309,9 @@ class Tenants(pydantic.BaseModel):
     tenants: dict[str, Tenant] = {}
 
 
-def test_a_copy_of_an_overridden_section_is_refused_only_for_its_secret(manager, config_dir):
+def test_a_copy_of_an_overridden_section_is_refused_only_for_its_secret(make_manager, config_dir):
     config_dir.write("tenants: {}")
-    settings = manager(Tenants, overrides={"tenants": {"a": {"sort_key": "name", "stripe": "hush"}}})
+    settings = make_manager(Tenants, overrides={"tenants": {"a": {"sort_key": "name", "stripe": "hush"}}})
     with pytest.raises(InvalidArgumentError, match=r"would store a secret \(key stripe"):
         settings.update(lambda newest: newest.tenants.update(b=newest.tenants["a"]))
     settings.update(lambda newest: newest.tenants.update(b=Tenant(sort_key="name")))
@@ -322,18 +322,18 @@ class Links(pydantic.BaseModel):
     links: dict[str, dict[str, pydantic.AnyUrl]] = {}
 
 
-def test_a_rewritten_url_is_still_a_secret_and_emptying_an_overridden_map_is_logged(manager, config_dir, caplog, until):
+def test_a_rewritten_url_is_still_a_secret_and_emptying_an_overridden_map_is_logged(make_manager, config_dir, caplog, until):
     config_dir.write("links: {}")
-    settings = manager(Links, overrides={"links": {"a": {"url": "https://u:hush@HOST:443/"}}})
+    settings = make_manager(Links, overrides={"links": {"a": {"url": "https://u:hush@HOST:443/"}}})
     with pytest.raises(InvalidArgumentError, match=r"would store a secret \(key url"):
         settings.update(lambda newest: newest.links.update(b=newest.links["a"]))
     settings.update(lambda newest: newest.links.clear())
     until(lambda: "a removed value stays" in caplog.text)
 
 
-def test_a_url_with_a_password_is_a_secret_under_any_key(manager, config_dir):
+def test_a_url_with_a_password_is_a_secret_under_any_key(make_manager, config_dir):
     config_dir.write("links: {}")
-    settings = manager(Links, overrides={"links": {"a": {"url": "https://u:hush@host/"}}})
+    settings = make_manager(Links, overrides={"links": {"a": {"url": "https://u:hush@host/"}}})
     with pytest.raises(InvalidArgumentError, match=r"would store a secret \(key mirror"):
         settings.update(lambda newest: newest.links["a"].update(mirror=newest.links["a"]["url"]))
 
@@ -342,9 +342,9 @@ class OptionalLabels(pydantic.BaseModel):
     labels: dict[str, str] | None = None
 
 
-def test_none_for_an_overridden_map_is_logged(manager, config_dir, caplog, until):
+def test_none_for_an_overridden_map_is_logged(make_manager, config_dir, caplog, until):
     config_dir.write("labels: {b: x}")
-    settings = manager(OptionalLabels, overrides={"labels": {"a": "x"}})
+    settings = make_manager(OptionalLabels, overrides={"labels": {"a": "x"}})
     settings.read()
     settings.write(OptionalLabels())
     until(lambda: "a removed value stays" in caplog.text)
@@ -354,9 +354,9 @@ def test_none_for_an_overridden_map_is_logged(manager, config_dir, caplog, until
     "secret", ["host=db password = hush", "Name=a;AccountKey=hush", "pg://u:hush@db/x", "a:///?c=PWD%3Dhush"]
 )
 @pytest.mark.parametrize("as_key", [False, True])
-def test_a_connection_string_is_neither_copied_nor_made_a_key(manager, config_dir, secret, as_key):
+def test_a_connection_string_is_neither_copied_nor_made_a_key(make_manager, config_dir, secret, as_key):
     config_dir.write("other: {}")
-    settings = manager({"dsn": "", "other": {}}, overrides={"dsn": secret})
+    settings = make_manager({"dsn": "", "other": {}}, overrides={"dsn": secret})
     with pytest.raises(InvalidArgumentError, match="would store a secret") as refused:
         settings.update(lambda newest: newest["other"].update({secret: 1} if as_key else {"copy": secret}))
     assert "hush" not in str(refused.value)
@@ -365,10 +365,10 @@ def test_a_connection_string_is_neither_copied_nor_made_a_key(manager, config_di
 SERVERS = {"servers": [{"max_conns": 1, "version": "1"}]}
 
 
-def test_names_in_list_items_match_in_any_spelling(manager, config_dir):
+def test_names_in_list_items_match_in_any_spelling(make_manager, config_dir):
     config_dir.write("servers: [{max-conns: 5, Version: 1.10, other: x}]")
-    assert manager(SERVERS).read() == {"servers": [{"max-conns": 5, "Version": "1.10", "other": "x"}]}
-    settings = manager(SERVERS, strict=True)
+    assert make_manager(SERVERS).read() == {"servers": [{"max-conns": 5, "Version": "1.10", "other": "x"}]}
+    settings = make_manager(SERVERS, strict=True)
     assert settings.read() == {"servers": [{"max_conns": 5, "version": "1.10", "other": "x"}]}
     settings.update(lambda newest: newest["servers"][0].update(max_conns=6))
     assert FileSource(config_dir.path, "app").load()["servers"] == [{"max-conns": 6, "Version": 1.1, "other": "x"}]
@@ -376,25 +376,25 @@ def test_names_in_list_items_match_in_any_spelling(manager, config_dir):
 
 
 @pytest.mark.parametrize(("item", "strict"), [("{max-conns: 80a}", True), ("{Version: {a: 1}}", False)])
-def test_a_wrong_value_in_a_list_item_is_refused_in_any_spelling(manager, config_dir, item, strict):
+def test_a_wrong_value_in_a_list_item_is_refused_in_any_spelling(make_manager, config_dir, item, strict):
     config_dir.write(f"servers: [{item}]")
     with pytest.raises(MalformedError, match=r"servers\[0\]"):
-        manager(SERVERS, strict=strict).read()
+        make_manager(SERVERS, strict=strict).read()
 
 
 @pytest.mark.parametrize("in_list", [False, True])
-def test_the_stored_spelling_cannot_be_added_beside_the_one_that_was_read(manager, config_dir, in_list):
+def test_the_stored_spelling_cannot_be_added_beside_the_one_that_was_read(make_manager, config_dir, in_list):
     def document(env):
         return {"job": [{"name": "a", "env": env}] if in_list else {"env": env}}
 
     config_dir.write(str(document({"HTTP_PROXY": "stored"})))
-    settings = manager(document({"http_proxy": ""}), strict=True)
+    settings = make_manager(document({"http_proxy": ""}), strict=True)
     assert settings.read() == document({"http_proxy": "stored"})
     with pytest.raises(InvalidArgumentError, match="spelling"):
         settings.write(document({"HTTP_PROXY": "upper", "http_proxy": "stored"}))
     assert settings.read() == document({"http_proxy": "stored"})
 
 
-def test_a_name_that_matches_two_defaults_is_not_converted(manager, config_dir):
+def test_a_name_that_matches_two_defaults_is_not_converted(make_manager, config_dir):
     config_dir.write("users: [{UserId: 3}]")
-    assert manager({"users": [{"user_id": "x"}, {"userId": 1}]}).read() == {"users": [{"UserId": 3}]}
+    assert make_manager({"users": [{"user_id": "x"}, {"userId": 1}]}).read() == {"users": [{"UserId": 3}]}

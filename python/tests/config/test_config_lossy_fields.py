@@ -20,10 +20,10 @@ class Shop(pydantic.BaseModel):
     replicas: list[Database] = []
 
 
-def test_a_write_that_an_alias_would_hide_is_refused(manager, config_dir, caplog):
+def test_a_write_that_an_alias_would_hide_is_refused(make_manager, config_dir, caplog):
     stored = "main: {DatabaseUrl: old}\nreplicas: [{db_url: old}]\n"
     config_dir.write(stored)
-    settings = manager(Shop())
+    settings = make_manager(Shop())
     for url in ("new", "default"):
         for part in (lambda shop: shop.main, lambda shop: shop.replicas[0]):
             with pytest.raises(EtcdError, match="url: would have no effect"):
@@ -34,37 +34,37 @@ def test_a_write_that_an_alias_would_hide_is_refused(manager, config_dir, caplog
     assert "ignored" not in caplog.text
 
 
-def test_a_value_that_an_alias_hides_is_named_once(manager, config_dir, caplog):
+def test_a_value_that_an_alias_hides_is_named_once(make_manager, config_dir, caplog):
     config_dir.write("database_url: stored")
-    settings = manager(Database(), overrides={"url": "override"})
+    settings = make_manager(Database(), overrides={"url": "override"})
     assert [settings.read().url, settings.read().url] == ["stored", "stored"]
     assert caplog.text.count("url is ignored, because the field is also set as 'database_url'") == 1
 
 
-def test_a_field_with_an_alias_path_is_read(manager, config_dir):
+def test_a_field_with_an_alias_path_is_read(make_manager, config_dir):
     class Model(pydantic.BaseModel):
         host: str = pydantic.Field("default", validation_alias=pydantic.AliasPath("server", "host"))
 
     config_dir.write("server: {host: stored}")
-    assert manager(Model()).read().host == "stored"
+    assert make_manager(Model()).read().host == "stored"
 
 
-def test_a_string_field_that_converts_numbers_gets_what_was_written(manager, config_dir):
+def test_a_string_field_that_converts_numbers_gets_what_was_written(make_manager, config_dir):
     class Model(pydantic.BaseModel, coerce_numbers_to_str=True):
         versions: list[str] = []
         zip: str | None = None
         country: Annotated[str, pydantic.BeforeValidator(str.upper)] = "de"
 
     config_dir.write("{versions: [1.10], zip: 01234, country: no}")
-    assert manager(Model()).read().model_dump() == {"versions": ["1.10"], "zip": "01234", "country": "NO"}
+    assert make_manager(Model()).read().model_dump() == {"versions": ["1.10"], "zip": "01234", "country": "NO"}
 
 
-def test_a_value_that_a_serializer_changes_is_named(manager, caplog):
+def test_a_value_that_a_serializer_changes_is_named(make_manager, caplog):
     class Model(pydantic.BaseModel):
         key: Annotated[str, pydantic.PlainSerializer(lambda _: "***")] = "real"
         name: Annotated[str, pydantic.PlainSerializer(lambda _: "***", when_used="json")] = "real"
 
-    settings = manager(Model())
+    settings = make_manager(Model())
     settings.update(lambda model: model.model_copy(update={"key": "hush"}))
     assert caplog.text.count("key: the serializer of the field changes its value") == 2
     assert "name:" not in caplog.text

@@ -17,15 +17,15 @@ from gocore_etcd import (
     config,
 )
 from gocore_etcd._internal.config import manager as manager_base
-from gocore_etcd._internal.config import steps as manager_steps
-from support.app_settings import Level, Server, Settings, events_of
+from gocore_etcd._internal.config import calls as manager_calls
+from support.app_settings import Level, Server, Settings, record_calls
 from support.async_adapter import each_api
-from support.helpers import steps
+from support.helpers import interrupt_points
 
 
 @each_api
-def test_the_defaults_apply_until_the_first_read_which_saves_them(manager, config_dir):
-    settings = manager()
+def test_the_defaults_apply_until_the_first_read_which_saves_them(make_manager, config_dir):
+    settings = make_manager()
     assert settings.get() == Settings()
     assert not config_dir.file.exists()
     assert settings.read() == settings.get() == Settings()
@@ -34,40 +34,40 @@ def test_the_defaults_apply_until_the_first_read_which_saves_them(manager, confi
     assert "app" in repr(settings)
 
 
-def test_higher_layers_win(manager, config_dir, client, monkeypatch):
+def test_higher_layers_win(make_manager, config_dir, client, monkeypatch):
     config_dir.write("server: {port: 1, hosts: [file]}\nratio: 0.1\nlevel: info\nmax_size: 1\n")
     low, high = client.config_source("low"), client.config_source("high")
     low.save({"ratio": 0.2, "server": {"port": 2}})
     high.save({"ratio": 0.3, "maxsize": 3})
     monkeypatch.setenv("APP_MAX_SIZE", "4")
     monkeypatch.setenv("APP_LEVEL", "")
-    settings = manager(overlays=[low, high], overrides={"server.port": 5}, environment=True)
+    settings = make_manager(overlays=[low, high], overrides={"server.port": 5}, environment=True)
     assert settings.read() == Settings(Server(5, ["file"]), Level.INFO, 4, 0.3)
 
 
-def test_a_string_from_the_environment_has_the_type_of_the_field_or_of_the_default(manager, monkeypatch):
+def test_a_string_from_the_environment_has_the_type_of_the_field_or_of_the_default(make_manager, monkeypatch):
     monkeypatch.setenv("APP_SERVER_PORT", "9090")
     monkeypatch.setenv("APP_SERVER_HOSTS", "[a, '1']")
     monkeypatch.setenv("APP_MAX_SIZE", "7")
-    assert manager(environment=True).read() == Settings(Server(9090, ["a", "1"]), max_size=7)
-    read = manager({"server": {"port": 8080, "hosts": []}, "max_size": 1.0}, environment=True).read()
+    assert make_manager(environment=True).read() == Settings(Server(9090, ["a", "1"]), max_size=7)
+    read = make_manager({"server": {"port": 8080, "hosts": []}, "max_size": 1.0}, environment=True).read()
     assert read["server"] == {"port": 9090, "hosts": ["a", "1"]}
     assert type(read["max_size"]) is float
     monkeypatch.setenv("APP_SERVER_PORT", "hush")
     with pytest.raises(InvalidArgumentError, match=r"APP_SERVER_PORT") as caught:
-        manager(environment=True).read()
+        make_manager(environment=True).read()
     assert "hush" not in str(caught.value)
 
 
 @each_api
-def test_handlers_get_old_and_new_settings_even_if_another_handler_raises(manager, config_dir, caplog, until):
-    settings = manager()
+def test_handlers_get_old_and_new_settings_even_if_another_handler_raises(make_manager, config_dir, caplog, until):
+    settings = make_manager()
 
     def raises(old, new):
         raise RuntimeError("this is logged")
 
     settings.on_change(raises)
-    change = events_of(settings.on_change)
+    change = record_calls(settings.on_change)
     settings.read()
     settings.start_watch()
     config_dir.write("server: {port: 1}")
@@ -81,25 +81,25 @@ def test_handlers_get_old_and_new_settings_even_if_another_handler_raises(manage
 
 
 @each_api
-def test_the_base_may_be_in_etcd_and_programs_share_it(client, other, manager):
-    ours = manager(source=client.config_source("app"))
-    theirs = manager(source=other.config_source("app"))
+def test_the_base_may_be_in_etcd_and_programs_share_it(client, other_client, make_manager):
+    ours = make_manager(source=client.config_source("app"))
+    theirs = make_manager(source=other_client.config_source("app"))
     ours.start_watch()
     assert theirs.read() == Settings()
-    change = events_of(ours.on_change)
+    change = record_calls(ours.on_change)
     theirs.write(Settings(Server(9090)))
     assert change()[1].server.port == 9090
     assert ours.get() == theirs.get()
 
 
 @each_api
-def test_settings_that_cannot_be_read_at_the_start_apply_later(api, etcd, manager, until):
+def test_settings_that_cannot_be_read_at_the_start_apply_later(api, etcd, make_manager, until):
     with api.Client(etcd.endpoint) as client:
         client.config_source("app").save({"ratio": 0.5})
     etcd.stop()
     with api.Client(etcd.endpoint, lazy=True) as client:
-        settings = manager(source=client.config_source("app", timeout=0.3))
-        change = events_of(settings.on_change)
+        settings = make_manager(source=client.config_source("app", timeout=0.3))
+        change = record_calls(settings.on_change)
         with pytest.raises(EtcdError) as caught:
             settings.start_watch()
         assert caught.value.retryable
@@ -111,8 +111,8 @@ def test_settings_that_cannot_be_read_at_the_start_apply_later(api, etcd, manage
         until(lambda: settings.age() == 0)
 
 
-def test_a_reset_restores_the_defaults_and_removes_the_handlers(manager, config_dir):
-    settings, received = manager(), queue.SimpleQueue()
+def test_a_reset_restores_the_defaults_and_removes_the_handlers(make_manager, config_dir):
+    settings, received = make_manager(), queue.SimpleQueue()
     settings.on_change(lambda *_: received.put("change"))
     settings.on_error(received.put)
     config_dir.write("ratio: 0.5")
@@ -122,7 +122,7 @@ def test_a_reset_restores_the_defaults_and_removes_the_handlers(manager, config_
     assert settings.get() == Settings()
     config_dir.write("ratio: 0.6")
     assert settings.read().ratio == 0.6
-    change = events_of(settings.on_change)
+    change = record_calls(settings.on_change)
     settings.write(Settings(ratio=0.7))
     assert change()[1].ratio == 0.7
     assert received.empty()
@@ -149,9 +149,9 @@ def test_a_manager_without_references_is_deleted_unless_it_watches(config_dir, u
         until(lambda gone=gone: gc.collect() is not None and gone() is None)
 
 
-def test_a_dict_keeps_values_without_a_default(manager, config_dir):
+def test_a_dict_keeps_values_without_a_default(make_manager, config_dir):
     config_dir.write("port: 1\nmore: {a: [1, null]}\n")
-    settings = manager({"port": 8080, "host": "localhost"})
+    settings = make_manager({"port": 8080, "host": "localhost"})
     assert settings.read() == {"port": 1, "host": "localhost", "more": {"a": [1, None]}}
     settings.write({"port": 2, "host": "localhost"})
     assert settings.get() == {"port": 2, "host": "localhost"}
@@ -198,17 +198,17 @@ def test_a_forked_child_sees_the_parents_settings_and_can_create_sources_and_man
     assert out.splitlines()[11:] == ["0 {'port': 1} 1"]
 
 
-def test_a_manager_is_usable_after_ctrl_c_at_any_moment(manager, config_dir, interrupted):
-    ours = {each.__file__ for each in (config, manager_base, manager_steps)}
-    settings = manager()
-    for step in steps():
+def test_a_manager_is_usable_after_ctrl_c_at_any_moment(make_manager, config_dir, call_with_interrupt):
+    ours = {each.__file__ for each in (config, manager_base, manager_calls)}
+    settings = make_manager()
+    for step in interrupt_points():
         config_dir.write(f"ratio: {step + 2}")
-        _, interrupt = interrupted(settings.start_watch, step, lambda code: code.co_filename in ours)
+        _, interrupt = call_with_interrupt(settings.start_watch, step, lambda code: code.co_filename in ours)
         if interrupt is None:
             break
         assert settings.read().ratio == step + 2
     assert step > 100, "it was interrupted in the middle"
-    change = events_of(settings.on_change)
+    change = record_calls(settings.on_change)
     config_dir.write("ratio: 1")
     # The handler may still get the previous change first.
     while change()[1].ratio != 1:

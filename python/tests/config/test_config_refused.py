@@ -6,15 +6,15 @@ import dataclasses
 import pytest
 
 from gocore_etcd import FileSource, InvalidArgumentError, MalformedError, config
-from support.app_settings import Server, Settings, events_of, not_zero
+from support.app_settings import Server, Settings, record_calls, reject_port_zero
 from support.async_adapter import each_api
 
 
 @each_api
-def test_refused_settings_change_nothing(manager, config_dir, until):
-    settings = manager(validate=not_zero)
+def test_refused_settings_change_nothing(make_manager, config_dir, until):
+    settings = make_manager(validate=reject_port_zero)
     config_dir.write("ratio: 0.5")
-    problem = events_of(settings.on_error)
+    problem = record_calls(settings.on_error)
     settings.start_watch()
     config_dir.write("server: {port: 0}\nratio: 0.6\n")
     (error,) = problem()
@@ -31,8 +31,8 @@ def test_refused_settings_change_nothing(manager, config_dir, until):
 
 
 @each_api
-def test_a_refused_write_restores_settings_that_were_changed_in_place(manager, config_dir):
-    settings = manager(validate=not_zero)
+def test_a_refused_write_restores_settings_that_were_changed_in_place(make_manager, config_dir):
+    settings = make_manager(validate=reject_port_zero)
     settings.read()
     before = config_dir.file.read_text()
     changed = settings.get()
@@ -41,15 +41,15 @@ def test_a_refused_write_restores_settings_that_were_changed_in_place(manager, c
         settings.write(changed)
     assert settings.get().server.port == 8080
     assert config_dir.file.read_text() == before
-    change = events_of(settings.on_change)
+    change = record_calls(settings.on_change)
     changed.server.port = 1
     settings.write(changed)
     old, new = change()
     assert (old.server.port, new.server.port) == (8080, 1)
 
 
-def test_written_settings_are_validated_even_if_another_layer_overrides_them(manager, config_dir):
-    settings = manager(overrides={"server": {"port": 1}}, validate=not_zero)
+def test_written_settings_are_validated_even_if_another_layer_overrides_them(make_manager, config_dir):
+    settings = make_manager(overrides={"server": {"port": 1}}, validate=reject_port_zero)
     settings.read()
     before = config_dir.file.read_text()
     with pytest.raises(InvalidArgumentError, match="must not be 0"):
@@ -59,16 +59,16 @@ def test_written_settings_are_validated_even_if_another_layer_overrides_them(man
     assert config_dir.file.read_text() == before
 
 
-def test_a_validator_may_refuse_by_returning_false(manager):
-    settings = manager(validate=lambda settings: settings.ratio > 0)
+def test_a_validator_may_refuse_by_returning_false(make_manager):
+    settings = make_manager(validate=lambda settings: settings.ratio > 0)
     settings.write(Settings(ratio=0.5))
     with pytest.raises(InvalidArgumentError, match="refused"):
         settings.write(Settings(ratio=0.0))
     with pytest.raises(InvalidArgumentError, match="coroutine"):
-        manager(validate=lambda _: asyncio.sleep(0)).write(Settings())
+        make_manager(validate=lambda _: asyncio.sleep(0)).write(Settings())
 
 
-def test_invalid_arguments_are_refused_by_name(manager, client):
+def test_invalid_arguments_are_refused_by_name(make_manager, client):
     @dataclasses.dataclass
     class Since:
         since: complex = 1j
@@ -89,12 +89,12 @@ def test_invalid_arguments_are_refused_by_name(manager, client):
         (Settings(), {"overrides": ["a"]}, "document"),
     ):
         with pytest.raises(TypeError, match=name):
-            manager(wrong, **options)
+            make_manager(wrong, **options)
     with pytest.raises(InvalidArgumentError, match="name"):
         config.Manager("a/b", Settings())
     with pytest.raises(InvalidArgumentError, match=r"defaults: ratio: expected float, found null"):
-        manager(Settings(ratio=None))
+        make_manager(Settings(ratio=None))
     with pytest.raises(TypeError, match="must be Settings, not dict"):
-        manager().write({"ratio": 1.0})
+        make_manager().write({"ratio": 1.0})
     with pytest.raises(TypeError, match="callable"):
-        manager().on_change(None)
+        make_manager().on_change(None)

@@ -127,8 +127,8 @@ class Service(pydantic.BaseModel):
     names: list[str] = pydantic.Field(default_factory=list)
 
 
-def test_variables_are_found_by_their_words_and_named_in_errors(manager, monkeypatch):
-    settings = manager(Service(), environment_prefix="SHOP")
+def test_variables_are_found_by_their_words_and_named_in_errors(make_manager, monkeypatch):
+    settings = make_manager(Service(), environment_prefix="SHOP")
     monkeypatch.setenv("SHOP_DATABASE_MAX_CONNS", "5")
     monkeypatch.setenv("SHOP_DATABASE_HOSTS", "[a, 08]")
     monkeypatch.setenv("SHOP_MODE", "off")
@@ -150,16 +150,16 @@ def test_variables_are_found_by_their_words_and_named_in_errors(manager, monkeyp
     ],
 )
 def test_a_pydantic_model_gets_strings_as_they_are_written_and_null_for_an_optional_part(
-    manager, config_dir, text, expected
+    make_manager, config_dir, text, expected
 ):
     config_dir.write(text)
-    assert manager(Service()).read() == expected
+    assert make_manager(Service()).read() == expected
 
 
-def test_a_map_in_place_of_a_string_is_refused_by_a_model_too(manager, config_dir):
+def test_a_map_in_place_of_a_string_is_refused_by_a_model_too(make_manager, config_dir):
     config_dir.write("names: [{a: hush}]")
     with pytest.raises(MalformedError, match=r"names\.0: .*string") as caught:
-        manager(Service()).read()
+        make_manager(Service()).read()
     assert "hush" not in str(caught.value)
 
 
@@ -180,12 +180,12 @@ class Stores:
     stores: dict[str, File | Cache] = dataclasses.field(default_factory=lambda: {"main": File(size=5)})
 
 
-def test_another_variant_has_its_own_defaults(manager, config_dir):
+def test_another_variant_has_its_own_defaults(make_manager, config_dir):
     config_dir.write("stores: {main: {kind: cache}}")
-    settings = manager(Stores())
+    settings = make_manager(Stores())
     assert settings.read() == Stores({"main": Cache()})
     settings.write(Stores({"main": File(size=7)}))
-    assert manager(Stores()).read() == Stores({"main": File(size=7)})
+    assert make_manager(Stores()).read() == Stores({"main": File(size=7)})
 
 
 def test_defaults_are_saved_without_secrets_or_not_at_all(client):

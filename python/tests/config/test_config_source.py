@@ -25,8 +25,8 @@ def test_loading_without_a_stored_document_is_a_not_found_error(source):
 
 
 @each_api
-def test_a_conditional_save_fails_if_another_client_has_saved(client, other):
-    ours, theirs = client.config_source("billing"), other.config_source("billing")
+def test_a_conditional_save_fails_if_another_client_has_saved(client, other_client):
+    ours, theirs = client.config_source("billing"), other_client.config_source("billing")
     first = ours.save({"owner": "us"}, if_revision=0)
     document = theirs.load()
     assert document.revision == first

@@ -12,7 +12,7 @@ from gocore_etcd import FileSource, InvalidArgumentError, MalformedError
 from support.app_settings import Level, Server
 
 
-def test_a_pydantic_model_validates_and_errors_contain_no_values(manager, config_dir):
+def test_a_pydantic_model_validates_and_errors_contain_no_values(make_manager, config_dir):
     pydantic = pytest.importorskip("pydantic")
 
     class Database(pydantic.BaseModel):
@@ -24,7 +24,7 @@ def test_a_pydantic_model_validates_and_errors_contain_no_values(manager, config
         name: str = pydantic.Field("a", validation_alias="NAME")
 
     config_dir.write("database: {password: hush, dbport: '1'}\nname: b\n")
-    settings = manager(Model())
+    settings = make_manager(Model())
     read = settings.read()
     assert (read.database.password.get_secret_value(), read.database.port, read.name) == ("hush", 1, "b")
     settings.write(read.model_copy(update={"name": "c"}))
@@ -39,7 +39,7 @@ def test_a_pydantic_model_validates_and_errors_contain_no_values(manager, config
         port: int = pydantic.Field(1, serialization_alias="written")
 
     with pytest.raises(InvalidArgumentError, match="defaults: written"):
-        manager(Asymmetric())
+        make_manager(Asymmetric())
 
 
 @dataclasses.dataclass
@@ -89,12 +89,12 @@ class Everything:
         ("node: {name: a, nodes: }", "node", Node("a")),
     ],
 )
-def test_values_are_converted_to_the_annotated_type(manager, config_dir, text, field, value):
+def test_values_are_converted_to_the_annotated_type(make_manager, config_dir, text, field, value):
     config_dir.write(text)
-    settings = manager(Everything())
+    settings = make_manager(Everything())
     assert getattr(settings.read(), field) == value
     settings.write(settings.get())
-    assert getattr(manager(Everything()).read(), field) == value
+    assert getattr(make_manager(Everything()).read(), field) == value
 
 
 @pytest.mark.parametrize(
@@ -117,8 +117,8 @@ def test_values_are_converted_to_the_annotated_type(manager, config_dir, text, f
         ("mode: {a: fast}", "mode: expected fast or safe, found dict"),
     ],
 )
-def test_a_value_of_a_wrong_type_is_refused_with_its_path_and_type(manager, config_dir, text, why):
+def test_a_value_of_a_wrong_type_is_refused_with_its_path_and_type(make_manager, config_dir, text, why):
     config_dir.write(text)
     with pytest.raises(MalformedError, match=why) as caught:
-        manager(Everything()).read()
+        make_manager(Everything()).read()
     assert "hush" not in "".join(traceback.format_exception(caught.value))

@@ -29,28 +29,28 @@ def instance(number, address="h:1", name="shop", **metadata):
 
 
 @pytest.fixture
-def put(other):
+def put(other_client):
     """Write an instance as any other program could. Return the revision."""
 
     def put(each):
         value = {"id": each.id, "name": each.name, "address": each.address, "metadata": each.metadata}
-        return other.kv.put(other.key("services", each.name, each.id), json.dumps(value).encode())
+        return other_client.kv.put(other_client.key("services", each.name, each.id), json.dumps(value).encode())
 
     return put
 
 
 @pytest.fixture
-def remove(other):
-    return lambda each: other.kv.delete(other.key("services", each.name, each.id))
+def remove(other_client):
+    return lambda each: other_client.kv.delete(other_client.key("services", each.name, each.id))
 
 
 @each_api
-def test_an_instance_is_discovered_only_under_its_own_service(client, other):
+def test_an_instance_is_discovered_only_under_its_own_service(client, other_client):
     assert client.discover("shop") == []
     assert client.services() == []
     wanted = [instance(1, zone="a"), instance(2)]
     for each in (wanted[1], instance(3, name="shop/cart"), instance(4, name="shopping"), wanted[0]):
-        other.register(each)
+        other_client.register(each)
     found = client.discover("/shop/")
     assert found == wanted
     assert found.problems == []

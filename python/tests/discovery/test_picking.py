@@ -182,7 +182,7 @@ def test_without_an_instance_or_an_open_view_a_call_does_not_run(client, view):
         pytest.fail("it is closed")
 
 
-def test_calls_in_asyncio(run):
+def test_calls_in_asyncio(run_with_aio_client):
     async def scenario(client):
         await client.register(instance(1))
         await client.register(instance(2))
@@ -194,4 +194,4 @@ def test_calls_in_asyncio(run):
             with view.call() as picked:
                 assert picked.id == view.pick().id == "2"
 
-    run(scenario)
+    run_with_aio_client(scenario)

@@ -24,10 +24,10 @@ def _until_leading(candidacy):
 
 
 @each_api
-def test_a_candidacy_reports_its_place_then_leads_and_resigns(client, other, candidates, until):
-    leader = other.campaign("k", "leader", ttl=TTL)
-    before = other.candidacy("k", "before", ttl=TTL)
-    until(lambda: len(candidates("k")) == 2)
+def test_a_candidacy_reports_its_place_then_leads_and_resigns(client, other_client, election_queue, until):
+    leader = other_client.campaign("k", "leader", ttl=TTL)
+    before = other_client.candidacy("k", "before", ttl=TTL)
+    until(lambda: len(election_queue("k")) == 2)
     candidacy = client.candidacy("k", "me", ttl=TTL)
     assert candidacy.key == client.key("elections", "k")
     # A late reader may only see the state after it has entered the queue.
@@ -50,14 +50,14 @@ def test_a_candidacy_reports_its_place_then_leads_and_resigns(client, other, can
     assert candidacy.is_leader()
     assert leadership.is_leader()
     assert leadership.put(client.key("x"), b"mine") > 0
-    assert other.leader("k").identity == "me"
+    assert other_client.leader("k").identity == "me"
     candidacy.resign()
     candidacy.resign()
     assert candidacy.state == Resigned()
     assert not candidacy.is_leader()
     assert not leadership.is_leader()
     assert candidacy.leadership is None
-    assert candidates("k") == []
+    assert election_queue("k") == []
     assert list(candidacy) == [Resigned()]
     assert list(candidacy) == [], "nothing comes after"
     with pytest.raises(ClosedError):
@@ -94,17 +94,17 @@ def test_a_candidacy_that_lost_the_leadership_campaigns_again(client, delete_own
 
 @each_api
 @pytest.mark.parametrize("with_handler", [False, True])
-def test_a_candidacy_without_references_ends(client, other, candidates, until, with_handler):
+def test_a_candidacy_without_references_ends(client, other_client, election_queue, until, with_handler):
     handler = (lambda _: None) if with_handler else None
-    with other.campaign("k", "leader", ttl=TTL):
+    with other_client.campaign("k", "leader", ttl=TTL):
         candidacy = client.candidacy("k", "me", ttl=TTL, handler=handler)
-        until(lambda: len(candidates("k")) == 2)
+        until(lambda: len(election_queue("k")) == 2)
         del candidacy
-        until(lambda: len(candidates("k")) == 1)
+        until(lambda: len(election_queue("k")) == 1)
     candidacy = client.candidacy("k", "me", ttl=TTL, handler=handler)
     until(candidacy.is_leader)
     leadership = candidacy.leadership
     del candidacy
     assert leadership.put(client.key("x"), b"") > 0, "somebody has the leadership: it goes on"
     del leadership
-    until(lambda: not candidates("k"))
+    until(lambda: not election_queue("k"))

@@ -12,12 +12,12 @@ IDENTITY = "🚀 лидер \"quoted\" 'name' \\ {braces}\r\n\t\x01\x7f\u2028\uf
 
 
 @each_api
-def test_a_campaign_wins_the_leadership_until_it_is_resigned(client, other, candidates):
+def test_a_campaign_wins_the_leadership_until_it_is_resigned(client, other_client, election_queue):
     leadership = client.campaign("jobs/a", IDENTITY, ttl=TTL)
     assert leadership.is_leader()
     assert (leadership.key, leadership.identity) == (client.key("elections", "jobs/a"), IDENTITY)
     leader = Leader(IDENTITY, leadership.token, leadership.token)
-    assert other.leader("jobs/a") == client.leader("jobs/a") == leadership.leader() == leader
+    assert other_client.leader("jobs/a") == client.leader("jobs/a") == leadership.leader() == leader
     assert repr(leadership) == f"<gocore_etcd.Leadership '{leadership.key}' token={leadership.token} leads>"
     leadership.proclaim("another")
     assert leadership.identity == client.leader("jobs/a").identity == "another"
@@ -25,12 +25,12 @@ def test_a_campaign_wins_the_leadership_until_it_is_resigned(client, other, cand
         leadership.resign()
         assert not leadership.is_leader()
     assert "not leading" in repr(leadership)
-    assert candidates("jobs/a") == []
+    assert election_queue("jobs/a") == []
     assert client.leader("jobs/a") is None
 
 
 @each_api
-def test_invalid_arguments_are_refused_by_name(client, candidates):
+def test_invalid_arguments_are_refused_by_name(client, election_queue):
     calls = (client.campaign, client.candidacy, lambda **run: client.run_as_leader(**run)(lambda _: None)())
     wrong = [("key", ""), ("key", "a\0b"), ("key", "\ud800"), ("ttl", -1), ("ttl", float("nan"))]
     wrong += [("identity", each) for each in ("", "\n\t\u2003", "a\0b", "\udfff", "x" * (2**20 + 1))]
@@ -46,11 +46,11 @@ def test_invalid_arguments_are_refused_by_name(client, candidates):
         assert leadership.identity == "me"
     with pytest.raises(TypeError, match="identity must be str"):
         client.campaign("k", b"me")
-    assert candidates("k") == []
+    assert election_queue("k") == []
 
 
 @each_api
-def test_observers_get_each_leader_and_proclamation_and_none_between(client, other):
+def test_observers_get_each_leader_and_proclamation_and_none_between(client, other_client):
     received = queue.SimpleQueue()
     with client.observe("k") as leaders, client.observe("k", received.put):
 
@@ -61,7 +61,7 @@ def test_observers_get_each_leader_and_proclamation_and_none_between(client, oth
 
         assert following() is None, "nobody was ever a candidate"
         for identity in ("a", "b"):
-            with other.campaign("k", identity, ttl=TTL) as leadership:
+            with other_client.campaign("k", identity, ttl=TTL) as leadership:
                 assert following() == Leader(identity, leadership.token, leadership.token)
                 leadership.proclaim(identity + "2")
                 seen = following()
@@ -74,36 +74,36 @@ def test_observers_get_each_leader_and_proclamation_and_none_between(client, oth
 
 
 @each_api
-def test_an_observation_of_a_leadership_outlives_the_leadership(client, other):
+def test_an_observation_of_a_leadership_outlives_the_leadership(client, other_client):
     leadership = client.campaign("k", "a", ttl=TTL)
     with leadership.observe() as leaders:
         assert next(leaders).identity == "a"
         leadership.resign()
         assert leaders.next(timeout=60) is None
-        with other.campaign("k", "b", ttl=TTL):
+        with other_client.campaign("k", "b", ttl=TTL):
             assert leaders.next(timeout=60).identity == leadership.leader().identity == "b"
 
 
 @each_api
-def test_an_unreadable_leader_is_reported_and_the_observation_continues(api, endpoint, prefix, other, caplog):
-    foreign = other.key("elections", "k", "foreign")
+def test_an_unreadable_leader_is_reported_and_the_observation_continues(api, endpoint, prefix, other_client, caplog):
+    foreign = other_client.key("elections", "k", "foreign")
     received = queue.SimpleQueue()
     with api.Client(endpoint, prefix=prefix) as client:
         leaders, _ = client.observe("k"), client.observe("k", received.put)
         assert leaders.next(timeout=60) is received.get(timeout=60) is None
-        other.kv.put(foreign, b"\xff\xfe")
+        other_client.kv.put(foreign, b"\xff\xfe")
         with pytest.raises(MalformedError, match=r"token.*foreign"):
             leaders.next(timeout=60)
         with pytest.raises(MalformedError, match="foreign"):
             client.leader("k")
-        other.kv.put(foreign, b"readable")
+        other_client.kv.put(foreign, b"readable")
         assert leaders.next(timeout=60) == received.get(timeout=60) == client.leader("k")
         messages = [
             each.message for each in caplog.records if each.message.startswith("the source reported an error: ")
         ]
         assert len(messages) == 1, "a handler's is logged, once"
         assert "foreign" in messages[0]
-        other.kv.put(foreign, b"\xff")
+        other_client.kv.put(foreign, b"\xff")
         with pytest.raises(MalformedError):
             leaders.next(timeout=60)
     for _ in range(2):

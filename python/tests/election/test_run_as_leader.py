@@ -14,7 +14,7 @@ TTL = 10
 
 
 @each_api
-def test_work_gets_the_leadership_and_its_arguments_and_returns_its_result(client, other, candidates):
+def test_work_gets_the_leadership_and_its_arguments_and_returns_its_result(client, other_client, election_queue):
     # Otherwise it would be released without resigning.
     kept = []
 
@@ -23,20 +23,20 @@ def test_work_gets_the_leadership_and_its_arguments_and_returns_its_result(clien
         """The docstring of the work."""
         kept.append(leadership)
         assert leadership.is_leader()
-        assert other.leader("k").token == leadership.token
+        assert other_client.leader("k").token == leadership.token
         return first + second
 
     assert work(1, second=2) == 3
-    assert candidates("k") == [], "it has resigned"
+    assert election_queue("k") == [], "it has resigned"
     assert work.__doc__ == "The docstring of the work."
 
 
 @each_api
-def test_work_that_returns_again_pauses_and_lets_others_lead(client, other, candidates, until):
+def test_work_that_returns_again_pauses_and_lets_others_lead(client, other_client, election_queue, until):
     turns, between = [], []
 
     def run_candidate():
-        with other.campaign("k", "other", ttl=TTL) as leadership:
+        with other_client.campaign("k", "other", ttl=TTL) as leadership:
             between.append(leadership.token)
 
     @client.run_as_leader("k", "me", ttl=TTL)
@@ -44,7 +44,7 @@ def test_work_that_returns_again_pauses_and_lets_others_lead(client, other, cand
         turns.append((leadership.token, time.monotonic()))
         if len(turns) == 1:
             threading.Thread(target=run_candidate).start()
-            until(lambda: len(candidates("k")) == 2)
+            until(lambda: len(election_queue("k")) == 2)
         return AGAIN if len(turns) < 4 else None
 
     assert work() is None
@@ -55,13 +55,13 @@ def test_work_that_returns_again_pauses_and_lets_others_lead(client, other, cand
 
 def test_there_is_no_pause_after_a_long_run():
     backoff = Backoff()
-    pauses = [backoff.after(turn) for turn in [0, 0, 1.9, 0, 0, 0, 0, 0, 2.0, 0]]
+    pauses = [backoff.pause_after(turn) for turn in [0, 0, 1.9, 0, 0, 0, 0, 0, 2.0, 0]]
     wanted = [0.05, 0.1, 0.2, 0.4, 0.8, 1.6, 2, 2, 0, 0.05]
     assert pauses == [pytest.approx(pause, rel=0.1) for pause in wanted]
 
 
 @each_api
-def test_an_exception_of_the_work_is_raised_after_resigning(client, candidates):
+def test_an_exception_of_the_work_is_raised_after_resigning(client, election_queue):
     @client.run_as_leader("k", "me", ttl=30)
     def work(_leadership, error):
         raise error
@@ -70,15 +70,15 @@ def test_an_exception_of_the_work_is_raised_after_resigning(client, candidates):
         with pytest.raises(type(error)) as caught:
             work(error)
         assert caught.value is error
-        assert candidates("k") == []
+        assert election_queue("k") == []
 
 
 @each_api
-def test_work_may_resign_by_itself(client, candidates):
+def test_work_may_resign_by_itself(client, election_queue):
     @client.run_as_leader("k", "me", ttl=TTL)
     def work(leadership):
         leadership.resign()
-        assert candidates("k") == []
+        assert election_queue("k") == []
         return "done"
 
     assert work() == "done"
@@ -202,7 +202,7 @@ def test_closing_the_client_ends_a_run_that_cannot_resign(stuck_run):
 
 
 @each_api
-def test_closing_the_client_ends_the_run(client, other, candidates, until):
+def test_closing_the_client_ends_the_run(client, other_client, election_queue, until):
     failures = []
 
     def run(work):
@@ -211,14 +211,14 @@ def test_closing_the_client_ends_the_run(client, other, candidates, until):
         except ClosedError as error:
             failures.append(error)
 
-    with other.campaign("k", "other", ttl=TTL):
+    with other_client.campaign("k", "other", ttl=TTL):
         threads = [
             threading.Thread(target=run, args=[client.run_as_leader(key, "me", ttl=TTL)(work)])
             for key, work in {"k": lambda _: None, "w": lambda leading: leading.wait_lost() and AGAIN}.items()
         ]
         for thread in threads:
             thread.start()
-        until(lambda: len(candidates("k")) == 2 and len(candidates("w")) == 1)
+        until(lambda: len(election_queue("k")) == 2 and len(election_queue("w")) == 1)
         client.close()
         for thread in threads:
             thread.join(60)

@@ -11,7 +11,7 @@ TTL = 10
 WAIT_TIMEOUT = 60
 
 
-def test_a_loss_cancels_the_work_which_runs_again_when_it_has_ended(run, delete_owner_key):
+def test_a_loss_cancels_the_work_which_runs_again_when_it_has_ended(run_with_aio_client, delete_owner_key):
     async def scenario(client):
         tokens, running = [], 0
         endings = ["is cancelled", "swallows", "returns a value", "is refused", "done"]
@@ -43,10 +43,10 @@ def test_a_loss_cancels_the_work_which_runs_again_when_it_has_ended(run, delete_
         assert tokens == sorted(set(tokens))
         assert len(tokens) == 5
 
-    run(scenario)
+    run_with_aio_client(scenario)
 
 
-def test_an_exception_of_cancelled_work_is_raised(run, delete_owner_key):
+def test_an_exception_of_cancelled_work_is_raised(run_with_aio_client, delete_owner_key):
     async def scenario(client):
         @client.run_as_leader("k", "me", ttl=30)
         async def work(leadership, error):
@@ -61,10 +61,10 @@ def test_an_exception_of_cancelled_work_is_raised(run, delete_owner_key):
                 await work(error)
             assert caught.value is error
 
-    run(scenario)
+    run_with_aio_client(scenario)
 
 
-def test_cancelling_the_run_cancels_the_work_and_resigns(run, candidates):
+def test_cancelling_the_run_cancels_the_work_and_resigns(run_with_aio_client, election_queue):
     async def scenario(client):
         working, ended, deadlines = asyncio.Event(), [], []
 
@@ -84,17 +84,17 @@ def test_cancelling_the_run_cancels_the_work_and_resigns(run, candidates):
         with pytest.raises(asyncio.CancelledError):
             await running
         assert ended == ["work"]
-        assert await asyncio.to_thread(candidates, "k") == []
+        assert await asyncio.to_thread(election_queue, "k") == []
         with pytest.raises(TimeoutError):
             async with asyncio.timeout(None) as deadline:
                 deadlines.append(deadline)
                 await work()
         assert ended == ["work"] * 2
 
-    run(scenario)
+    run_with_aio_client(scenario)
 
 
-def test_a_loss_and_a_cancellation_at_once_are_a_cancellation(run, delete_owner_key):
+def test_a_loss_and_a_cancellation_at_once_are_a_cancellation(run_with_aio_client, delete_owner_key):
     async def scenario(client):
         lost = asyncio.Event()
 
@@ -114,10 +114,10 @@ def test_a_loss_and_a_cancellation_at_once_are_a_cancellation(run, delete_owner_
         with pytest.raises(asyncio.CancelledError):
             await running
 
-    run(scenario)
+    run_with_aio_client(scenario)
 
 
-def test_work_that_resigns_by_itself_is_not_cancelled(run):
+def test_work_that_resigns_by_itself_is_not_cancelled(run_with_aio_client):
     async def scenario(client):
         @client.run_as_leader("k", "me", ttl=TTL)
         async def work(leadership):
@@ -127,7 +127,7 @@ def test_work_that_resigns_by_itself_is_not_cancelled(run):
 
         assert await work() == "done"
 
-    run(scenario)
+    run_with_aio_client(scenario)
 
 
 def test_closing_the_client_cancels_the_work(endpoint, prefix):
@@ -162,7 +162,7 @@ def test_a_run_that_cannot_resign_can_be_cancelled(proxied, prefix):
 
             @client.run_as_leader("k", "me", ttl=60)
             async def work(_leadership):
-                proxy.hold()
+                proxy.pause()
                 ended.set()
                 return AGAIN
 
@@ -173,6 +173,6 @@ def test_a_run_that_cannot_resign_can_be_cancelled(proxied, prefix):
             running.cancel()
             with pytest.raises(asyncio.CancelledError):
                 await asyncio.wait_for(running, WAIT_TIMEOUT)
-            proxy.release()
+            proxy.resume()
 
     asyncio.run(scenario())

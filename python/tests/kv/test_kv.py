@@ -182,7 +182,7 @@ def test_a_timeout_reports_whether_a_write_may_have_been_applied(proxied):
     lock, leadership = client.lock("k", ttl=60), client.campaign("k", "me", ttl=60)
     instance, source = client.register(Descriptor("shop", "1", "h:1"), ttl=60), client.config_source("app")
     source.save({"a": 1})
-    proxy.hold()
+    proxy.pause()
     for request, writes in (
         (lambda: client.kv.put("/k", b"", timeout=0.4), True),
         (lambda: lock.put("/k", b"", timeout=0.4), True),
@@ -199,7 +199,7 @@ def test_a_timeout_reports_whether_a_write_may_have_been_applied(proxied):
         assert isinstance(caught.value, TimeoutError)
         assert caught.value.maybe_applied is writes, caught.value
         assert caught.value.key
-    proxy.release()
+    proxy.resume()
 
 
 def test_a_timeout_is_seconds_a_timedelta_none_or_nothing(client):

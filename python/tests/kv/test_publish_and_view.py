@@ -18,42 +18,42 @@ from support.async_adapter import each_api
 
 
 @each_api
-def test_a_published_key_comes_back_until_it_is_unpublished(client, other, until):
+def test_a_published_key_comes_back_until_it_is_unpublished(client, other_client, until):
     key, states = client.key("workers").encode() + b"/\xff\0", queue.Queue()
     with client.kv.publish(key, "idle", ttl=60) as worker:
         worker.on_state(lambda state: states.put(state))  # noqa: PLW0108
         assert states.get(timeout=60) is RegistrationState.REGISTERED
-        assert (worker.key, other.kv.get(key).lease) == (key, worker.lease_id)
+        assert (worker.key, other_client.kv.get(key).lease) == (key, worker.lease_id)
         with pytest.raises(AlreadyExistsError):
-            other.kv.publish(key, "other", exclusive=True)
+            other_client.kv.publish(key, "other", exclusive=True)
         worker.update("busy")
-        other.kv.delete(key)
-        assert other.kv.wait_for(key, 60).value == b"busy"
+        other_client.kv.delete(key)
+        assert other_client.kv.wait_for(key, 60).value == b"busy"
         worker.pause()
-        assert (worker.state, other.kv.get(key)) == (RegistrationState.PAUSED, None)
+        assert (worker.state, other_client.kv.get(key)) == (RegistrationState.PAUSED, None)
         worker.resume()
-    assert (worker.state, other.kv.get(key)) == (RegistrationState.DEREGISTERED, None)
+    assert (worker.state, other_client.kv.get(key)) == (RegistrationState.DEREGISTERED, None)
     with pytest.raises(ClosedError, match=r"publication\.update"):
         worker.update("late")
 
     older = client.kv.publish(key, "older")
-    other.kv.publish(key, "newer")
+    other_client.kv.publish(key, "newer")
     until(lambda: older.state is RegistrationState.CONFLICT)
     with pytest.raises(ConflictError), older:
         pytest.fail("the key is the other's")
-    assert other.kv.get(key).value == b"newer", "the client keeps a publication alive"
+    assert other_client.kv.get(key).value == b"newer", "the client keeps a publication alive"
 
 
 @each_api
-def test_a_view_follows_its_range(client, other):
+def test_a_view_follows_its_range(client, other_client):
     one, two, revisions = client.key("workers", "1"), client.key("workers", "2"), queue.Queue()
-    first = other.kv.put(one, "idle")
+    first = other_client.kv.put(one, "idle")
     with client.kv.view(client.below("workers")) as view:
         view.wait_synced(1, timeout=60)
         assert (view.get(one).value, view.get(two)) == (b"idle", None)
         view.on_change(lambda revision: revisions.put(revision))  # noqa: PLW0108
         assert revisions.get(timeout=60) >= first
-        second = other.kv.put(two, "busy")
+        second = other_client.kv.put(two, "busy")
         assert revisions.get(timeout=60) == second == view.revision == view.list().revision
         assert ([kv.value for kv in view.list().kvs], view.age()) == ([b"idle", b"busy"], 0)
         with pytest.raises(DeadlineExceededError):
@@ -71,13 +71,13 @@ def test_a_view_has_a_length_and_members(client):
 
 
 @each_api
-def test_a_key_is_created_once_and_can_be_awaited(client, other):
+def test_a_key_is_created_once_and_can_be_awaited(client, other_client):
     key = client.key("ready")
     for timeout in (0, 0.01):
         with pytest.raises(DeadlineExceededError, match=r"kv\.wait_for.*ready"):
             client.kv.wait_for(key, timeout)
     with ThreadPoolExecutor() as thread:
-        waiting = thread.submit(other.kv.wait_for, key, 60)
+        waiting = thread.submit(other_client.kv.wait_for, key, 60)
         revision = client.kv.put_if_absent(key, "first")
         assert waiting.result().mod_revision == revision
     assert client.kv.put_if_absent(key, "second") is None

@@ -12,13 +12,13 @@ NOON = datetime(2024, 5, 1, 12, 0, 0, 123000, tzinfo=UTC)
 
 
 @each_api
-def test_a_period_starts_once_and_its_block_records_the_result(client, other):
+def test_a_period_starts_once_and_its_block_records_the_result(client, other_client):
     with client.once("report", due=NOON) as run:
         assert (run.due, run.attempt, run.is_held()) == (NOON, 1, True)
         run.put(client.key("report"), b"guarded")
-        assert other.once("report", due=NOON + timedelta(hours=1)) is None
-        assert [(job.state, job.duration) for job in other.jobs()] == [("running", None)]
-    assert other.once("report", due=NOON.timestamp(), retry=True) is None
+        assert other_client.once("report", due=NOON + timedelta(hours=1)) is None
+        assert [(job.state, job.duration) for job in other_client.jobs()] == [("running", None)]
+    assert other_client.once("report", due=NOON.timestamp(), retry=True) is None
     (job,) = client.jobs()
     assert (job.name, job.due, job.state, job.pid, job.token) == ("report", NOON, "succeeded", os.getpid(), run.token)
 

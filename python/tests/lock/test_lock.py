@@ -9,11 +9,11 @@ from support.async_adapter import each_api
 
 
 @each_api
-def test_a_lock_has_one_owner_until_it_is_unlocked(client, other):
+def test_a_lock_has_one_owner_until_it_is_unlocked(client, other_client):
     lock = client.lock("jobs/a", ttl=10)
     assert lock.is_held()
     assert lock.key == client.key("locks", "jobs/a")
-    assert other.try_lock("jobs/a") is client.try_lock("jobs/a") is None
+    assert other_client.try_lock("jobs/a") is client.try_lock("jobs/a") is None
     for _ in range(2):
         lock.unlock()
         assert not lock.is_held()
@@ -36,11 +36,11 @@ def test_invalid_arguments_are_refused_by_name(client):
 
 
 @each_api
-def test_permits_and_readers_share_a_lock_and_are_listed(client, other):
-    with client.lock("k", limit=2) as first, other.try_lock("k", limit=2), client.lock("k", shared=True, timeout=0):
-        assert other.try_lock("k", limit=2) is other.try_lock("k") is None
-        listed = other.contenders("k")
+def test_permits_and_readers_share_a_lock_and_are_listed(client, other_client):
+    with client.lock("k", limit=2) as first, other_client.try_lock("k", limit=2), client.lock("k", shared=True, timeout=0):
+        assert other_client.try_lock("k", limit=2) is other_client.try_lock("k") is None
+        listed = other_client.contenders("k")
         assert [(each.kind, each.holds, each.limit) for each in listed] == [("lock", True, n) for n in (2, 2, None)]
         assert (listed[0].token, listed[0].pid, listed[0].shared) == (first.token, os.getpid(), True)
     with client.lock("k", limit=1), pytest.raises(DeadlineExceededError):
-        other.lock("k", shared=True, timeout=0.1)
+        other_client.lock("k", shared=True, timeout=0.1)

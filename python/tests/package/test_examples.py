@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from support.helpers import watchers
+from support.helpers import watcher_count
 
 EXAMPLES = Path(__file__).parents[3] / "examples" / "python"
 
@@ -58,7 +58,7 @@ class Example:
 @pytest.fixture
 def start(endpoint, tmp_path, until):
     """Start an example. The tests count its watches, so those of the previous one must have ended."""
-    until(lambda: watchers(endpoint) == 0)
+    until(lambda: watcher_count(endpoint) == 0)
     started = []
 
     def start(name):
@@ -107,7 +107,7 @@ def test_watch(start, name, endpoint, etcd_client, until):
     kv = etcd_client.kv
     kv.put("/go-core/flags/old", "on")
     example = start(name)
-    until(lambda: watchers(endpoint))
+    until(lambda: watcher_count(endpoint))
     kv.put("/go-core/flags/new", "on")
     kv.delete("/go-core/flags/old")
     kv.put("/go-core/flags/end", "")
@@ -121,7 +121,7 @@ def test_watch(start, name, endpoint, etcd_client, until):
 def test_discovery_follows_an_instance_until_it_has_gone(start, name, instance, endpoint, until):
     finder, serving = start(name), start(instance)
     # The watches on the instance's own key, of the finder's view and of its events.
-    until(lambda: watchers(endpoint) == 3)
+    until(lambda: watcher_count(endpoint) == 3)
     serving.terminate()
     output = serving.rest()
     assert (output[0], output[-1]) == ("registered as /go-core/services/billing/billing-1", "deregistered")

@@ -105,7 +105,7 @@ def test_an_etcd_with_users_is_replaced(etcd, etcd_client):
     assert etcd_client.kv.list(Range.prefix("/")).kvs == []
 
 
-def test_what_has_a_lease_can_expire(etcd, etcd_client, until, run):
+def test_what_has_a_lease_can_expire(etcd, etcd_client, until, run_with_aio_client):
     lock, longer = etcd_client.lock("jobs", ttl=20), etcd_client.lock("jobs/1")
     etcd.expire(lock)
     assert lock.wait_lost(timeout=60)
@@ -137,7 +137,7 @@ def test_what_has_a_lease_can_expire(etcd, etcd_client, until, run):
         etcd.expire(held)
         assert await held.wait_lost(timeout=60)
 
-    run(scenario)
+    run_with_aio_client(scenario)
 
 
 def test_the_lock_of_another_program_expires_by_its_key(etcd, etcd_client):

@@ -22,7 +22,7 @@ INSTANCE = Descriptor("billing", "billing-1", "10.0.0.5:8080")
 
 
 @each_api
-def test_a_registration_is_paused_while_its_health_check_fails_or_does_not_return(client, other, until):
+def test_a_registration_is_paused_while_its_health_check_fails_or_does_not_return(client, other_client, until):
     returns, calls = threading.Event(), itertools.count()
     health = [returns.wait]
 
@@ -39,19 +39,19 @@ def test_a_registration_is_paused_while_its_health_check_fails_or_does_not_retur
         health[0] = fails
         until(lambda: registration.state is RegistrationState.PAUSED)
         registration.resume()
-        assert other.discover("billing") == [], "the check fails"
+        assert other_client.discover("billing") == [], "the check fails"
         health[0] = lambda: "well"
         until(lambda: registration.state is RegistrationState.REGISTERED)
     registration.pause()
     before = next(calls)
     while next(calls) < before + 8:
         time.sleep(0.01)
-    assert other.discover("billing") == [], "the owner has paused it"
+    assert other_client.discover("billing") == [], "the owner has paused it"
     registration.deregister()
     assert registration.state is RegistrationState.DEREGISTERED
 
 
-def test_a_health_check_in_asyncio_may_be_a_plain_function(run):
+def test_a_health_check_in_asyncio_may_be_a_plain_function(run_with_aio_client):
     async def scenario(client):
         states = asyncio.Queue()
         async with client.register(INSTANCE, check=lambda: False, check_interval=0.01) as registration:
@@ -59,26 +59,26 @@ def test_a_health_check_in_asyncio_may_be_a_plain_function(run):
             while await states.get() is not RegistrationState.PAUSED:
                 pass
 
-    run(scenario)
+    run_with_aio_client(scenario)
 
 
 @each_api
-def test_an_instance_is_listed_only_after_its_first_check_has_passed(client, other, caplog, until):
+def test_an_instance_is_listed_only_after_its_first_check_has_passed(client, other_client, caplog, until):
     seen = []
 
     def check():
-        seen.append(other_thread.submit(other.discover, "billing").result())
+        seen.append(other_thread.submit(other_client.discover, "billing").result())
         if len(seen) == 1:
             raise ConnectionError("no postgres://app:s3cret@db/billing")
         return True
 
     with ThreadPoolExecutor() as other_thread:
         with client.register(INSTANCE, check=check, check_interval=3600, timeout=60) as registration:
-            assert (registration.state, other.discover("billing")) == (RegistrationState.PAUSED, [])
+            assert (registration.state, other_client.discover("billing")) == (RegistrationState.PAUSED, [])
         until(lambda: "it raised ConnectionError: no postgres://***@db/billing" in caplog.text)
         assert "s3cret" not in caplog.text
         with client.register(INSTANCE, check=check, check_interval=3600, timeout=60) as registration:
-            assert (registration.state, other.discover("billing")) == (RegistrationState.REGISTERED, [INSTANCE])
+            assert (registration.state, other_client.discover("billing")) == (RegistrationState.REGISTERED, [INSTANCE])
     assert seen == [[], []]
 
 
@@ -98,7 +98,7 @@ def test_a_check_that_exits_has_failed_at_once(client, caplog, until):
         until(lambda: "it raised SystemExit: down" in caplog.text)
 
 
-def test_a_check_that_awaits_a_cancelled_future_has_failed_at_once(run, caplog, until):
+def test_a_check_that_awaits_a_cancelled_future_has_failed_at_once(run_with_aio_client, caplog, until):
     async def check():
         future = asyncio.get_running_loop().create_future()
         future.cancel()
@@ -108,7 +108,7 @@ def test_a_check_that_awaits_a_cancelled_future_has_failed_at_once(run, caplog, 
         async with client.register(INSTANCE, check=check, check_interval=3600, timeout=60):
             pass
 
-    run(scenario)
+    run_with_aio_client(scenario)
     until(lambda: "it raised CancelledError" in caplog.text)
 
 
@@ -132,12 +132,12 @@ def test_the_reason_names_the_error_and_no_command(client, caplog, until, result
     assert "s3cret" not in caplog.text
 
 
-def test_an_instance_is_paused_while_its_check_blocks_the_event_loop(run, other):
+def test_an_instance_is_paused_while_its_check_blocks_the_event_loop(run_with_aio_client, other_client):
     async def scenario(client):
         blocks, paused = threading.Event(), asyncio.Event()
 
         def check():
-            while blocks.is_set() and thread.submit(other.discover, "billing").result():
+            while blocks.is_set() and thread.submit(other_client.discover, "billing").result():
                 time.sleep(0.01)
             if blocks.is_set():
                 paused.set()
@@ -151,10 +151,10 @@ def test_an_instance_is_paused_while_its_check_blocks_the_event_loop(run, other)
                 await paused.wait()
                 blocks.clear()
 
-    run(scenario)
+    run_with_aio_client(scenario)
 
 
-def test_an_async_check_that_hangs_is_cancelled_so_that_the_next_one_can_pass(run):
+def test_an_async_check_that_hangs_is_cancelled_so_that_the_next_one_can_pass(run_with_aio_client):
     async def scenario(client):
         calls, states = itertools.count(), asyncio.Queue()
 
@@ -166,7 +166,7 @@ def test_an_async_check_that_hangs_is_cancelled_so_that_the_next_one_can_pass(ru
             while await states.get() is not RegistrationState.REGISTERED:
                 pass
 
-    run(scenario)
+    run_with_aio_client(scenario)
 
 
 def test_what_cannot_be_a_health_check_is_refused(client):

@@ -23,9 +23,9 @@ INSTANCE = Descriptor("billing", "billing-1", "10.0.0.5:8080", {"zone": "a", "ve
 
 
 @pytest.fixture
-def stored(other):
+def stored(other_client):
     """Return the stored key and value of a registration, or None."""
-    return lambda registration: other.kv.get(registration.key)
+    return lambda registration: other_client.kv.get(registration.key)
 
 
 @each_api
@@ -59,13 +59,13 @@ def test_a_block_deregisters_at_its_end(client, stored):
 
 
 @each_api
-def test_a_registration_without_references_stays_until_the_client_is_closed(api, endpoint, prefix, other):
+def test_a_registration_without_references_stays_until_the_client_is_closed(api, endpoint, prefix, other_client):
     with api.Client(endpoint, prefix=prefix) as client:
         client.register(INSTANCE)
         gc.collect()
         time.sleep(0.3)  # nothing happens
-        assert other.discover("billing") == [INSTANCE]
-    assert other.discover("billing") == []
+        assert other_client.discover("billing") == [INSTANCE]
+    assert other_client.discover("billing") == []
 
 
 @each_api
@@ -84,15 +84,15 @@ def test_an_update_changes_what_it_names_and_keeps_the_lease(client, stored):
 
 
 @each_api
-def test_the_newer_registration_of_an_id_wins_unless_it_is_exclusive(client, other, stored):
+def test_the_newer_registration_of_an_id_wins_unless_it_is_exclusive(client, other_client, stored):
     older = client.register(INSTANCE, exclusive=True)
     received, newest = queue.SimpleQueue(), dataclasses.replace(INSTANCE, address="newer")
     older.on_state(received.put)
-    for each in (client, other):
+    for each in (client, other_client):
         with pytest.raises(AlreadyExistsError, match=r"registry\.register.*key="):
             each.register(newest, exclusive=True)
     assert older.state is RegistrationState.REGISTERED
-    with other.register(newest) as newer:
+    with other_client.register(newest) as newer:
         # A slow handler may miss earlier states.
         while received.get(timeout=60) is not RegistrationState.CONFLICT:
             pass
@@ -108,7 +108,7 @@ def test_the_newer_registration_of_an_id_wins_unless_it_is_exclusive(client, oth
 
 
 @each_api
-def test_a_paused_instance_is_gone_until_it_is_resumed(client, other, stored):
+def test_a_paused_instance_is_gone_until_it_is_resumed(client, other_client, stored):
     registration = client.register(INSTANCE)
     lease = registration.lease_id
     registration.pause()
@@ -119,7 +119,7 @@ def test_a_paused_instance_is_gone_until_it_is_resumed(client, other, stored):
     assert stored(registration).lease == lease
     assert client.discover("billing")[0].address == "10.0.0.5:9090"
     registration.pause()
-    other.register(INSTANCE)
+    other_client.register(INSTANCE)
     with pytest.raises(ConflictError, match=r"registration\.resume"):
         registration.resume()
 
@@ -146,13 +146,13 @@ def test_wrong_arguments_are_refused_by_name_and_change_nothing(client):
 
 
 @each_api
-def test_a_registration_can_start_in_the_background(proxied, other, until):
+def test_a_registration_can_start_in_the_background(proxied, other_client, until):
     client, proxy = proxied
-    proxy.hold()
+    proxy.pause()
     registration = client.register(INSTANCE, background=True)
     assert registration.state is RegistrationState.RECOVERING
-    proxy.release()
-    until(lambda: other.discover("billing") == [INSTANCE])
+    proxy.resume()
+    until(lambda: other_client.discover("billing") == [INSTANCE])
 
 
 def test_a_descriptor_can_be_compared_and_hashed():

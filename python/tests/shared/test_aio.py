@@ -68,7 +68,7 @@ def test_closing_while_it_connects_leaves_nothing_open(endpoint):
     asyncio.run(scenario())
 
 
-def test_a_timeout_around_a_lost_lock_stays_a_timeout(run, delete_owner_key):
+def test_a_timeout_around_a_lost_lock_stays_a_timeout(run_with_aio_client, delete_owner_key):
     async def scenario(client):
         with pytest.raises(TimeoutError) as caught:
             async with asyncio.timeout(None) as deadline:
@@ -79,10 +79,10 @@ def test_a_timeout_around_a_lost_lock_stays_a_timeout(run, delete_owner_key):
         assert not isinstance(caught.value, gocore_etcd.EtcdError)
         assert "lost" in caught.value.__cause__.__notes__[0]
 
-    run(scenario)
+    run_with_aio_client(scenario)
 
 
-def test_a_call_that_is_not_awaited_warns(run):
+def test_a_call_that_is_not_awaited_warns(run_with_aio_client):
     async def scenario(client):
         with pytest.warns(RuntimeWarning, match="never awaited or entered"):
             client.lock("k")
@@ -94,7 +94,7 @@ def test_a_call_that_is_not_awaited_warns(run):
         with pytest.raises(RuntimeError, match="already"):
             await pending
 
-    run(scenario)
+    run_with_aio_client(scenario)
 
 
 CALLS = {
@@ -105,7 +105,7 @@ CALLS = {
 
 
 @pytest.mark.parametrize("call", CALLS.values(), ids=CALLS)
-def test_a_task_can_be_created_from_every_call(run, call):
+def test_a_task_can_be_created_from_every_call(run_with_aio_client, call):
     async def close(held):
         async with held:
             pass
@@ -122,12 +122,12 @@ def test_a_task_can_be_created_from_every_call(run, call):
         loop = asyncio.get_running_loop()
         await close(await asyncio.to_thread(asyncio.run_coroutine_threadsafe(call(client), loop).result))
 
-    run(scenario)
+    run_with_aio_client(scenario)
 
 
 @pytest.mark.parametrize("call", CALLS.values(), ids=CALLS)
 @pytest.mark.parametrize("turns", [0, 1])
-def test_a_task_that_is_cancelled_at_the_start_causes_no_warning(run, call, turns):
+def test_a_task_that_is_cancelled_at_the_start_causes_no_warning(run_with_aio_client, call, turns):
     async def scenario(client):
         task = asyncio.create_task(call(client))
         for _ in range(turns):
@@ -138,10 +138,10 @@ def test_a_task_that_is_cancelled_at_the_start_causes_no_warning(run, call, turn
         del task
         gc.collect()
 
-    run(scenario)
+    run_with_aio_client(scenario)
 
 
-def test_the_state_of_a_task_can_be_seen(run, client):
+def test_the_state_of_a_task_can_be_seen(run_with_aio_client, client):
     async def scenario(other):
         waiting = asyncio.create_task(other.lock("k", ttl=60))
         await asyncio.sleep(0)
@@ -151,7 +151,7 @@ def test_the_state_of_a_task_can_be_seen(run, client):
         waiting.cancel()
 
     with client.lock("k", ttl=30):
-        run(scenario)
+        run_with_aio_client(scenario)
 
 
 def test_a_client_outlives_the_loops_it_is_used_in(endpoint, prefix):
@@ -200,7 +200,7 @@ def test_calls_timeouts_and_events_work_in_uvloop(endpoint, prefix):
 
 
 @pytest.mark.filterwarnings("ignore:coroutine:RuntimeWarning")
-def test_a_blocking_call_in_a_running_loop_is_refused_with_the_alternatives(run, client, endpoint):
+def test_a_blocking_call_in_a_running_loop_is_refused_with_the_alternatives(run_with_aio_client, client, endpoint):
     ways = r"notebook: use `await gocore_etcd\.aio\.Client\(\.\.\.\)`, or `await asyncio\.to_thread\(\.\.\.\)`"
 
     async def scenario(_):
@@ -219,7 +219,7 @@ def test_a_blocking_call_in_a_running_loop_is_refused_with_the_alternatives(run,
                 call()
         assert await asyncio.to_thread(client.kv.get, "/none") is None
 
-    run(scenario)
+    run_with_aio_client(scenario)
     assert client.kv.get("/none") is None, "a close that was refused closes nothing"
 
 

@@ -9,7 +9,7 @@ import pytest
 
 from gocore_etcd import PermissionDeniedError, aio
 from gocore_etcd._internal.shared import call_async, dispatch
-from support.helpers import enable_auth, requests, steps
+from support.helpers import enable_auth, request_count, interrupt_points
 
 WAIT_TIMEOUT = 60
 """How long something immediate may take while the machine is busy with other tests, in seconds."""
@@ -41,7 +41,7 @@ def test_an_answer_wakes_no_other_python_thread(endpoint, prefix, loop, monkeypa
 
 def test_gets_of_one_turn_share_a_request_and_each_has_its_own_answer(etcd, loop):
     def request_counts():
-        return [requests(etcd.endpoint, method) for method in ("Range", "Txn")]
+        return [request_count(etcd.endpoint, method) for method in ("Range", "Txn")]
 
     async def scenario():
         async with aio.Client(etcd.endpoint) as client:
@@ -119,12 +119,12 @@ def test_one_refused_get_does_not_fail_the_others_of_its_request(etcd, loop):
 
 
 @pytest.mark.parametrize("where", ["deliver", "__call__", "post", "run_async"])
-def test_an_interrupt_between_any_two_bytecodes_loses_no_other_answer(endpoint, loop, interrupted, where):
+def test_an_interrupt_between_any_two_bytecodes_loses_no_other_answer(endpoint, loop, call_with_interrupt, where):
     client = loop.run_until_complete(connect(endpoint))
-    for step in steps():
+    for step in interrupt_points():
         gets = [loop.create_task(client.kv.get("/none")) for _ in range(3)]
         all_of_them = loop.create_task(asyncio.wait(gets))
-        _, interrupt = interrupted(
+        _, interrupt = call_with_interrupt(
             lambda task=all_of_them: loop.run_until_complete(task),
             step,
             lambda code: code.co_name == where and code.co_filename == call_async.__file__,
@@ -146,7 +146,7 @@ def test_an_interrupt_between_any_two_bytecodes_loses_no_other_answer(endpoint, 
 
 @pytest.mark.parametrize("has_come", [True, False])
 def test_a_lock_acquired_for_a_closed_loop_is_released(  # noqa: PLR0917
-    endpoint, prefix, loop, client, contenders, until, has_come
+    endpoint, prefix, loop, client, lock_queue, until, has_come
 ):
     held = client.lock("k", ttl=60)
     other = loop.run_until_complete(connect(endpoint, prefix))
@@ -154,7 +154,7 @@ def test_a_lock_acquired_for_a_closed_loop_is_released(  # noqa: PLR0917
     # The task needs some turns of the loop until it waits.
     for _ in range(3):
         loop.run_until_complete(asyncio.sleep(0))
-    until(lambda: len(contenders("k")) == 2)
+    until(lambda: len(lock_queue("k")) == 2)
     if has_come:
         held.unlock()
         mailbox = dispatch._state.mailboxes[id(loop)]()
@@ -163,7 +163,7 @@ def test_a_lock_acquired_for_a_closed_loop_is_released(  # noqa: PLR0917
     if not has_come:
         held.unlock()
     # This must happen although `task` still exists and waits forever.
-    until(lambda: contenders("k") == [])
+    until(lambda: lock_queue("k") == [])
     assert not task.done()
     del task
     asyncio.run(other.close())

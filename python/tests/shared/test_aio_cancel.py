@@ -29,7 +29,7 @@ async def acquire(client, where):
 
 
 @pytest.mark.parametrize("where", ["locks", "elections", "work"])
-def test_a_cancelled_task_leaves_the_queue(run, other, count, until, where):
+def test_a_cancelled_task_leaves_the_queue(run_with_aio_client, other_client, count, until, where):
     async def scenario(client):
         call = acquire(client, where) if where in CALLS else client.run_as_leader("k", "me")(pytest.fail)()
         waiting = asyncio.create_task(call)
@@ -40,12 +40,12 @@ def test_a_cancelled_task_leaves_the_queue(run, other, count, until, where):
         await asyncio.to_thread(until, lambda: count(queue) == 1)
 
     queue = where if where in CALLS else "elections"
-    with CALLS[queue][0](other):
-        run(scenario)
+    with CALLS[queue][0](other_client):
+        run_with_aio_client(scenario)
 
 
 @pytest.mark.parametrize("where", CALLS)
-def test_a_task_that_is_cancelled_at_any_moment_leaves_nothing(run, count, until, where):
+def test_a_task_that_is_cancelled_at_any_moment_leaves_nothing(run_with_aio_client, count, until, where):
     async def scenario(client):
         for moment in range(MOMENTS):
             acquiring = asyncio.create_task(acquire(client, where))
@@ -57,10 +57,10 @@ def test_a_task_that_is_cancelled_at_any_moment_leaves_nothing(run, count, until
             await asyncio.to_thread(until, lambda: not count(where))
             del acquiring
 
-    run(scenario)
+    run_with_aio_client(scenario)
 
 
-def test_a_lock_acquired_at_the_moment_of_a_cancellation_is_released(run, count, until, monkeypatch):
+def test_a_lock_acquired_at_the_moment_of_a_cancellation_is_released(run_with_aio_client, count, until, monkeypatch):
     async def scenario(client):
         deliver = call_async._Mailbox.deliver
 
@@ -75,11 +75,11 @@ def test_a_lock_acquired_at_the_moment_of_a_cancellation_is_released(run, count,
         assert taking.cancelled()
         await asyncio.to_thread(until, lambda: not count("locks"))
 
-    run(scenario)
+    run_with_aio_client(scenario)
 
 
 @pytest.mark.parametrize("where", CALLS)
-def test_cancelling_a_release_keeps_nothing(run, count, until, where):
+def test_cancelling_a_release_keeps_nothing(run_with_aio_client, count, until, where):
     async def scenario(client):
         held = await acquire(client, where)
         releasing = asyncio.create_task(getattr(held, CALLS[where][1])())
@@ -88,4 +88,4 @@ def test_cancelling_a_release_keeps_nothing(run, count, until, where):
         await asyncio.wait([releasing])
         await asyncio.to_thread(until, lambda: not count(where))
 
-    run(scenario)
+    run_with_aio_client(scenario)

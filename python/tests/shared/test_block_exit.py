@@ -74,7 +74,7 @@ def test_blocks_end_without_etcd_and_pass_on_their_exception(proxied, caplog, mo
         client.lease(60),
     ):
         with pytest.raises(ValueError, match="its own"), client.lock("raises", ttl=60):
-            proxy.hold()
+            proxy.pause()
             raise ValueError("its own")
         assert "not everything could be released after ValueError" in caplog.text
     assert caplog.text.count("etcd was unavailable") >= 5
@@ -88,12 +88,12 @@ def test_a_block_that_starts_after_an_outage_has_the_whole_timeout(client):
 
 
 @each_api
-def test_a_close_with_a_timeout_continues_in_the_background(proxied, other, until):
+def test_a_close_with_a_timeout_continues_in_the_background(proxied, other_client, until):
     client, proxy = proxied
     lock = client.lock("k", ttl=600)
-    proxy.hold()
+    proxy.pause()
     with pytest.raises(DeadlineExceededError, match=r"client\.close"):
         client.close(timeout=0.05)
-    proxy.release()
-    until(lambda: other.try_lock("k")).unlock()
+    proxy.resume()
+    until(lambda: other_client.try_lock("k")).unlock()
     assert not lock.is_held()

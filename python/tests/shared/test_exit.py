@@ -53,7 +53,7 @@ def test_a_daemon_thread_that_starts_to_wait_for_the_dispatcher_at_the_end_never
         going_over, post = threading.Event(), dispatch.State.post
         def wait_for_the_end(process, operation, waiter):
             going_over.set()
-            while not dispatch.has_ended():
+            while not dispatch.is_exiting():
                 time.sleep(0.001)
             post(process, operation, waiter)
         dispatch.State.post = wait_for_the_end
@@ -65,7 +65,7 @@ def test_a_daemon_thread_that_starts_to_wait_for_the_dispatcher_at_the_end_never
 
 
 @pytest.mark.parametrize("flags", [["-W", "error"], ["-X", "dev"]])
-def test_exit_releases_what_is_held_and_warns_of_unclosed_clients(script, other, flags):
+def test_exit_releases_what_is_held_and_warns_of_unclosed_clients(script, other_client, flags):
     code, _, err = script.run(
         """
         import gocore_etcd
@@ -79,8 +79,8 @@ def test_exit_releases_what_is_held_and_warns_of_unclosed_clients(script, other,
     )
     assert code == 0
     assert re.search(r"unclosed <gocore_etcd\.Client .* open>", err)
-    assert other.discover("billing") == []
-    lock = other.try_lock("k")
+    assert other_client.discover("billing") == []
+    lock = other_client.try_lock("k")
     assert lock is not None, "it was free when the program had ended"
     lock.unlock()
 
@@ -110,7 +110,7 @@ def test_atexit_functions_can_make_calls_until_the_clients_are_closed(script):
 
 
 @pytest.mark.parametrize("scenario", CLOSING_SCENARIOS)
-def test_exit_waits_for_clients_that_are_being_closed(script, proxied, other, scenario):
+def test_exit_waits_for_clients_that_are_being_closed(script, proxied, other_client, scenario):
     _, proxy = proxied
     head = f"""
         import atexit, os, threading, time
@@ -124,15 +124,15 @@ def test_exit_waits_for_clients_that_are_being_closed(script, proxied, other, sc
     """
     with script.start(textwrap.dedent(head) + textwrap.dedent(CLOSING_SCENARIOS[scenario])) as process:
         assert process.stdout.readline() == "held\n"
-        proxy.hold()
+        proxy.pause()
         print(file=process.stdin, flush=True)
         while process.stdout.readline() != "ending\n":
             assert process.poll() is None
         with pytest.raises(subprocess.TimeoutExpired):
             process.wait(0.3)
-        proxy.release()
+        proxy.resume()
         assert (process.wait(60), process.stderr.read()) == (0, "")
-    lock = other.try_lock("k")
+    lock = other_client.try_lock("k")
     assert lock is not None, "it was free when the program had ended"
     lock.unlock()
 
@@ -181,7 +181,7 @@ atexit.register(print, "ending", flush=True)
 """
     with script.start(ALIVE + source) as process:
         assert process.stdout.readline() == "held\n"
-        proxy.hold()
+        proxy.pause()
         print(file=process.stdin, flush=True)
         assert process.stdout.readline() == "ending\n"
         with pytest.raises(subprocess.TimeoutExpired):

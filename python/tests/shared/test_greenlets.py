@@ -58,7 +58,7 @@ print("done")
 
 
 @pytest.mark.parametrize(("package", "first"), [("gevent", "the patch"), ("eventlet", "the package")])
-def test_a_call_of_a_greenlet_lets_the_others_run(script, other, package, first):
+def test_a_call_of_a_greenlet_lets_the_others_run(script, other_client, package, first):
     imports = [PATCHES[package], IMPORT] if first == "the patch" else [IMPORT, PATCHES[package]]
     probe = f"try:\n    import {package}\nexcept ImportError:\n    sys.exit(77)"
     code, out, err = script.run("\n".join([probe, *imports, SCENARIO]), "-W", "ignore", within=120)
@@ -66,6 +66,6 @@ def test_a_call_of_a_greenlet_lets_the_others_run(script, other, package, first)
         pytest.skip(f"there is no {package} for this Python")
     assert (code, out.split()) == (0, ["limit", "done"]), err
     assert "Traceback" not in err
-    lock = other.try_lock("kept")
+    lock = other_client.try_lock("kept")
     assert lock is not None, "it was free when the program had ended"
     lock.unlock()

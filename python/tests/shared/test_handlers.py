@@ -10,7 +10,7 @@ import pytest
 from gocore_etcd import Descriptor, Leading, RegistrationState, Snapshot, config
 from gocore_etcd._internal.shared import call, dispatch, handlers
 from gocore_etcd._internal.shared import pool as _pool
-from support.helpers import steps
+from support.helpers import interrupt_points
 
 
 @pytest.fixture
@@ -108,12 +108,12 @@ def test_a_handler_that_cannot_run_is_refused(client, handler, why):
                 subscribe(handler)
 
 
-def test_an_interrupted_start_leaves_no_subscription(client, interrupted, until):
+def test_an_interrupted_start_leaves_no_subscription(client, call_with_interrupt, until):
     begins = (handlers.Subscription.begin, handlers.Subscription._wait, handlers.IN_THREAD.start)
     begins = {each.__code__ for each in begins}
     received, kept, waiting = [[]], [], set(dispatch._state.waiting)
-    for step in steps():
-        subscription, interrupt = interrupted(
+    for step in interrupt_points():
+        subscription, interrupt = call_with_interrupt(
             lambda: client.observe("k", received[-1].append), step, lambda code: code in begins
         )
         if subscription is not None:

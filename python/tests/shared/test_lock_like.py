@@ -48,14 +48,14 @@ def test_etcd_grants_the_default_ttl(client, kind, take):
 
 
 @each_api_and_kind
-def test_a_wait_that_times_out_leaves_the_queue(client, other, take, until):
-    with take(other) as held:
+def test_a_wait_that_times_out_leaves_the_queue(client, other_client, take, until):
+    with take(other_client) as held:
         for timeout in (0.3, 0):
             started = time.monotonic()
             with pytest.raises(DeadlineExceededError, match=r"(lock\.acquire|election\.campaign).*key=(\S*/)?k\b"):
                 take(client, timeout=timeout)
             assert time.monotonic() - started >= timeout
-        until(lambda: len(contenders(other, held)) == 1)
+        until(lambda: len(contenders(other_client, held)) == 1)
         assert not held.wait_lost(timeout=0)
 
 
@@ -74,12 +74,12 @@ def test_a_block_of_a_lost_one_raises_with_the_exception_of_the_body_as_context(
 
 
 @each_api_and_kind
-def test_it_is_released_after_an_exception_of_the_body_and_without_references(client, other, take):
+def test_it_is_released_after_an_exception_of_the_body_and_without_references(client, other_client, take):
     with pytest.raises(ZeroDivisionError), take(client):
         raise ZeroDivisionError
-    release(take(other, timeout=60))
+    release(take(other_client, timeout=60))
     take(client)
-    release(take(other, timeout=60))
+    release(take(other_client, timeout=60))
 
 
 @each_api_and_kind
@@ -145,7 +145,7 @@ def test_guarded_writes_succeed_only_while_it_is_held(client, take, delete_owner
 def test_a_lock_expires_without_etcd_and_a_write_may_have_been_applied(proxied):
     client, proxy = proxied
     held = client.lock("k", ttl=4)
-    proxy.hold()
+    proxy.pause()
     # A guarded write ends when the lock is lost, and does not claim that nothing was written.
     with pytest.raises(LostError) as refused:
         held.put("/guarded", "v", timeout=60)

@@ -125,7 +125,7 @@ def test_a_forked_child_cannot_take_an_answer_of_the_parent(script):
         warnings.simplefilter("ignore")
         client = Client(ENDPOINT, prefix=PREFIX)
         operation = _native.lock_acquire(client._handle, None, "k", 30 * 10**9, (False, None))
-        answer = dispatch.begin("test").queue.wait(operation, 10 * 10**9)
+        answer = dispatch.state_for_blocking_call("test").queue.wait(operation, 10 * 10**9)
         pid = os.fork()
         if pid == 0:
             try:
@@ -195,7 +195,7 @@ def test_a_blocking_call_on_the_dispatchers_thread_is_refused(client):
 
     done = threading.Event()
     operation = gocore_etcd._native.kv_get(client._handle, -1, b"/none", 0, False)
-    gocore_etcd._internal.shared.dispatch.process().post(operation, Waiter())
+    gocore_etcd._internal.shared.dispatch.process_state().post(operation, Waiter())
     assert done.wait(60)
     assert len(seen) == 1
 

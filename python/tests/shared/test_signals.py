@@ -37,9 +37,10 @@ WAITS = {
 
 
 @pytest.mark.parametrize("wait", WAITS.values(), ids=WAITS)
-def test_a_wait_notices_ctrl_c_and_leaves_nothing_in_etcd(client, other, contenders, candidates, until, wait):  # noqa: PLR0917
+def test_a_wait_notices_ctrl_c_and_leaves_nothing_in_etcd(  # noqa: PLR0917
+    client, other_client, lock_queue, election_queue, until, wait):
     latencies = []
-    with other.lock("k", ttl=30), other.campaign("k", "other", ttl=30):
+    with other_client.lock("k", ttl=30), other_client.campaign("k", "other", ttl=30):
         for delay in (0.01, 0.1, 0.1):
             sent = []
             timer = _interrupt(delay, sent)
@@ -49,13 +50,13 @@ def test_a_wait_notices_ctrl_c_and_leaves_nothing_in_etcd(client, other, contend
             latencies.append(time.monotonic() - sent[0])
             timer.join()
             # This must happen although `kept` refers to the traceback, and so to the frame that waited.
-            until(lambda: len(contenders("k")) == len(candidates("k")) == 1)
+            until(lambda: len(lock_queue("k")) == len(election_queue("k")) == 1)
             del kept
     assert min(latencies) < WAIT_TIMEOUT
     assert client.kv.get("/none") is None
 
 
-def test_ctrl_c_ends_the_leader_s_work_and_resigns(client, candidates):
+def test_ctrl_c_ends_the_leader_s_work_and_resigns(client, election_queue):
     timer = _interrupt(0.1, [])
 
     @client.run_as_leader("k", "me", ttl=30)
@@ -66,27 +67,27 @@ def test_ctrl_c_ends_the_leader_s_work_and_resigns(client, candidates):
     with pytest.raises(KeyboardInterrupt):
         work()
     timer.join()
-    assert candidates("k") == []
+    assert election_queue("k") == []
 
 
-def test_ctrl_c_ends_the_wait_for_a_close_and_another_call_waits_for_it(proxied, other):
+def test_ctrl_c_ends_the_wait_for_a_close_and_another_call_waits_for_it(proxied, other_client):
     client, proxy = proxied
     kept = client.lock("kept", ttl=60)
-    proxy.hold()
+    proxy.pause()
     timer = _interrupt(0.1, [])
     with pytest.raises(KeyboardInterrupt):
         timer.start()
         client.close()
     timer.join()
-    proxy.release()
+    proxy.resume()
     client.close()
     assert not kept.is_held()
-    free = other.try_lock("kept")
+    free = other_client.try_lock("kept")
     assert free is not None, "it was released"
     free.unlock()
 
 
-def test_ctrl_c_at_any_moment_leaks_no_lock(client, other):
+def test_ctrl_c_at_any_moment_leaks_no_lock(client, other_client):
     for moment in range(MOMENTS):
         timer = _interrupt(moment * 0.012 / MOMENTS, [])
         with contextlib.suppress(KeyboardInterrupt):
@@ -94,7 +95,7 @@ def test_ctrl_c_at_any_moment_leaks_no_lock(client, other):
             client.lock("k", ttl=30).unlock()
             time.sleep(30)  # until the signal comes
         timer.join()
-    other.lock("k", timeout=60).unlock()
+    other_client.lock("k", timeout=60).unlock()
 
 
 def test_a_signal_handler_can_make_calls(client):
@@ -132,14 +133,14 @@ def test_ctrl_c_while_an_error_is_raised_does_not_replace_it(client, monkeypatch
             leaders.next(timeout=60)
 
 
-def test_a_wait_notices_a_signal_that_another_thread_has_received(client, other, until):
+def test_a_wait_notices_a_signal_that_another_thread_has_received(client, other_client, until):
     main = threading.main_thread().ident
 
     def interrupt_this_thread():
-        until(lambda: sys._current_frames()[main].f_code is threads.Signal.wait.__code__, "the wait")
+        until(lambda: sys._current_frames()[main].f_code is threads.OneShotEvent.wait.__code__, "the wait")
         signal.pthread_kill(threading.get_ident(), signal.SIGINT)
 
-    with other.lock("k"):
+    with other_client.lock("k"):
         sender = threading.Thread(target=interrupt_this_thread)
         with pytest.raises(KeyboardInterrupt):
             sender.start()

@@ -12,12 +12,12 @@ import gocore_etcd
 from gocore_etcd import _native
 from gocore_etcd._internal.lock import calls as lock
 from gocore_etcd._internal.shared import call as _call
-from gocore_etcd._internal.shared import dispatch, held
-from support.helpers import RUN_ALL, steps
+from gocore_etcd._internal.shared import dispatch, lock_like
+from support.helpers import RUN_ALL, interrupt_points
 
 WAIT_TIMEOUT = 60
 """How long something immediate may take while the machine is busy with other tests, in seconds."""
-TRACED_FILES = {each.__file__ for each in (_call, dispatch, gocore_etcd.client, gocore_etcd.lock, lock, held)}
+TRACED_FILES = {each.__file__ for each in (_call, dispatch, gocore_etcd.client, gocore_etcd.lock, lock, lock_like)}
 TTL = 30 * 10**9
 """In nanoseconds."""
 HANDOVERS = 1000 if RUN_ALL else 200
@@ -26,18 +26,18 @@ HANDOVERS = 1000 if RUN_ALL else 200
 
 @pytest.mark.parametrize("native_wait_ns", [_call.NATIVE_WAIT_NS, 0])
 def test_an_interrupt_between_any_two_bytecodes_leaves_no_lock(  # noqa: PLR0917
-    client, contenders, until, monkeypatch, native_wait_ns, interrupted
+    client, lock_queue, until, monkeypatch, native_wait_ns, call_with_interrupt
 ):
     monkeypatch.setattr(_call, "NATIVE_WAIT_NS", native_wait_ns)
-    for step in steps():
+    for step in interrupt_points():
         # The lock must be released although `kept` refers to the traceback, and so to the operation in flight.
-        lock, kept = interrupted(lambda: client.lock("k", ttl=30), step, lambda code: code.co_filename in TRACED_FILES)
+        lock, kept = call_with_interrupt(lambda: client.lock("k", ttl=30), step, lambda code: code.co_filename in TRACED_FILES)
         if lock is not None:
             lock.unlock()
             break
         with monkeypatch.context() as usual:
             usual.setattr(_call, "NATIVE_WAIT_NS", 10**10)
-            until(lambda: contenders("k") == [])
+            until(lambda: lock_queue("k") == [])
         del kept
     assert step > 60, "it was interrupted in the middle"
 
@@ -95,57 +95,57 @@ def test_calls_and_handlers_work_while_another_thread_imports_asyncio(client, mo
 
 def start_operation(start):
     """Start an operation as a blocking call does, but without waiting. Repeat if the answer arrives at once."""
-    while dispatch.begin("test").queue.wait(operation := start(), 0) is not None:
+    while dispatch.state_for_blocking_call("test").queue.wait(operation := start(), 0) is not None:
         pass
     return operation
 
 
-def test_an_answer_that_has_arrived_still_reaches_its_waiter(client, until, contenders):
+def test_an_answer_that_has_arrived_still_reaches_its_waiter(client, until, lock_queue):
     operation, waiter = (
         start_operation(lambda: _native.lock_acquire(client._handle, None, "k", TTL, (False, None))),
         _call.LockWaiter(),
     )
-    until(lambda: len(contenders("k")) == 1)
+    until(lambda: len(lock_queue("k")) == 1)
     # By now, the answer to the request that has written this key has arrived.
     client.kv.get("/none")
-    dispatch.process().post(operation, waiter)
+    dispatch.process_state().post(operation, waiter)
     assert waiter._done.wait(WAIT_TIMEOUT)
     assert isinstance(waiter.answer.take(), _native.Lock)
 
 
 @pytest.mark.parametrize("detached", [True, False])
-def test_an_operation_that_was_not_started_runs_only_if_it_releases_something(client, until, contenders, detached):
+def test_an_operation_that_was_not_started_runs_only_if_it_releases_something(client, until, lock_queue, detached):
     with client.lock("k", ttl=30) as lock:
         if detached:
             # As if a signal had interrupted the caller before it could wait.
             lock._native.release(None)
-            until(lambda: contenders("k") == [])
+            until(lambda: lock_queue("k") == [])
         else:
             _native.kv_put(client._handle, None, client.key("never").encode(), b"", 0)
             client.kv.get("/none")
             assert client.kv.get(client.key("never")) is None
-    assert contenders("k") == []
+    assert lock_queue("k") == []
 
 
 @pytest.mark.parametrize("ends", ["cancelled", "without references", "with an unknown waiter"])
-def test_a_lock_without_a_waiter_is_released(client, until, contenders, ends):
+def test_a_lock_without_a_waiter_is_released(client, until, lock_queue, ends):
     operation = start_operation(lambda: _native.lock_acquire(client._handle, None, "k", TTL, (False, None)))
-    until(lambda: len(contenders("k")) == 1)
+    until(lambda: len(lock_queue("k")) == 1)
     # By now, the answer to the request that has written this key has arrived.
     client.kv.get("/none")
     if ends == "cancelled":
         operation.cancel()
     elif ends == "with an unknown waiter":
-        dispatch.process().queue.post(operation, 12345)
+        dispatch.process_state().queue.post(operation, 12345)
     else:
         del operation
-    until(lambda: contenders("k") == [])
+    until(lambda: lock_queue("k") == [])
 
 
 def test_a_late_answer_reaches_the_waiter(proxied):
     slow, proxy = proxied
-    proxy.hold()
-    timer = threading.Timer(3 * _call.NATIVE_WAIT_NS / 1e9, proxy.release)
+    proxy.pause()
+    timer = threading.Timer(3 * _call.NATIVE_WAIT_NS / 1e9, proxy.resume)
     timer.start()
     seen = []
     # On a thread, because a lost answer would block forever.

@@ -38,12 +38,12 @@ class ConfigDir:
         new.replace(self.file)
 
 
-def not_zero(settings):
+def reject_port_zero(settings):
     if settings.server.port == 0:
         raise ValueError("server.port: must not be 0")
 
 
-def events_of(subscribe):
+def record_calls(subscribe):
     """Subscribe, and return a function that waits for the arguments of the handler's next call."""
     received = queue.SimpleQueue()
     subscribe(lambda *event: received.put(event))

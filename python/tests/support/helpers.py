@@ -21,7 +21,7 @@ RUN_ALL = "GOCORE_ETCD_ALL" in os.environ
 """Whether to run what is left out by default."""
 
 
-def steps():
+def interrupt_points():
     """Count the bytecodes before which a call is interrupted: by default every third."""
     return itertools.count(step=1 if RUN_ALL else 3)
 
@@ -40,12 +40,12 @@ def enable_auth(endpoint, user, password, prefix):
     auth("/v3/auth/enable")
 
 
-def requests(endpoint, method):
+def request_count(endpoint, method):
     """Return the number of requests of this method so far."""
     return _metric(endpoint, rf'grpc_server_started_total{{grpc_method="{method}",.*}}')
 
 
-def watchers(endpoint):
+def watcher_count(endpoint):
     """Return the current number of watches."""
     return _metric(endpoint, "etcd_debugging_mvcc_watcher_total")
 
@@ -98,11 +98,11 @@ class Proxy:
         self.endpoint = f"127.0.0.1:{self._listener.getsockname()[1]}"
         threading.Thread(target=self._accept, daemon=True).start()
 
-    def hold(self):
+    def pause(self):
         """Pause all traffic."""
         self._passes.clear()
 
-    def release(self):
+    def resume(self):
         """Resume the traffic."""
         self._passes.set()
 

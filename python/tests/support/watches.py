@@ -8,7 +8,7 @@ from gocore_etcd import Connected, Op
 WAIT_TIMEOUT = 60
 
 
-def updates(watch):
+def data_updates(watch):
     """Skip the updates about the connection, because a pause may be taken for an outage."""
     return (update for update in watch if not isinstance(update, Connected))
 
@@ -20,7 +20,7 @@ def until_connected(watch, connected=True, take=lambda _: None):
 
 def received_by(handler):
     """Yield what a handler has put into this queue, without the updates about the connection."""
-    return updates(iter(lambda: handler.get(timeout=WAIT_TIMEOUT), None))
+    return data_updates(iter(lambda: handler.get(timeout=WAIT_TIMEOUT), None))
 
 
 def put_many(client, revisions, keys=100):

@@ -23,16 +23,16 @@ from gocore_etcd import (
     Snapshot,
 )
 from support.async_adapter import each_api
-from support.helpers import watchers
-from support.watches import WAIT_TIMEOUT, until_connected, updates
+from support.helpers import watcher_count
+from support.watches import WAIT_TIMEOUT, until_connected, data_updates
 
 
 @each_api
-def test_a_snapshot_comes_first_and_then_every_change_in_order(client, all_keys):
+def test_a_snapshot_comes_first_and_then_every_change_in_order(client, watched_range):
     kv, a, b = client.kv, client.key("w", "a"), client.key("w", "b")
     first = kv.put(a, b"1")
-    with kv.watch(all_keys) as watch:
-        seen = updates(watch)
+    with kv.watch(watched_range) as watch:
+        seen = data_updates(watch)
         snapshot = next(seen)
         assert isinstance(snapshot, Snapshot)
         assert snapshot.kvs == (KeyValue(a.encode(), b"1", first, first, 1, 0),)
@@ -55,10 +55,10 @@ def test_a_watch_of_one_key_can_start_at_a_revision_and_yield_previous_values(cl
     client.kv.put(client.key("k", "below"), b"")
     client.kv.delete(key)
     with client.kv.watch(key, start_revision=revisions[1]) as watch:
-        seen = [next(updates(watch)).changes[0] for _ in range(3)]
+        seen = [next(data_updates(watch)).changes[0] for _ in range(3)]
         assert [type(each) for each in seen] == [Put, Put, Delete]
     with client.kv.watch(key, start_revision=revisions[0], prev_kv=True) as watch:
-        created, written, _, deleted = (next(updates(watch)).changes[0] for _ in range(4))
+        created, written, _, deleted = (next(data_updates(watch)).changes[0] for _ in range(4))
     assert (type(created), created.prev_kv) == (PutWithPrev, None)
     assert (written.kv.value, written.prev_kv.value) == (b"1", b"0")
     assert (type(deleted), deleted.key, deleted.prev_kv.value) == (DeleteWithPrev, key.encode(), b"2")
@@ -68,7 +68,7 @@ def test_values_are_not_tracked_by_the_garbage_collector(client):
     kv, key = client.kv, client.key("k")
     kv.put(key, b"1")
     with kv.watch(key) as watch:
-        seen = updates(watch)
+        seen = data_updates(watch)
         found = [kv.get(key), *kv.list(Range.key(key)).kvs, *next(seen).kvs]
         kv.put(key, b"2")
         found += next(seen).changes
@@ -96,8 +96,8 @@ def test_invalid_arguments_are_refused_by_name(client):
 
 
 @each_api
-def test_next_waits_for_an_update_until_its_timeout(client, all_keys):
-    with client.kv.watch(all_keys) as watch:
+def test_next_waits_for_an_update_until_its_timeout(client, watched_range):
+    with client.kv.watch(watched_range) as watch:
         assert isinstance(watch.next(), Snapshot)
         until_connected(watch)
         with pytest.raises(DeadlineExceededError, match=r"kv\.watch"):
@@ -115,8 +115,8 @@ def test_next_waits_for_an_update_until_its_timeout(client, all_keys):
 
 
 @each_api
-def test_closing_a_watch_ends_every_wait_for_it_and_nothing_else(client, all_keys):
-    watch, ended = client.kv.watch(all_keys), queue.SimpleQueue()
+def test_closing_a_watch_ends_every_wait_for_it_and_nothing_else(client, watched_range):
+    watch, ended = client.kv.watch(watched_range), queue.SimpleQueue()
 
     def iterate():
         for _ in watch:
@@ -148,12 +148,12 @@ def test_closing_a_watch_ends_every_wait_for_it_and_nothing_else(client, all_key
 
 
 @each_api
-def test_threads_or_tasks_share_a_watch_and_each_update_goes_to_one(client, all_keys):
-    watch, seen = client.kv.watch(all_keys), queue.SimpleQueue()
+def test_threads_or_tasks_share_a_watch_and_each_update_goes_to_one(client, watched_range):
+    watch, seen = client.kv.watch(watched_range), queue.SimpleQueue()
     assert isinstance(next(watch), Snapshot)
 
     def iterate():
-        for update in updates(watch):
+        for update in data_updates(watch):
             seen.put(update.revision)
 
     threads = [threading.Thread(target=iterate) for _ in range(4)]
@@ -176,12 +176,12 @@ def test_what_watches_ends_without_references_or_when_it_is_cancelled(api, etcd,
             (lambda: client.observe("k"), next),
             (lambda: client.service_view("k"), lambda view: view.wait_synced()),
         ):
-            until(lambda: watchers(etcd.endpoint) == 1)
+            until(lambda: watcher_count(etcd.endpoint) == 1)
             watching = begin()
             wait(watching)
-            until(lambda: watchers(etcd.endpoint) == 2)
+            until(lambda: watcher_count(etcd.endpoint) == 2)
             del watching
             gc.collect()
-        until(lambda: watchers(etcd.endpoint) == 1)
+        until(lambda: watcher_count(etcd.endpoint) == 1)
         subscription.cancel()
-        until(lambda: watchers(etcd.endpoint) == 0)
+        until(lambda: watcher_count(etcd.endpoint) == 0)

@@ -27,10 +27,10 @@ async def change(watch):
     return update
 
 
-def test_cancelling_the_wait_for_the_next_at_any_moment_loses_no_update(run, all_keys):
+def test_cancelling_the_wait_for_the_next_at_any_moment_loses_no_update(run_with_aio_client, watched_range):
     async def scenario(client):
         cancelled, values, wanted = 0, [], None
-        watch = client.kv.watch(all_keys)
+        watch = client.kv.watch(watched_range)
         assert isinstance(await anext(watch), Snapshot)
 
         async def write():
@@ -55,12 +55,12 @@ def test_cancelling_the_wait_for_the_next_at_any_moment_loses_no_update(run, all
         assert values == list(range(wanted))
         watch.close()
 
-    run(scenario)
+    run_with_aio_client(scenario)
 
 
-def test_cancelling_a_task_that_is_about_to_be_woken_loses_no_update(run, all_keys):
+def test_cancelling_a_task_that_is_about_to_be_woken_loses_no_update(run_with_aio_client, watched_range):
     async def scenario(client):
-        watch = client.kv.watch(all_keys)
+        watch = client.kv.watch(watched_range)
         assert isinstance(await anext(watch), Snapshot)
         await until_connected(watch)
         for _ in range(20):
@@ -77,22 +77,22 @@ def test_cancelling_a_task_that_is_about_to_be_woken_loses_no_update(run, all_ke
             assert update.revision == revision
         watch.close()
 
-    run(scenario)
+    run_with_aio_client(scenario)
 
 
-def test_a_watch_can_be_closed_from_another_thread(run):
+def test_a_watch_can_be_closed_from_another_thread(run_with_aio_client):
     async def scenario(client):
         watch = client.kv.watch("/none")
         assert isinstance(await anext(watch), Snapshot)
         threading.Timer(0.1, watch.close).start()
         assert [update async for update in watch if not isinstance(update, Connected)] == []
 
-    run(scenario)
+    run_with_aio_client(scenario)
 
 
-def test_a_busy_iteration_lets_other_tasks_run(run, client, all_keys):
+def test_a_busy_iteration_lets_other_tasks_run(run_with_aio_client, client, watched_range):
     async def scenario(ours):
-        watch = ours.kv.watch(all_keys)
+        watch = ours.kv.watch(watched_range)
         assert isinstance(await anext(watch), Snapshot)
         await ours.kv.put(ours.key("w", "begin"), b"")
         while not isinstance(await anext(watch), Changes):
@@ -113,7 +113,7 @@ def test_a_busy_iteration_lets_other_tasks_run(run, client, all_keys):
         watch.close()
         assert turns >= 600 // gocore_etcd.aio.watch.UPDATES_PER_TURN
 
-    run(scenario)
+    run_with_aio_client(scenario)
 
 
 def test_a_watch_outlives_the_loops_it_is_used_in(endpoint, prefix, client):
@@ -139,7 +139,7 @@ def test_a_watch_outlives_the_loops_it_is_used_in(endpoint, prefix, client):
     asyncio.run(ours.close())
 
 
-def test_handlers_run_in_the_loop_one_at_a_time_and_in_order(run, all_keys, caplog):
+def test_handlers_run_in_the_loop_one_at_a_time_and_in_order(run_with_aio_client, watched_range, caplog):
     async def scenario(client):
         loop, plain, awaited, running = asyncio.get_running_loop(), [], [], 0
 
@@ -168,8 +168,8 @@ def test_handlers_run_in_the_loop_one_at_a_time_and_in_order(run, all_keys, capl
         async def blocked(_update):
             await asyncio.sleep(600)
 
-        client.kv.watch(all_keys, blocked)
-        with client.kv.watch(all_keys, handler), client.kv.watch(all_keys, async_handler):
+        client.kv.watch(watched_range, blocked)
+        with client.kv.watch(watched_range, handler), client.kv.watch(watched_range, async_handler):
             await loop_until(lambda: len(plain) == len(awaited) == 1)
             revisions = [await client.kv.put(client.key("w", "a"), b"") for _ in range(32)]
             await loop_until(lambda: len(plain) == len(awaited) == 33)
@@ -180,17 +180,17 @@ def test_handlers_run_in_the_loop_one_at_a_time_and_in_order(run, all_keys, capl
         assert logged.count(ZeroDivisionError) == 33 + 11
         assert logged.count(asyncio.CancelledError) == 11
 
-    run(scenario)
+    run_with_aio_client(scenario)
 
 
-def test_a_busy_handler_lets_other_tasks_run(run, client, all_keys):
+def test_a_busy_handler_lets_other_tasks_run(run_with_aio_client, client, watched_range):
     async def scenario(ours):
         handled, turns = [], 0
 
         def handler(update):
             handled.append(update)
 
-        subscription = ours.kv.watch(all_keys, handler)
+        subscription = ours.kv.watch(watched_range, handler)
         await loop_until(lambda: Connected(True) in handled)
         write_while_the_loop_is_blocked(client, 200)
         while sum(isinstance(update, Changes) for update in handled) < 200:
@@ -199,7 +199,7 @@ def test_a_busy_handler_lets_other_tasks_run(run, client, all_keys):
         subscription.cancel()
         assert turns >= 200 // gocore_etcd._internal.shared.handlers_async.MAX_EVENTS_PER_TURN
 
-    run(scenario)
+    run_with_aio_client(scenario)
 
 
 def test_a_subscription_ends_with_its_loop(endpoint, prefix, until):

@@ -12,7 +12,7 @@ from support.watches import WAIT_TIMEOUT, put_many, received_by
 
 
 @each_api
-def test_a_handler_gets_all_updates_in_order_also_after_it_has_raised(client, all_keys, caplog):
+def test_a_handler_gets_all_updates_in_order_also_after_it_has_raised(client, watched_range, caplog):
     received = queue.SimpleQueue()
 
     def handler(update):
@@ -21,7 +21,7 @@ def test_a_handler_gets_all_updates_in_order_also_after_it_has_raised(client, al
         raise ZeroDivisionError
 
     seen = received_by(received)
-    with client.kv.watch(all_keys, handler):
+    with client.kv.watch(watched_range, handler):
         assert isinstance(next(seen), Snapshot)
         revisions = [client.kv.put(client.key("w", "a"), b"") for _ in range(20)]
         assert [next(seen).revision for _ in revisions] == revisions
@@ -35,7 +35,7 @@ def test_handlers_of_the_blocking_api_run_on_daemon_threads(client):
 
 
 @each_api
-def test_no_call_starts_after_cancel_even_inside_the_handler(client, all_keys):
+def test_no_call_starts_after_cancel_even_inside_the_handler(client, watched_range):
     received, reached, release = [], threading.Event(), threading.Event()
 
     def handler(update):
@@ -43,7 +43,7 @@ def test_no_call_starts_after_cancel_even_inside_the_handler(client, all_keys):
         reached.set()
         release.wait(WAIT_TIMEOUT)
 
-    subscription = client.kv.watch(all_keys, handler)
+    subscription = client.kv.watch(watched_range, handler)
     assert reached.wait(WAIT_TIMEOUT)
     client.kv.put(client.key("w", "a"), b"")
     subscription.cancel()
@@ -51,19 +51,19 @@ def test_no_call_starts_after_cancel_even_inside_the_handler(client, all_keys):
     release.set()
     own, known, cancelled = [], threading.Event(), threading.Event()
     itself = client.kv.watch(
-        all_keys, lambda update: (own.append(update), known.wait(), itself.cancel(), cancelled.set())
+        watched_range, lambda update: (own.append(update), known.wait(), itself.cancel(), cancelled.set())
     )
     known.set()
     assert cancelled.wait(WAIT_TIMEOUT)
     done = threading.Event()
-    with client.kv.watch(all_keys, lambda update: isinstance(update, Changes) and done.set()):
+    with client.kv.watch(watched_range, lambda update: isinstance(update, Changes) and done.set()):
         while not done.is_set():
             client.kv.put(client.key("w", "a"), b"")
     assert len(received) == 1
     assert len(own) == 1
 
 
-def test_a_slow_handler_delays_no_other_and_catches_up(client, all_keys, until):
+def test_a_slow_handler_delays_no_other_and_catches_up(client, watched_range, until):
     local_copy, release, quick = LocalCopy(), threading.Event(), queue.SimpleQueue()
     last = [None]
     caught_up = threading.Event()
@@ -75,7 +75,7 @@ def test_a_slow_handler_delays_no_other_and_catches_up(client, all_keys, until):
         elif local_copy.keys:
             release.wait(300)
 
-    with client.kv.watch(all_keys, slow), client.kv.watch(all_keys, quick.put):
+    with client.kv.watch(watched_range, slow), client.kv.watch(watched_range, quick.put):
         client.kv.put(client.key("w", "begin"), b"")
         until(lambda: local_copy.keys)
         put_many(client, 60)
@@ -89,15 +89,15 @@ def test_a_slow_handler_delays_no_other_and_catches_up(client, all_keys, until):
 
 
 @each_api
-def test_a_handler_can_iterate_and_close_watches(client, all_keys):
+def test_a_handler_can_iterate_and_close_watches(client, watched_range):
     updates_inside = queue.SimpleQueue()
 
     def handler(update):
         if isinstance(update, Snapshot):
-            with client.kv.watch(all_keys) as inner:
+            with client.kv.watch(watched_range) as inner:
                 updates_inside.put(next(inner))
 
-    with client.kv.watch(all_keys, handler):
+    with client.kv.watch(watched_range, handler):
         assert isinstance(updates_inside.get(timeout=WAIT_TIMEOUT), Snapshot)
 
 

@@ -58,7 +58,7 @@ def _candidacy(watch):
 
 
 @pytest.mark.parametrize("iterator", [iter, _candidacy])
-def test_a_signal_at_any_moment_loses_no_update(client, all_keys, alarm, iterator):
+def test_a_signal_at_any_moment_loses_no_update(client, watched_range, alarm, iterator):
     seen, written, end = [], itertools.count(), client.key("w", "end").encode()
 
     def write():
@@ -83,7 +83,7 @@ def test_a_signal_at_any_moment_loses_no_update(client, all_keys, alarm, iterato
             return False
         return True
 
-    with client.kv.watch(all_keys) as watch:
+    with client.kv.watch(watched_range) as watch:
         assert isinstance(next(watch), Snapshot)
         writer = threading.Thread(target=write)
         writer.start()

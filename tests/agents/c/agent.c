@@ -29,7 +29,7 @@ static int lock(const char *key, int64_t ttl_ms, int64_t shared)
     gocore_etcd_error *err;
     options.ttl_ms = ttl_ms;
     options.shared = shared == 1;
-    EMIT("{\"event\":\"waiting\",\"key\":%s}", quoted(key));
+    EMIT("{\"event\":\"waiting\",\"key\":%s}", json_quoted(key));
     if (gocore_etcd_lock_acquire(client, key, &options, 0, NULL, &lock, &err) != GOCORE_ETCD_STATUS_OK)
         return emit_failure("lock", err);
     return emit_acquired(lock);
@@ -112,22 +112,22 @@ static void execute(const char *what, const char *line)
 {
     char key[1024], value[1024];
     long long turns, n;
-    text_of(line, "key", key, sizeof key);
+    string_field(line, "key", key, sizeof key);
     if (strcmp(what, "lock") == 0) {
-        lock(key, number_of(line, "ttl_ms"), number_of(line, "shared"));
+        lock(key, number_field(line, "ttl_ms"), number_field(line, "shared"));
     } else if (strcmp(what, "is_held") == 0) {
         EMIT("{\"event\":\"held\",\"held\":%s,\"at_ns\":%lld}",
              gocore_etcd_lock_is_held(held_lock) ? "true" : "false", now());
     } else if (strcmp(what, "put") == 0) {
-        text_of(line, "value", value, sizeof value);
+        string_field(line, "value", value, sizeof value);
         put(key, value);
     } else if (strcmp(what, "unlock") == 0) {
         unlock();
     } else if (strcmp(what, "count") == 0) {
-        text_of(line, "counter", value, sizeof value);
-        turns = number_of(line, "turns");
+        string_field(line, "counter", value, sizeof value);
+        turns = number_field(line, "turns");
         for (n = 0; n < turns; n++)
-            if (increment_counter(key, number_of(line, "ttl_ms"), value) != 0)
+            if (increment_counter(key, number_field(line, "ttl_ms"), value) != 0)
                 return;
         EMIT("{\"event\":\"counted\",\"turns\":%lld}", turns);
     } else if (execute_election_command(what, key, line)) {
@@ -141,7 +141,8 @@ static void execute(const char *what, const char *line)
         else
             EMIT("{\"event\":\"closed\"}");
     } else {
-        EMIT("{\"event\":\"failed\",\"do\":%s,\"kind\":\"Unknown\",\"message\":\"no such command\"}", quoted(what));
+        EMIT("{\"event\":\"failed\",\"do\":%s,\"kind\":\"Unknown\",\"message\":\"no such command\"}",
+             json_quoted(what));
     }
 }
 
@@ -161,7 +162,7 @@ int main(int argc, char **argv)
         return emit_failure("connect", err) != 0;
     EMIT("{\"event\":\"connected\"}");
     while (strcmp(what, "close") != 0 && fgets(line, sizeof line, stdin) != NULL) {
-        text_of(line, "do", what, sizeof what);
+        string_field(line, "do", what, sizeof what);
         execute(what, line);
     }
     gocore_etcd_subscription_free(lock_subscription);

@@ -13,31 +13,32 @@ public:
 
     void execute(const std::string &what, const std::string &line)
     {
-        const auto key = text(line, "key");
+        const auto key = string_field(line, "key");
         etcd::SharedLockOptions options;
-        options.ttl = etcd::Milliseconds(number_of(line.c_str(), "ttl_ms"));
-        options.shared = number_of(line.c_str(), "shared") == 1;
+        options.ttl = etcd::Milliseconds(number_field(line.c_str(), "ttl_ms"));
+        options.shared = number_field(line.c_str(), "shared") == 1;
         if (what == "lock") {
-            emit(R"({"event":"waiting","key":)", quoted(key.c_str()), "}");
+            emit(R"({"event":"waiting","key":)", json_quoted(key.c_str()), "}");
             emit_acquired(client_.lock(key, options));
         } else if (what == "is_held") {
             emit(R"({"event":"held","held":)", lock_.is_held() ? "true" : "false", R"(,"at_ns":)", now(), "}");
         } else if (what == "put") {
-            put(key, text(line, "value"));
+            put(key, string_field(line, "value"));
         } else if (what == "unlock") {
             if (lock_.get() != nullptr)
                 std::exchange(lock_, etcd::Lock()).unlock();
             emit(R"({"event":"unlocked","at_ns":)", now(), "}");
         } else if (what == "count") {
-            const auto turns = number_of(line.c_str(), "turns");
+            const auto turns = number_field(line.c_str(), "turns");
             for (long long n = 0; n < turns; ++n)
-                increment_counter(key, options, text(line, "counter"));
+                increment_counter(key, options, string_field(line, "counter"));
             emit(R"({"event":"counted","turns":)", turns, "}");
         } else if (what == "close") {
             client_.close();
             emit(R"({"event":"closed"})");
         } else if (!elections_.execute(what, line) && !services_.execute(what, line)) {
-            emit(R"({"event":"failed","do":)", quoted(what.c_str()), R"(,"kind":"Unknown","message":"no such command"})");
+            emit(R"({"event":"failed","do":)", json_quoted(what.c_str()),
+                 R"(,"kind":"Unknown","message":"no such command"})");
         }
     }
 
@@ -90,7 +91,7 @@ int main(int argc, char **argv)
         Agent agent(config, cache_dir == nullptr ? "" : cache_dir);
         emit(R"({"event":"connected"})");
         for (std::string line; what != "close" && std::getline(std::cin, line);) {
-            what = text(line, "do");
+            what = string_field(line, "do");
             try {
                 agent.execute(what, line);
             } catch (const etcd::Error &error) {

@@ -93,7 +93,8 @@ static inline void lead(const struct candidate *candidate, gocore_etcd_leadershi
     writing.leadership = proclaiming.leadership = leadership;
     writing.journal = candidate->journal;
     snprintf(writing.text, sizeof writing.text, "%lld", token);
-    EMIT("{\"event\":\"leading\",\"identity\":%s,\"token\":%lld,\"at_ns\":%lld}", quoted(candidate->identity), token,
+    EMIT("{\"event\":\"leading\",\"identity\":%s,\"token\":%lld,\"at_ns\":%lld}", json_quoted(candidate->identity),
+         token,
          from);
     for (turn = 0; late < 100; turn++) {
         long long moment = now();

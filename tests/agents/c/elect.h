@@ -13,7 +13,8 @@ static inline void emit_leading(gocore_etcd_leadership *leadership, const char *
 {
     gocore_etcd_error *err;
     EMIT("{\"event\":\"leading\",\"key\":\"%s\",\"identity\":%s,\"token\":%lld,\"at_ns\":%lld}",
-        gocore_etcd_leadership_key(leadership), quoted(identity), (long long)gocore_etcd_leadership_token(leadership),
+        gocore_etcd_leadership_key(leadership), json_quoted(identity),
+        (long long)gocore_etcd_leadership_token(leadership),
         now());
     gocore_etcd_subscription_free(leadership_subscription);
     gocore_etcd_leadership_free(own_leadership);
@@ -29,7 +30,7 @@ static inline void emit_leader(const gocore_etcd_leader *leader)
         EMIT("{\"event\":\"observed\",\"identity\":null,\"token\":null,\"revision\":null,\"at_ns\":%lld}", now());
     else
         EMIT("{\"event\":\"observed\",\"identity\":%s,\"token\":%lld,\"revision\":%lld,\"at_ns\":%lld}",
-            quoted(gocore_etcd_leader_identity(leader, NULL)), (long long)gocore_etcd_leader_token(leader),
+            json_quoted(gocore_etcd_leader_identity(leader, NULL)), (long long)gocore_etcd_leader_token(leader),
             (long long)gocore_etcd_leader_revision(leader), now());
 }
 
@@ -55,10 +56,10 @@ static inline int execute_election_command(const char *what, const char *key, co
     gocore_etcd_error *err = NULL;
     char identity[1024], text[1024];
 
-    options.ttl_ms = number_of(line, "ttl_ms");
-    text_of(line, "identity", identity, sizeof identity);
+    options.ttl_ms = number_field(line, "ttl_ms");
+    string_field(line, "identity", identity, sizeof identity);
     if (strcmp(what, "campaign") == 0) {
-        EMIT("{\"event\":\"campaigning\",\"key\":%s}", quoted(key));
+        EMIT("{\"event\":\"campaigning\",\"key\":%s}", json_quoted(key));
         gocore_etcd_election_campaign(client, key, identity, &options, 0, NULL, &won, &err);
         if (won != NULL)
             emit_leading(won, identity);
@@ -67,7 +68,7 @@ static inline int execute_election_command(const char *what, const char *key, co
             gocore_etcd_leadership_is_leader(own_leadership) ? "true" : "false", now());
     } else if (strcmp(what, "lead_put") == 0) {
         int64_t revision;
-        text_of(line, "value", text, sizeof text);
+        string_field(line, "value", text, sizeof text);
         if (guarded_put(own_leadership, key, text, &revision, &err))
             EMIT("{\"event\":\"written\",\"revision\":%lld}", (long long)revision);
     } else if (strcmp(what, "proclaim") == 0) {
@@ -84,7 +85,7 @@ static inline int execute_election_command(const char *what, const char *key, co
         gocore_etcd_subscription_free(observation);
         gocore_etcd_election_observe(client, key, on_leader, NULL, NULL, &observation, &err);
     } else if (strcmp(what, "candidacy") == 0) {
-        text_of(line, "journal", the_candidate.journal, sizeof the_candidate.journal);
+        string_field(line, "journal", the_candidate.journal, sizeof the_candidate.journal);
         strcpy(the_candidate.identity, identity);
         gocore_etcd_election_candidacy(client, key, identity, &options, on_candidacy_state, &the_candidate, NULL,
                                        &the_candidate.candidacy, &err);

@@ -15,17 +15,17 @@ public:
     /// Executes a command about elections. Returns false if `what` is another command.
     bool execute(const std::string &what, const std::string &line)
     {
-        const auto key = text(line, "key"), identity = text(line, "identity");
+        const auto key = string_field(line, "key"), identity = string_field(line, "identity");
         etcd::ElectionOptions options;
-        options.ttl = etcd::Milliseconds(number_of(line.c_str(), "ttl_ms"));
+        options.ttl = etcd::Milliseconds(number_field(line.c_str(), "ttl_ms"));
         if (what == "campaign") {
-            emit(R"({"event":"campaigning","key":)", json(key), "}");
+            emit(R"({"event":"campaigning","key":)", json_string(key), "}");
             emit_leading(client_.campaign(key, identity, options));
         } else if (what == "is_leader") {
             emit(R"({"event":"leads","leads":)", leadership_.is_leader() ? "true" : "false", R"(,"at_ns":)", now(), "}");
         } else if (what == "lead_put") {
             // Leadership::put would refuse locally after a loss. Here etcd must decide.
-            const auto plan = etcd::Txn().guarded_by(leadership_).then(etcd::Op::put(key, text(line, "value")));
+            const auto plan = etcd::Txn().guarded_by(leadership_).then(etcd::Op::put(key, string_field(line, "value")));
             emit(R"({"event":"written","revision":)", client_.kv().commit(plan).revision, "}");
         } else if ((what == "proclaim" || what == "resign") && leadership_.get() == nullptr) {
             emit(R"({"event":"failed","do":")", what, R"(","kind":"Unknown","message":"no leadership"})");
@@ -43,7 +43,7 @@ public:
                     emit_leader(leader);
             });
         } else if (what == "candidacy") {
-            start_candidacy(key, identity, options, text(line, "journal"));
+            start_candidacy(key, identity, options, string_field(line, "journal"));
         } else {
             return false;
         }
@@ -53,7 +53,7 @@ public:
 private:
     void emit_leading(etcd::Leadership leadership)
     {
-        emit(R"({"event":"leading","key":")", leadership.key(), R"(","identity":)", json(leadership.identity()),
+        emit(R"({"event":"leading","key":")", leadership.key(), R"(","identity":)", json_string(leadership.identity()),
             R"(,"token":)", leadership.token(), R"(,"at_ns":)", now(), "}");
         lost_ = leadership.on_lost([] { emit(R"({"event":"lost","at_ns":)", now(), "}"); });
         leadership_ = std::move(leadership);
@@ -62,7 +62,7 @@ private:
     static void emit_leader(const std::optional<etcd::Leader> &leader)
     {
         if (leader)
-            emit(R"({"event":"observed","identity":)", json(leader->identity()), R"(,"token":)", leader->token(),
+            emit(R"({"event":"observed","identity":)", json_string(leader->identity()), R"(,"token":)", leader->token(),
                 R"(,"revision":)", leader->revision(), R"(,"at_ns":)", now(), "}");
         else
             emit(R"({"event":"observed","identity":null,"token":null,"revision":null,"at_ns":)", now(), "}");
@@ -98,7 +98,8 @@ private:
         auto until = from;
         if (!leadership.is_leader())
             return;
-        emit(R"({"event":"leading","identity":)", json(identity), R"(,"token":)", token, R"(,"at_ns":)", from, "}");
+        emit(R"({"event":"leading","identity":)", json_string(identity), R"(,"token":)", token, R"(,"at_ns":)", from,
+             "}");
         // These requests run on other threads, so that the checks of the leadership do not wait for them. etcd may
         // refuse them.
         std::future<void> writing, proclaiming;

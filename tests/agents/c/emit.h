@@ -25,7 +25,7 @@ static pthread_mutex_t output_mutex = PTHREAD_MUTEX_INITIALIZER;
 static inline int emit_failure(const char *what, gocore_etcd_error *err)
 {
     EMIT("{\"event\":\"failed\",\"do\":\"%s\",\"kind\":\"%s\",\"message\":%s}", what,
-        kind_of(gocore_etcd_error_status(err)), quoted(gocore_etcd_error_message(err)));
+        error_kind_name(gocore_etcd_error_status(err)), json_quoted(gocore_etcd_error_message(err)));
     gocore_etcd_error_free(err);
     return -1;
 }

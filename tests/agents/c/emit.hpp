@@ -22,15 +22,15 @@ template <typename... Parts> void emit(const Parts &...parts)
     (std::cout << ... << parts) << std::endl;
 }
 
-inline std::string text(const std::string &line, const char *field)
+inline std::string string_field(const std::string &line, const char *field)
 {
     char value[8192];
-    text_of(line.c_str(), field, value, sizeof value);
+    string_field(line.c_str(), field, value, sizeof value);
     return value;
 }
 
-/// Returns the string as a JSON string. Unlike `quoted`, it can be called on any thread.
-inline std::string json(std::string_view text)
+/// Returns the string as a JSON string. Unlike `json_quoted`, it can be called on any thread.
+inline std::string json_string(std::string_view text)
 {
     std::string out = "\"";
     for (const char c : text) {
@@ -47,8 +47,8 @@ inline std::string json(std::string_view text)
 
 inline void emit_failure(const std::string &what, const etcd::Error &error)
 {
-    emit(R"({"event":"failed","do":")", what, R"(","kind":")", kind_of(error.status()), R"(","message":)",
-        json(error.what()), "}");
+    emit(R"({"event":"failed","do":")", what, R"(","kind":")", error_kind_name(error.status()), R"(","message":)",
+        json_string(error.what()), "}");
 }
 
 #endif

@@ -45,7 +45,7 @@ static inline void on_service(void *user_data, const gocore_etcd_service_event *
     format_metadata(instance, metadata, sizeof metadata);
     EMIT("{\"event\":\"service\",\"type\":\"%s\",\"id\":\"%.*s\",\"address\":\"%.*s\",\"metadata\":%s,\"revision\":%lld,"
         "\"at_ns\":%lld}",
-        kinds[kind], (int)id_len, id, (int)address_len, address, quoted(metadata),
+        kinds[kind], (int)id_len, id, (int)address_len, address, json_quoted(metadata),
         (long long)gocore_etcd_service_event_revision(event), now());
 }
 
@@ -55,10 +55,10 @@ static inline void register_instance(const char *line, gocore_etcd_error **err)
     gocore_etcd_descriptor instance = GOCORE_ETCD_DESCRIPTOR_INIT;
     char name[256], id[256], address[256], keys[8][256], values[8][256];
     gocore_etcd_metadata metadata[8];
-    const char *at = value_of(line, "metadata");
-    text_of(line, "name", name, sizeof name);
-    text_of(line, "id", id, sizeof id);
-    text_of(line, "address", address, sizeof address);
+    const char *at = find_field(line, "metadata");
+    string_field(line, "name", name, sizeof name);
+    string_field(line, "id", id, sizeof id);
+    string_field(line, "address", address, sizeof address);
     instance.name = name;
     instance.id = id;
     instance.address = address;
@@ -70,11 +70,12 @@ static inline void register_instance(const char *line, gocore_etcd_error **err)
         metadata[n].key = keys[n];
         metadata[n].value = values[n];
     }
-    options.ttl_ms = number_of(line, "ttl_ms");
+    options.ttl_ms = number_field(line, "ttl_ms");
     if (gocore_etcd_registry_register(client, &instance, &options, 0, &registration, err) != GOCORE_ETCD_STATUS_OK)
         return;
     EMIT("{\"event\":\"registered\",\"key\":%s,\"lease\":%lld,\"at_ns\":%lld}",
-        quoted(gocore_etcd_registration_key(registration)), (long long)gocore_etcd_registration_lease_id(registration),
+        json_quoted(gocore_etcd_registration_key(registration)),
+        (long long)gocore_etcd_registration_lease_id(registration),
         now());
     gocore_etcd_registration_on_state(registration, on_registration_state, NULL, NULL, &registration_states, err);
 }
@@ -96,7 +97,7 @@ static inline void discover_instances(const char *name, gocore_etcd_error **err)
         if (used < sizeof text)
             used += format_metadata(instance, text + used, sizeof text - used);
     }
-    EMIT("{\"event\":\"instances\",\"instances\":%s,\"revision\":%lld}", quoted(text),
+    EMIT("{\"event\":\"instances\",\"instances\":%s,\"revision\":%lld}", json_quoted(text),
         (long long)gocore_etcd_instance_listing_revision(found));
     gocore_etcd_instance_listing_free(found);
 }
@@ -127,16 +128,16 @@ static inline void save_config(const char *line, gocore_etcd_error **err)
     const char *separator = "";
     size_t used;
     int64_t revision;
-    text_of(line, "name", name, sizeof name);
-    text_of(line, "greeting", greeting, sizeof greeting);
+    string_field(line, "name", name, sizeof name);
+    string_field(line, "greeting", greeting, sizeof greeting);
     used = (size_t)snprintf(json, sizeof json, "{");
     if (*greeting != 0) {
-        used += (size_t)snprintf(json + used, sizeof json - used, "\"greeting\":%s", quoted(greeting));
+        used += (size_t)snprintf(json + used, sizeof json - used, "\"greeting\":%s", json_quoted(greeting));
         separator = ",";
     }
-    if (value_of(line, "port") != NULL)
+    if (find_field(line, "port") != NULL)
         used += (size_t)snprintf(json + used, sizeof json - used, "%s\"port\":%lld", separator,
-                                 number_of(line, "port"));
+                                 number_field(line, "port"));
     snprintf(json + used, sizeof json - used, "}");
     if (gocore_etcd_config_source_open(client, name, NULL, &source, err) != GOCORE_ETCD_STATUS_OK)
         return;
@@ -149,8 +150,8 @@ static inline void save_config(const char *line, gocore_etcd_error **err)
 static inline const char *settings_text(const char *json, char *text, size_t size)
 {
     char greeting[256];
-    text_of(json, "greeting", greeting, sizeof greeting);
-    snprintf(text, size, "greeting %s, port %lld", greeting, number_of(json, "port"));
+    string_field(json, "greeting", greeting, sizeof greeting);
+    snprintf(text, size, "greeting %s, port %lld", greeting, number_field(json, "port"));
     return text;
 }
 
@@ -173,7 +174,7 @@ static inline void on_settings_error(void *user_data, const gocore_etcd_error *p
 
 static inline bool is_valid(void *user_data, const char *json, char *why, size_t why_len)
 {
-    const long long port = number_of(json, "port");
+    const long long port = number_field(json, "port");
     (void)user_data;
     if (port > 0 && port < 65536)
         return true;
@@ -187,8 +188,8 @@ static inline void configure(const char *line, gocore_etcd_error **err)
     gocore_etcd_config_source *overlay;
     const gocore_etcd_config_source *overlays[1];
     char name[256], path[1024], text[300], *json;
-    text_of(line, "name", name, sizeof name);
-    text_of(line, "path", path, sizeof path);
+    string_field(line, "name", name, sizeof name);
+    string_field(line, "path", path, sizeof path);
     if (gocore_etcd_config_source_open(client, name, NULL, &overlay, err) != GOCORE_ETCD_STATUS_OK)
         return;
     overlays[0] = overlay;
@@ -207,7 +208,8 @@ static inline void configure(const char *line, gocore_etcd_error **err)
         gocore_etcd_config_manager_start_watch(manager, 0, err) != GOCORE_ETCD_STATUS_OK)
         return;
     json = gocore_etcd_config_manager_get(manager);
-    EMIT("{\"event\":\"configured\",\"settings\":%s,\"at_ns\":%lld}", quoted(settings_text(json, text, sizeof text)), now());
+    EMIT("{\"event\":\"configured\",\"settings\":%s,\"at_ns\":%lld}",
+         json_quoted(settings_text(json, text, sizeof text)), now());
     gocore_etcd_string_free(json);
 }
 
@@ -220,7 +222,7 @@ static inline int execute_service_command(const char *what, const char *line)
         register_instance(line, &err);
     } else if (strcmp(what, "update") == 0) {
         gocore_etcd_descriptor_update update = GOCORE_ETCD_DESCRIPTOR_UPDATE_INIT;
-        text_of(line, "address", text, sizeof text);
+        string_field(line, "address", text, sizeof text);
         update.address = text;
         if (gocore_etcd_registration_update(registration, &update, 0, &err) == GOCORE_ETCD_STATUS_OK)
             EMIT("{\"event\":\"updated\",\"at_ns\":%lld}", now());
@@ -228,13 +230,13 @@ static inline int execute_service_command(const char *what, const char *line)
         if (gocore_etcd_registration_deregister(registration, 0, &err) == GOCORE_ETCD_STATUS_OK)
             EMIT("{\"event\":\"deregistered\",\"at_ns\":%lld}", now());
     } else if (strcmp(what, "discover") == 0) {
-        text_of(line, "name", text, sizeof text);
+        string_field(line, "name", text, sizeof text);
         discover_instances(text, &err);
     } else if (strcmp(what, "pick") == 0) {
-        text_of(line, "name", text, sizeof text);
+        string_field(line, "name", text, sizeof text);
         pick_instance(text, &err);
     } else if (strcmp(what, "watch_service") == 0) {
-        text_of(line, "name", text, sizeof text);
+        string_field(line, "name", text, sizeof text);
         gocore_etcd_discovery_watch(client, text, on_service, NULL, NULL, &service_events, &err);
     } else if (strcmp(what, "save_config") == 0) {
         save_config(line, &err);

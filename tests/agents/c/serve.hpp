@@ -17,7 +17,8 @@ inline std::string format_metadata(const etcd::Descriptor &instance)
 inline std::string settings_text(std::string_view settings)
 {
     const std::string line(settings);
-    return "greeting " + text(line, "greeting") + ", port " + std::to_string(number_of(line.c_str(), "port"));
+    return "greeting " + string_field(line, "greeting") + ", port " +
+        std::to_string(number_field(line.c_str(), "port"));
 }
 
 class Services {
@@ -29,16 +30,17 @@ public:
     {
         if (what == "register") {
             etcd::RegisterOptions options;
-            options.ttl = etcd::Milliseconds(number_of(line.c_str(), "ttl_ms"));
+            options.ttl = etcd::Milliseconds(number_field(line.c_str(), "ttl_ms"));
             etcd::Descriptor instance;
-            instance.name = text(line, "name");
-            instance.id = text(line, "id");
-            instance.address = text(line, "address");
+            instance.name = string_field(line, "name");
+            instance.id = string_field(line, "id");
+            instance.address = string_field(line, "address");
             char key[1024], value[1024];
-            for (const char *at = value_of(line.c_str(), "metadata"); read_entry(&at, key, value, sizeof key);)
+            for (const char *at = find_field(line.c_str(), "metadata"); read_entry(&at, key, value, sizeof key);)
                 instance.metadata[key] = value;
             registration_ = client_.register_service(instance, options);
-            emit(R"({"event":"registered","key":)", json(registration_.key()), R"(,"lease":)", registration_.lease_id(),
+            emit(R"({"event":"registered","key":)", json_string(registration_.key()), R"(,"lease":)",
+                 registration_.lease_id(),
                 R"(,"at_ns":)", now(), "}");
             states_ = registration_.on_state([](etcd::RegistrationState state) {
                 static const char *const names[] = {"", "registered", "suspect", "recovering", "conflict", "deregistered"};
@@ -46,43 +48,46 @@ public:
             });
         } else if (what == "update") {
             etcd::DescriptorUpdate update;
-            update.address = text(line, "address");
+            update.address = string_field(line, "address");
             registration_.update(update);
             emit(R"({"event":"updated","at_ns":)", now(), "}");
         } else if (what == "deregister") {
             registration_.deregister();
             emit(R"({"event":"deregistered","at_ns":)", now(), "}");
         } else if (what == "discover") {
-            const auto found = client_.discover(text(line, "name"));
+            const auto found = client_.discover(string_field(line, "name"));
             std::string instances;
             for (const auto &instance : found.instances)
                 instances += (instances.empty() ? "" : " ") + instance.id + "=" + instance.address + format_metadata(instance);
-            emit(R"({"event":"instances","instances":)", json(instances), R"(,"revision":)", found.revision, "}");
+            emit(R"({"event":"instances","instances":)", json_string(instances), R"(,"revision":)", found.revision,
+                 "}");
         } else if (what == "pick") {
-            const auto view = client_.service_view(text(line, "name"));
+            const auto view = client_.service_view(string_field(line, "name"));
             view.wait_synced(1);
             if (const auto instance = view.pick())
-                emit(R"({"event":"picked","id":)", json(instance->id), R"(,"address":)", json(instance->address),
+                emit(R"({"event":"picked","id":)", json_string(instance->id), R"(,"address":)",
+                     json_string(instance->address),
                     R"(,"at_ns":)", now(), "}");
         } else if (what == "watch_service") {
-            events_ = client_.watch_service(text(line, "name"), [](const etcd::ServiceEvent &event) {
+            events_ = client_.watch_service(string_field(line, "name"), [](const etcd::ServiceEvent &event) {
                 static const char *const kinds[] = {"", "added", "modified", "removed"};
                 if (event.kind == etcd::ServiceEventKind::problem)
                     return emit_failure("watch_service", event.problem);
                 emit(R"({"event":"service","type":")", kinds[static_cast<int>(event.kind)], R"(","id":)",
-                    json(event.info.id), R"(,"address":)", json(event.info.address), R"(,"metadata":)",
-                    json(format_metadata(event.info)), R"(,"revision":)", event.revision, R"(,"at_ns":)", now(), "}");
+                    json_string(event.info.id), R"(,"address":)", json_string(event.info.address), R"(,"metadata":)",
+                    json_string(format_metadata(event.info)), R"(,"revision":)", event.revision, R"(,"at_ns":)", now(),
+                    "}");
             });
         } else if (what == "configure") {
-            configure(text(line, "name"), text(line, "path"));
+            configure(string_field(line, "name"), string_field(line, "path"));
         } else if (what == "save_config") {
             std::string document;
-            if (const auto greeting = text(line, "greeting"); !greeting.empty())
-                document = R"("greeting":)" + json(greeting);
-            if (value_of(line.c_str(), "port") != nullptr)
+            if (const auto greeting = string_field(line, "greeting"); !greeting.empty())
+                document = R"("greeting":)" + json_string(greeting);
+            if (find_field(line.c_str(), "port") != nullptr)
                 document += (document.empty() ? "" : ",") + std::string(R"("port":)") +
-                            std::to_string(number_of(line.c_str(), "port"));
-            const auto revision = client_.config_source(text(line, "name")).save("{" + document + "}");
+                            std::to_string(number_field(line.c_str(), "port"));
+            const auto revision = client_.config_source(string_field(line, "name")).save("{" + document + "}");
             emit(R"({"event":"saved","revision":)", revision, R"(,"at_ns":)", now(), "}");
         } else {
             return false;
@@ -100,19 +105,21 @@ private:
         settings.overlays = {&overlay};
         settings.defaults = R"({"greeting":"hello","port":80})";
         settings.validate = [](std::string_view json) -> std::string {
-            const auto port = number_of(std::string(json).c_str(), "port");
+            const auto port = number_field(std::string(json).c_str(), "port");
             return port > 0 && port < 65536 ? "" : "port: is none";
         };
         manager_ = etcd::ConfigManager::create(settings);
         settings_ = manager_.on_change([](std::string_view before, std::string_view after) {
-            emit(R"({"event":"changed","old":)", json(settings_text(before)), R"(,"new":)", json(settings_text(after)),
+            emit(R"({"event":"changed","old":)", json_string(settings_text(before)), R"(,"new":)",
+                 json_string(settings_text(after)),
                 R"(,"at_ns":)", now(), "}");
         });
         errors_ = manager_.on_error([](const etcd::Error &problem) {
-            emit(R"({"event":"refused","message":)", json(problem.what()), R"(,"at_ns":)", now(), "}");
+            emit(R"({"event":"refused","message":)", json_string(problem.what()), R"(,"at_ns":)", now(), "}");
         });
         manager_.start_watch();
-        emit(R"({"event":"configured","settings":)", json(settings_text(manager_.get())), R"(,"at_ns":)", now(), "}");
+        emit(R"({"event":"configured","settings":)", json_string(settings_text(manager_.get())), R"(,"at_ns":)", now(),
+             "}");
     }
 
     etcd::Client &client_;

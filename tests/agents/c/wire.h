@@ -18,7 +18,7 @@ static inline long long now(void)
 }
 
 /* Returns the start of a field's value, or NULL if the field is missing. */
-static inline const char *value_of(const char *line, const char *field)
+static inline const char *find_field(const char *line, const char *field)
 {
     char quoted[64];
     const char *at;
@@ -64,9 +64,9 @@ static inline const char *read_text(const char *at, char *text, size_t size)
 }
 
 /* Reads a string field. `text` is empty if the field is missing. */
-static inline void text_of(const char *line, const char *field, char *text, size_t size)
+static inline void string_field(const char *line, const char *field, char *text, size_t size)
 {
-    read_text(value_of(line, field), text, size);
+    read_text(find_field(line, field), text, size);
 }
 
 /* Reads the next entry of a map of strings and moves `*at` behind it. Returns 0 if there is none. */
@@ -80,9 +80,9 @@ static inline int read_entry(const char **at, char *key, char *value, size_t siz
 }
 
 /* Returns the value of a number field, or 0 if the field is missing. */
-static inline long long number_of(const char *line, const char *field)
+static inline long long number_field(const char *line, const char *field)
 {
-    const char *at = value_of(line, field);
+    const char *at = find_field(line, field);
     return at == NULL ? 0 : strtoll(at, NULL, 10);
 }
 
@@ -105,14 +105,14 @@ static inline const char *quote(const char *text, char *out, size_t size)
 }
 
 /* Returns the string as a JSON string. The buffer is static, so each event can use this only once. */
-static inline const char *quoted(const char *text)
+static inline const char *json_quoted(const char *text)
 {
     static char out[16384];
     return quote(text, out, sizeof out);
 }
 
 /* The name of an error kind, as in Rust. */
-static inline const char *kind_of(int status)
+static inline const char *error_kind_name(int status)
 {
     static const char *const kinds[] = {
         "Ok",        "InvalidArgument", "NotFound",        "AlreadyExists",    "Conflict",          "NotAcquired", "Lost",

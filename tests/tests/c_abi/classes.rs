@@ -6,7 +6,7 @@ use std::fs;
 use gocore_etcd_tests::c::has;
 use gocore_etcd_tests::skip::is_omitted;
 
-use crate::fixtures::{compiler, has_cplusplus, root, unless_passed};
+use crate::fixtures::{compiler, has_cplusplus, root, check_unless_cached};
 use crate::header::{assert_compiles, declarations, header};
 
 /// The parts of `gocore_etcd.hpp`, by the names with which a program may include them.
@@ -28,7 +28,7 @@ fn each_header_compiles_alone_with_and_without_exceptions() {
     if !has_cplusplus() {
         return;
     }
-    unless_passed("alone", file!(), || {
+    check_unless_cached("alone", file!(), || {
         let dir = tempfile::tempdir().expect("a directory");
         let parts = if is_omitted("each part of the C++ header alone") { Vec::new() } else { parts() };
         let parts = parts.iter().map(|part| (part.as_str(), "c++17"));
@@ -93,7 +93,7 @@ fn a_compiler_warns_of_each_statement_that_discards_what_it_has_acquired() {
     if !has_cplusplus() {
         return;
     }
-    unless_passed("discards", file!(), || {
+    check_unless_cached("discards", file!(), || {
         let dir = tempfile::tempdir().expect("a directory");
         let source = dir.path().join("discards.cpp");
         let text = format!(
@@ -159,7 +159,7 @@ fn calls_work_on_const_objects_and_with_an_error_after_the_required_arguments() 
     if !has_cplusplus() {
         return;
     }
-    unless_passed("short_calls", file!(), || {
+    check_unless_cached("short_calls", file!(), || {
         let dir = tempfile::tempdir().expect("a directory");
         for exceptions in ["-fexceptions", "-fno-exceptions"] {
             let mut compiler = compiler("g++", "c++17");
@@ -174,7 +174,7 @@ fn an_older_standard_than_cplusplus_17_gets_one_error() {
     if !has_cplusplus() {
         return;
     }
-    unless_passed("older", file!(), || {
+    check_unless_cached("older", file!(), || {
         let dir = tempfile::tempdir().expect("a directory");
         let source = dir.path().join("old.cpp");
         for header in [parts(), vec!["gocore_etcd.hpp".to_owned()]].concat() {

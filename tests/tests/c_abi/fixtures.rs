@@ -17,7 +17,7 @@ pub(crate) fn root() -> &'static Path {
 }
 
 /// A directory beside the library for compiled programs. The next run uses them again.
-pub(crate) fn library_dir() -> &'static Path {
+pub(crate) fn programs_dir() -> &'static Path {
     static DIR: LazyLock<PathBuf> = LazyLock::new(|| {
         let dir = library("libgocore_etcd.so").with_file_name("programs");
         fs::create_dir_all(&dir).expect("a directory");
@@ -28,25 +28,25 @@ pub(crate) fn library_dir() -> &'static Path {
 
 /// Writes a generated source file, and returns its path.
 pub(crate) fn write_source(name: &str, text: &str) -> PathBuf {
-    let source = library_dir().join(name);
+    let source = programs_dir().join(name);
     // Another test may compile it at this moment.
     if fs::read_to_string(&source).is_ok_and(|there| there == text) {
         return source;
     }
-    let new = library_dir().join(format!("{name}.{}", fastrand::u64(..)));
+    let new = programs_dir().join(format!("{name}.{}", fastrand::u64(..)));
     fs::write(&new, text).and_then(|()| fs::rename(new, &source)).expect("written");
     source
 }
 
 /// Runs `check`, which only compiles, unless it has passed before with the same headers, compilers and test. `test` is
 /// its `file!()`.
-pub(crate) fn unless_passed(name: &str, test: &str, check: impl FnOnce()) {
+pub(crate) fn check_unless_cached(name: &str, test: &str, check: impl FnOnce()) {
     let versions = ["gcc", "g++", "clang", "clang++"].map(|compiler| {
         let output = Command::new(compiler).arg("--version").output();
         output.map(|output| String::from_utf8_lossy(&output.stdout).into_owned()).unwrap_or_default()
     });
     let settings = format!("{versions:?} {:?}", env::var_os(gocore_etcd_tests::skip::ALL));
-    let (passed, shared) = (library_dir().join(name), "tests/tests/c_abi/header.rs");
+    let (passed, shared) = (programs_dir().join(name), "tests/tests/c_abi/header.rs");
     let result = build_if_changed(&passed, &["include", "tests/src/c.rs", shared, test], &settings, || {
         check();
         Ok(fs::write(&passed, "")?)
@@ -72,20 +72,20 @@ pub(crate) fn compile(source: &str) -> PathBuf {
 pub(crate) fn compile_with(source: &str, args: &[&str]) -> PathBuf {
     let programs = root().join("tests/tests/c_abi/programs");
     let source = programs.join(source);
-    let program = program(&source, &args);
+    let program = program_path(&source, &args);
     let programs = format!("-I{}", programs.display());
-    let compiled = Library::linked(&library("libgocore_etcd.so"), library_dir())
+    let compiled = Library::linked(&library("libgocore_etcd.so"), programs_dir())
         .and_then(|library| library.compile(&source, &program, &[&[programs.as_str()], args].concat()));
     compiled.unwrap_or_else(|why| panic!("{why:#}"));
     program
 }
 
 /// The path of the program that is compiled from `source`. `way` distinguishes different builds of one source.
-pub(crate) fn program(source: &Path, way: &impl Hash) -> PathBuf {
+pub(crate) fn program_path(source: &Path, way: &impl Hash) -> PathBuf {
     let mut hasher = DefaultHasher::new();
     (source, way).hash(&mut hasher);
     let name = source.file_name().expect("a file").to_string_lossy().replace('.', "_");
-    library_dir().join(format!("{name}.{:016x}", hasher.finish()))
+    programs_dir().join(format!("{name}.{:016x}", hasher.finish()))
 }
 
 /// Runs a command to its end. Its output is shown if it fails.

@@ -7,7 +7,7 @@ use gocore_etcd_tests::not_run;
 use gocore_etcd_tests::python::Python;
 use gocore_etcd_tests::skip::is_left_to_ci;
 
-use crate::fixtures::{compiler, has_cplusplus, library, root, run_successfully, unless_passed};
+use crate::fixtures::{compiler, has_cplusplus, library, root, run_successfully, check_unless_cached};
 
 const STANDARDS: [(&str, &str, &str); 6] = [
     ("gcc", "c99", "c"),
@@ -107,7 +107,7 @@ fn it_compiles_alone_and_wholly_used_under_every_standard() {
     let (header, dir) = (header(), tempfile::tempdir().expect("a directory"));
     assert!(functions(&header).len() > 50, "the functions were found");
     let cplusplus = has_cplusplus();
-    unless_passed("standards", file!(), || {
+    check_unless_cached("standards", file!(), || {
         for (program, standard, extension) in
             STANDARDS.into_iter().filter(|(program, ..)| cplusplus || *program != "g++")
         {

@@ -14,7 +14,7 @@ use gocore_etcd_tests::skip::is_omitted;
 use gocore_etcd_tests::{Server, not_run};
 
 use crate::fixtures::{
-    compiler, library, library_dir, program, root, run, run_successfully, run_under_memcheck, write_source,
+    compiler, library, programs_dir, program_path, root, run, run_successfully, run_under_memcheck, write_source,
 };
 
 /// The inputs of an installation other than the libraries: the installed files, and the code that installs them.
@@ -29,14 +29,14 @@ struct Installation {
 impl Installation {
     /// The installation that all tests use. It stays for the next run, until something that is installed has changed.
     fn new() -> Self {
-        let prefix = library_dir().join("moved here");
+        let prefix = programs_dir().join("moved here");
         let [shared, archive] = ["libgocore_etcd.so", "libgocore_etcd.a"].map(library);
         // The libraries are compared by modification time, because reading them takes seconds.
         let versions =
             format!("{:?}", [&shared, &archive].map(|file| file.metadata().and_then(|file| file.modified())));
         let result = build_if_changed(&prefix, &PARTS.map(|part| root().join(part)), &versions, || {
             drop(fs::remove_dir_all(&prefix));
-            let staged = library_dir().join("staged");
+            let staged = programs_dir().join("staged");
             let built = Library { shared, archive, target: host()? }.stripped(&Binutils::of_machine())?;
             install(&built, &staged, "lib")?;
             Ok(fs::rename(&staged, &prefix)?)
@@ -80,7 +80,7 @@ impl Installation {
         let mut command = Command::new("gcc");
         command.args(args).arg(&source).args(flags);
         command.arg(format!("-Wl,-rpath,{}", self.prefix().join("lib").display()));
-        let program = program(&source, &flags);
+        let program = program_path(&source, &flags);
         compile_if_changed(command, &program, &[&source, &self.stamp()]).unwrap_or_else(|why| panic!("{why:#}"));
         program
     }
@@ -181,7 +181,7 @@ async fn the_static_library_defines_only_its_own_functions_beside_another_librar
     assert_eq!(defined, listed.lines().collect::<Vec<_>>());
 
     let source = write_source("neighbour.rs", NEIGHBOUR);
-    let neighbour = library_dir().join("libneighbour.a");
+    let neighbour = programs_dir().join("libneighbour.a");
     let mut rustc = Command::new("rustc");
     rustc.args(["--edition=2024", "--crate-type=staticlib"]).arg(&source);
     compile_if_changed(rustc, &neighbour, &[&source]).expect("compiled");

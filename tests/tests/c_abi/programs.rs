@@ -11,7 +11,7 @@ use gocore_etcd_tests::{Agent, Pki, Proxy, Server, ServerOptions, not_run};
 use serde_json::json;
 
 use crate::fixtures::{
-    compile, compile_with, compiler, has_cplusplus, program, root, run, run_successfully, run_under_memcheck,
+    compile, compile_with, compiler, has_cplusplus, program_path, root, run, run_successfully, run_under_memcheck,
 };
 
 /// Runs these programs one after the other against one etcd, in which each has keys of its own.
@@ -250,7 +250,7 @@ async fn a_program_without_exceptions_gets_each_result_or_its_error() {
 fn compile_mixed(source: &str, args: &[&str]) -> PathBuf {
     let programs = root().join("tests/tests/c_abi/programs");
     let source_file = programs.join(source);
-    let first = program(&source_file, &"object");
+    let first = program_path(&source_file, &"object");
     let mut compiler = compiler("g++", "c++17");
     compiler.args(args).args(["-O1", "-fno-inline", "-pthread", "-c"]).arg(&source_file);
     compile_if_changed(compiler, &first, &[&source_file]).unwrap_or_else(|why| panic!("{why:#}"));

@@ -49,30 +49,30 @@ fn a_consumer_takes_all_events_and_is_notified_of_the_next() {
     let (sender, events) = events();
     let (_notifier, notifications) = notify_loop(&events);
     assert_eq!(values(events.take(10)), (vec![], false));
-    assert!(events.wait());
+    assert!(events.request_notification());
     for value in 0..5 {
         sender.send(Ok(value)).expect("open");
     }
     notifications.recv_timeout(WAIT_TIMEOUT).expect("notified");
     assert!(no_notification(&notifications), "one notification for any number of events");
     assert_eq!(values(events.take(3)), (vec![0, 1, 2], false));
-    assert!(!events.wait(), "there is more already");
+    assert!(!events.request_notification(), "there is more already");
     assert_eq!(values(events.take(3)), (vec![3, 4], false));
-    assert!(events.wait());
+    assert!(events.request_notification());
     drop(sender);
     notifications.recv_timeout(WAIT_TIMEOUT).expect("notified of the end");
     assert_eq!(values(events.take(3)), (vec![], true));
-    assert!(!events.wait(), "nothing follows");
+    assert!(!events.request_notification(), "nothing follows");
 }
 
 #[test]
 fn a_wait_before_the_notify_loop_starts_is_notified() {
     let (sender, events_that_are_there) = events();
     sender.send(Ok(1)).expect("open");
-    assert!(!events_that_are_there.wait(), "there is one already");
+    assert!(!events_that_are_there.request_notification(), "there is one already");
     for comes_first in [false, true] {
         let (sender, events) = events();
-        assert!(events.wait());
+        assert!(events.request_notification());
         if comes_first {
             sender.send(Ok(1)).expect("open");
         }
@@ -94,7 +94,7 @@ fn without_a_wait_there_is_no_notification() {
     assert_eq!(values(events.take(10)), (vec![1], false));
     sender.send(Ok(2)).expect("open");
     assert!(no_notification(&notifications));
-    assert!(!events.wait(), "it is there already");
+    assert!(!events.request_notification(), "it is there already");
     assert!(no_notification(&notifications));
     assert_eq!(values(events.take(10)), (vec![2], false));
 }
@@ -103,13 +103,13 @@ fn without_a_wait_there_is_no_notification() {
 fn waiting_consumes_no_event_even_when_the_notify_loop_ends() {
     let (sender, events) = events();
     let (notifier, notifications) = notify_loop(&events);
-    assert!(events.wait());
+    assert!(events.request_notification());
     notifier.cancel();
     assert!(notifications.recv_timeout(WAIT_TIMEOUT).is_err(), "it has ended");
     sender.send(Ok(1)).expect("open");
     let (_notifier, notifications) = notify_loop(&events);
     notifications.recv_timeout(WAIT_TIMEOUT).expect("notified");
-    assert!(!events.wait(), "the event was not taken");
+    assert!(!events.request_notification(), "the event was not taken");
     assert_eq!(values(events.take(10)), (vec![1], false));
 }
 
@@ -119,7 +119,7 @@ fn the_notify_loop_is_woken_whichever_thread_polled_last() {
     let (sender, events) = events();
     let (_notifier, notifications) = notify_loop(&events);
     for round in 0..1000 {
-        assert!(events.wait());
+        assert!(events.request_notification());
         assert_eq!(values(events.take(10)), (vec![], false));
         sender.send(Ok(round)).expect("open");
         notifications.recv_timeout(WAIT_TIMEOUT).expect("notified");
@@ -160,7 +160,7 @@ fn gets_everything(count: u32, wait: impl Fn(&EventStream<u32>) -> bool) {
 
 #[test]
 fn a_consumer_that_waits_whenever_it_finds_nothing_gets_everything() {
-    gets_everything(100_000, |events| events.wait());
+    gets_everything(100_000, |events| events.request_notification());
 }
 
 #[test]
@@ -188,7 +188,7 @@ fn a_source_with_timers_can_be_polled_on_any_thread() {
     assert_eq!(values(events.take(1)), (vec![], false), "it has started to sleep on this thread");
     drop(proceed);
     let (_notifier, notifications) = notify_loop(&events);
-    if events.wait() {
+    if events.request_notification() {
         notifications.recv_timeout(WAIT_TIMEOUT).expect("notified");
     }
     assert_eq!(values(events.take(1)).0, [7]);
@@ -255,5 +255,5 @@ fn a_thread_that_waits_is_woken_by_an_event_and_by_the_end_and_otherwise_returns
 /// Waits for some events on its thread and for others by a notification.
 #[test]
 fn a_consumer_that_waits_in_two_ways_gets_everything() {
-    gets_everything(20_000, |events| !events.wait_timeout(Duration::from_micros(10)) && events.wait());
+    gets_everything(20_000, |events| !events.wait_timeout(Duration::from_micros(10)) && events.request_notification());
 }

@@ -4,10 +4,10 @@ use super::*;
 
 /// Simulates one run of a task that lasts for the given duration, and returns the pause that follows it.
 async fn pause_after(backoff: &mut RestartBackoff, run: Duration) -> Duration {
-    backoff.begin();
+    backoff.begin_run();
     advance(run).await;
     let ended = Instant::now();
-    backoff.end().await;
+    backoff.pause_after_short_run().await;
     ended.elapsed()
 }
 

@@ -127,8 +127,8 @@ impl RuntimeDriver {
         let driver_thread_is_parked = state.driver_thread_is_parked;
         if is_only_waiter
             && (driver_thread_is_parked || state.solo_waits >= MIN_SOLO_WAITS)
-            && stack::has_room()
-            && !is_ending()
+            && stack::has_enough_free()
+            && !is_thread_exiting()
         {
             state.app_thread_is_driver = true;
             state.app_thread_turns = state.app_thread_turns.wrapping_add(1);
@@ -160,7 +160,7 @@ impl RuntimeDriver {
 }
 
 /// Whether this thread is exiting and has already destroyed tokio's thread-local data. A destructor may still call us.
-pub(super) fn is_ending() -> bool {
+pub(super) fn is_thread_exiting() -> bool {
     Handle::try_current().is_err_and(|error| error.is_thread_local_destroyed())
 }
 

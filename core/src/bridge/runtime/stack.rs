@@ -9,7 +9,7 @@ const MIN_FREE_STACK: usize = 768 * 1024;
 
 /// Whether this thread has enough stack to run the runtime. False on a stack that is not the thread's own, such as
 /// that of a coroutine.
-pub(super) fn has_room() -> bool {
+pub(super) fn has_enough_free() -> bool {
     thread_local! {
         static BOUNDS: Cell<Option<(usize, usize)>> = const { Cell::new(None) };
     }

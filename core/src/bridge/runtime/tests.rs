@@ -258,7 +258,7 @@ fn work_has_started_when_begin_returns_and_continues_in_the_runtime() {
     let runtime = new_runtime();
     let (began, waits) = channel();
     let (go_on, gone_on) = oneshot::channel();
-    let rest = runtime.begin(async move {
+    let rest = runtime.start_inline(async move {
         began.send(()).expect("waited for");
         gone_on.await
     });
@@ -284,7 +284,7 @@ fn a_destructor_at_the_end_of_a_thread_may_still_call() {
         fn drop(&mut self) {
             // This thread-local is older than tokio's, so tokio's is already destroyed.
             assert!(Handle::try_current().is_err_and(|error| error.is_thread_local_destroyed()));
-            assert_eq!(self.0.take().map(|runtime| run(&runtime, runtime.begin(async { 7 }))), Some(7));
+            assert_eq!(self.0.take().map(|runtime| run(&runtime, runtime.start_inline(async { 7 }))), Some(7));
         }
     }
     thread_local! {

@@ -2,9 +2,9 @@ use proptest::prelude::*;
 
 use super::*;
 
-fn owner() -> Owner {
+fn owner() -> CacheIdentity {
     let (cluster, prefix) = ("http://127.0.0.1:2379".to_owned(), "/a/config/b/".to_owned());
-    Owner { cluster, prefix, is_managed: false }
+    CacheIdentity { cluster, prefix, is_managed: false }
 }
 
 fn snapshot(values: &[(String, Vec<u8>, i64)]) -> Snapshot {
@@ -46,7 +46,7 @@ proptest! {
 #[test]
 fn a_file_of_another_cluster_range_or_version_is_refused_with_the_reason() {
     let file = encode(&owner(), snapshot(&[]));
-    let other = |change: fn(&mut Owner)| {
+    let other = |change: fn(&mut CacheIdentity)| {
         let mut owner = owner();
         change(&mut owner);
         decode(&owner, &file).unwrap_err()

@@ -13,7 +13,7 @@ pub(crate) enum TlsMaterial {}
 pub(crate) enum Tls {}
 
 impl TlsMaterial {
-    pub(crate) fn to(&self, _host: &str) -> Result<Tls, String> {
+    pub(crate) fn for_host(&self, _host: &str) -> Result<Tls, String> {
         match *self {}
     }
 }

@@ -62,7 +62,7 @@ impl Documents {
 
 impl TlsMaterial {
     /// Returns the TLS configuration for `host`. An IPv6 address must be given without brackets.
-    pub(crate) fn to(&self, host: &str) -> Result<Tls, String> {
+    pub(crate) fn for_host(&self, host: &str) -> Result<Tls, String> {
         let server_name = match &self.server_name {
             Some(name) => name.clone(),
             None => server_name(host)?,
@@ -144,7 +144,7 @@ impl TlsConfig {
     }
 
     /// A connector for the present content of the files, which are not read again.
-    pub(crate) fn read_connector(&self) -> Result<TlsConnector, String> {
+    pub(crate) fn load_connector(&self) -> Result<TlsConnector, String> {
         let mut problems = Vec::new();
         self.connector(self.read(&mut problems), &mut problems).ok_or_else(|| problems.join("; "))
     }

@@ -109,7 +109,7 @@ impl<'de> Branch<'_, 'de> {
 
 /// Whether a map has a field or variant with one of these names.
 fn has_one_of(names: &[&'static str], map: &RawMap) -> bool {
-    map.entries.keys().any(|key| names.contains(&fields::variant(key, names)))
+    map.entries.keys().any(|key| names.contains(&fields::matching_name(key, names)))
 }
 
 /// Logs a warning for values that the program will not get, because they may belong to the fields of a structure or to
@@ -120,7 +120,7 @@ fn warn_of_unused(key: &str, map: &RawMap, names: &[&'static str]) {
     }
     let has_field = has_one_of(names, map);
     for (name, value) in &map.entries {
-        let is_field = names.contains(&fields::variant(name, names));
+        let is_field = names.contains(&fields::matching_name(name, names));
         let is_structure = matches!(value, RawValue::Map(map) if has_one_of(names, map));
         if !is_field && (is_structure || !has_field) {
             tracing::warn!(

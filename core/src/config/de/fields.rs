@@ -5,16 +5,16 @@ use std::collections::{HashMap, HashSet, btree_map};
 use serde::de::{DeserializeSeed, Error, MapAccess};
 
 use super::{Mismatch, Node};
-use crate::config::letter_case::fold;
+use crate::config::letter_case::normalize_name;
 use crate::config::raw_value::{Entries, RawValue};
 
 /// The variant with this name, or the name itself if there is none.
-pub(super) fn variant<'a>(name: &'a str, variants: &[&'static str]) -> &'a str {
+pub(super) fn matching_name<'a>(name: &'a str, variants: &[&'static str]) -> &'a str {
     if variants.contains(&name) {
         return name;
     }
-    let folded = fold(name);
-    variants.iter().find(|variant| fold(variant) == folded).copied().unwrap_or(name)
+    let folded = normalize_name(name);
+    variants.iter().find(|variant| normalize_name(variant) == folded).copied().unwrap_or(name)
 }
 
 /// The entries of a map, each with the name of the structure's field.
@@ -32,9 +32,9 @@ impl<'de> Fields<'de> {
             // serde lists aliases as fields. If one of them matches a key exactly, the others must not match similar
             // keys.
             let exact = fields.iter().filter(|field| entries.contains_key(**field));
-            let taken: HashSet<String> = exact.map(|field| fold(field)).collect();
+            let taken: HashSet<String> = exact.map(|field| normalize_name(field)).collect();
             for field in fields {
-                let folded = fold(field);
+                let folded = normalize_name(field);
                 if !taken.contains(&folded) {
                     unmatched.entry(folded).or_insert(*field);
                 }
@@ -50,7 +50,7 @@ impl<'de> MapAccess<'de> for Fields<'de> {
     fn next_key_seed<K: DeserializeSeed<'de>>(&mut self, seed: K) -> Result<Option<K::Value>, Mismatch> {
         let Some((key, value)) = self.entries.next() else { return Ok(None) };
         self.value = Some((key, value));
-        let name = if self.unmatched.is_empty() { None } else { self.unmatched.remove(&fold(key)) };
+        let name = if self.unmatched.is_empty() { None } else { self.unmatched.remove(&normalize_name(key)) };
         seed.deserialize(Node::from(name.unwrap_or(key))).map(Some).map_err(|error| error.prepend_key(key))
     }
 

@@ -4,7 +4,7 @@ use crate::config::value::Value;
 
 /// Accepts the words of Go's `strconv.ParseBool`, which the Go package uses for environment variables, and those of
 /// YAML.
-pub(super) fn boolean(text: &str) -> Option<bool> {
+pub(super) fn parse_boolean(text: &str) -> Option<bool> {
     match text.to_ascii_lowercase().as_str() {
         "1" | "t" | "true" | "y" | "yes" | "on" => Some(true),
         "0" | "f" | "false" | "n" | "no" | "off" => Some(false),
@@ -13,7 +13,7 @@ pub(super) fn boolean(text: &str) -> Option<bool> {
 }
 
 /// Parses a decimal integer.
-pub(super) fn integer(text: &str) -> Option<Value> {
+pub(super) fn parse_integer(text: &str) -> Option<Value> {
     text.parse().map(Value::Int).or_else(|_| text.parse().map(Value::Uint)).ok()
 }
 

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use super::leaf_edits;
 use crate::config::json;
-use crate::config::letter_case::fold;
+use crate::config::letter_case::normalize_name;
 use crate::config::raw_value::typical_item;
 use crate::config::value::Value;
 
@@ -28,9 +28,9 @@ pub(super) struct AmbiguousChange;
 
 /// The maps at any depth of some values, as JSON.
 #[derive(Default)]
-pub(super) struct WrittenMaps(BTreeSet<String>);
+pub(super) struct MapsInChanges(BTreeSet<String>);
 
-impl WrittenMaps {
+impl MapsInChanges {
     pub(super) fn of<'a>(values: impl Iterator<Item = &'a Value>) -> Self {
         let maps = values.flat_map(nodes).map(|(_, value)| value).filter(|value| value.as_map().is_some());
         Self(maps.map(json::write_value).collect())
@@ -39,7 +39,7 @@ impl WrittenMaps {
 
 impl ListChange<'_> {
     /// For a list that the program has from another layer: whether a part of it would be stored.
-    pub(super) fn copies_values(self) -> bool {
+    pub(super) fn stores_other_layers_values(self) -> bool {
         let strings_and_numbers = |items: &[Value]| -> BTreeSet<String> {
             let values = items.iter().flat_map(nodes).map(|(_, value)| value);
             let values =
@@ -59,7 +59,7 @@ impl ListChange<'_> {
     /// For a list that the program has read from the stored one: each item to store, with the index of the item that it
     /// was. None if that is unknown and the items can be stored as they are. `written` has all maps in the program's
     /// changes.
-    pub(super) fn origins(self, written: &WrittenMaps) -> Result<Option<Vec<Option<usize>>>, AmbiguousChange> {
+    pub(super) fn origins(self, written: &MapsInChanges) -> Result<Option<Vec<Option<usize>>>, AmbiguousChange> {
         let Self { items, before, stored } = self;
         if !self.was_read_in_order() {
             return self.without_origins();
@@ -186,7 +186,7 @@ fn nodes(item: &Value) -> Vec<(String, &Value)> {
     let (mut found, mut next) = (vec![(String::new(), item)], 0);
     while let Some((path, value)) = found.get(next).cloned() {
         match value {
-            Value::Map(map) => found.extend(map.iter().map(|(key, value)| (format!("{path}.{}", fold(key)), value))),
+            Value::Map(map) => found.extend(map.iter().map(|(key, value)| (format!("{path}.{}", normalize_name(key)), value))),
             Value::List(items) => found.extend(items.iter().map(|item| (format!("{path}[]"), item))),
             _ => {}
         }
@@ -215,8 +215,8 @@ pub(super) fn hide_unknown_fields(before: &mut [Value], defaults: &[Value], item
     fn hide(value: &mut Value, default: &Value, path: &str, known: &BTreeSet<String>) {
         match (value, default) {
             (Value::Map(map), Value::Map(defaults)) if !defaults.is_empty() => map.retain(|key, value| {
-                let path = format!("{path}.{}", fold(key));
-                if let Some((_, default)) = defaults.iter().find(|(name, _)| fold(name) == fold(key)) {
+                let path = format!("{path}.{}", normalize_name(key));
+                if let Some((_, default)) = defaults.iter().find(|(name, _)| normalize_name(name) == normalize_name(key)) {
                     hide(value, default, &path, known);
                 }
                 known.contains(&path)

@@ -15,9 +15,9 @@ fn edit(before: &Map, wanted: &Map, known: &Map) -> Edit {
     Edit {
         leaves: leaf_edits(before, wanted),
         known: Some(Arc::new(known.clone())),
-        whole: wanted.clone(),
+        whole_document: wanted.clone(),
         upper: Map::new(),
-        foreign: Map::new(),
+        from_other_layers: Map::new(),
         is_strict: false,
     }
 }
@@ -90,7 +90,7 @@ fn if_nothing_is_stored_the_whole_document_is() {
 fn what_a_higher_layer_gives_is_not_a_part_of_the_whole() {
     let (wanted, before) = ("{port: 9000, host: db, labels: {a: 1, b: 2}}", "{port: 9000, host: web, labels: {a: 1}}");
     let upper = map("{port: '9000', host: web, labels: {a: 1}}");
-    assert_eq!(own_values(&map(wanted), &map(before), &upper), map("{host: db, labels: {b: 2}}"));
+    assert_eq!(without_upper_layer_values(&map(wanted), &map(before), &upper), map("{host: db, labels: {b: 2}}"));
 }
 
 #[test]
@@ -190,7 +190,7 @@ fn a_change_is_refused_if_unknown_fields_cannot_be_assigned_to_an_item() {
 fn a_list_from_another_layer_is_neither_stored_nor_written_over_the_hidden_one() {
     let after = |stored: &str, before: &str, wanted: &str| {
         let [stored, before, wanted] = [stored, before, wanted].map(|list| map(&format!("l: {list}")));
-        edited(&Edit { foreign: before.clone(), ..edit(&before, &wanted, &stored) }, &stored)
+        edited(&Edit { from_other_layers: before.clone(), ..edit(&before, &wanted, &stored) }, &stored)
     };
     for (stored, before, wanted, why) in [
         ("[d]", "[hush]", "[]", DROPS_HIDDEN_ITEMS),
@@ -232,7 +232,7 @@ proptest! {
                 item.insert("z".into(), at.into());
             }
         }
-        if let Ok(Value::List(mut merged)) = merged_list(ListChange { items: &items, before: &before, stored: &stored }, &WrittenMaps::default()) {
+        if let Ok(Value::List(mut merged)) = merged_list(ListChange { items: &items, before: &before, stored: &stored }, &MapsInChanges::default()) {
             let unknown = |item: &mut Value| if let Value::Map(item) = item { item.remove("z")?.as_i64() } else { None };
             let kept: std::collections::BTreeSet<_> = merged.iter_mut().filter_map(unknown).collect();
             prop_assert_eq!(kept.len(), items.len().min(before.len()));

@@ -102,9 +102,9 @@ impl ConfigWatch {
             // A manager asks for the next change when it has applied the last one.
             self.watch.staleness().snapshot_applied();
             let is_stored = async {
-                self.tracker.deletion_due().passed().await;
+                self.tracker.deletion_due().wait_until_passed().await;
                 let source = self.source.clone();
-                let start = || self.source.client.tasks().read(async move { source.is_stored(OP).await });
+                let start = || self.source.client.tasks().spawn_with_result(async move { source.is_stored(OP).await });
                 self.is_stored.result(start).await
             };
             tokio::select! {
@@ -115,25 +115,25 @@ impl ConfigWatch {
                     self.is_stored = PendingRead::none();
                     let update = update.map_err(|error| {
                         self.confirm();
-                        self.fallback.end();
-                        self.source.known.cache.refused(&error);
+                        self.fallback.cancel();
+                        self.source.known.cache.clear_if_denied(&error);
                         self.tracker.on_watch_error();
                         error.with_op(OP)
                     })?;
                     match &update {
                         Update::Connected(true) => {}
                         Update::Connected(false) => self.confirm(),
-                        Update::Resync(_) | Update::Events { .. } => self.fallback.end(),
+                        Update::Resync(_) | Update::Events { .. } => self.fallback.cancel(),
                     }
                     if let Some(stored) = self.tracker.update(update) {
                         self.source.known.record(stored, self.watch.snapshot_requested_at());
                     }
                 }
-                cached = self.fallback.cached() => {
+                cached = self.fallback.cached_when_overdue() => {
                     let Cached { snapshot, age } = cached;
                     self.watch.staleness().start_from_cache(age);
                     if !snapshot.kvs.is_empty() {
-                        self.tracker.begin(StoredState::read(&self.source.prefix, snapshot.revision, &snapshot.kvs));
+                        self.tracker.start_from_cache(StoredState::read(&self.source.prefix, snapshot.revision, &snapshot.kvs));
                         self.age = Some(age);
                     } else if !self.source.known.is_managed {
                         // A manager already knows from its own load that the cached state is empty, and how old it is.
@@ -158,7 +158,7 @@ impl ConfigWatch {
     fn confirm(&self) {
         let staleness = self.watch.staleness();
         if staleness.has_snapshot() {
-            self.source.known.confirm(staleness.age());
+            self.source.known.confirm_current(staleness.age());
         }
     }
 }

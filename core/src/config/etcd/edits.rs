@@ -13,7 +13,7 @@ use crate::error::{Error, ErrorKind, Result, printable};
 
 /// What [`Editor::set`] has found.
 #[derive(Debug)]
-pub enum Replaced {
+pub enum PreviousValue {
     /// The configuration did not exist.
     NoConfiguration,
     /// There was no value at the path.
@@ -24,7 +24,7 @@ pub enum Replaced {
 
 /// What [`Editor::delete`] does with keys that may belong to a configuration with a longer name, such as `billing/eu`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Nested {
+pub enum NestedPolicy {
     /// Deletes nothing if there are any.
     Refuse,
     /// They stay.
@@ -77,7 +77,7 @@ impl Editor<'_> {
     /// As [`EtcdSource::rollback`]. Also returns to what, such as `version 3`, and a changed or deleted key that may
     /// belong to a nested configuration.
     pub async fn rollback(&self, version: Option<i64>) -> Result<(i64, String, Option<String>)> {
-        self.0.roll_back(version, None).await
+        self.0.rollback_with_details(version, None).await
     }
 
     /// As [`EtcdSource::save`], but keeps the keys of nested configurations that `document` lacks.
@@ -108,26 +108,26 @@ impl Editor<'_> {
 
     /// What the last save has recorded.
     pub fn recorded(&self) -> RecordResult {
-        self.0.recorder.last()
+        self.0.recorder.last_result()
     }
 
     /// Sets one value in the newest document. All others stay as they are stored.
     ///
     /// # Errors
     /// InvalidArgument if other values would be lost. Malformed if the path leads into a value that is not valid YAML.
-    pub async fn set(&self, path: &str, value: &RawValue) -> Result<Replaced> {
+    pub async fn set(&self, path: &str, value: &RawValue) -> Result<PreviousValue> {
         const OP: &str = "config.set";
         let change = |stored: &StoredState| {
             let is_below = |(key, _): &(&Vec<u8>, _)| is_inside(&path_of(key), &lower(path));
-            if let Some((key, error)) = stored.malformed().find(is_below).filter(|_| !matches!(value, RawValue::Map(_)))
+            if let Some((key, error)) = stored.malformed_leaves().find(is_below).filter(|_| !matches!(value, RawValue::Map(_)))
             {
                 return Err(malformed(OP, &self.0.prefix, key, error));
             }
             let insert =
                 |root: &mut RawMap| root.insert(path, value.clone()).map_err(|why| Error::invalid(OP, "path", why));
             let (leaves, before) = self.apply_change(OP, stored, path, insert)?;
-            let missing = if stored.leaves.is_empty() { Replaced::NoConfiguration } else { Replaced::NoValue };
-            Ok((leaves, before.map_or(missing, Replaced::Value)))
+            let missing = if stored.leaves.is_empty() { PreviousValue::NoConfiguration } else { PreviousValue::NoValue };
+            Ok((leaves, before.map_or(missing, PreviousValue::Value)))
         };
         self.0.modify(&self.0.kv(OP), &format!("set {path}"), change).await.map(|(_, replaced)| replaced)
     }
@@ -140,7 +140,7 @@ impl Editor<'_> {
         const OP: &str = "config.unset";
         let change = |stored: &StoredState| {
             let (leaves, removed) = self.apply_change(OP, stored, path, |root| Ok(root.remove(path)))?;
-            if removed.is_none() && stored.malformed().all(|(key, _)| leaves.contains_key(key)) {
+            if removed.is_none() && stored.malformed_leaves().all(|(key, _)| leaves.contains_key(key)) {
                 return Err(self.0.error(ErrorKind::NotFound, OP, format!("there is no value at {path}")));
             }
             Ok((leaves, ()))
@@ -151,13 +151,13 @@ impl Editor<'_> {
     /// Deletes the configuration in one revision, and returns that.
     ///
     /// # Errors
-    /// NotFound if nothing is stored. InvalidArgument for [`Nested::Refuse`].
-    pub async fn delete(&self, nested: Nested) -> Result<i64> {
+    /// NotFound if nothing is stored. InvalidArgument for [`NestedPolicy::Refuse`].
+    pub async fn delete(&self, nested: NestedPolicy) -> Result<i64> {
         const OP: &str = "config.delete";
         let change = |stored: &StoredState| {
             let mut kept = (*stored.leaves).clone();
-            kept.retain(|key, leaf| nested != Nested::Delete && may_be_nested(key, leaf));
-            if let Some(key) = kept.keys().next().filter(|_| nested == Nested::Refuse) {
+            kept.retain(|key, leaf| nested != NestedPolicy::Delete && may_be_nested(key, leaf));
+            if let Some(key) = kept.keys().next().filter(|_| nested == NestedPolicy::Refuse) {
                 let why = format!("keys such as {} may belong to a nested configuration", printable(key));
                 return Err(self.0.error(ErrorKind::InvalidArgument, OP, why));
             }
@@ -184,7 +184,7 @@ impl Editor<'_> {
             return Err(Error::invalid(op, "path", "is nested too deeply"));
         }
         let (path, mut kept_as_stored) = (lower(path), Leaves::new());
-        for (key, error) in stored.malformed() {
+        for (key, error) in stored.malformed_leaves() {
             let other = path_of(key);
             if is_inside(&path, &other) {
                 return Err(malformed(op, &self.0.prefix, key, error));
@@ -227,7 +227,7 @@ fn with_null_for_malformed(stored: &StoredState) -> StoredState {
     let mut replaced = stored.clone();
     for (key, leaf) in stored.leaves.iter().filter(|(_, leaf)| leaf.value.is_err()) {
         let text = String::from_utf8_lossy(&leaf.text);
-        let names = text.rfind(name::START).map_or("", |at| &text[at..]);
+        let names = text.rfind(name::COMMENT_START).map_or("", |at| &text[at..]);
         let named = Leaf::new(key, format!("null{names}").as_bytes(), leaf.mod_revision);
         let null = if named.name.is_some() { named } else { Leaf::new(key, b"null", leaf.mod_revision) };
         Arc::make_mut(&mut replaced.leaves).insert(key.clone(), null);
@@ -257,7 +257,7 @@ fn malformed_lines(stored: &StoredState) -> String {
     let line = |(key, _): (&Vec<u8>, _)| {
         Some(format!("# not valid YAML: {}: {}\n", printable(key), stored.leaves.get(key)?.text.escape_ascii()))
     };
-    stored.malformed().filter_map(line).collect()
+    stored.malformed_leaves().filter_map(line).collect()
 }
 
 /// Whether `path` leads into the value at `outer`.

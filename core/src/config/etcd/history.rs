@@ -110,7 +110,7 @@ impl EtcdSource {
     /// # Cancel safety
     /// If the future is dropped, the version is saved completely or not at all.
     pub async fn rollback(&self, version: impl Into<Option<i64>>) -> Result<i64> {
-        Ok(self.roll_back(version.into(), None).await?.0)
+        Ok(self.rollback_with_details(version.into(), None).await?.0)
     }
 
     /// As [`EtcdSource::rollback`], but only if the document has not changed since `revision`; see
@@ -119,7 +119,7 @@ impl EtcdSource {
     /// # Errors
     /// Those of [`EtcdSource::rollback`].
     pub async fn rollback_if(&self, version: impl Into<Option<i64>>, revision: i64) -> Result<i64> {
-        Ok(self.roll_back(version.into(), Some(revision)).await?.0)
+        Ok(self.rollback_with_details(version.into(), Some(revision)).await?.0)
     }
 
     /// Deletes all recorded versions and their copies, with one request. The configuration stays, and the next version
@@ -131,27 +131,27 @@ impl EtcdSource {
     /// # Cancel safety
     /// If the future is dropped, all versions are deleted or none.
     pub async fn forget_history(&self) -> Result<()> {
-        self.recorder.remember(None);
-        self.kv("config.forget_history").delete(Range::prefix(self.recorder.keys.all())).await.map(drop)
+        self.recorder.remember_log(None);
+        self.kv("config.forget_history").delete(Range::prefix(self.recorder.keys.prefix())).await.map(drop)
     }
 
     /// Whether the history has versions, and the newest one differs from the stored configuration.
     pub(super) async fn differs_from_history(&self) -> Result<bool> {
         let kv = self.kv("config.history");
         let digest = copy::digest(&copy::encode(&super::read(&kv, &self.prefix, 0).await?.leaves));
-        Ok(self.read_log(&kv).await?.entries.last().is_some_and(|newest| !newest.has(&digest)))
+        Ok(self.read_log(&kv).await?.entries.last().is_some_and(|newest| !newest.has_digest(&digest)))
     }
 
     /// Returns the new revision, the name of what was stored, and a changed or deleted key that may belong to a nested
     /// configuration.
-    pub(super) async fn roll_back(
+    pub(super) async fn rollback_with_details(
         &self,
         version: Option<i64>,
         revision: Option<i64>,
     ) -> Result<(i64, String, Option<String>)> {
         const OP: &str = "config.rollback";
         check(OP, version)?;
-        self.recorder.check(OP)?;
+        self.recorder.check_message(OP)?;
         let kv = self.kv(OP);
         let current = match revision {
             Some(revision) => self.stored_at(&kv, revision).await?,
@@ -159,14 +159,14 @@ impl EtcdSource {
         };
         let Target { leaves, name } = match version {
             Some(version) => self.read_version(&kv, &self.read_log(&kv).await?, version).await?,
-            None => self.previous(&kv, &current).await?,
+            None => self.state_before_last_change(&kv, &current).await?,
         };
         let nested = current
             .leaves
             .iter()
             .find(|(key, leaf)| may_be_nested(key, leaf) && leaves.get(*key).is_none_or(|new| new.text != leaf.text));
         let nested = nested.map(|(key, _)| printable(key));
-        let saved = self.replace(&kv, &current, leaves, &format!("rollback to {name}")).await?;
+        let saved = self.replace_if_unchanged(&kv, &current, leaves, &format!("rollback to {name}")).await?;
         let saved = saved.ok_or_else(|| self.error(ErrorKind::Conflict, OP, "somebody else has saved meanwhile"))?;
         Ok((saved, name, nested))
     }
@@ -177,7 +177,7 @@ impl EtcdSource {
         let kv = self.kv(op);
         let target = match version {
             Some(version) => self.read_version(&kv, &self.read_log(&kv).await?, version).await?,
-            None => self.previous(&kv, &super::read(&kv, &self.prefix, 0).await?).await?,
+            None => self.state_before_last_change(&kv, &super::read(&kv, &self.prefix, 0).await?).await?,
         };
         Ok(StoredState { revision: 0, leaves: Arc::new(target.leaves) })
     }
@@ -193,11 +193,11 @@ impl EtcdSource {
         let entry = log
             .entry(version)
             .ok_or_else(|| not_found(format!("there is no version {version}: {}", log.describe_range())))?;
-        let record = entry.record.as_ref().ok_or_else(|| damaged(keys.entry(version), "entry"))?;
+        let record = entry.record.as_ref().ok_or_else(|| damaged(keys.entry_key(version), "entry"))?;
         if record.size == 0 {
             return Err(not_found(format!("version {version} is a deletion, and has no document")));
         }
-        let prefix = keys.copy(version, &record.digest);
+        let prefix = keys.copy_prefix(version, &record.digest);
         let parts = kv.list_all(Range::prefix(prefix.as_str())).await?.kvs;
         let bytes: Vec<u8> = parts.into_iter().flat_map(|part| part.value).collect();
         let leaves = copy::decode(&bytes).filter(|_| copy::digest(&bytes) == record.digest);
@@ -207,9 +207,9 @@ impl EtcdSource {
 
     /// Reads all entries, and remembers them for the next save.
     async fn read_log(&self, kv: &KvClient) -> Result<Log> {
-        let listing = kv.list_all(Range::prefix(self.recorder.keys.log())).await;
+        let listing = kv.list_all(Range::prefix(self.recorder.keys.log_prefix())).await;
         let log = listing.map(|listing| Log::read(&self.recorder.keys, listing.revision, &listing.kvs));
-        self.recorder.remember(log.as_ref().ok().cloned());
+        self.recorder.remember_log(log.as_ref().ok().cloned());
         log
     }
 }

@@ -5,14 +5,14 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use super::leaves::StoredState;
-use crate::cache::{CachedRange, Stamp, State};
+use crate::cache::{CachedRange, ResponseStamp, LazySnapshot};
 use crate::sync::locked;
-use crate::time::BootTime;
+use crate::time::SuspendAwareInstant;
 
 /// The values that a source has last seen, shared by its clones. Does not keep the client alive.
 pub(super) struct KnownState {
     prefix: Arc<str>,
-    newest: Mutex<Option<(StoredState, Stamp)>>,
+    newest: Mutex<Option<(StoredState, ResponseStamp)>>,
     /// What the program uses at its next start if etcd does not answer.
     pub(super) cache: CachedRange,
     /// Whether a manager decides which values are written to the cache.
@@ -35,8 +35,8 @@ impl KnownState {
 
     /// Remembers the response to a request that was sent at `requested_at`, unless a newer one is known: a watch may
     /// lag behind our own saves and loads.
-    pub(super) fn record(&self, stored: &StoredState, requested_at: BootTime) {
-        let stamp = Stamp::new(stored.revision, requested_at);
+    pub(super) fn record(&self, stored: &StoredState, requested_at: SuspendAwareInstant) {
+        let stamp = ResponseStamp::new(stored.revision, requested_at);
         let before = {
             let mut newest = locked(&self.newest);
             if newest.as_ref().is_some_and(|(_, known)| !stamp.supersedes(known)) {
@@ -45,29 +45,29 @@ impl KnownState {
             newest.replace((stored.clone(), stamp))
         };
         warn(&self.prefix, before.as_ref().map(|(stored, _)| stored), stored);
-        if self.cache.is_used() {
-            self.cache.answered(stamp, &self.state(stored));
+        if self.cache.is_enabled() {
+            self.cache.record_response(stamp, &self.state(stored));
         }
         if !self.is_managed {
             self.keep(stored, stamp);
         } else if stored.leaves.is_empty() {
             // A running manager keeps the values of a deleted base, so it never accepts this answer.
-            self.cache.unmanaged().keep(stamp, self.state(stored));
+            self.cache.unmanaged().persist(stamp, self.state(stored));
         }
     }
 
     /// As [`KnownState::record`], for a response that no caller gets. A manager cannot validate it before its next
     /// start.
-    pub(super) fn record_late(&self, stored: &StoredState, requested_at: BootTime) {
+    pub(super) fn record_background_read(&self, stored: &StoredState, requested_at: SuspendAwareInstant) {
         self.record(stored, requested_at);
         if self.is_managed && is_readable(stored) {
-            self.cache.unmanaged().keep(Stamp::new(stored.revision, requested_at), self.state(stored));
+            self.cache.unmanaged().persist(ResponseStamp::new(stored.revision, requested_at), self.state(stored));
         }
     }
 
     /// Caches the known values if they belong to the document at `revision`, which a manager has accepted.
     pub(super) fn approve(&self, revision: i64) {
-        let is_approved = |(stored, _): &(StoredState, Stamp)| {
+        let is_approved = |(stored, _): &(StoredState, ResponseStamp)| {
             stored.revision >= revision && stored.leaves.values().all(|leaf| leaf.mod_revision <= revision)
         };
         let newest = locked(&self.newest).clone();
@@ -78,23 +78,23 @@ impl KnownState {
 
     /// Notes that the known values were still the newest `age` ago, unless the cache has older ones: those are kept in
     /// place of values that cannot be read, or that a manager has refused.
-    pub(super) fn confirm(&self, age: Duration) {
+    pub(super) fn confirm_current(&self, age: Duration) {
         if self.is_kept() {
-            self.cache.confirm(age);
+            self.cache.confirm_current(age);
         }
     }
 
     /// Caches the values for a start without etcd, unless one of them cannot be read.
-    fn keep(&self, stored: &StoredState, stamp: Stamp) {
-        if self.cache.is_used() && is_readable(stored) {
+    fn keep(&self, stored: &StoredState, stamp: ResponseStamp) {
+        if self.cache.is_enabled() && is_readable(stored) {
             *locked(&self.kept) = Some(stored.clone());
-            self.cache.keep(stamp, self.state(stored));
+            self.cache.persist(stamp, self.state(stored));
         }
     }
 
-    fn state(&self, stored: &StoredState) -> State {
+    fn state(&self, stored: &StoredState) -> LazySnapshot {
         let (stored, prefix) = (stored.clone(), Arc::clone(&self.prefix));
-        State::new(stored.leaves.is_empty(), move || stored.snapshot(&prefix))
+        LazySnapshot::new(stored.leaves.is_empty(), move || stored.snapshot(&prefix))
     }
 
     /// Whether the newest known values are the ones that were last given to the cache.

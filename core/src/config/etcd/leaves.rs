@@ -88,14 +88,14 @@ impl StoredState {
         if self.leaves.is_empty() {
             return Ok(None);
         }
-        match self.malformed().next() {
+        match self.malformed_leaves().next() {
             Some((key, error)) => Err(malformed(op, prefix, key, error)),
             None => Ok(Some(self.readable_document(prefix))),
         }
     }
 
     /// The values that are not valid YAML.
-    pub(super) fn malformed(&self) -> impl Iterator<Item = (&Vec<u8>, &YamlError)> {
+    pub(super) fn malformed_leaves(&self) -> impl Iterator<Item = (&Vec<u8>, &YamlError)> {
         self.values().filter_map(|(key, leaf)| Some((key, leaf.value.as_ref().err()?)))
     }
 

@@ -10,12 +10,12 @@ use crate::config::letter_case::lower;
 use crate::config::raw_value::RawValue;
 use crate::config::yaml;
 
-pub(super) const START: &str = " # [";
+pub(super) const COMMENT_START: &str = " # [";
 
 /// The keys that a stored text names. None if there is no such comment, or if it names another path.
 pub(super) fn read(path: &str, text: &str, value: &RawValue) -> Option<Vec<String>> {
-    let (before, _) = text.rsplit_once(START)?;
-    let name: Vec<String> = serde_json::from_str(text.get(before.len() + START.len() - 1..)?).ok()?;
+    let (before, _) = text.rsplit_once(COMMENT_START)?;
+    let name: Vec<String> = serde_json::from_str(text.get(before.len() + COMMENT_START.len() - 1..)?).ok()?;
     let fits = name.len() <= MAX_DEPTH && lower(&name.join(".")) == path;
     // Otherwise the comment is a part of a quoted string.
     (fits && yaml::read(before).is_ok_and(|parsed| parsed.value == *value)).then_some(name)
@@ -23,7 +23,7 @@ pub(super) fn read(path: &str, text: &str, value: &RawValue) -> Option<Vec<Strin
 
 /// The comment for a value. [`read`] finds its start, because `#` is escaped in the names.
 pub(super) fn comment(name: &[String]) -> String {
-    let mut comment = START.to_owned();
+    let mut comment = COMMENT_START.to_owned();
     for (index, key) in name.iter().enumerate() {
         comment.push_str(if index > 0 { ",\"" } else { "\"" });
         for c in key.chars() {

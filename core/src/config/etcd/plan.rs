@@ -14,9 +14,9 @@ use crate::kv_client::{Cmp, Compare, Op, Range, Txn};
 /// compares or of operations at each level, whichever is larger.
 const MAX_WIDTH: usize = 128;
 /// The most values that are compared one by one. This leaves room for nested transactions.
-pub(super) const MAX_COMPARED: usize = 100;
+pub(super) const MAX_COMPARED_VALUES: usize = 100;
 /// The most operations that do not make the transaction wider than its compares.
-const MAX_CHANGES: usize = MAX_COMPARED + 1;
+const MAX_CHANGES: usize = MAX_COMPARED_VALUES + 1;
 
 /// The placeholder mod revision of a leaf that the transaction puts. It is replaced by the transaction's revision.
 const PUT: i64 = 0;
@@ -33,7 +33,7 @@ pub(super) struct SavePlan {
 pub(super) struct SavedLeaves(Leaves);
 
 impl SavedLeaves {
-    pub(super) fn at(mut self, revision: i64) -> StoredState {
+    pub(super) fn committed_at(mut self, revision: i64) -> StoredState {
         for leaf in self.0.values_mut().filter(|leaf| leaf.mod_revision == PUT) {
             leaf.mod_revision = revision;
         }
@@ -64,7 +64,7 @@ impl SavePlan {
     /// Replaces `known` by the document, on condition that `known` is still what is stored. Writes only the differences
     /// if they are few.
     ///
-    /// Deletions are noticed only among the first [`MAX_COMPARED`] values. If more are stored, the transaction puts the
+    /// Deletions are noticed only among the first [`MAX_COMPARED_VALUES`] values. If more are stored, the transaction puts the
     /// whole document, so that it is complete even if some values were deleted.
     pub(super) fn replacing(prefix: &str, known: &StoredState, document: &flatten::Leaves) -> Self {
         Self::storing(prefix, known, leaves(document, &known.leaves), Vec::new(), Vec::new())
@@ -83,7 +83,7 @@ impl SavePlan {
         // Holds if no key was put since. etcd evaluates a range without keys as one key with mod revision 0.
         let no_put = Compare::mod_revision(prefix, Cmp::Less, known.revision.saturating_add(1));
         let mut txn = Txn::new().when(no_put.until(prefix_end(prefix.as_bytes())));
-        for (key, leaf) in known.leaves.iter().take(MAX_COMPARED) {
+        for (key, leaf) in known.leaves.iter().take(MAX_COMPARED_VALUES) {
             txn = txn.when(Compare::mod_revision(full(key), Cmp::Equal, leaf.mod_revision));
         }
 
@@ -97,7 +97,7 @@ impl SavePlan {
             leaf.mod_revision = unchanged.map_or(PUT, |known| known.mod_revision);
         }
         let puts = leaves.values().filter(|leaf| leaf.mod_revision == PUT).count();
-        if known.leaves.len() > MAX_COMPARED || ops.len() + puts > MAX_CHANGES {
+        if known.leaves.len() > MAX_COMPARED_VALUES || ops.len() + puts > MAX_CHANGES {
             leaves.values_mut().for_each(|leaf| leaf.mod_revision = PUT);
         } else if puts == 0 {
             leaves.values_mut().take(1).for_each(|leaf| leaf.mod_revision = PUT);
@@ -105,7 +105,7 @@ impl SavePlan {
         let puts = leaves.iter().filter(|(_, leaf)| leaf.mod_revision == PUT);
         ops.extend(puts.map(|(path, leaf)| Op::put(full(path), leaf.text.to_vec())));
         ops.extend(other_ops);
-        let compares = 1 + known.leaves.len().min(MAX_COMPARED) + conditions.len();
+        let compares = 1 + known.leaves.len().min(MAX_COMPARED_VALUES) + conditions.len();
         let txn = conditions.into_iter().fold(txn, Txn::when);
         Self { txn: with_operations(txn, compares, ops), saved: SavedLeaves(leaves) }
     }

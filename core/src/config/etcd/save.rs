@@ -9,7 +9,7 @@ use crate::config::document::Document;
 use crate::config::flatten;
 use crate::error::{Error, ErrorKind, Result};
 use crate::kv_client::KvClient;
-use crate::time::{Backoff, BootTime};
+use crate::time::{Backoff, SuspendAwareInstant};
 use crate::transport::CallKind;
 
 const OP: &str = "config.save";
@@ -41,8 +41,8 @@ impl EtcdSource {
     pub async fn save(&self, document: &Document) -> Result<i64> {
         let kv = self.kv(OP);
         let flat = document.leaves(OP)?;
-        self.recorder.check(OP)?;
-        if self.recorder.is_on() {
+        self.recorder.check_message(OP)?;
+        if self.recorder.is_enabled() {
             match Box::pin(self.save_recorded(&kv, &flat)).await {
                 // A user who may only write can still save without conditions.
                 Err(error) if error.kind() == ErrorKind::PermissionDenied => {}
@@ -60,7 +60,7 @@ impl EtcdSource {
                 // The cluster was restored from a backup, and may contain keys that we do not know.
                 Ok(Some(revision)) if known.as_ref().is_some_and(|known| known.revision >= revision) => known = None,
                 Ok(Some(revision)) => {
-                    if self.recorder.is_on() {
+                    if self.recorder.is_enabled() {
                         self.recorder.mark_denied();
                     }
                     return Ok(revision);
@@ -80,7 +80,7 @@ impl EtcdSource {
     async fn save_recorded(&self, kv: &KvClient, flat: &flatten::Leaves) -> Result<i64> {
         let leaves = |stored: &StoredState| plan::leaves(flat, &stored.leaves);
         if let Some(known) = self.known.get()
-            && let Some(revision) = self.replace(kv, &known, leaves(&known), "save").await?
+            && let Some(revision) = self.replace_if_unchanged(kv, &known, leaves(&known), "save").await?
             // Otherwise the cluster was restored from a backup, and may contain keys that we do not know.
             && revision > known.revision
         {
@@ -96,12 +96,12 @@ impl EtcdSource {
         action: &str,
         change: impl Fn(&StoredState) -> Result<(Leaves, T)>,
     ) -> Result<(i64, T)> {
-        self.recorder.check(kv.op())?;
+        self.recorder.check_message(kv.op())?;
         let mut pause = Backoff::new(MIN_PAUSE, MAX_PAUSE);
         for _ in 0..MAX_ATTEMPTS {
             let stored = self.read_current(kv).await?;
             let (leaves, result) = change(&stored)?;
-            if let Some(revision) = self.replace(kv, &stored, leaves, action).await? {
+            if let Some(revision) = self.replace_if_unchanged(kv, &stored, leaves, action).await? {
                 return Ok((revision, result));
             }
             pause.pause().await;
@@ -126,9 +126,9 @@ impl EtcdSource {
     pub async fn save_if(&self, document: &Document, revision: i64) -> Result<i64> {
         let kv = self.kv(OP);
         let flat = document.leaves(OP)?;
-        self.recorder.check(OP)?;
+        self.recorder.check_message(OP)?;
         let known = self.stored_at(&kv, revision).await?;
-        let saved = self.replace(&kv, &known, plan::leaves(&flat, &known.leaves), "save").await?;
+        let saved = self.replace_if_unchanged(&kv, &known, plan::leaves(&flat, &known.leaves), "save").await?;
         saved.ok_or_else(|| self.error(ErrorKind::Conflict, OP, "the document has changed"))
     }
 
@@ -152,12 +152,12 @@ impl EtcdSource {
 
     /// Returns the revision, or `None` if a condition of the plan did not hold.
     pub(super) async fn commit(&self, kv: &KvClient, plan: SavePlan) -> Result<Option<i64>> {
-        let requested_at = BootTime::now();
+        let requested_at = SuspendAwareInstant::now();
         let result = kv.commit(plan.txn, CallKind::Write).await?;
         if !result.succeeded {
             return Ok(None);
         }
-        self.known.record(&plan.saved.at(result.revision), requested_at);
+        self.known.record(&plan.saved.committed_at(result.revision), requested_at);
         Ok(Some(result.revision))
     }
 }

@@ -52,7 +52,7 @@ impl Tracker {
     }
 
     /// Starts with the last known values, because etcd does not answer.
-    pub(super) fn begin(&mut self, stored: StoredState) {
+    pub(super) fn start_from_cache(&mut self, stored: StoredState) {
         self.stored = stored;
         self.consistent = true;
         self.changed = true;
@@ -110,7 +110,7 @@ impl Tracker {
         self.changed = false;
         // Fails only for a malformed value that was already reported. Then the last document remains valid.
         let Ok(Some(document)) = self.stored.document(self.op, &self.prefix) else { return Ok(None) };
-        let change = self.report(Some(flat(&document.comparable())));
+        let change = self.report(Some(flat(&document.comparison_form())));
         Ok(Some(ConfigChange { document: Some(document), ..change }))
     }
 

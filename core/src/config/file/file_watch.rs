@@ -101,7 +101,7 @@ impl FileWatch {
             self.missing_since = None;
         }
         let report = match &found {
-            Ok(Some(document)) => Report::Document(document.comparable()),
+            Ok(Some(document)) => Report::Document(document.comparison_form()),
             Ok(None) => Report::Nothing,
             Err(error) => Report::Error(error.to_string()),
         };
@@ -114,7 +114,7 @@ impl FileWatch {
 
     fn change(&mut self, document: Option<Document>) -> ConfigChange {
         let before = flat(&self.document);
-        self.document = document.as_ref().map(Document::comparable).unwrap_or_default();
+        self.document = document.as_ref().map(Document::comparison_form).unwrap_or_default();
         let after = flat(&self.document);
         ConfigChange { document, revision: 0, changed: changed_paths(&before, &after) }
     }
@@ -133,7 +133,7 @@ impl SourceWatch for FileWatch {
                     self.source.start(move |file_state| {
                         // Watch before reading, so that no change in between is missed.
                         let interval =
-                            if notifications.follow(file_state) { READ_INTERVAL } else { SHORT_READ_INTERVAL };
+                            if notifications.watch_path(file_state) { READ_INTERVAL } else { SHORT_READ_INTERVAL };
                         Ok((interval, file_state.load_for_watch()))
                     })
                 };

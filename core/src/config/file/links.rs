@@ -10,7 +10,7 @@ pub(super) const MAX_LINKS: usize = 40;
 
 /// Returns the names whose creation, replacement or removal may change which file `file` refers to: each symbolic link
 /// on the path, and the file itself or the first missing part of its path. The directories of all these names exist.
-pub(super) fn names(file: &Path) -> BTreeSet<PathBuf> {
+pub(super) fn paths_to_watch(file: &Path) -> BTreeSet<PathBuf> {
     let mut names = BTreeSet::new();
     let mut links = 0;
     let mut at = PathBuf::new();

@@ -58,7 +58,7 @@ impl Notifications {
     ///
     /// Must be called on a thread that blocks the application's signals, because the watcher's thread inherits the
     /// signal mask.
-    pub(super) fn follow(&self, file_state: &FileState) -> bool {
+    pub(super) fn watch_path(&self, file_state: &FileState) -> bool {
         let mut state = locked(&self.state);
         match self.try_follow(&mut state.watched, &file_state.file) {
             Ok(()) => true,
@@ -106,7 +106,7 @@ impl Notifications {
 
 impl ResolvedPath {
     fn to(file: &Path) -> notify::Result<Self> {
-        let names = links::names(file);
+        let names = links::paths_to_watch(file);
         let mut directories = BTreeMap::new();
         for directory in names.iter().filter_map(|name| name.parent()) {
             let found = fs::metadata(directory)?;

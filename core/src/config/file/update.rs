@@ -8,7 +8,7 @@ use super::{FileState, SAVE, text};
 use crate::config::change::{Change, difference};
 use crate::config::document::Document;
 use crate::config::edit::Edit;
-use crate::config::flatten::check;
+use crate::config::flatten::check_depth;
 use crate::config::raw_value::RawMap;
 use crate::config::value::Map;
 use crate::config::yaml;
@@ -24,13 +24,13 @@ impl FileState {
     /// Saves `document` to the file. Replaces a file that cannot be read.
     pub(super) fn save(&self, document: &Document) -> Result<Document> {
         let root = document.nested();
-        check(SAVE, root).map_err(|error| error.with_key(&self.shown))?;
+        check_depth(SAVE, root).map_err(|error| error.with_key(&self.shown))?;
         self.update(Some(&document.raw()), |stored| Ok(difference(stored.ok().flatten().unwrap_or(&Map::new()), root)))
     }
 
     /// Saves a document if there is no file.
     pub(super) fn create(&self, document: &Document) -> Result<Document> {
-        check(SAVE, document.nested()).map_err(|error| error.with_key(&self.shown))?;
+        check_depth(SAVE, document.nested()).map_err(|error| error.with_key(&self.shown))?;
         let content = document.to_yaml();
         let new = NewFile::write(&self.file, content.as_bytes()).map_err(|error| self.save_error(error))?;
         match new.create() {

@@ -1,13 +1,15 @@
 //! A merged configuration that the caller has not accepted or refused yet.
+//!
+//! The base is the source that the manager writes to. Overlays are read-only sources, merged on top of it.
 
 use std::error::Error as StdError;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::kinds::without_field;
+use super::kinds::paths_without_field;
 use super::last_accepted::LastAccepted;
 use super::layers::{Generation, Layers};
-use super::merge::with_known_names;
+use super::merge::with_key_spelling_of;
 use super::shared_state::{ActiveConfig, READ, SharedState, WRITE};
 use super::source_state::SourceState;
 use super::{environment, flags};
@@ -188,7 +190,7 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
             None => (READ, ErrorKind::Malformed),
         };
         let why = why.into();
-        let blamed = self.shared.layers().blamed_by(&why.to_string());
+        let blamed = self.shared.layers().origins_named_in(&why.to_string());
         let mut kind = if blamed.is_some() { ErrorKind::InvalidArgument } else { kind };
         let cause = blamed.map(|blamed| format!(", because of {blamed}")).unwrap_or_default();
         let missing = self.describe_missing();
@@ -223,7 +225,7 @@ fn warn<V: Clone>(shared: &SharedState<V>, merged: &RawMap, accepted: &Map) {
             true => (accepted, "matches no field that the configuration serializes, and probably has no effect"),
             false => (settings.defaults.nested(), "matches no field of the defaults"),
         };
-        let unknown = without_field(&with_known_names(&settings.overrides.raw(), &fields.into()), fields);
+        let unknown = paths_without_field(&with_key_spelling_of(&settings.overrides.raw(), &fields.into()), fields);
         warnings.extend(unknown.iter().map(|path| format!("the override {path:?} {effect}")));
     }
     let warnings = shared.layers().new_warnings(warnings);

@@ -20,8 +20,8 @@ use super::sources_watch::Watch;
 use super::storage::MissingBase;
 use crate::config::change::{Change, difference};
 use crate::config::document::Document;
-use crate::config::edit::{Edit, find, leaf_edits, own_values, unconditional_leaf_edits, without};
-use crate::config::flatten::check;
+use crate::config::edit::{Edit, find, leaf_edits, without_upper_layer_values, unconditional_leaf_edits, without_defaults};
+use crate::config::flatten::check_depth;
 use crate::config::raw_value::RawMap;
 use crate::config::value::{Map, Value};
 use crate::error::{Error, ErrorKind, Result};
@@ -202,7 +202,7 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
     /// # Errors
     /// See [`Engine::write`].
     pub async fn write_to(&self, snapshot: &Snapshot<V>, document: Document, is_strict: bool) -> Result<Candidate<V>> {
-        check(WRITE, document.nested())?;
+        check_depth(WRITE, document.nested())?;
         let loaded = if self.0.layers().has_read() {
             self.0.load(0, MissingBase::Leave).await
         } else {
@@ -230,17 +230,17 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
                 "a removed value stays: a higher layer sets it"
             );
         }
-        let mut whole = own_values(wanted, &snapshot.document, &upper);
+        let mut whole_document = without_upper_layer_values(wanted, &snapshot.document, &upper);
         match &settings.saved_defaults {
             SavedDefaults::All => {}
-            SavedDefaults::Only(_) => whole = without(&whole, &settings.unsaved_defaults()),
-            SavedDefaults::None | SavedDefaults::NoneOf(_) => whole = without(&whole, settings.defaults.nested()),
+            SavedDefaults::Only(_) => whole_document = without_defaults(&whole_document, &settings.unsaved_defaults()),
+            SavedDefaults::None | SavedDefaults::NoneWithPublic(_) => whole_document = without_defaults(&whole_document, settings.defaults.nested()),
         }
         let known = snapshot.base.as_ref().map(|base| Arc::new(base.values()));
         let mut changed = if known.is_some() {
             leaf_edits(&snapshot.document, wanted)
         } else {
-            unconditional_leaf_edits(&snapshot.document, wanted, &whole)
+            unconditional_leaf_edits(&snapshot.document, wanted, &whole_document)
         };
         if let Some(leaf) =
             changed.iter().find(|leaf| leaf.replaces_other_spelling(&snapshot.document, wanted, &stored))
@@ -250,17 +250,17 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
             return Err(Error::invalid(WRITE, "document", why));
         }
         if settings.strict {
-            changed.retain(|leaf| leaf.removed().is_none_or(|path| has_field(settings.defaults.nested(), path)));
+            changed.retain(|leaf| leaf.removed_path().is_none_or(|path| has_field(settings.defaults.nested(), path)));
             changed.iter_mut().for_each(|leaf| leaf.hide_unknown_fields(settings.defaults.nested()));
         }
-        let foreign = settings.foreign_values(&snapshot.merged, snapshot.base.as_deref());
+        let from_other_layers = settings.values_of_other_layers(&snapshot.merged, snapshot.base.as_deref());
         let candidate =
-            Candidate::merge(&self.0, Some(Edit { leaves: changed, known, whole, upper, foreign, is_strict }))?;
+            Candidate::merge(&self.0, Some(Edit { leaves: changed, known, whole_document, upper, from_other_layers, is_strict }))?;
         // After the checks of lists, whose errors say more.
         secrets?;
         // A higher layer may hide a wrong value from the candidate.
         let mut raw = (*document.raw()).clone();
-        settings.conform(&mut raw);
+        settings.coerce_to_default_types(&mut raw);
         match settings.mismatches(&raw).refusal() {
             Some(why) => Err(candidate.refuse(why)),
             None => Ok(candidate),
@@ -291,7 +291,7 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
         let layers = self.0.layers();
         let sources = || layers.sources().iter().zip(&self.settings().sources);
         let lost = || {
-            let lost = sources().filter_map(|(state, source)| Some((state.lost_for()?, source)));
+            let lost = sources().filter_map(|(state, source)| Some((state.watch_stale_for()?, source)));
             let (time, source) = lost.filter(|(time, _)| *time >= MAX_RECONNECT_TIME).max_by_key(|(time, _)| *time)?;
             let why = format!("no connection for {} s, so changes may be missing", time.as_secs());
             Some(Error::new(ErrorKind::Unavailable, "config.watch").with_key(source.name()).with_detail(why))
@@ -299,7 +299,7 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
         let slow = || {
             let is_slow = |time: &Duration| *time >= MAX_RECONNECT_TIME;
             let (time, source) =
-                sources().find_map(|(state, source)| Some((state.overdue_for().filter(is_slow)?, source)))?;
+                sources().find_map(|(state, source)| Some((state.load_overdue_for().filter(is_slow)?, source)))?;
             let why = format!("its load has not returned for {} s, so changes may be missing", time.as_secs());
             Some(Error::new(ErrorKind::Unavailable, "config.watch").with_key(source.name()).with_detail(why))
         };

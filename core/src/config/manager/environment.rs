@@ -6,9 +6,9 @@ use std::ffi::OsString;
 
 use serde::Deserialize;
 
-use super::merge::{merge_into, with_known_names};
+use super::merge::{merge_into, with_key_spelling_of};
 use crate::config::de::Node;
-use crate::config::letter_case::fold;
+use crate::config::letter_case::normalize_name;
 use crate::config::raw_value::{RawMap, RawValue};
 use crate::config::value::{Map, Value};
 use crate::config::yaml;
@@ -30,13 +30,13 @@ impl Environment {
             merge_into(&mut self.values, map);
         }
         self.variables.retain(|(_, other)| other != name);
-        self.variables.push((fold(&path.join(".")), name.to_owned()));
+        self.variables.push((normalize_name(&path.join(".")), name.to_owned()));
     }
 
     /// The variables whose values an error message refers to. It starts with the path of a value, and may name others
     /// after a semicolon: `server.port: expected u16, found a string; mode: …`.
-    pub(super) fn named_in(&self, why: &str) -> Vec<&str> {
-        let paths: Vec<String> = why.split("; ").filter_map(|part| Some(fold(part.split_once(": ")?.0))).collect();
+    pub(super) fn variables_named_in(&self, why: &str) -> Vec<&str> {
+        let paths: Vec<String> = why.split("; ").filter_map(|part| Some(normalize_name(part.split_once(": ")?.0))).collect();
         let below = |path: &str, above: &str| {
             path.strip_prefix(above).is_some_and(|rest| rest.is_empty() || rest.starts_with(['.', '[']))
         };
@@ -100,9 +100,9 @@ impl Reader<'_> {
     fn map(&mut self, above: &Names, path: &str, defaults: &Map) -> Result<RawMap> {
         let mut found = RawMap::default();
         for (key, default) in defaults {
-            let parts = [key.replace(['.', '-'], "_"), in_words(key), fold(key).replace('.', "_")];
+            let parts = [key.replace(['.', '-'], "_"), split_camel_case(key), normalize_name(key).replace('.', "_")];
             let names: Names = std::array::from_fn(|at| format!("{}{}", above[at], parts[at]));
-            let path = if path.is_empty() { fold(key) } else { format!("{path}.{}", fold(key)) };
+            let path = if path.is_empty() { normalize_name(key) } else { format!("{path}.{}", normalize_name(key)) };
             let mut value = self.value(&names, &path, default)?;
             if let Value::Map(below) = default
                 && !below.is_empty()
@@ -110,7 +110,7 @@ impl Reader<'_> {
                 // The variable of an entry has precedence over that of the whole map.
                 let entries = self.map(&names.map(|name| name + "_"), &path, below)?;
                 let mut map = match value {
-                    Some(RawValue::Map(map)) => with_known_names(&map, &below.into()),
+                    Some(RawValue::Map(map)) => with_key_spelling_of(&map, &below.into()),
                     _ => RawMap::default(),
                 };
                 merge_into(&mut map, entries);
@@ -140,7 +140,7 @@ impl Reader<'_> {
 }
 
 /// Separates the words of a name in camel case: `maxConns` is `max_Conns`, and `HTTPPort` is `HTTP_Port`.
-pub(super) fn in_words(key: &str) -> String {
+pub(super) fn split_camel_case(key: &str) -> String {
     let mut name = String::new();
     let mut before = '_';
     let mut rest = key.chars().peekable();

@@ -3,10 +3,10 @@
 use std::ffi::OsStr;
 use std::fmt::Write;
 
-use super::environment::{in_words, parse};
+use super::environment::{split_camel_case, parse};
 use crate::config::duration::parse_duration;
 use crate::config::json;
-use crate::config::letter_case::fold;
+use crate::config::letter_case::normalize_name;
 use crate::config::raw_value::RawValue;
 use crate::config::value::{Map, Value};
 use crate::error::{Error, Result};
@@ -72,7 +72,7 @@ pub struct Flag {
 
 /// The name of the flag of the value at a path.
 pub(super) fn name_of(path: &[String]) -> String {
-    let words: Vec<_> = path.iter().map(|key| key.split('.').map(in_words).collect::<Vec<_>>().join(".")).collect();
+    let words: Vec<_> = path.iter().map(|key| key.split('.').map(split_camel_case).collect::<Vec<_>>().join(".")).collect();
     format!("--{}", words.join(".").replace('_', "-").to_lowercase())
 }
 
@@ -83,15 +83,15 @@ pub(super) fn name_of(path: &[String]) -> String {
 pub(super) fn all(fields: &Map, required: &[Vec<String>], options: &FlagOptions) -> Result<Vec<Flag>> {
     let mut flags = Vec::new();
     collect(fields, &mut Vec::new(), &mut flags);
-    let is_below = |flag: &Flag, path: &str| (fold(&flag.path.join(".")) + ".").starts_with(&(fold(path) + "."));
+    let is_below = |flag: &Flag, path: &str| (normalize_name(&flag.path.join(".")) + ".").starts_with(&(normalize_name(path) + "."));
     for path in options.descriptions.iter().map(|(path, _)| path).chain(&options.secrets) {
         if !flags.iter().any(|flag| is_below(flag, path)) {
             return Err(Error::invalid(OP, "path", format!("the defaults have no value {path:?}")));
         }
     }
     for flag in &mut flags {
-        let path = fold(&flag.path.join("."));
-        let description = options.descriptions.iter().find(|(other, _)| fold(other) == path);
+        let path = normalize_name(&flag.path.join("."));
+        let description = options.descriptions.iter().find(|(other, _)| normalize_name(other) == path);
         let is_secret = options.secrets.iter().any(|secret| is_below(flag, secret))
             || SECRET_WORDS.iter().any(|word| path.contains(word))
             || path.ends_with("key")
@@ -210,7 +210,7 @@ pub(super) fn split<A: AsRef<OsStr>>(
     while let Some(arg) = args.next() {
         let text = arg.as_ref().to_string_lossy().into_owned();
         let (name, attached) = text.split_once('=').map_or((text.as_str(), None), |(name, value)| (name, Some(value)));
-        let similar = || flags.iter().find(|flag| name.starts_with("--") && fold(&flag.name) == fold(name));
+        let similar = || flags.iter().find(|flag| name.starts_with("--") && normalize_name(&flag.name) == normalize_name(name));
         let Some(flag) = flags.iter().find(|flag| flag.name == name).or_else(similar) else {
             rest.push(arg);
             if text == "--" {

@@ -31,7 +31,7 @@ impl Mismatches {
 
     fn add_entries(&mut self, above: &str, map: &RawMap, defaults: &Map, strict: bool) {
         for (key, default) in defaults {
-            if let Some(value) = map.key_for(key, defaults).and_then(|key| map.entries.get(&key)) {
+            if let Some(value) = map.key_for_field(key, defaults).and_then(|key| map.entries.get(&key)) {
                 self.add(&format!("{above}{key}"), value, default, strict);
             }
         }
@@ -69,7 +69,7 @@ impl Mismatches {
 /// Keys get the spelling of the defaults.
 pub(super) fn convert(map: &mut RawMap, defaults: &Map) {
     for (key, default) in defaults {
-        if let Some(mut value) = map.key_for(key, defaults).and_then(|key| map.entries.remove(&key)) {
+        if let Some(mut value) = map.key_for_field(key, defaults).and_then(|key| map.entries.remove(&key)) {
             convert_value(&mut value, default);
             map.entries.insert(key.clone(), value);
         }
@@ -109,13 +109,13 @@ pub(super) fn has_field(defaults: &Map, path: &[String]) -> bool {
 }
 
 /// The paths of the values for which `fields` has no field. Null values are skipped.
-pub(super) fn without_field(values: &RawMap, fields: &Map) -> Vec<String> {
+pub(super) fn paths_without_field(values: &RawMap, fields: &Map) -> Vec<String> {
     let mut paths = Vec::new();
     for (key, value) in values.entries.iter().filter(|(_, value)| !fields.is_empty() && value.kind() != "null") {
         match (value, fields.get(key)) {
             (_, None) => paths.push(key.clone()),
             (RawValue::Map(below), Some(Value::Map(fields))) => {
-                paths.extend(without_field(below, fields).into_iter().map(|path| format!("{key}.{path}")));
+                paths.extend(paths_without_field(below, fields).into_iter().map(|path| format!("{key}.{path}")));
             }
             _ => {}
         }

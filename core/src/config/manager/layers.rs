@@ -1,17 +1,19 @@
 //! The layers of a configuration, as far as they are known, and what is wrong with them. No I/O.
+//!
+//! The base is the source that the manager writes to. Overlays are read-only sources, merged on top of it.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use super::environment::Environment;
-use super::merge::{merge, merge_into, with_known_names};
+use super::merge::{merge, merge_into, with_key_spelling_of};
 use super::problems::{Problem, Problems};
 use super::source_state::SourceState;
 use crate::config::document::Document;
 use crate::config::raw_value::RawMap;
 use crate::config::source::{ConfigChange, SourceWatch};
 use crate::error::{Error, ErrorKind, Result};
-use crate::time::BootTime;
+use crate::time::SuspendAwareInstant;
 
 /// Determines which of two configurations is newer.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -34,7 +36,7 @@ pub(super) struct Layers {
     flags: Option<Environment>,
     problems: Problems,
     /// While a source has a document that is not active: since when, and how old the configuration was then.
-    outdated: Option<(BootTime, Duration)>,
+    outdated: Option<(SuspendAwareInstant, Duration)>,
     /// Whether the last accepted configuration from before a restart is active.
     is_last_accepted: bool,
     /// What was logged about the active configuration.
@@ -122,7 +124,7 @@ impl Layers {
         let (age, before) = (self.age(), self.sources[source].document().cloned());
         let result = update(&mut self.sources[source]);
         if self.sources[source].document() != before.as_ref() {
-            self.outdated = age.map(|age| (BootTime::now(), age));
+            self.outdated = age.map(|age| (SuspendAwareInstant::now(), age));
         }
         result
     }
@@ -146,7 +148,7 @@ impl Layers {
 
     /// Records that the last accepted configuration is active, because of this refusal.
     pub(super) fn on_fallback(&mut self, refusal: Error, age: Duration) {
-        (self.outdated, self.is_last_accepted) = (Some((BootTime::now(), age)), true);
+        (self.outdated, self.is_last_accepted) = (Some((SuspendAwareInstant::now(), age)), true);
         self.on_refusal(refusal);
     }
 
@@ -211,10 +213,10 @@ impl Layers {
     }
 
     /// The flags, or else the environment variables, whose values a reason for a refusal complains about.
-    pub(super) fn blamed_by(&self, why: &str) -> Option<String> {
+    pub(super) fn origins_named_in(&self, why: &str) -> Option<String> {
         let flags = self.flags.iter().map(|flags| ("flag", flags));
         flags.chain([("environment variable", &self.environment)]).find_map(|(kind, values)| {
-            let names = values.named_in(why);
+            let names = values.variables_named_in(why);
             (!names.is_empty()).then(|| format!("the {kind} {}", names.join(", ")))
         })
     }
@@ -224,7 +226,7 @@ impl Layers {
     pub(super) fn age(&self) -> Option<Duration> {
         let base = self.sources.first().and_then(SourceState::age)?;
         let overlays =
-            self.sources.iter().skip(1).filter_map(|overlay| overlay.age().or_else(|| overlay.overdue_for()));
+            self.sources.iter().skip(1).filter_map(|overlay| overlay.age().or_else(|| overlay.load_overdue_for()));
         let outdated = self.outdated.map(|(since, age)| since.elapsed() + age);
         overlays.chain(self.problems.ages()).chain(outdated).max().into_iter().chain([base]).max()
     }
@@ -242,7 +244,7 @@ impl Layers {
     pub(super) fn upper(&self, known: &RawMap, overrides: &RawMap) -> RawMap {
         let mut upper = RawMap::default();
         for layer in self.above_base(overrides) {
-            merge_into(&mut upper, with_known_names(layer, known));
+            merge_into(&mut upper, with_key_spelling_of(layer, known));
         }
         upper
     }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::config::letter_case::fold;
+use crate::config::letter_case::normalize_name;
 use crate::config::raw_value::{RawMap, RawValue};
 use crate::config::value::Value;
 
@@ -12,7 +12,7 @@ use crate::config::value::Value;
 pub(super) fn merge<'a>(layers: impl IntoIterator<Item = &'a RawMap>) -> RawMap {
     let mut merged = RawMap::default();
     for layer in layers {
-        let fitted = with_known_names(layer, &merged);
+        let fitted = with_key_spelling_of(layer, &merged);
         merge_into(&mut merged, fitted);
     }
     merged
@@ -20,10 +20,10 @@ pub(super) fn merge<'a>(layers: impl IntoIterator<Item = &'a RawMap>) -> RawMap 
 
 /// Merges `upper` into `lower`. Both must have the same spelling.
 pub(super) fn merge_into(lower: &mut RawMap, upper: RawMap) {
-    lower.make_room_for(&upper);
+    lower.drop_replaced_variant(&upper);
     lower.from_dots &= upper.from_dots;
     lower.is_cleared = upper.is_cleared;
-    lower.newest = upper.entries.keys().cloned().collect();
+    lower.top_layer_keys = upper.entries.keys().cloned().collect();
     lower.variant = lower.variant.take().or(upper.variant);
     for (key, value) in upper.entries {
         match (lower.entries.get_mut(&key), value) {
@@ -43,13 +43,13 @@ pub(super) fn merge_into(lower: &mut RawMap, upper: RawMap) {
 ///
 /// `{server.port: 1}` and `{server: {port: 1}}` are equivalent, as in the Go package, and get the form that `known`
 /// has.
-pub(super) fn with_known_names(document: &RawMap, known: &RawMap) -> RawMap {
+pub(super) fn with_key_spelling_of(document: &RawMap, known: &RawMap) -> RawMap {
     // If the document selects another enum variant, only the tag keeps the known spelling.
     let tag = known.variant.as_ref().filter(|_| known.is_replaced_by(document)).map(|variant| &variant.key);
     let tag = tag.and_then(|key| Some([(key.clone(), known.entries.get(key)?.clone())].into()));
     let tag = tag.map(|entries| RawMap { entries, ..RawMap::default() });
     let known = tag.as_ref().unwrap_or(known);
-    let names = known.entries.keys().rev().map(|key| (fold(key), key.as_str())).collect();
+    let names = known.entries.keys().rev().map(|key| (normalize_name(key), key.as_str())).collect();
     let level = Level { document, known, names };
     let mut fitted = RawMap { from_dots: document.from_dots, variant: document.variant.clone(), ..RawMap::default() };
     for (key, value) in &document.entries {
@@ -71,7 +71,7 @@ impl<'a> Level<'a> {
         if self.known.entries.contains_key(key) {
             return Some(key);
         }
-        self.names.get(&fold(key)).copied().filter(|name| !self.document.entries.contains_key(*name))
+        self.names.get(&normalize_name(key)).copied().filter(|name| !self.document.entries.contains_key(*name))
     }
 
     fn add(&self, key: &str, value: &RawValue, out: &mut RawMap) {
@@ -80,7 +80,7 @@ impl<'a> Level<'a> {
             merge_into(out, RawMap { entries, from_dots: true, ..RawMap::default() });
         };
         let below = |name: &str, document: &RawMap| match self.known.entries.get(name) {
-            Some(RawValue::Map(known)) => Some(RawValue::Map(with_known_names(document, known))),
+            Some(RawValue::Map(known)) => Some(RawValue::Map(with_key_spelling_of(document, known))),
             _ => None,
         };
         if let Some(name) = self.name(key) {
@@ -107,7 +107,7 @@ impl<'a> Level<'a> {
     /// Whether `known` has keys that start with `key` and a dot, such as `example.com`. etcd returns these as nested
     /// maps.
     fn has_names_below(&self, key: &str) -> bool {
-        let start = fold(key) + ".";
+        let start = normalize_name(key) + ".";
         self.names.range(start.clone()..).next().is_some_and(|(name, _)| name.starts_with(&start))
     }
 }

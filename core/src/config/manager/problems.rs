@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use crate::error::Error;
-use crate::time::BootTime;
+use crate::time::SuspendAwareInstant;
 
 /// The problems that are not solved yet, the newest last.
 #[derive(Default)]
-pub(super) struct Problems(Vec<(Problem, Error, BootTime)>);
+pub(super) struct Problems(Vec<(Problem, Error, SuspendAwareInstant)>);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Problem {
@@ -22,7 +22,7 @@ pub(super) enum Problem {
 impl Problems {
     pub(super) fn add(&mut self, problem: Problem, error: Error) {
         let since =
-            self.0.iter().find(|(other, ..)| *other == problem).map_or_else(BootTime::now, |(.., since)| *since);
+            self.0.iter().find(|(other, ..)| *other == problem).map_or_else(SuspendAwareInstant::now, |(.., since)| *since);
         self.remove(problem);
         self.0.push((problem, error, since));
     }

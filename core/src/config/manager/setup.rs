@@ -1,15 +1,17 @@
 //! The settings of a manager.
+//!
+//! The base is the source that the manager writes to. Overlays are read-only sources, merged on top of it.
 
 use std::path::PathBuf;
 use std::sync::Arc;
 
 use super::kinds::{self, Mismatches};
-use super::merge::{merge, merge_into, with_known_names};
+use super::merge::{merge, merge_into, with_key_spelling_of};
 use crate::config::document::Document;
-use crate::config::edit::without;
+use crate::config::edit::without_defaults;
 use crate::config::file::FileSource;
-use crate::config::flatten::check;
-use crate::config::letter_case::fold;
+use crate::config::flatten::check_depth;
+use crate::config::letter_case::normalize_name;
 use crate::config::raw_value::{RawMap, RawValue, Variant};
 use crate::config::source::{Source, name_or_default};
 use crate::config::value::{Map, Value};
@@ -41,7 +43,7 @@ pub struct Setup {
     /// The keys of the fields whose type is a secret, such as pydantic's `SecretStr`.
     pub secret_keys: Vec<String>,
     /// The maps of the defaults that are variants of a union, with their paths.
-    pub variants: Vec<(Vec<String>, Variant)>,
+    pub union_variants: Vec<(Vec<String>, Variant)>,
     /// The paths of the maps of the defaults that are variants of a union, but have no tag field.
     pub untagged: Vec<Vec<String>>,
     /// Whether the caller converts documents to types of its own. Otherwise the types of the defaults decide what a
@@ -66,7 +68,7 @@ pub enum SavedDefaults {
     None,
     /// Nothing. The document is the defaults without secrets, as for `Only`: later writes do not store list items that
     /// it lacks either.
-    NoneOf(Document),
+    NoneWithPublic(Document),
 }
 
 /// The settings after they were checked.
@@ -98,7 +100,7 @@ impl Settings {
     pub(super) fn new(setup: Setup) -> Result<Self> {
         let name = name_or_default(&setup.name);
         for (argument, document) in [("defaults", &setup.defaults), ("overrides", &setup.overrides)] {
-            check("config.manager", document.nested()).map_err(|error| error.with_key(argument))?;
+            check_depth("config.manager", document.nested()).map_err(|error| error.with_key(argument))?;
         }
         let is_file = setup.source.is_none();
         let base = match setup.source {
@@ -106,8 +108,8 @@ impl Settings {
             None => Arc::new(FileSource::new(&setup.path, name)?),
         };
         let mut defaults = (*setup.defaults.raw()).clone();
-        for (path, variant) in setup.variants {
-            defaults.mark(&path, variant);
+        for (path, variant) in setup.union_variants {
+            defaults.mark_as_variant(&path, variant);
         }
         let mut fields = defaults.clone();
         for path in &setup.required {
@@ -123,7 +125,7 @@ impl Settings {
             required: setup.required,
             fields: fields.values(),
             saved_defaults: setup.saved_defaults,
-            secret_keys: setup.secret_keys.iter().map(|key| fold(key)).collect(),
+            secret_keys: setup.secret_keys.iter().map(|key| normalize_name(key)).collect(),
             sources: sources.map(|source| source.managed().unwrap_or(source)).collect(),
             is_file,
             overrides: setup.overrides,
@@ -138,35 +140,35 @@ impl Settings {
     /// The defaults that must not be saved: secrets, and values from the environment of this process.
     pub(super) fn unsaved_defaults(&self) -> Map {
         match &self.saved_defaults {
-            SavedDefaults::Only(public) | SavedDefaults::NoneOf(public) => {
-                without(self.defaults.nested(), public.nested())
+            SavedDefaults::Only(public) | SavedDefaults::NoneWithPublic(public) => {
+                without_defaults(self.defaults.nested(), public.nested())
             }
             SavedDefaults::All | SavedDefaults::None => Map::new(),
         }
     }
 
     /// The values of `merged` that come neither from `base` nor from a default that may be saved.
-    pub(super) fn foreign_values(&self, merged: &RawMap, base: Option<&RawMap>) -> Map {
+    pub(super) fn values_of_other_layers(&self, merged: &RawMap, base: Option<&RawMap>) -> Map {
         let public = match &self.saved_defaults {
-            SavedDefaults::Only(public) | SavedDefaults::NoneOf(public) => public.raw(),
+            SavedDefaults::Only(public) | SavedDefaults::NoneWithPublic(public) => public.raw(),
             SavedDefaults::All | SavedDefaults::None => self.defaults.raw(),
         };
-        let mut own = with_known_names(&merge([&*public].into_iter().chain(base)), merged);
-        self.conform(&mut own);
-        without(&merged.values(), &own.values())
+        let mut own = with_key_spelling_of(&merge([&*public].into_iter().chain(base)), merged);
+        self.coerce_to_default_types(&mut own);
+        without_defaults(&merged.values(), &own.values())
     }
 
     /// Converts values to the type of their default where possible, unless the caller has types of its own.
-    pub(super) fn conform(&self, document: &mut RawMap) {
+    pub(super) fn coerce_to_default_types(&self, document: &mut RawMap) {
         if !self.is_typed {
-            document.expect_strings_of(self.defaults.nested());
+            document.coerce_to_default_strings(self.defaults.nested());
         }
         if self.strict {
             kinds::convert(document, self.defaults.nested());
         }
     }
 
-    /// The values whose type still differs from their default's after [`Settings::conform`].
+    /// The values whose type still differs from their default's after [`Settings::coerce_to_default_types`].
     pub(super) fn mismatches(&self, document: &RawMap) -> Mismatches {
         if self.is_typed {
             Mismatches::default()

@@ -1,4 +1,6 @@
 //! What the parts of a manager share: its settings, the known layers, and the active configuration.
+//!
+//! The base is the source that the manager writes to. Overlays are read-only sources, merged on top of it.
 
 use std::sync::{Arc, Mutex, MutexGuard};
 
@@ -104,14 +106,14 @@ impl<V: Clone> SharedState<V> {
         let Settings { defaults, untagged, .. } = &self.settings;
         (!untagged.is_empty()).then(|| {
             let mut defaults = (*defaults.raw()).clone();
-            untagged.iter().for_each(|path| defaults.clear(path));
+            untagged.iter().for_each(|path| defaults.clear_map_at(path));
             self.merged_on(&defaults, layers, base)
         })
     }
 
     fn merged_on(&self, defaults: &RawMap, layers: &Layers, base: &RawMap) -> RawMap {
         let mut merged = layers.merged(defaults, base, &self.settings.overrides.raw());
-        self.settings.conform(&mut merged);
+        self.settings.coerce_to_default_types(&mut merged);
         merged
     }
 
@@ -126,7 +128,7 @@ impl<V: Clone> SharedState<V> {
                 layers.forget_handler_failure();
                 let has_overlays = self.settings.sources.len() > 1;
                 if has_overlays && let Some(base) = &before.base {
-                    let foreign = self.settings.foreign_values(&before.merged, Some(base));
+                    let foreign = self.settings.values_of_other_layers(&before.merged, Some(base));
                     self.former_values().record(&foreign, &before.document, &accepted.document);
                 }
             }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use crate::config::document::Document;
 use crate::config::raw_value::RawMap;
 use crate::config::source::{ConfigChange, PendingLoad, SourceWatch};
-use crate::time::BootTime;
+use crate::time::SuspendAwareInstant;
 use crate::watch::Staleness;
 
 /// How long the load of a watch may take before the known document counts as outdated.
@@ -27,7 +27,7 @@ pub(super) struct SourceState {
     staleness: Option<Staleness>,
     pending_load: Option<PendingLoad>,
     /// When the document was last loaded or saved.
-    current_at: Option<BootTime>,
+    current_at: Option<SuspendAwareInstant>,
     /// The age of the document at `current_at`. None unless it comes from a cache.
     age_then: Option<Duration>,
 }
@@ -53,12 +53,12 @@ impl SourceState {
     }
 
     /// For how long the watch has been waiting for a load, if that is longer than normal.
-    pub(super) fn overdue_for(&self) -> Option<Duration> {
+    pub(super) fn load_overdue_for(&self) -> Option<Duration> {
         self.pending_load.as_ref().filter(|_| self.is_watched())?.elapsed().filter(|time| *time >= MAX_NORMAL_LOAD_TIME)
     }
 
     /// For how long the watch has not been current; None if it is, or if there is no watch.
-    pub(super) fn lost_for(&self) -> Option<Duration> {
+    pub(super) fn watch_stale_for(&self) -> Option<Duration> {
         self.staleness.as_ref().filter(|_| self.is_watched())?.stale_for()
     }
 
@@ -68,7 +68,7 @@ impl SourceState {
         if self.is_cached() {
             return Some(since_read + self.age_then.unwrap_or_default());
         }
-        let of_watch = self.staleness.as_ref().map(Staleness::age).or_else(|| self.overdue_for()).unwrap_or_default();
+        let of_watch = self.staleness.as_ref().map(Staleness::age).or_else(|| self.load_overdue_for()).unwrap_or_default();
         Some(if self.is_watched() { of_watch.min(since_read) } else { since_read })
     }
 
@@ -113,7 +113,7 @@ impl SourceState {
     }
 
     fn set(&mut self, document: Option<&Document>, revision: i64) {
-        self.current_at = Some(BootTime::now());
+        self.current_at = Some(SuspendAwareInstant::now());
         self.age_then = document.and_then(Document::age);
         self.document = document.map(Document::raw);
         self.revision = revision;

@@ -1,4 +1,6 @@
 //! Watches all sources of a configuration.
+//!
+//! The base is the source that the manager writes to. Overlays are read-only sources, merged on top of it.
 
 use std::sync::Arc;
 

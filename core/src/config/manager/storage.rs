@@ -95,7 +95,7 @@ impl<V: Clone + Send + Sync + 'static> SharedState<V> {
             None if !self.settings().defaults.nested().is_empty() => match &self.settings().saved_defaults {
                 SavedDefaults::All => self.save_defaults(&self.settings().defaults).await,
                 SavedDefaults::Only(defaults) => self.save_defaults(defaults).await,
-                SavedDefaults::None | SavedDefaults::NoneOf(_) => Ok(None),
+                SavedDefaults::None | SavedDefaults::NoneWithPublic(_) => Ok(None),
             },
             stored => Ok(stored),
         }

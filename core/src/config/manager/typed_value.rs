@@ -6,7 +6,7 @@ use serde::de::DeserializeOwned;
 use super::enums::{Path, value_at};
 use crate::config::de::{Mismatch, Node};
 use crate::config::document::Document;
-use crate::config::letter_case::fold;
+use crate::config::letter_case::normalize_name;
 use crate::config::raw_value::{RawMap, RawValue};
 use crate::config::value::{Map, Value};
 
@@ -55,8 +55,8 @@ where
 fn count_used_values<T: Serialize>(read: &Result<T, Mismatch>, path: &[String], given: &RawMap) -> Option<usize> {
     let document = Document::from_serialize(read.as_ref().ok()?).ok()?;
     let found = path.iter().try_fold(document.nested(), |map, key| map.get(key).and_then(Value::as_map));
-    let names: Vec<String> = found.into_iter().flat_map(Map::keys).map(|key| fold(key)).collect();
-    Some(given.entries.keys().filter(|key| names.contains(&fold(key))).count())
+    let names: Vec<String> = found.into_iter().flat_map(Map::keys).map(|key| normalize_name(key)).collect();
+    Some(given.entries.keys().filter(|key| names.contains(&normalize_name(key))).count())
 }
 
 fn read_with_strings<T: DeserializeOwned>(merged: &RawMap, defaults: &Map) -> Result<T, Mismatch> {
@@ -64,7 +64,7 @@ fn read_with_strings<T: DeserializeOwned>(merged: &RawMap, defaults: &Map) -> Re
         // Inside `#[serde(flatten)]` and similar types, serde does not report where it expects a string. The defaults
         // do.
         let mut texts = merged.clone();
-        texts.expect_strings_of(defaults);
+        texts.coerce_to_default_strings(defaults);
         T::deserialize(Node::from(&texts)).map_err(|_| error)
     })
 }

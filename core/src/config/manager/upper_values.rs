@@ -7,7 +7,7 @@ use super::setup::Settings;
 use crate::config::change::{Change, set};
 use crate::config::edit::{OP as WRITE, find, value_at};
 use crate::config::json;
-use crate::config::letter_case::fold;
+use crate::config::letter_case::normalize_name;
 use crate::config::value::{Map, Value};
 use crate::error::{Error, ErrorKind, Result};
 
@@ -94,7 +94,7 @@ impl FormerValues {
         secrets.extend(all_scalars(&[], &settings.unsaved_defaults()));
         // The program's type may have rewritten them, as one for URLs does.
         secrets.extend(leaves_also_in(current, upper).into_iter().flat_map(|(path, value)| scalars(&path, value)));
-        secrets.retain(|scalar| scalar.is_secret() || settings.secret_keys.contains(&fold(&scalar.key)));
+        secrets.retain(|scalar| scalar.is_secret() || settings.secret_keys.contains(&normalize_name(&scalar.key)));
         if secrets.is_empty() {
             return Ok(());
         }
@@ -129,10 +129,10 @@ struct Scalar {
 impl Scalar {
     fn is_secret(&self) -> bool {
         let is_singular = |key: &str| SECRET_SUFFIXES.iter().any(|end| key.ends_with(end)) || key == "pass";
-        let is_plural = |key: &str| fold(key).strip_suffix('s').is_some_and(is_singular);
+        let is_plural = |key: &str| normalize_name(key).strip_suffix('s').is_some_and(is_singular);
         // `max_tokens` is a number.
         let is_among_secrets = !self.is_number && (is_plural(&self.key) || is_plural(&self.parent));
-        is_singular(&fold(&self.key)) || is_among_secrets || contains_password(&self.text)
+        is_singular(&normalize_name(&self.key)) || is_among_secrets || contains_password(&self.text)
     }
 
     /// Whether this is the secret, or a URL that starts with it. A plain password counts only under the same key,
@@ -140,7 +140,7 @@ impl Scalar {
     fn repeats(&self, secret: &Self) -> bool {
         let is_repeated = |rest: &str| rest.is_empty() || secret.text.contains("://");
         self.text.strip_prefix(&secret.text).is_some_and(is_repeated)
-            && (contains_password(&secret.text) || fold(&self.key) == fold(&secret.key))
+            && (contains_password(&secret.text) || normalize_name(&self.key) == normalize_name(&secret.key))
     }
 }
 
@@ -165,8 +165,8 @@ fn leaves(map: &Map) -> Vec<(Vec<String>, &Value)> {
 
 /// The leaves of `map` whose path `other` has too, in any spelling. [`find`] would search all of `other` for each.
 fn leaves_also_in<'a>(map: &'a Map, other: &Map) -> Vec<(Vec<String>, &'a Value)> {
-    let paths: BTreeSet<_> = leaves(other).into_iter().map(|(path, _)| fold(&path.join("."))).collect();
-    leaves(map).into_iter().filter(|(path, _)| paths.contains(&fold(&path.join(".")))).collect()
+    let paths: BTreeSet<_> = leaves(other).into_iter().map(|(path, _)| normalize_name(&path.join("."))).collect();
+    leaves(map).into_iter().filter(|(path, _)| paths.contains(&normalize_name(&path.join(".")))).collect()
 }
 
 fn all_scalars(path: &[String], map: &Map) -> Vec<Scalar> {

@@ -51,15 +51,15 @@ fn edit(text: &str, new: &Map, may_omit_quotes: bool) -> Option<String> {
                 |text: &&str| Tree::read(text, MAX_NODES).is_ok_and(|tree| document(&tree).as_ref() == Some(new));
             return Some(shorter.filter(is_same).map_or_else(|| edited.clone(), str::to_owned));
         }
-        let layout = Layout { may_omit_quotes, ..slots::layout(&tree) };
+        let layout = Layout { may_omit_quotes, ..slots::detect_layout(&tree) };
         let mut editor = Editor::new(&tree, layout, newline, pass > 1);
         match tree.node(0) {
             Some(root) if matches!(root.kind, Kind::Map(_)) && !(root.is_flow && old.is_empty()) => {
-                editor.root(root, &old, new)?;
+                editor.edit_root(root, &old, new)?;
             }
-            root => editor.document(root, new),
+            root => editor.insert_document(root, new),
         }
-        edited = tree.separators.show(editor.finish()?);
+        edited = tree.separators.unmask(editor.finish()?);
     }
     None
 }

@@ -1,7 +1,7 @@
 //! Writes values as blocks, for people: one entry or item per line, and multi-line strings as such.
 
 use super::resolve;
-use super::text::{self, Lines};
+use super::text::{self, BlockScalar};
 use super::write::{quoted, write_key, write_leaf};
 use crate::config::value::{Map, Value};
 
@@ -18,14 +18,14 @@ pub(super) struct Layout {
 
 /// Writes a document for people.
 pub(crate) fn write_document(root: &Map) -> String {
-    if root.is_empty() { "{}\n".to_owned() } else { Layout::DEFAULT.entries(root, 0) }
+    if root.is_empty() { "{}\n".to_owned() } else { Layout::DEFAULT.format_entries(root, 0) }
 }
 
 impl Layout {
     pub(super) const DEFAULT: Self = Self { step: 2, list: None, may_omit_quotes: true };
 
     /// Writes the entries of a map as lines with this indent.
-    pub(super) fn entries(&self, entries: &Map, column: usize) -> String {
+    pub(super) fn format_entries(&self, entries: &Map, column: usize) -> String {
         let mut out = String::new();
         self.add_entries(&mut out, entries, column);
         out
@@ -44,7 +44,7 @@ impl Layout {
     }
 
     /// Writes an item of a list, with its `-` in this column.
-    pub(super) fn item(&self, value: &Value, column: usize) -> String {
+    pub(super) fn format_item(&self, value: &Value, column: usize) -> String {
         let mut out = String::new();
         self.add_item(&mut out, value, column);
         out
@@ -57,7 +57,7 @@ impl Layout {
     }
 
     /// Writes what follows a `:` or a `-` in this column, up to the end of its last line.
-    pub(super) fn after(&self, value: &Value, column: usize, is_item: bool) -> String {
+    pub(super) fn format_value(&self, value: &Value, column: usize, is_item: bool) -> String {
         let mut out = String::new();
         self.add_after(&mut out, value, column, is_item);
         out
@@ -84,7 +84,7 @@ impl Layout {
             }
             Value::Text(value) if self.may_omit_quotes && value.trim_end_matches('\n').contains('\n') => {
                 match text::literal(value, self.step) {
-                    Some(lines) => out.push_str(&lines.after(column + self.step)),
+                    Some(lines) => out.push_str(&lines.format_with_header(column + self.step)),
                     None => out.push_str(&format!(" {}\n", quoted(value))),
                 }
             }
@@ -104,7 +104,7 @@ impl Layout {
     }
 
     /// Writes a string on one line, with the quoting style of `like`, the text that it replaces.
-    pub(super) fn text(&self, value: &str, like: &str, in_brackets: bool) -> String {
+    pub(super) fn format_string(&self, value: &str, like: &str, in_brackets: bool) -> String {
         match like.chars().next() {
             _ if !self.may_omit_quotes => quoted(value),
             // Unlike `quoted`, this leaves letters of all languages readable.
@@ -119,7 +119,7 @@ impl Layout {
     }
 
     /// Writes a string as lines, if `like`, the text that it replaces, is a block scalar.
-    pub(super) fn block_text(&self, value: &str, like: &str) -> Option<Lines> {
+    pub(super) fn format_block_scalar(&self, value: &str, like: &str) -> Option<BlockScalar> {
         let folded = || text::folded(value, like);
         match like.chars().next()? {
             _ if !self.may_omit_quotes => None,

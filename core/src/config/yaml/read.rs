@@ -72,7 +72,7 @@ impl<'a> Tree<'a> {
         if text.len() > MAX_BYTES {
             return Err(start.error(format!("the text is longer than {} MiB", MAX_BYTES >> 20)));
         }
-        let (text, separators) = Separators::hide(text).map_err(|what| start.error(what))?;
+        let (text, separators) = Separators::mask(text).map_err(|what| start.error(what))?;
         if text.contains("\n\u{feff}") || text.contains("\r\u{feff}") {
             return Err(start.error("a byte order mark inside the text"));
         }

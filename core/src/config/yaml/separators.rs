@@ -20,7 +20,7 @@ pub(super) struct Separators {
 }
 
 impl Separators {
-    pub(super) fn hide(text: &str) -> Result<(Cow<'_, str>, Self), &'static str> {
+    pub(super) fn mask(text: &str) -> Result<(Cow<'_, str>, Self), &'static str> {
         let mut text = Cow::Borrowed(text);
         if text.contains("\u{85}") {
             text = Cow::Owned(text.replace("\r\u{85}", "\n\n").replace("\u{85}", "\n"));
@@ -91,7 +91,7 @@ impl Separators {
     }
 
     /// The text with the separators instead of their marks.
-    pub(super) fn show(&self, text: String) -> String {
+    pub(super) fn unmask(&self, text: String) -> String {
         match self.marks {
             [LINE, _] => text,
             [line, paragraph] => {

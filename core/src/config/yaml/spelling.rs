@@ -51,7 +51,7 @@ pub(crate) fn restore_written_form(text: &str, wanted: &RawValue) -> Option<Stri
         edited.push_str(new);
         at = range.end;
     }
-    let edited = if changes.is_empty() { text.to_owned() } else { tree.separators.show(edited + tree.text.get(at..)?) };
+    let edited = if changes.is_empty() { text.to_owned() } else { tree.separators.unmask(edited + tree.text.get(at..)?) };
     let mut wanted = wanted.clone();
     forget_empty_texts(&mut wanted);
     let found = decode::read(&edited).ok()?.value;

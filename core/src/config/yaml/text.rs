@@ -4,15 +4,15 @@
 const MAX_COMPARED: usize = 32 << 10;
 
 /// A block scalar without its place in a file.
-pub(super) struct Lines {
+pub(super) struct BlockScalar {
     /// `|` or `>`, and what follows it.
     pub(super) header: String,
     pub(super) lines: Vec<String>,
 }
 
-impl Lines {
+impl BlockScalar {
     /// What follows a `:` or `-`, with the lines in this column.
-    pub(super) fn after(&self, column: usize) -> String {
+    pub(super) fn format_with_header(&self, column: usize) -> String {
         format!(" {}\n{}", self.header, self.indented(column))
     }
 
@@ -35,12 +35,12 @@ pub(super) fn is_printable(text: &str) -> bool {
 }
 
 /// Writes a string as it is, `step` columns to the right of its key. None if that is impossible.
-pub(super) fn literal(text: &str, step: usize) -> Option<Lines> {
+pub(super) fn literal(text: &str, step: usize) -> Option<BlockScalar> {
     let (content, chomping) = chomp(text)?;
     // An indentation indicator is needed if the first line with content starts with whitespace.
     let indent =
         if content.trim_start_matches('\n').starts_with([' ', '\t']) { step.to_string() } else { String::new() };
-    Some(Lines { header: format!("|{indent}{chomping}"), lines: content.split('\n').map(str::to_owned).collect() })
+    Some(BlockScalar { header: format!("|{indent}{chomping}"), lines: content.split('\n').map(str::to_owned).collect() })
 }
 
 /// The string without its last line break, and the chomping indicator for its trailing line breaks.
@@ -58,7 +58,7 @@ fn chomp(text: &str) -> Option<(&str, &'static str)> {
 
 /// Writes a string as a folded scalar (`>`), in which a line break is read as a space. Keeps the lines of `before`, the
 /// content of the file, that have not changed. None if that is impossible.
-pub(super) fn folded(text: &str, before: &str) -> Option<Lines> {
+pub(super) fn folded(text: &str, before: &str) -> Option<BlockScalar> {
     let (content, chomping) = chomp(text)?;
     if content.split('\n').any(|line| line.starts_with([' ', '\t'])) {
         return None;
@@ -75,7 +75,7 @@ pub(super) fn folded(text: &str, before: &str) -> Option<Lines> {
             lines.extend(refold(paragraph, &before));
         }
     }
-    Some(Lines { header: format!(">{chomping}"), lines })
+    Some(BlockScalar { header: format!(">{chomping}"), lines })
 }
 
 /// The lines of a paragraph: those at its start and its end that `before` has, and the rest on one line.

@@ -1,7 +1,7 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::time::BootTime;
+use crate::time::SuspendAwareInstant;
 use crate::watch::Snapshot;
 
 fn tracker() -> InstanceTracker {
@@ -70,7 +70,7 @@ fn failures_stay_with_a_registration_and_end_with_it() {
         let instance = Descriptor::new("a", "1", address).with_metadata("version", version);
         events(vec![Change::put(KeyValue { lease, ..kv("a/1", instance.to_value(), 5) })])
     };
-    let now = || BootTime::ZERO;
+    let now = || SuspendAwareInstant::ZERO;
     let is_usable = |tracker: &InstanceTracker| tracker.instances()[0].health().is_usable(now);
     tracker.update(write("h:1", "1", 7));
     for (next, is_forgotten, what) in [

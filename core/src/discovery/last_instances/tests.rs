@@ -1,8 +1,8 @@
 use super::*;
 use crate::descriptor::Descriptor;
 
-fn at(seconds: u64) -> BootTime {
-    BootTime::ZERO.plus(Duration::from_secs(seconds))
+fn at(seconds: u64) -> SuspendAwareInstant {
+    SuspendAwareInstant::ZERO.plus(Duration::from_secs(seconds))
 }
 
 /// Shows lists of ids at these seconds, and returns what a view shows in the end.
@@ -10,7 +10,7 @@ fn shown<const N: usize>(last: &mut LastInstances, found: [(u64, &str); N]) -> S
     let mut shown = Vec::new();
     for (seconds, ids) in found {
         let instance = |id: &str| Arc::new(ListedInstance::new(Descriptor::new("a", id, "h")));
-        shown = last.show(&shown, ids.split_whitespace().map(instance).collect(), at(seconds));
+        shown = last.instances_to_show(&shown, ids.split_whitespace().map(instance).collect(), at(seconds));
     }
     shown.iter().map(|instance| instance.id.as_str()).collect::<Vec<_>>().join(" ")
 }
@@ -23,7 +23,7 @@ fn last() -> LastInstances {
 fn instances_that_expire_one_after_another_are_all_kept() {
     let mut last = last();
     assert_eq!(shown(&mut last, [(1, "1 2 3 4"), (50, "1 2 3"), (90, "1 3"), (95, "3"), (96, "")]), "1 2 3");
-    assert_eq!(last.until(), Some(at(196)));
+    assert_eq!(last.kept_until(), Some(at(196)));
 }
 
 #[test]
@@ -44,12 +44,12 @@ fn the_last_instances_are_removed_when_others_register_or_after_the_timeout() {
     let mut last = last();
     assert_eq!(shown(&mut last, [(1, "1 2"), (2, ""), (50, ""), (60, "3")]), "3");
     assert_eq!(
-        (last.until(), shown(&mut last, [(61, "3"), (62, "")])),
+        (last.kept_until(), shown(&mut last, [(61, "3"), (62, "")])),
         (None, "3".to_owned()),
         "1 and 2 are long gone"
     );
     assert_eq!(shown(&mut last, [(162, "")]), "");
-    assert_eq!(last.until(), None);
+    assert_eq!(last.kept_until(), None);
 }
 
 #[test]

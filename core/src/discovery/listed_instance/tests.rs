@@ -1,23 +1,23 @@
 use super::*;
 
-fn at(seconds: u64) -> BootTime {
-    BootTime::ZERO.plus(Duration::from_secs(seconds))
+fn at(seconds: u64) -> SuspendAwareInstant {
+    SuspendAwareInstant::ZERO.plus(Duration::from_secs(seconds))
 }
 
 #[test]
 fn after_a_failure_one_call_tries_the_instance_every_20_seconds_until_one_succeeds() {
     let health = Health::default();
-    assert!(health.take(|| at(1)) && health.take(|| at(1)));
+    assert!(health.admit_call(|| at(1)) && health.admit_call(|| at(1)));
     assert!(health.failed(at(100)), "the state has changed");
     assert!(!health.failed(at(101)), "it is not");
-    assert!(!health.is_usable(|| at(120)) && !health.take(|| at(120)));
+    assert!(!health.is_usable(|| at(120)) && !health.admit_call(|| at(120)));
     assert!(health.is_usable(|| at(121)));
-    assert!(health.take(|| at(121)), "the first");
-    assert!(!health.take(|| at(121)) && !health.take(|| at(140)), "it never reports");
-    assert!(health.take(|| at(141)), "so another one tries");
+    assert!(health.admit_call(|| at(121)), "the first");
+    assert!(!health.admit_call(|| at(121)) && !health.admit_call(|| at(140)), "it never reports");
+    assert!(health.admit_call(|| at(141)), "so another one tries");
     assert!(health.recovered(), "the state has changed");
     assert!(!health.recovered(), "it is not");
-    assert!(health.take(|| at(142)) && health.take(|| at(142)));
+    assert!(health.admit_call(|| at(142)) && health.admit_call(|| at(142)));
 }
 
 #[test]
@@ -28,7 +28,7 @@ fn only_one_of_many_concurrent_threads_tries_a_failed_instance() {
         let tries = std::thread::scope(|scope| {
             let take = || {
                 together.wait();
-                health.take(|| at(21))
+                health.admit_call(|| at(21))
             };
             let threads: Vec<_> = (0..100).map(|_| scope.spawn(take)).collect();
             threads.into_iter().map(|thread| thread.join().expect("no panic")).filter(|took| *took).count()

@@ -32,18 +32,18 @@ fn shares<'a>(times: usize, mut pick: impl FnMut(usize) -> Option<&'a ListedInst
 #[test]
 fn a_failed_instance_is_skipped_and_the_others_share_its_calls() {
     let (all, picker) = (instances(["1"; 4]), Picker::new());
-    all[1].health().failed(BootTime::now());
+    all[1].health().failed(SuspendAwareInstant::now());
     let fair = BTreeMap::from([("0", 100), ("2", 100), ("3", 100)]);
     assert_eq!(shares(300, |_| picker.pick_next(&all)), fair);
-    assert_eq!(shares(300, |_| picker.with_options(&all, &PickOptions::new())), fair);
+    assert_eq!(shares(300, |_| picker.pick_with(&all, &PickOptions::new())), fair);
     for instance in all.iter() {
-        instance.health().failed(BootTime::now());
+        instance.health().failed(SuspendAwareInstant::now());
     }
     assert_eq!(shares(400, |_| picker.pick_next(&all)).into_values().collect::<Vec<_>>(), [100; 4], "all are left");
-    assert_eq!(shares(400, |_| picker.with_options(&all, &PickOptions::new())).into_values().min(), Some(100));
+    assert_eq!(shares(400, |_| picker.pick_with(&all, &PickOptions::new())).into_values().min(), Some(100));
     assert!(
         picker.pick_next(&[]).is_none()
-            && picker.with_options(&List::default(), &PickOptions::new().key("k")).is_none()
+            && picker.pick_with(&List::default(), &PickOptions::new().key("k")).is_none()
     );
 }
 
@@ -83,16 +83,16 @@ fn each_filter_has_its_own_round_robin_position() {
         PickOptions::new().filter(&is_odd),
     ];
     for (options, expected) in options.iter().zip([["0", "1"], ["2", "3"], ["1", "3"]]) {
-        assert_eq!(shares(10, |_| picker.with_options(&all, options)), expected.map(|id| (id, 5)).into());
+        assert_eq!(shares(10, |_| picker.pick_with(&all, options)), expected.map(|id| (id, 5)).into());
     }
-    let alternating = shares(40, |n| picker.with_options(&all, &options[n % 2]));
+    let alternating = shares(40, |n| picker.pick_with(&all, &options[n % 2]));
     assert_eq!(alternating.into_values().collect::<Vec<_>>(), [10; 4]);
     let no_match = PickOptions::new().with_metadata("zone", "a").with_metadata("zone", "b");
-    assert!(picker.with_options(&all, &no_match).is_none());
+    assert!(picker.pick_with(&all, &no_match).is_none());
     // All of the zone are avoided, so they are candidates again. Those of the other zone are not.
-    all[0].health().failed(BootTime::now());
-    all[1].health().failed(BootTime::now());
-    assert_eq!(shares(10, |_| picker.with_options(&all, &options[0])).len(), 2);
+    all[0].health().failed(SuspendAwareInstant::now());
+    all[1].health().failed(SuspendAwareInstant::now());
+    assert_eq!(shares(10, |_| picker.pick_with(&all, &options[0])).len(), 2);
 }
 
 #[test]
@@ -112,10 +112,10 @@ fn a_thread_that_uses_many_views_goes_through_the_instances_of_each() {
 #[test]
 fn an_instance_with_weight_zero_does_not_replace_avoided_ones() {
     let (all, picker, weighted) = (instances(["1", "0", "2"]), Picker::new(), PickOptions::new().weighted(true));
-    all[0].health().failed(BootTime::now());
-    all[2].health().failed(BootTime::now());
+    all[0].health().failed(SuspendAwareInstant::now());
+    all[2].health().failed(SuspendAwareInstant::now());
     for options in [weighted.clone(), weighted.key("k")] {
-        assert!(!shares(20, |_| picker.with_options(&all, &options)).contains_key("1"));
+        assert!(!shares(20, |_| picker.pick_with(&all, &options)).contains_key("1"));
     }
 }
 
@@ -123,13 +123,13 @@ fn an_instance_with_weight_zero_does_not_replace_avoided_ones() {
 fn calls_are_proportional_to_weights() {
     let (all, picker, weighted) =
         (instances(["3", "none", "0", "0.5"]), Picker::new(), PickOptions::new().weighted(true));
-    let picked = shares(4_500, |_| picker.with_options(&all, &weighted));
+    let picked = shares(4_500, |_| picker.pick_with(&all, &weighted));
     assert_eq!(picked.keys().copied().collect::<Vec<_>>(), ["0", "1", "3"]);
     for (id, share) in [("0", 3_000), ("1", 1_000), ("3", 500)] {
         assert!(picked[id].abs_diff(share) < 10, "{picked:?}");
     }
     let nothing = instances(["0", "0"]);
-    assert_eq!(shares(10, |_| picker.with_options(&nothing, &weighted)).len(), 2);
+    assert_eq!(shares(10, |_| picker.pick_with(&nothing, &weighted)).len(), 2);
 }
 
 #[test]
@@ -137,7 +137,7 @@ fn a_key_stays_at_its_instance_and_few_keys_move() {
     let (all, picker) = (instances(["1", "1", "1", "2"]), Picker::new());
     let keys: Vec<String> = (0..2_000).map(|n| format!("customer-{n}")).collect();
     let place = |among: &List, weighted| -> Vec<String> {
-        let place = |key| picker.with_options(among, &PickOptions::new().key(key).weighted(weighted));
+        let place = |key| picker.pick_with(among, &PickOptions::new().key(key).weighted(weighted));
         keys.iter().map(|key| id(place(key)).expect("an instance").to_owned()).collect()
     };
     let count = |places: &[String], id| places.iter().filter(|place| *place == id).count();
@@ -149,7 +149,7 @@ fn a_key_stays_at_its_instance_and_few_keys_move() {
         for (before, after) in before.iter().zip(place(&all[1..].into(), weighted)) {
             assert!(*before == after || before == "0", "only the keys of the removed instance have moved");
         }
-        all[0].health().failed(BootTime::now());
+        all[0].health().failed(SuspendAwareInstant::now());
         assert_eq!(place(&all, weighted), place(&all[1..].into(), weighted), "as if it were gone");
         all[0].health().recovered();
         assert_eq!(place(&all, weighted), before);
@@ -163,17 +163,17 @@ fn preferred_instances_get_the_calls_and_the_others_are_the_fallback() {
     let (all, picker) = (instances(["1"; 4]), Picker::new());
     let near = PickOptions::new().prefer("zone", "a");
     for options in [near.clone(), near.clone().weighted(true), near.key("k")] {
-        let picked = || shares(40, |_| picker.with_options(&all, &options)).into_keys().collect::<String>();
+        let picked = || shares(40, |_| picker.pick_with(&all, &options)).into_keys().collect::<String>();
         assert!("01".contains(&picked()), "{options:?}");
-        all[0].health().failed(BootTime::now());
+        all[0].health().failed(SuspendAwareInstant::now());
         assert_eq!(picked(), "1");
-        all[1].health().failed(BootTime::now());
+        all[1].health().failed(SuspendAwareInstant::now());
         assert!("23".contains(&picked()), "{options:?}");
         assert!(all[0].health().recovered() && all[1].health().recovered());
     }
-    assert_eq!(shares(40, |_| picker.with_options(&all, &PickOptions::new().prefer("zone", "c"))).len(), 4);
+    assert_eq!(shares(40, |_| picker.pick_with(&all, &PickOptions::new().prefer("zone", "c"))).len(), 4);
     let only_b = PickOptions::new().with_metadata("zone", "b").prefer("zone", "a");
-    assert_eq!(shares(40, |_| picker.with_options(&all, &only_b)), [("2", 20), ("3", 20)].into());
+    assert_eq!(shares(40, |_| picker.pick_with(&all, &only_b)), [("2", 20), ("3", 20)].into());
 }
 
 #[test]
@@ -182,11 +182,11 @@ fn when_all_are_avoided_calls_with_a_key_or_weights_find_the_healthy_instance() 
     for options in [weighted.clone(), weighted.key("k"), PickOptions::new().key("k").prefer("zone", "a")] {
         for living in ["0", "1", "2", "3"] {
             let (all, picker) = (instances(["1000000", "1", "1000", "1"]), Picker::new());
-            let mut clock = (1..).map(|nanos| BootTime::now().plus(std::time::Duration::from_micros(nanos)));
+            let mut clock = (1..).map(|nanos| SuspendAwareInstant::now().plus(std::time::Duration::from_micros(nanos)));
             all.iter().zip(&mut clock).for_each(|(instance, now)| assert!(instance.health().failed(now)));
             let mut failed = 0;
             for now in clock.take(100) {
-                let picked = picker.with_options(&all, &options).expect("an instance");
+                let picked = picker.pick_with(&all, &options).expect("an instance");
                 if picked.id == living {
                     ServiceCall::begin(picked).succeeded();
                 } else {
@@ -202,7 +202,7 @@ fn when_all_are_avoided_calls_with_a_key_or_weights_find_the_healthy_instance() 
 #[test]
 fn a_success_counts_only_for_a_call_that_began_after_the_failure() {
     let all = instances(["1"]);
-    let is_avoided = || !all[0].health().is_usable(BootTime::now);
+    let is_avoided = || !all[0].health().is_usable(SuspendAwareInstant::now);
     let (older, failing) = (ServiceCall::begin(&all[0]), ServiceCall::begin(&all[0]));
     failing.failed();
     older.succeeded();
@@ -221,10 +221,10 @@ fn candidates_are_computed_once_for_each_list_and_set_of_options() {
         assert!(!Arc::ptr_eq(&first, &picker.candidates(&all, &other)), "{other:?}");
     }
     assert!(Arc::ptr_eq(&first, &picker.candidates(&all, &zone("a"))));
-    assert_eq!(id(picker.with_options(&all[1..].into(), &zone("a"))), Some("1"), "the list has changed");
+    assert_eq!(id(picker.pick_with(&all[1..].into(), &zone("a"))), Some("1"), "the list has changed");
     let long = "x".repeat(100_000);
     for n in 0..100 {
-        picker.with_options(&all, &PickOptions::new().with_metadata(&n.to_string(), &long));
+        picker.pick_with(&all, &PickOptions::new().with_metadata(&n.to_string(), &long));
     }
     assert!(picker.cache.read().expect("no panic").candidates.len() < 50, "the cache is bounded");
 }

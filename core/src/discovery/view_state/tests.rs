@@ -9,8 +9,8 @@ fn updater() -> ViewUpdater {
     ViewUpdater::new(InstanceTracker::new("discovery.view", Keyspace::new("/p"), "a"), LastInstances::default())
 }
 
-fn at(nanos: u64) -> BootTime {
-    BootTime::from_nanos(nanos)
+fn at(nanos: u64) -> SuspendAwareInstant {
+    SuspendAwareInstant::from_nanos(nanos)
 }
 
 fn instance(id: &str, revision: i64) -> KeyValue {

@@ -78,7 +78,7 @@ impl Status {
     }
 
     /// The leadership it held when it ended.
-    pub(super) fn last(&self) -> Option<Arc<Leadership>> {
+    pub(super) fn last_leadership(&self) -> Option<Arc<Leadership>> {
         self.leadership.clone()
     }
 

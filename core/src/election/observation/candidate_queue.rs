@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use crate::keyspace::only_segment;
+use crate::keyspace::direct_child_name;
 use crate::kv_client::KeyValue;
 use crate::watch::{Change, Update};
 
@@ -50,7 +50,7 @@ impl CandidateQueue {
     }
 
     fn put(&mut self, kv: KeyValue) {
-        if only_segment(self.queue.as_bytes(), &kv.key).is_none() {
+        if direct_child_name(self.queue.as_bytes(), &kv.key).is_none() {
             return;
         }
         // Coalesced changes may hide that the key was deleted and created again, which puts it at the end of the queue.

@@ -1,17 +1,17 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::lease_client::Purpose;
+use crate::lease_client::LeasePurpose;
 
 const SECOND: Duration = Duration::from_secs(1);
 
-fn lease(id: i64, ttl: u32, now: BootTime) -> Lease {
-    Lease::new(id, Ttl(ttl), now, Purpose::Exclusion)
+fn lease(id: i64, ttl: u32, now: SuspendAwareInstant) -> Lease {
+    Lease::new(id, Ttl(ttl), now, LeasePurpose::LockSession)
 }
 
 #[test]
 fn a_renewal_is_due_at_about_a_third_of_the_ttl() {
-    let now = BootTime::now();
+    let now = SuspendAwareInstant::now();
     let mut renewals = Renewals::default();
     renewals.add(lease(1, 30, now));
     assert_eq!(renewals.next_to_send(now.plus(8 * SECOND)), None);
@@ -21,7 +21,7 @@ fn a_renewal_is_due_at_about_a_third_of_the_ttl() {
 
 #[test]
 fn where_responses_are_late_renewals_are_early_and_silence_is_noticed_later() {
-    let start = BootTime::now();
+    let start = SuspendAwareInstant::now();
     let mut renewals = Renewals::default();
     renewals.set_response_delay(4 * SECOND);
     renewals.add(lease(1, 30, start));
@@ -34,7 +34,7 @@ fn where_responses_are_late_renewals_are_early_and_silence_is_noticed_later() {
 
 #[test]
 fn the_lease_that_expires_first_is_renewed_first() {
-    let now = BootTime::now();
+    let now = SuspendAwareInstant::now();
     let mut renewals = Renewals::default();
     for id in 0..100 {
         renewals.add(lease(id, 60, now));
@@ -45,38 +45,38 @@ fn the_lease_that_expires_first_is_renewed_first() {
 
 #[test]
 fn a_lease_the_server_does_not_know_is_lost_at_once() {
-    let now = BootTime::now();
+    let now = SuspendAwareInstant::now();
     let mut renewals = Renewals::default();
     let lost = lease(1, 30, now);
     renewals.add(lost.clone());
     renewals.next_to_send(now.plus(12 * SECOND));
-    assert_eq!(renewals.answered(1, 0, now.plus(12 * SECOND)), RenewalOutcome::Gone);
+    assert_eq!(renewals.handle_response(1, 0, now.plus(12 * SECOND)), RenewalOutcome::Gone);
     assert!(!lost.is_held() && renewals.is_empty());
-    assert_eq!(renewals.answered(1, 30, now.plus(13 * SECOND)), RenewalOutcome::Unexpected);
+    assert_eq!(renewals.handle_response(1, 30, now.plus(13 * SECOND)), RenewalOutcome::Unexpected);
 }
 
 #[test]
 fn a_lease_without_confirmation_expires_in_time() {
-    let now = BootTime::now();
+    let now = SuspendAwareInstant::now();
     let mut renewals = Renewals::default();
     let lease = lease(1, 10, now);
     renewals.add(lease.clone());
-    assert!(renewals.expired(lease.suspect_from()).is_empty());
+    assert!(renewals.take_expired(lease.overdue_at()).is_empty());
     assert_eq!(renewals.next_deadline(), Some(lease.held_until()));
-    assert!(renewals.expired(lease.held_until().minus(Duration::from_nanos(1))).is_empty());
-    assert_eq!(renewals.expired(lease.held_until()).len(), 1);
+    assert!(renewals.take_expired(lease.held_until().minus(Duration::from_nanos(1))).is_empty());
+    assert_eq!(renewals.take_expired(lease.held_until()).len(), 1);
     assert!(renewals.is_empty() && renewals.wake_at().is_none());
 }
 
 #[tokio::test]
 async fn waiters_are_woken_when_a_renewal_is_overdue_and_when_it_is_confirmed() {
-    let start = BootTime::now().minus(6 * SECOND);
+    let start = SuspendAwareInstant::now().minus(6 * SECOND);
     let mut renewals = Renewals::default();
     let lease = lease(1, 10, start);
     renewals.add(lease.clone());
     let waiting = |fresh| {
         let lease = lease.clone();
-        tokio::spawn(async move { if fresh { lease.renewed().await } else { lease.suspect().await } })
+        tokio::spawn(async move { if fresh { lease.wait_until_renewed().await } else { lease.wait_until_overdue().await } })
     };
     let woken = async |waiting: tokio::task::JoinHandle<()>| {
         tokio::time::timeout(10 * SECOND, waiting).await.expect("woken").expect("no panic");
@@ -85,21 +85,21 @@ async fn waiters_are_woken_when_a_renewal_is_overdue_and_when_it_is_confirmed() 
     let renewed = waiting(true);
     tokio::task::yield_now().await;
     assert!(!renewed.is_finished());
-    let now = BootTime::now();
+    let now = SuspendAwareInstant::now();
     renewals.next_to_send(now);
-    assert_eq!(renewals.answered(1, 10, now), RenewalOutcome::Renewed);
+    assert_eq!(renewals.handle_response(1, 10, now), RenewalOutcome::Renewed);
     woken(renewed).await;
     let overdue = waiting(false);
     tokio::task::yield_now().await;
     assert!(!overdue.is_finished());
-    lease.0.suspect_from.store(now.as_nanos(), std::sync::atomic::Ordering::Release);
-    assert!(renewals.expired(now.plus(5 * SECOND)).is_empty());
+    lease.0.overdue_at.store(now.as_nanos(), std::sync::atomic::Ordering::Release);
+    assert!(renewals.take_expired(now.plus(5 * SECOND)).is_empty());
     woken(overdue).await;
 }
 
 #[test]
 fn a_slow_stream_does_not_count_as_silent() {
-    let start = BootTime::now();
+    let start = SuspendAwareInstant::now();
     let mut renewals = Renewals::default();
     for id in 0..10 {
         renewals.add(lease(id, 12, start));
@@ -111,14 +111,14 @@ fn a_slow_stream_does_not_count_as_silent() {
     for id in 0..3 {
         let then = now.plus(SECOND * (id as u32 + 1));
         assert!(!renewals.is_silent(then));
-        renewals.answered(id, 12, then);
+        renewals.handle_response(id, 12, then);
     }
     assert!(renewals.is_silent(now.plus(5 * SECOND)));
 }
 
 #[test]
 fn the_silence_timeout_grows_after_streams_without_a_response() {
-    let start = BootTime::now();
+    let start = SuspendAwareInstant::now();
     let mut renewals = Renewals::default();
     renewals.add(lease(1, 2, start));
     let now = start.plus(SECOND);
@@ -126,19 +126,19 @@ fn the_silence_timeout_grows_after_streams_without_a_response() {
         renewals.next_to_send(now);
         let at = renewals.silent_at().expect("in flight");
         renewals.stream_ended(false);
-        at.until(now)
+        at.duration_since(now)
     };
     let first = silent_after(&mut renewals);
     assert_eq!(silent_after(&mut renewals), first * 2);
     assert_eq!(silent_after(&mut renewals), first * 4);
     renewals.next_to_send(now);
-    renewals.answered(1, 2, now);
+    renewals.handle_response(1, 2, now);
     assert_eq!(renewals.unanswered_streams, 0);
 }
 
 #[test]
 fn a_lease_that_ends_the_stream_twice_is_renewed_alone() {
-    let start = BootTime::now();
+    let start = SuspendAwareInstant::now();
     let mut renewals = Renewals::default();
     // The lease with the shorter TTL is always renewed first, so the server was processing it when the stream ended.
     renewals.add(lease(1, 20, start));
@@ -155,16 +155,16 @@ fn a_lease_that_ends_the_stream_twice_is_renewed_alone() {
 
 #[test]
 fn the_lease_of_a_registration_outlives_its_deadline_until_the_server_says_that_it_is_gone() {
-    let start = BootTime::now().minus(20 * SECOND);
+    let start = SuspendAwareInstant::now().minus(20 * SECOND);
     for exists in [true, false] {
         let mut renewals = Renewals::default();
-        let lease = Lease::new(1, Ttl(10), start, Purpose::Registration);
+        let lease = Lease::new(1, Ttl(10), start, LeasePurpose::Registration);
         renewals.add(lease.clone());
-        let now = BootTime::now();
-        assert!(renewals.expired(now).is_empty() && !lease.is_held());
+        let now = SuspendAwareInstant::now();
+        assert!(renewals.take_expired(now).is_empty() && !lease.is_held());
         assert_eq!((renewals.len(), renewals.next_deadline()), (1, None), "it is still renewed");
         assert_eq!(renewals.next_to_send(now), Some(1));
-        let response = renewals.answered(1, if exists { 10 } else { 0 }, now);
+        let response = renewals.handle_response(1, if exists { 10 } else { 0 }, now);
         assert_eq!(response, if exists { RenewalOutcome::Renewed } else { RenewalOutcome::Gone });
         assert_eq!((lease.is_held(), lease.why_lost()), (exists, (!exists).then_some(LEASE_NOT_FOUND)));
     }
@@ -172,14 +172,14 @@ fn the_lease_of_a_registration_outlives_its_deadline_until_the_server_says_that_
 
 #[test]
 fn a_response_about_a_registration_that_took_longer_than_the_ttl_is_checked_again() {
-    let start = BootTime::now();
+    let start = SuspendAwareInstant::now();
     let mut renewals = Renewals::default();
-    let lease = Lease::new(1, Ttl(10), start, Purpose::Registration);
+    let lease = Lease::new(1, Ttl(10), start, LeasePurpose::Registration);
     renewals.add(lease.clone());
     renewals.next_to_send(start.plus(5 * SECOND));
     let late = start.plus(30 * SECOND);
-    assert!(renewals.expired(late).is_empty());
-    assert_eq!(renewals.answered(1, 10, late), RenewalOutcome::Late);
+    assert!(renewals.take_expired(late).is_empty());
+    assert_eq!(renewals.handle_response(1, 10, late), RenewalOutcome::Late);
     assert_eq!(renewals.next_to_send(late), Some(1), "at once");
     assert_eq!(lease.why_lost(), None);
 }
@@ -188,26 +188,26 @@ proptest! {
     /// In any sequence of events, the window is respected, no lease is forgotten, and none is in two states.
     #[test]
     fn nothing_is_forgotten(steps in proptest::collection::vec((0u8..6, 0i64..60, 0u64..4000), 1..300)) {
-        let start = BootTime::now();
+        let start = SuspendAwareInstant::now();
         let mut now = start;
         let mut renewals = Renewals::default();
         for (what, id, millis) in steps {
             now = now.plus(Duration::from_millis(millis / 20));
             match what {
                 0 | 1 if !renewals.entries.contains_key(&id) => {
-                    let purpose = if id % 3 == 0 { Purpose::Registration } else { Purpose::Exclusion };
+                    let purpose = if id % 3 == 0 { LeasePurpose::Registration } else { LeasePurpose::LockSession };
                     renewals.add(Lease::new(id, Ttl(5 + id as u32), now, purpose));
                 }
                 2 => while renewals.next_to_send(now).is_some() {},
-                3 => { renewals.answered(id, millis as i64 % 40, now); }
+                3 => { renewals.handle_response(id, millis as i64 % 40, now); }
                 4 => { renewals.stream_ended(millis % 2 == 0); }
                 5 => { renewals.remove(id); }
                 _ => {}
             }
-            for lease in renewals.expired(now) {
-                lease.lose("test");
+            for lease in renewals.take_expired(now) {
+                lease.mark_lost("test");
             }
-            prop_assert!(renewals.in_flight.len() <= WINDOW);
+            prop_assert!(renewals.in_flight.len() <= MAX_IN_FLIGHT);
             let renewals_known = renewals.later.len() + renewals.due.len() + renewals.in_flight.len();
             prop_assert_eq!(renewals_known, renewals.entries.len());
             prop_assert_eq!(renewals.deadlines.len(), renewals.entries.len());

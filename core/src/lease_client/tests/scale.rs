@@ -27,10 +27,10 @@ fn alive() -> usize {
 async fn grant(endpoint: &str, tasks: &Tasks, count: usize, ttl: Duration) -> (LeaseClient, Vec<Lease>) {
     let config = ClientConfig::new([endpoint]).dial_timeout(TIMEOUT).request_timeout(TIMEOUT);
     let transport = Transport::connect(&config, &Keyspace::new(""), tasks).await.expect("connect");
-    let kv_client = KvClient::new(transport, tasks.clone(), TIMEOUT).named("test");
+    let kv_client = KvClient::new(transport, tasks.clone(), TIMEOUT).with_op("test");
     let leases = LeaseClient::new(kv_client.clone(), tasks.clone());
     let ttl = Ttl::new("test", ttl, ttl).expect("valid");
-    let grants = (0..count).map(|_| leases.grant(&kv_client, ttl, Purpose::Exclusion));
+    let grants = (0..count).map(|_| leases.grant(&kv_client, ttl, LeasePurpose::LockSession));
     let granted: Vec<Result<Lease>> = stream::iter(grants).buffer_unordered(256).collect().await;
     (leases, granted.into_iter().map(|lease| lease.expect("grant")).collect())
 }
@@ -62,7 +62,7 @@ async fn thousands_of_leases_cost_few_streams_and_tasks_and_hold_through_a_slow_
     assert!(cost < 5 * STREAMS, "{cost} tasks");
 
     // Wait until each lease was renewed at least twice, which is after its first TTL.
-    let started = BootTime::now();
+    let started = SuspendAwareInstant::now();
     let renewed_twice = started.plus(TTL);
     while granted.iter().any(|lease| lease.held_until() < renewed_twice.plus(TTL / 2)) {
         let lost: BTreeMap<_, usize> =
@@ -71,7 +71,7 @@ async fn thousands_of_leases_cost_few_streams_and_tasks_and_hold_through_a_slow_
                 all
             });
         assert!(lost.is_empty(), "lost: {lost:?}");
-        assert!(BootTime::now() < started.plus(TTL * 4), "not all are renewed");
+        assert!(SuspendAwareInstant::now() < started.plus(TTL * 4), "not all are renewed");
         tokio::time::sleep(Duration::from_millis(200)).await;
     }
     assert!(granted.iter().all(Lease::is_held));

@@ -2,11 +2,11 @@
 
 use std::time::{Duration, SystemTime};
 
-use super::record::{End, Record, time};
+use super::record::{RunResult, Record, from_unix_millis};
 use super::store::JobStore;
 use crate::client::Client;
 use crate::error::Result;
-use crate::keyspace::only_segment;
+use crate::keyspace::direct_child_name;
 use crate::kv_client::Range;
 
 const OP: &str = "job.list";
@@ -76,8 +76,8 @@ impl Client {
     /// Safe.
     pub async fn jobs(&self) -> Result<Vec<Job>> {
         self.check_open(OP)?;
-        let kv_client = self.kv_client().clone().named(OP);
-        let root = self.keyspace().job("") + "/";
+        let kv_client = self.kv_client().clone().with_op(OP);
+        let root = self.keyspace().job_key("") + "/";
         let records = kv_client.list_all(Range::prefix(root.as_str())).await?;
         let mut jobs = Vec::new();
         for kv in records.kvs {
@@ -88,28 +88,28 @@ impl Client {
             let Record { due, token, attempt, host, pid, started, end } = record;
             let duration = end.as_ref().map(|end| Duration::from_millis(end.duration.min(i64::MAX as u64 / 1_000_000)));
             let (state, reason) = match end {
-                Some(End { failure: None, .. }) => (JobState::Succeeded, String::new()),
-                Some(End { failure: Some(reason), .. }) => (JobState::Failed, reason),
+                Some(RunResult { failure: None, .. }) => (JobState::Succeeded, String::new()),
+                Some(RunResult { failure: Some(reason), .. }) => (JobState::Failed, reason),
                 None => {
                     // At the same revision, so that a run that finishes meanwhile does not look interrupted.
-                    let queue = self.keyspace().lock(&name) + "/";
+                    let queue = self.keyspace().lock_key(&name) + "/";
                     let range = Range::prefix(queue.as_str()).at_revision(records.revision).created_until(token);
                     let keys = kv_client.list(range.keys_only()).await?.kvs;
                     let holds = keys
                         .iter()
-                        .any(|kv| kv.create_revision == token && only_segment(queue.as_bytes(), &kv.key).is_some());
+                        .any(|kv| kv.create_revision == token && direct_child_name(queue.as_bytes(), &kv.key).is_some());
                     (if holds { JobState::Running } else { JobState::Interrupted }, String::new())
                 }
             };
             jobs.push(Job {
                 name,
-                due: time(due),
+                due: from_unix_millis(due),
                 state,
                 reason,
                 attempt,
                 host,
                 pid,
-                started: time(started),
+                started: from_unix_millis(started),
                 duration,
                 token,
             });

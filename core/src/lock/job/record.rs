@@ -4,22 +4,22 @@ use std::time::{Duration, SystemTime};
 
 use serde::{Deserialize, Serialize};
 
-use crate::lock_session::{LAST_SECOND, Process};
+use crate::lock_session::{MAX_UNIX_SECONDS, Process};
 
 /// How far a record may be ahead of this host, in milliseconds, before it counts as the result of a wrong clock.
 const MAX_CLOCK_SKEW: u64 = 5 * 60 * 1000;
 
-const LAST_MILLISECOND: u64 = LAST_SECOND * 1000;
+const MAX_UNIX_MILLIS: u64 = MAX_UNIX_SECONDS * 1000;
 
 /// The milliseconds since 1970. None before that year, and after 9999.
-pub(super) fn millis(time: SystemTime) -> Option<u64> {
+pub(super) fn to_unix_millis(time: SystemTime) -> Option<u64> {
     let millis = time.duration_since(SystemTime::UNIX_EPOCH).ok()?.as_millis();
-    u64::try_from(millis).ok().filter(|millis| *millis <= LAST_MILLISECOND)
+    u64::try_from(millis).ok().filter(|millis| *millis <= MAX_UNIX_MILLIS)
 }
 
-/// The reverse of [`millis`]. A stored value may be out of range.
-pub(super) fn time(millis: u64) -> SystemTime {
-    SystemTime::UNIX_EPOCH + Duration::from_millis(millis.min(LAST_MILLISECOND))
+/// The reverse of [`to_unix_millis`]. A stored value may be out of range.
+pub(super) fn from_unix_millis(millis: u64) -> SystemTime {
+    SystemTime::UNIX_EPOCH + Duration::from_millis(millis.min(MAX_UNIX_MILLIS))
 }
 
 /// The last run of a job, as JSON in etcd. Times are milliseconds since 1970.
@@ -36,12 +36,12 @@ pub(super) struct Record {
     #[serde(rename = "started_ms")]
     pub(super) started: u64,
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) end: Option<End>,
+    pub(super) end: Option<RunResult>,
 }
 
 /// How a run has ended.
 #[derive(Clone, Debug, Deserialize, Serialize)]
-pub(super) struct End {
+pub(super) struct RunResult {
     #[serde(rename = "duration_ms")]
     pub(super) duration: u64,
     /// Why it failed. None if it succeeded.
@@ -75,17 +75,17 @@ pub(super) enum Verdict {
     /// This period or a later one was started.
     Started,
     /// The last run is due this long from now, so it would block the job until then.
-    Ahead(Duration),
+    DueInFuture(Duration),
 }
 
 impl Period {
     /// Decides whether a run may start for this period, given the job's `last` run.
-    pub(super) fn after(self, last: &Record) -> Verdict {
+    pub(super) fn verdict_after(self, last: &Record) -> Verdict {
         let has_succeeded = last.end.as_ref().is_some_and(|end| end.failure.is_none());
         if last.due < self.due || (last.due == self.due && self.retry && !has_succeeded) {
             Verdict::Open
         } else if last.due > self.due.max(self.now) + MAX_CLOCK_SKEW {
-            Verdict::Ahead(Duration::from_millis(last.due - self.now))
+            Verdict::DueInFuture(Duration::from_millis(last.due - self.now))
         } else {
             Verdict::Started
         }

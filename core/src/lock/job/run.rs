@@ -5,12 +5,12 @@ use std::ops::Deref;
 use std::sync::Arc;
 use std::time::SystemTime;
 
-use super::record::{End, Record, time};
+use super::record::{RunResult, Record, from_unix_millis};
 use super::store::{JobStore, ReplaceOutcome};
 use crate::error::Result;
 use crate::lock::Lock;
 use crate::lock_queue::Owner;
-use crate::time::BootTime;
+use crate::time::SuspendAwareInstant;
 
 /// How many characters of the reason for a failure are stored.
 const MAX_REASON: usize = 200;
@@ -26,7 +26,7 @@ pub struct Run {
     claim: Record,
     /// The mod revision of the record that started this run (`claim`).
     revision: i64,
-    started: BootTime,
+    started: SuspendAwareInstant,
     result_state: tokio::sync::Mutex<ResultState>,
 }
 
@@ -35,7 +35,7 @@ pub struct Run {
 struct ResultState {
     /// The result that the first call of `finish` or `fail` gave. Later calls send the same one, so that they can tell
     /// whether it is already in etcd.
-    end: Option<End>,
+    end: Option<RunResult>,
     is_recorded: bool,
 }
 
@@ -57,12 +57,12 @@ impl Drop for AbandonOnDrop<'_> {
 impl Run {
     pub(super) fn new(store: JobStore, owner: Owner, claim: Record, revision: i64) -> Self {
         let lock = Arc::new(Lock::new(owner, store.client.clone()));
-        Self { lock, store, claim, revision, started: BootTime::now(), result_state: Default::default() }
+        Self { lock, store, claim, revision, started: SuspendAwareInstant::now(), result_state: Default::default() }
     }
 
     /// The due time that this run is for.
     pub fn due(&self) -> SystemTime {
-        time(self.claim.due)
+        from_unix_millis(self.claim.due)
     }
 
     /// 1 for the first run of this due time, and more for [retries](super::OnceOptions::retry).
@@ -102,7 +102,7 @@ impl Run {
         let mut result_state = self.result_state.lock().await;
         if !result_state.is_recorded {
             let duration = u64::try_from(self.started.elapsed().as_millis()).unwrap_or(u64::MAX);
-            let end = result_state.end.get_or_insert(End { duration, failure }).clone();
+            let end = result_state.end.get_or_insert(RunResult { duration, failure }).clone();
             let record = Record { end: Some(end), ..self.claim.clone() };
             let mut abandon_on_drop = AbandonOnDrop(Some(self));
             if let ReplaceOutcome::Changed(_) = self.store.replace(op, owner, self.revision, &record, deadline).await? {

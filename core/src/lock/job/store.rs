@@ -4,7 +4,7 @@ use super::record::Record;
 use crate::client::Client;
 use crate::error::{Error, ErrorKind, Result};
 use crate::keyspace::DEFAULT_PREFIX;
-use crate::kv_client::{Cmp, Compare, KeyValue, Op, OpResult, Txn, WRITE_TIMEOUT};
+use crate::kv_client::{Cmp, Compare, KeyValue, Op, OpResult, Txn, FIRST_WRITE_TIMEOUT};
 use crate::lock_queue::Owner;
 use crate::time::Deadline;
 use crate::transport::CallKind;
@@ -27,26 +27,26 @@ pub(super) struct StoredRecord {
 /// The result of replacing the record.
 pub(super) enum ReplaceOutcome {
     /// Our record is stored, with this mod revision.
-    At(i64),
+    StoredAt(i64),
     /// Another client has changed the record. Ours was not written.
     Changed(StoredRecord),
 }
 
 impl JobStore {
     pub(super) fn new(client: &Client, name: &str) -> Self {
-        Self { client: client.clone(), name: name.to_owned(), key: client.keyspace().job(name) }
+        Self { client: client.clone(), name: name.to_owned(), key: client.keyspace().job_key(name) }
     }
 
     /// Reads the record with 1 request.
     pub(super) async fn read(&self, op: &'static str, deadline: Deadline) -> Result<StoredRecord> {
-        let found = self.client.kv_client().clone().named(op).until(deadline).get(self.key.as_str().into()).await?;
+        let found = self.client.kv_client().clone().with_op(op).with_deadline(deadline).get(self.key.as_str().into()).await?;
         self.parse(op, found)
     }
 
     pub(super) fn parse(&self, op: &'static str, found: Option<KeyValue>) -> Result<StoredRecord> {
         let Some(found) = found else { return Ok(StoredRecord { record: None, revision: 0 }) };
         let record = serde_json::from_slice(&found.value)
-            .map_err(|error| self.unusable(op, &format!("the record cannot be read at column {}", error.column())))?;
+            .map_err(|error| self.unusable_record_error(op, &format!("the record cannot be read at column {}", error.column())))?;
         Ok(StoredRecord { record: Some(record), revision: found.mod_revision })
     }
 
@@ -73,14 +73,14 @@ impl JobStore {
             .when(Compare::mod_revision(self.key.as_str(), Cmp::Equal, revision))
             .then(Op::put(self.key.as_str(), value.as_slice()))
             .otherwise(Op::get(self.key.as_str()));
-        let kv_client = self.client.kv_client().clone().named(op);
+        let kv_client = self.client.kv_client().clone().with_op(op);
         let commit = async |deadline| {
-            let kv_client = kv_client.clone().until(deadline);
+            let kv_client = kv_client.clone().with_deadline(deadline);
             owner.while_held(op, kv_client.commit(txn.clone(), CallKind::Repeatable)).await
         };
         owner.check_held(op)?;
         // Only the first attempt has the short timeout, so that a slow cluster gets the full time afterwards.
-        let result = match commit(deadline.min(Deadline::after(WRITE_TIMEOUT))).await {
+        let result = match commit(deadline.min(Deadline::after(FIRST_WRITE_TIMEOUT))).await {
             Err(first) if first.is_retryable() && !deadline.has_passed() => commit(deadline).await.map_err(|second| {
                 let maybe_applied = first.maybe_applied() || second.maybe_applied();
                 second.with_maybe_applied(maybe_applied)
@@ -88,21 +88,21 @@ impl JobStore {
             result => result,
         }?;
         if result.succeeded {
-            return Ok(ReplaceOutcome::At(result.revision));
+            return Ok(ReplaceOutcome::StoredAt(result.revision));
         }
         match result.results.into_iter().flat_map(OpResult::into_kvs).next() {
-            Some(found) if found.value == value => Ok(ReplaceOutcome::At(found.mod_revision)),
+            Some(found) if found.value == value => Ok(ReplaceOutcome::StoredAt(found.mod_revision)),
             // The record is unchanged, so it was the guard that failed.
             found if found.as_ref().map_or(0, |found| found.mod_revision) == revision => {
-                owner.found_gone();
-                Err(owner.lost(op))
+                owner.mark_key_gone();
+                Err(owner.lost_error(op))
             }
             found => self.parse(op, found).map(ReplaceOutcome::Changed),
         }
     }
 
     /// The error for a record that blocks the job until it is reset.
-    pub(super) fn unusable(&self, op: &'static str, why: &str) -> Error {
+    pub(super) fn unusable_record_error(&self, op: &'static str, why: &str) -> Error {
         let prefix = match self.client.prefix() {
             DEFAULT_PREFIX => String::new(),
             prefix => format!(" --prefix {}", shell_word(prefix)),

@@ -17,11 +17,11 @@ impl Owner {
     pub(crate) async fn put(&self, op: &'static str, key: Vec<u8>, value: Vec<u8>, options: PutOptions) -> Result<i64> {
         self.check_held(op)?;
         let txn = Txn::new().guarded_by(self.guard()).then(Op::put_under(key.clone(), value, options.lease));
-        let kv_client = self.contenders.kv_client.clone().named(op).within(options.timeout);
+        let kv_client = self.contenders.kv_client.clone().with_op(op).with_request_timeout(options.timeout);
         let committed = self.while_held(op, kv_client.commit(txn, CallKind::Write)).await;
         let result = committed.map_err(|error| error.or_key(&key))?;
         if !result.succeeded {
-            self.found_gone();
+            self.mark_key_gone();
             let error = Error::new(ErrorKind::Lost, op).with_key(key);
             return Err(error.with_detail(format!("{} is no longer ours; nothing was written", self.key())));
         }
@@ -34,14 +34,14 @@ impl Owner {
     /// # Errors
     /// `Lost` if the lock or leadership is not held. `DeadlineExceeded` and similar errors with `maybe_applied`: the
     /// next call finds out whether the write was applied.
-    pub(crate) async fn overwrite(
+    pub(crate) async fn update_contender_value(
         &self,
         op: &'static str,
         value: &[u8],
         seen: &mut i64,
         deadline: Deadline,
     ) -> Result<()> {
-        let kv_client = self.contenders.kv_client.clone().named(op).until(deadline);
+        let kv_client = self.contenders.kv_client.clone().with_op(op).with_deadline(deadline);
         let lease = self.lease.id();
         loop {
             self.check_held(op)?;
@@ -61,8 +61,8 @@ impl Owner {
             }
             let found = result.results.into_iter().flat_map(OpResult::into_kvs).next();
             let Some(found) = found.filter(|found| found.create_revision == self.revision) else {
-                self.found_gone();
-                return Err(self.lost(op));
+                self.mark_key_gone();
+                return Err(self.lost_error(op));
             };
             *seen = found.mod_revision;
             if found.value == value && found.lease == lease {
@@ -77,7 +77,7 @@ impl Owner {
         tokio::select! {
             biased;
             response = write => response,
-            () = self.ended() => Err(self.lost(op).with_maybe_applied(true)),
+            () = self.ended() => Err(self.lost_error(op).with_maybe_applied(true)),
         }
     }
 
@@ -85,14 +85,14 @@ impl Owner {
         if self.contenders.tasks.is_closing() {
             return Err(Error::closed(op).with_key(&self.key));
         }
-        if self.is_held() { Ok(()) } else { Err(self.lost(op)) }
+        if self.is_held() { Ok(()) } else { Err(self.lost_error(op)) }
     }
 
     /// Converts `NotFound`, which means that the lease is gone, to `Lost`. Adds the key to other errors.
     fn unless_lost(&self, op: &'static str, error: Error) -> Error {
         if error.kind() == ErrorKind::NotFound {
-            self.lease.lose(LEASE_NOT_FOUND);
-            return self.lost(op);
+            self.lease.mark_lost(LEASE_NOT_FOUND);
+            return self.lost_error(op);
         }
         error.or_key(&self.key)
     }

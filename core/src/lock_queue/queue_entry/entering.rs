@@ -5,7 +5,7 @@
 
 use super::{EnterResult, QueueEntry};
 use crate::error::{Error, ErrorKind, Result};
-use crate::kv_client::{Cmp, Compare, KeyValue, Op, OpResult, Txn, WRITE_TIMEOUT};
+use crate::kv_client::{Cmp, Compare, KeyValue, Op, OpResult, Txn, FIRST_WRITE_TIMEOUT};
 use crate::lease_client::LEASE_NOT_FOUND;
 use crate::lock_queue::AcquireRequest;
 use crate::lock_queue::withdrawal::Presence;
@@ -20,16 +20,16 @@ impl QueueEntry {
     /// Puts the key, or finds that an earlier attempt whose response was lost has put it.
     pub(crate) async fn enter(&mut self, request: AcquireRequest<'_>) -> Result<EnterResult> {
         let tasks = self.contenders.tasks.clone();
-        let kv_client = self.contenders.kv_client.clone().named(request.op).until(request.deadline);
-        let (_slot, deadline) = kv_client.slot(tasks.entering()).await.map_err(|error| error.with_key(request.key))?;
+        let kv_client = self.contenders.kv_client.clone().with_op(request.op).with_deadline(request.deadline);
+        let (_slot, deadline) = kv_client.acquire_slot(tasks.queue_entry_limit()).await.map_err(|error| error.with_key(request.key))?;
         // Only the first attempt has the short timeout, so that a slow cluster gets the full time afterwards.
-        let mut attempt = kv_client.clone().until(deadline.min(Deadline::after(WRITE_TIMEOUT)));
+        let mut attempt = kv_client.clone().with_deadline(deadline.min(Deadline::after(FIRST_WRITE_TIMEOUT)));
         let mut lost_responses = 0;
         loop {
             let session = self.session()?;
             let fence = session.fence();
             if !session.lease().is_held() {
-                return Err(session.lost(request.op, request.key));
+                return Err(session.lost_error(request.op, request.key));
             }
             let txn = self.enter_txn(session, fence, request);
             let before = std::mem::replace(&mut self.presence, Presence::Unknown);
@@ -39,7 +39,7 @@ impl QueueEntry {
                     self.presence = before;
                     if error.is_retryable() && !deadline.has_passed() {
                         // No endpoint could be reached within the short timeout.
-                        attempt = kv_client.clone().until(deadline);
+                        attempt = kv_client.clone().with_deadline(deadline);
                         continue;
                     }
                     return Err(error.or_key(request.key));
@@ -52,7 +52,7 @@ impl QueueEntry {
                     match found.map(|found| found.filter(|found| found.lease == lease)) {
                         Ok(None) => self.presence = before,
                         Ok(Some(mine)) => {
-                            self.presence = Presence::At(mine.create_revision);
+                            self.presence = Presence::CreatedAt(mine.create_revision);
                             return Ok(EnterResult { revision: mine.create_revision, before: None });
                         }
                         // Dropping the entry withdraws the key.
@@ -74,7 +74,7 @@ impl QueueEntry {
             };
             let session = self.session()?;
             if !session.lease().is_held() {
-                return Err(session.lost(request.op, request.key));
+                return Err(session.lost_error(request.op, request.key));
             }
             let mut results = result.results.into_iter().map(OpResult::into_kvs);
             let entered = if result.succeeded {
@@ -86,7 +86,7 @@ impl QueueEntry {
                     None => continue,
                 }
             };
-            self.presence = Presence::At(entered.revision);
+            self.presence = Presence::CreatedAt(entered.revision);
             return Ok(entered);
         }
     }
@@ -95,14 +95,14 @@ impl QueueEntry {
     /// mod revision `fence` and our key is absent.
     fn enter_txn(&self, session: &Session, fence: i64, request: AcquireRequest<'_>) -> Txn {
         // These reads must come before the put, otherwise they would return our own key.
-        let reading = request.mode.reads(&self.queue, 0).into_iter().map(Op::Get).fold(Txn::new(), Txn::then);
+        let reading = request.mode.predecessor_ranges(&self.queue, 0).into_iter().map(Op::Get).fold(Txn::new(), Txn::then);
         reading
-            .when(Compare::mod_revision(session.record(), Cmp::Equal, fence))
+            .when(Compare::mod_revision(session.record_key(), Cmp::Equal, fence))
             .when(Compare::absent(self.key.as_str()))
             .then(Op::put_under(self.key.as_str(), request.value, session.lease().id()))
             // With values, because etcd 3.7 omits the lease of keys that are read without values.
             .otherwise(Op::get(self.key.as_str()))
-            .otherwise(Op::get(session.record()))
+            .otherwise(Op::get(session.record_key()))
     }
 
     /// Handles a transaction whose conditions did not hold. If our key already exists, returns its create revision. If
@@ -119,8 +119,8 @@ impl QueueEntry {
         // The session's record is gone, was overwritten, or is older than we have seen it (a restored cluster). It no
         // longer works as a fence.
         let Some(record) = record.filter(|record| record.lease == lease && record.mod_revision >= fence) else {
-            session.lease().lose("its record is gone");
-            return Err(session.lost(request.op, request.key));
+            session.lease().mark_lost("its record is gone");
+            return Err(session.lost_error(request.op, request.key));
         };
         match mine {
             // The key is ours only if it is under our lease, because any client may write a key with that name.
@@ -132,7 +132,7 @@ impl QueueEntry {
             }
             // Another contender of this session has raised the fence.
             _ => {
-                session.record_fence(record.mod_revision);
+                session.update_fence(record.mod_revision);
                 Ok(None)
             }
         }
@@ -147,8 +147,8 @@ impl QueueEntry {
         };
         raised.map_err(|error| match error.kind() {
             ErrorKind::NotFound => {
-                session.lease().lose(LEASE_NOT_FOUND);
-                session.lost(request.op, request.key)
+                session.lease().mark_lost(LEASE_NOT_FOUND);
+                session.lost_error(request.op, request.key)
             }
             // Dropping the entry withdraws the key, but that may not have happened yet.
             _ => error.with_op(request.op).with_key(request.key).with_maybe_applied(true),
@@ -159,8 +159,8 @@ impl QueueEntry {
     /// ends.
     fn take_another_name(&mut self, request: AcquireRequest<'_>) {
         if let Some((session, name)) = &mut self.held {
-            let another = session.claim_name(&request.mode.key_prefix(&self.queue));
-            std::mem::replace(name, another).keep();
+            let another = session.reserve_key(&request.mode.key_prefix(&self.queue));
+            std::mem::replace(name, another).keep_reserved();
             self.key = name.key();
         }
     }

@@ -19,7 +19,7 @@ const NOW: i64 = 0;
 struct QueueRead {
     /// Whether our key still exists, with the same create revision.
     exists: bool,
-    /// The result of `Mode::reads`: contenders before us, or keys of nested names (`jobs/1` below `jobs`).
+    /// The result of `LockMode::predecessor_ranges`: contenders before us, or keys of nested names (`jobs/1` below `jobs`).
     before: Vec<KeyValue>,
     revision: i64,
 }
@@ -27,7 +27,7 @@ struct QueueRead {
 impl QueueEntry {
     /// Waits until this contender holds the lock or leads.
     pub(crate) async fn wait_for_turn(&self, request: AcquireRequest<'_>, entered: EnterResult) -> Result<()> {
-        let kv_client = self.contenders.kv_client.clone().named(request.op).until(request.deadline);
+        let kv_client = self.contenders.kv_client.clone().with_op(request.op).with_deadline(request.deadline);
         let EnterResult { revision: mine, mut before } = entered;
         let mut backoff = Backoff::new(MIN_PAUSE, MAX_PAUSE);
         let mut place = None;
@@ -92,17 +92,17 @@ impl QueueEntry {
         tokio::select! {
             biased;
             () = self.contenders.tasks.closing() => Err(Error::closed(request.op).with_key(request.key)),
-            () = session.lease().lost() => Err(session.lost(request.op, request.key)),
+            () = session.lease().lost() => Err(session.lost_error(request.op, request.key)),
             () = event => Ok(()),
-            () = request.deadline.passed() => {
+            () = request.deadline.wait_until_passed() => {
                 let transport = self.contenders.kv_client.transport();
-                Err(transport.expired(Error::new(ErrorKind::DeadlineExceeded, request.op)).with_key(request.key))
+                Err(transport.with_endpoint_failures(Error::new(ErrorKind::DeadlineExceeded, request.op)).with_key(request.key))
             }
         }
     }
 
     /// Whether there is no predecessor to wait for at this moment.
-    pub(crate) async fn is_next(
+    pub(crate) async fn has_turn(
         &self,
         kv_client: &KvClient,
         request: AcquireRequest<'_>,
@@ -129,7 +129,7 @@ impl QueueEntry {
         Ok((blockers(kv_client, &self.queue, request.mode, found, revision, mine).await?, revision))
     }
 
-    /// Returns the result of `Mode::reads`, and the revision of the read. Fails if our key is gone.
+    /// Returns the result of `LockMode::predecessor_ranges`, and the revision of the read. Fails if our key is gone.
     ///
     /// After a delete event, a serializable read from the member that sent the event comes first. If it shows our key
     /// and no predecessor to wait for, this confirms our turn, even if the member lags: no contender can enter before
@@ -142,7 +142,7 @@ impl QueueEntry {
         mine: i64,
         someone_left: bool,
     ) -> Result<(Vec<KeyValue>, i64)> {
-        let mut ranges = request.mode.reads(&self.queue, mine.saturating_sub(1));
+        let mut ranges = request.mode.predecessor_ranges(&self.queue, mine.saturating_sub(1));
         ranges.insert(0, Range::key(self.key.as_str()).keys_only());
         if someone_left {
             let read = ranges.iter().cloned().fold(Txn::new(), |txn, range| txn.then(Op::Get(range.serializable())));

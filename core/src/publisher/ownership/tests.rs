@@ -15,42 +15,42 @@ fn events(change: Change) -> Update {
 }
 
 fn taken(value: &str) -> KeyState {
-    KeyState::Taken(value.into())
+    KeyState::TakenByOther(value.into())
 }
 
 /// A registration whose value `a` was stored at revision 10.
 fn registered() -> Ownership {
     let mut ownership = Ownership::new(false);
-    ownership.granted(OURS);
-    ownership.stored(10, b"a".as_slice().into());
+    ownership.record_lease(OURS);
+    ownership.record_write(10, b"a".as_slice().into());
     ownership
 }
 
 #[test]
 fn the_first_registration_replaces_whatever_is_there_unless_it_is_exclusive() {
     let mut newer = Ownership::new(false);
-    newer.granted(OURS);
-    assert_eq!(newer.precondition(), Precondition::Anything);
-    newer.lost_response();
+    newer.record_lease(OURS);
+    assert_eq!(newer.precondition(), Precondition::Unconditional);
+    newer.record_lost_response();
     assert_eq!(newer.precondition(), Precondition::Absent, "it looks before it writes once more");
-    assert_eq!(newer.refused(Some(key("b", 4, THEIRS)), b"a", OURS), KeyState::Outdated);
-    assert_eq!(newer.precondition(), Precondition::At(4));
+    assert_eq!(newer.on_failed_compare(Some(key("b", 4, THEIRS)), b"a", OURS), KeyState::Outdated);
+    assert_eq!(newer.precondition(), Precondition::ModRevision(4));
 
     let mut exclusive = Ownership::new(true);
-    exclusive.granted(OURS);
+    exclusive.record_lease(OURS);
     assert_eq!(exclusive.precondition(), Precondition::Absent);
-    assert_eq!(exclusive.refused(Some(key("b", 4, THEIRS)), b"a", OURS), taken("b"));
-    assert_eq!(exclusive.refused(Some(key("b", 4, 0)), b"a", OURS), taken("b"), "also without a lease");
+    assert_eq!(exclusive.on_failed_compare(Some(key("b", 4, THEIRS)), b"a", OURS), taken("b"));
+    assert_eq!(exclusive.on_failed_compare(Some(key("b", 4, 0)), b"a", OURS), taken("b"), "also without a lease");
 }
 
 #[test]
 fn a_write_whose_response_was_lost_is_recognised() {
     let mut ownership = Ownership::new(false);
-    ownership.granted(OURS);
-    ownership.lost_response();
-    assert_eq!(ownership.refused(Some(key("a", 12, OURS)), b"a", OURS), KeyState::Ours(12));
-    assert_eq!(ownership.refused(Some(key("older", 11, OURS)), b"a", OURS), KeyState::Outdated);
-    assert_eq!(ownership.precondition(), Precondition::At(11));
+    ownership.record_lease(OURS);
+    ownership.record_lost_response();
+    assert_eq!(ownership.on_failed_compare(Some(key("a", 12, OURS)), b"a", OURS), KeyState::Ours(12));
+    assert_eq!(ownership.on_failed_compare(Some(key("older", 11, OURS)), b"a", OURS), KeyState::Outdated);
+    assert_eq!(ownership.precondition(), Precondition::ModRevision(11));
 }
 
 #[test]
@@ -69,18 +69,18 @@ fn a_deleted_key_is_written_again_only_if_it_is_still_absent() {
     assert_eq!(ownership.on_update(delete(9)), KeyState::Ours(10), "the end of an earlier one");
     assert_eq!(ownership.on_update(delete(11)), KeyState::Outdated);
     assert_eq!((ownership.precondition(), ownership.is_gone()), (Precondition::Absent, true));
-    assert_eq!(ownership.refused(Some(key("b", 12, THEIRS)), b"a", OURS), taken("b"));
+    assert_eq!(ownership.on_failed_compare(Some(key("b", 12, THEIRS)), b"a", OURS), taken("b"));
 }
 
 #[test]
 fn the_key_has_ended_with_its_lease() {
     let mut ownership = registered();
-    ownership.lease_is_gone();
+    ownership.record_lease_gone();
     assert_eq!(ownership.precondition(), Precondition::Absent, "one request writes it again");
-    assert_eq!(ownership.refused(Some(key("b", 12, THEIRS)), b"a", OURS), taken("b"));
+    assert_eq!(ownership.on_failed_compare(Some(key("b", 12, THEIRS)), b"a", OURS), taken("b"));
     let mut first = Ownership::new(false);
-    first.lease_is_gone();
-    assert_eq!(first.precondition(), Precondition::Anything, "there was no key yet");
+    first.record_lease_gone();
+    assert_eq!(first.precondition(), Precondition::Unconditional, "there was no key yet");
 }
 
 #[test]
@@ -94,10 +94,10 @@ fn after_a_restored_backup_an_older_owner_is_replaced() {
         "the store has moved on since"
     );
     let mut refused = registered();
-    assert_eq!(refused.refused(Some(key("new", 12, THEIRS)), b"a", OURS), taken("new"));
-    assert_eq!(refused.refused(Some(key("old", 4, THEIRS)), b"a", OURS), KeyState::Outdated);
-    assert_eq!(refused.precondition(), Precondition::At(4));
-    assert_eq!(refused.refused(Some(key("new", 6, THEIRS)), b"a", OURS), taken("new"), "registered after the restore");
+    assert_eq!(refused.on_failed_compare(Some(key("new", 12, THEIRS)), b"a", OURS), taken("new"));
+    assert_eq!(refused.on_failed_compare(Some(key("old", 4, THEIRS)), b"a", OURS), KeyState::Outdated);
+    assert_eq!(refused.precondition(), Precondition::ModRevision(4));
+    assert_eq!(refused.on_failed_compare(Some(key("new", 6, THEIRS)), b"a", OURS), taken("new"), "registered after the restore");
     assert_eq!(registered().on_update(snapshot(20, key("a", 10, OURS))), KeyState::Ours(10));
     assert_eq!(registered().on_update(Update::Resync(Snapshot { revision: 20, kvs: vec![] })), KeyState::Outdated);
 }
@@ -108,31 +108,31 @@ fn a_key_that_was_overwritten_without_a_lease_is_restored() {
     for value in ["a", "b", ""] {
         let mut ownership = registered();
         assert_eq!(ownership.on_update(by_hand(value, 15)), KeyState::Outdated, "{value:?}");
-        assert_eq!(ownership.precondition(), Precondition::At(15));
+        assert_eq!(ownership.precondition(), Precondition::ModRevision(15));
         let mut refused = registered();
-        assert_eq!(refused.refused(Some(key(value, 15, 0)), b"a", OURS), KeyState::Outdated, "{value:?}");
+        assert_eq!(refused.on_failed_compare(Some(key(value, 15, 0)), b"a", OURS), KeyState::Outdated, "{value:?}");
     }
 }
 
 #[test]
 fn a_paused_registration_deletes_only_what_is_its_own() {
     let mut ownership = registered();
-    ownership.withdrawn(Some(&key("late", 12, OURS)), 13);
-    assert_eq!((ownership.precondition(), ownership.may_exist()), (Precondition::At(12), true), "it is deleted again");
-    ownership.withdrawn(None, 14);
+    ownership.record_withdrawal(Some(&key("late", 12, OURS)), 13);
+    assert_eq!((ownership.precondition(), ownership.may_exist()), (Precondition::ModRevision(12), true), "it is deleted again");
+    ownership.record_withdrawal(None, 14);
     assert_eq!((ownership.precondition(), ownership.may_exist()), (Precondition::Absent, false));
     ownership.on_update(events(Change::delete(b"k".to_vec(), 14)));
     ownership.on_update(events(Change::put(key("late", 15, OURS))));
     assert!(ownership.may_exist(), "a late write of ours");
-    ownership.withdrawn(None, 16);
+    ownership.record_withdrawal(None, 16);
     for lease in [THEIRS, 0] {
         ownership.on_update(events(Change::put(key("b", 17, lease))));
         assert!(!ownership.may_exist(), "it belongs to another process");
-        assert_eq!(ownership.refused(Some(key("b", 17, lease)), b"a", OURS), taken("b"));
-        ownership.withdrawn(Some(&key("b", 17, lease)), 20);
-        assert_eq!(ownership.refused(Some(key("b", 17, lease)), b"a", OURS), taken("b"));
+        assert_eq!(ownership.on_failed_compare(Some(key("b", 17, lease)), b"a", OURS), taken("b"));
+        ownership.record_withdrawal(Some(&key("b", 17, lease)), 20);
+        assert_eq!(ownership.on_failed_compare(Some(key("b", 17, lease)), b"a", OURS), taken("b"));
     }
-    ownership.stored(21, b"a".as_slice().into());
+    ownership.record_write(21, b"a".as_slice().into());
     assert_eq!(
         ownership.on_update(events(Change::put(key("b", 22, 0)))),
         KeyState::Outdated,

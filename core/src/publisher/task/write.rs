@@ -1,12 +1,14 @@
 //! The requests of a publisher's task: writing the key under a lease, and deleting it while it is paused.
+//!
+//! A publisher keeps one key in etcd under a lease: a registered instance, or a key of `Kv::publish`.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use super::{Task, address_of};
 use crate::error::{ErrorKind, Result};
-use crate::kv_client::{Cmp, Compare, KeyValue, KvClient, Op, OpResult, Txn, WRITE_TIMEOUT};
-use crate::lease_client::{LEASE_NOT_FOUND, Lease, Purpose};
+use crate::kv_client::{Cmp, Compare, KeyValue, KvClient, Op, OpResult, Txn, FIRST_WRITE_TIMEOUT};
+use crate::lease_client::{LEASE_NOT_FOUND, Lease, LeasePurpose};
 use crate::publisher::ownership::{KeyState, Precondition};
 use crate::publisher::status::{LOG, RegistrationState};
 use crate::time::Deadline;
@@ -16,7 +18,7 @@ use crate::watch::Watch;
 impl Task {
     /// A client whose requests must end within `timeout` from now.
     fn kv_client(&self, timeout: Duration) -> KvClient {
-        self.shared.kv_client.clone().until(Deadline::after(timeout))
+        self.shared.kv_client.clone().with_deadline(Deadline::after(timeout))
     }
 
     /// Deletes the key of a paused registration, and keeps the lease. If an exclusive registration begins paused and
@@ -27,8 +29,8 @@ impl Task {
         // The request also shows whether etcd is available and permits writing the key.
         while self.ownership.may_exist() || self.caller_awaits_result {
             let unchanged = match self.ownership.precondition() {
-                Precondition::At(revision) => Compare::mod_revision(key, Cmp::Equal, revision),
-                Precondition::Absent | Precondition::Anything => Compare::absent(key),
+                Precondition::ModRevision(revision) => Compare::mod_revision(key, Cmp::Equal, revision),
+                Precondition::Absent | Precondition::Unconditional => Compare::absent(key),
             };
             let txn = Txn::new().when(unchanged).then(Op::delete(key)).otherwise(Op::get(key));
             let kv_client = self.kv_client(shared.kv_client.request_timeout());
@@ -41,7 +43,7 @@ impl Task {
             {
                 return Ok(Some(other.value.clone()));
             }
-            self.ownership.withdrawn(found.as_ref(), result.revision);
+            self.ownership.record_withdrawal(found.as_ref(), result.revision);
             // A write whose response was lost may still arrive.
             self.watch.get_or_insert_with(|| self.watches.changes_after(key, result.revision));
         }
@@ -55,17 +57,17 @@ impl Task {
     pub(super) async fn write(&mut self) -> Result<Option<Vec<u8>>> {
         let mut has_lost_lease = false;
         loop {
-            let wanted = self.shared.status().newest();
+            let wanted = self.shared.status().desired();
             if let (None, version) = wanted {
                 return self.withdraw(version).await;
             }
             let lease = self.held_lease().await?;
-            let (Some(value), version) = self.shared.status().newest() else { continue };
+            let (Some(value), version) = self.shared.status().desired() else { continue };
             let timeout = self.shared.kv_client.request_timeout();
-            let timeout = if self.ownership.is_uncertain() { timeout } else { timeout.min(WRITE_TIMEOUT) };
+            let timeout = if self.ownership.is_uncertain() { timeout } else { timeout.min(FIRST_WRITE_TIMEOUT) };
             let kv_client = self.kv_client(timeout);
             let txn = self.write_txn(&value, lease.id());
-            let written = kv_client.commit_observed(txn, CallKind::Write, &self.shared.was_sent).await;
+            let written = kv_client.commit_tracking_sent(txn, CallKind::Write, &self.shared.was_sent).await;
             let revision = match written {
                 Ok(result) => {
                     let found = result.results.into_iter().flat_map(OpResult::into_kvs).next();
@@ -73,19 +75,19 @@ impl Task {
                         self.warn_of_replaced(found.as_ref());
                         result.revision
                     } else {
-                        match self.ownership.refused(found.clone(), &value, lease.id()) {
+                        match self.ownership.on_failed_compare(found.clone(), &value, lease.id()) {
                             KeyState::Ours(revision) => revision,
                             KeyState::Outdated => {
                                 self.warn_of_replaced(found.as_ref());
                                 continue;
                             }
-                            KeyState::Taken(other) => return Ok(Some(other)),
+                            KeyState::TakenByOther(other) => return Ok(Some(other)),
                         }
                     }
                 }
                 // The lease has ended without our knowledge, for example because it was revoked.
                 Err(error) if error.kind() == ErrorKind::NotFound => {
-                    lease.lose(LEASE_NOT_FOUND);
+                    lease.mark_lost(LEASE_NOT_FOUND);
                     if std::mem::replace(&mut has_lost_lease, true) {
                         // etcd is so slow that new leases expire.
                         return Err(error.with_retryable(true));
@@ -94,7 +96,7 @@ impl Task {
                 }
                 Err(error) => {
                     if error.maybe_applied() {
-                        self.ownership.lost_response();
+                        self.ownership.record_lost_response();
                     }
                     return Err(error);
                 }
@@ -109,9 +111,9 @@ impl Task {
         let key = &*self.shared.key;
         let put = Txn::new().then(Op::put_under(key, value, lease));
         match self.ownership.precondition() {
-            Precondition::Anything => Txn::new().then(Op::get(key)).then(Op::put_under(key, value, lease)),
+            Precondition::Unconditional => Txn::new().then(Op::get(key)).then(Op::put_under(key, value, lease)),
             Precondition::Absent => put.when(Compare::absent(key)).otherwise(Op::get(key)),
-            Precondition::At(revision) => {
+            Precondition::ModRevision(revision) => {
                 put.when(Compare::mod_revision(key, Cmp::Equal, revision)).otherwise(Op::get(key))
             }
         }
@@ -119,7 +121,7 @@ impl Task {
 
     /// Records that this version was written at `revision`, and makes sure that the key is watched.
     fn stored(&mut self, revision: i64, value: Arc<[u8]>, version: u64) {
-        self.ownership.stored(revision, value);
+        self.ownership.record_write(revision, value);
         self.caller_awaits_result = false;
         // After an outage, the watch would begin with a snapshot, which may be older than this write.
         if self.watch.as_ref().is_none_or(Watch::needs_snapshot) {
@@ -142,7 +144,7 @@ impl Task {
         if let Some(found) = found.filter(|found| !self.ownership.was_stored() && !self.ownership.is_ours(found)) {
             let key_kind = self.shared.key_kind;
             let (key, address) = (self.shared.printable_key(), address_of(key_kind, &found.value));
-            let what = key_kind.choose(
+            let what = key_kind.instance_or_key(
                 "this registration replaces an instance that had the same id",
                 "a published key replaces one that existed",
             );
@@ -154,7 +156,7 @@ impl Task {
     async fn held_lease(&mut self) -> Result<Lease> {
         if let Some(lease) = self.lease.take_if(|lease| lease.why_lost().is_some()) {
             if lease.why_lost() == Some(LEASE_NOT_FOUND) {
-                self.ownership.lease_is_gone();
+                self.ownership.record_lease_gone();
             }
             self.earlier.push(lease);
             self.shared.change(|status| status.set_gone(RegistrationState::Recovering));
@@ -163,8 +165,8 @@ impl Task {
             return Ok(lease.clone());
         }
         let kv_client = self.kv_client(self.shared.kv_client.request_timeout());
-        let lease = self.leases.grant(&kv_client, self.ttl, Purpose::Registration).await?;
-        self.ownership.granted(lease.id());
+        let lease = self.leases.grant(&kv_client, self.ttl, LeasePurpose::Registration).await?;
+        self.ownership.record_lease(lease.id());
         self.shared.status().lease = Some(lease.clone());
         self.lease = Some(lease.clone());
         Ok(lease)

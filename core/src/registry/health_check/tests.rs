@@ -11,22 +11,22 @@ fn unhealthy(reason: &str) -> Option<Verdict> {
 #[test]
 fn the_first_result_counts_at_once_and_later_failures_from_the_threshold() {
     let mut verdicts = Verdicts::new(2);
-    assert_eq!(verdicts.after(failed("starting")), unhealthy("starting"));
-    assert_eq!(verdicts.after(Ok(())), Some(Verdict::Healthy));
+    assert_eq!(verdicts.record(failed("starting")), unhealthy("starting"));
+    assert_eq!(verdicts.record(Ok(())), Some(Verdict::Healthy));
     for outcome in [failed("busy"), Ok(()), failed("busy")] {
-        assert_eq!(verdicts.after(outcome), None);
+        assert_eq!(verdicts.record(outcome), None);
     }
-    assert_eq!(verdicts.after(failed("down")), unhealthy("down"));
-    assert_eq!(verdicts.after(Ok(())), Some(Verdict::Healthy));
+    assert_eq!(verdicts.record(failed("down")), unhealthy("down"));
+    assert_eq!(verdicts.record(Ok(())), Some(Verdict::Healthy));
 }
 
 #[test]
 fn a_new_reason_is_reported_but_not_without_limit() {
     let mut verdicts = Verdicts::new(1);
-    assert_eq!(verdicts.after(failed("refused")), unhealthy("refused"));
-    assert_eq!(verdicts.after(failed("refused")), None);
-    assert_eq!(verdicts.after(failed("404")), unhealthy("404"));
-    assert_eq!((0..100).filter_map(|n| verdicts.after(failed(&format!("try {n}")))).count(), 3);
+    assert_eq!(verdicts.record(failed("refused")), unhealthy("refused"));
+    assert_eq!(verdicts.record(failed("refused")), None);
+    assert_eq!(verdicts.record(failed("404")), unhealthy("404"));
+    assert_eq!((0..100).filter_map(|n| verdicts.record(failed(&format!("try {n}")))).count(), 3);
 }
 
 #[test]

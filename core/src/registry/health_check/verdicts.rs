@@ -30,7 +30,7 @@ impl Verdicts {
     }
 
     /// Returns a verdict if the result of a check changes it, or its reason.
-    pub(super) fn after(&mut self, outcome: Result<(), String>) -> Option<Verdict> {
+    pub(super) fn record(&mut self, outcome: Result<(), String>) -> Option<Verdict> {
         let Err(reason) = outcome else {
             let before = std::mem::replace(&mut self.state, State::Healthy(0));
             return matches!(before, State::Unhealthy(_)).then_some(Verdict::Healthy);

@@ -5,7 +5,7 @@ use proptest::prelude::*;
 use prost::Message;
 
 use super::*;
-use crate::transport::http2::grpc::framed;
+use crate::transport::http2::grpc::encode_frame;
 
 proptest! {
     #[test]
@@ -18,14 +18,14 @@ proptest! {
             header.map(|(cluster_id, member_id)| PbResponseHeader { cluster_id, member_id, ..Default::default() });
         let response = PbRangeResponse { header, count: 1, ..Default::default() };
         prop_assert_eq!(of_response(&response.encode_to_vec()), expected);
-        let mut start = StreamStart::default();
-        let ids: Vec<_> = framed(&response).unwrap().chunks(part).filter_map(|part| start.read(part)).collect();
+        let mut start = ClusterIdReader::default();
+        let ids: Vec<_> = encode_frame(&response).unwrap().chunks(part).filter_map(|part| start.read(part)).collect();
         prop_assert_eq!(ids, [expected]);
     }
 
     #[test]
     fn any_bytes_are_read_in_bounded_memory(parts in prop::collection::vec(prop::collection::vec(any::<u8>(), 0..30), 0..5)) {
-        let mut start = StreamStart::default();
+        let mut start = ClusterIdReader::default();
         prop_assert!(parts.iter().filter_map(|part| start.read(part)).count() <= 1);
         prop_assert!(start.bytes.len() <= MAX_START);
     }

@@ -5,7 +5,7 @@ use tonic::{Code, Status};
 use tower::BoxError;
 
 use super::{
-    ErrorClass, MESSAGES, RetryAction, SendOutcome, class, into_error, is_etcd, is_leader_error, is_stale_token,
+    ErrorClass, MESSAGES, RetryAction, SendOutcome, classify, into_error, is_from_serving_etcd, is_leader_error, is_stale_token,
 };
 use crate::error::ErrorKind as K;
 use crate::transport::endpoint::EndpointId;
@@ -100,7 +100,7 @@ fn the_servers_message_decides_and_not_its_code() {
         (Code::Unknown, "an unknown message", K::Internal, Unknown, None),
     ];
     for (code, text, kind, outcome, action) in table {
-        assert_eq!(class(&Status::new(code, text)), ErrorClass { kind, outcome, action }, "{code:?} {text}");
+        assert_eq!(classify(&Status::new(code, text)), ErrorClass { kind, outcome, action }, "{code:?} {text}");
     }
 }
 
@@ -110,8 +110,8 @@ fn what_was_never_sent_is_known_by_its_source() {
     let connect = caused(ConnectError::from(BoxError::from(refused)));
     let unreachable = Status::from_error(never_sent(&[(EndpointId(0), "http://a:1: Connection refused".to_string())]));
     for error in [connect, unreachable] {
-        assert_eq!(class(&error).outcome, SendOutcome::NeverSent);
-        assert_eq!(class(&error).action, RetryAction::Retry);
+        assert_eq!(classify(&error).outcome, SendOutcome::NeverSent);
+        assert_eq!(classify(&error).action, RetryAction::Retry);
         assert!(into_error("kv.put", b"/k", &error).to_string().contains("refused"));
     }
 }
@@ -119,10 +119,10 @@ fn what_was_never_sent_is_known_by_its_source() {
 #[test]
 fn a_lost_connection_has_an_unknown_outcome_whatever_its_code() {
     let broken = caused(std::io::Error::from(std::io::ErrorKind::BrokenPipe));
-    assert_eq!(class(&broken).outcome, SendOutcome::Unknown);
+    assert_eq!(classify(&broken).outcome, SendOutcome::Unknown);
     // The message of a source does not come from the server. It may contain a host name, which can be anything.
     let odd = caused(std::io::Error::other("etcdserver: permission denied"));
-    assert_eq!(class(&odd).kind, K::Unavailable);
+    assert_eq!(classify(&odd).kind, K::Unavailable);
 }
 
 #[test]
@@ -134,13 +134,13 @@ fn a_stale_token_is_found_in_a_watchs_reason_too() {
 
 #[test]
 fn only_a_message_from_etcd_proves_that_it_serves_requests() {
-    assert!(is_etcd("etcdserver: permission denied"));
-    assert!(is_etcd("etcdserver: user name is empty"));
-    assert!(is_etcd("etcdserver: words of a later version"));
-    assert!(!is_etcd("etcdserver: no leader"));
+    assert!(is_from_serving_etcd("etcdserver: permission denied"));
+    assert!(is_from_serving_etcd("etcdserver: user name is empty"));
+    assert!(is_from_serving_etcd("etcdserver: words of a later version"));
+    assert!(!is_from_serving_etcd("etcdserver: no leader"));
     assert!(is_leader_error("etcdserver: no leader"));
     for proxy in ["grpc-status header missing, mapped from HTTP status code 404", "no healthy upstream", ""] {
-        assert!(!is_etcd(proxy) && !is_leader_error(proxy), "{proxy}");
+        assert!(!is_from_serving_etcd(proxy) && !is_leader_error(proxy), "{proxy}");
     }
 }
 
@@ -168,7 +168,7 @@ proptest! {
     ) {
         let text = known.map_or(text.clone(), |index| format!("{text}{}", MESSAGES[index].0));
         let code = Code::from(code);
-        let class_of_text = class(&Status::new(code, text.as_str()));
+        let class_of_text = classify(&Status::new(code, text.as_str()));
         if class_of_text.action != RetryAction::None && class_of_text.outcome != SendOutcome::Unknown {
             prop_assert!(MESSAGES.iter().any(|(words, class)| text.contains(words) && *class == class_of_text));
         }

@@ -5,11 +5,11 @@ use std::time::Duration;
 use proptest::prelude::*;
 
 use super::{Change, Health, HealthSignal, HealthState, MAX_PAUSE, MIN_PAUSE, NO_QUORUM_TIMEOUT, Verdict};
-use crate::time::BootTime;
+use crate::time::SuspendAwareInstant;
 
-const START: BootTime = BootTime::ZERO;
+const START: SuspendAwareInstant = SuspendAwareInstant::ZERO;
 
-fn at(millis: u64) -> BootTime {
+fn at(millis: u64) -> SuspendAwareInstant {
     START.plus(Duration::from_millis(10_000 + millis))
 }
 
@@ -103,7 +103,7 @@ fn dropped_requests_cause_few_probes_and_no_avoidance() {
     let mut health = healthy();
     let mut probes = 0;
     for milli in 0..1000 {
-        health.report(HealthSignal::RequestDropped, at(milli));
+        health.report(HealthSignal::ProbeRequested, at(milli));
         assert_eq!(health.state(), HealthState::Healthy);
         if health.due().is_some() {
             probes += 1;
@@ -123,7 +123,7 @@ fn event() -> impl Strategy<Value = Event> {
     use Event::{HealthSignal as S, Verdict as V};
     prop_oneof![
         Just(S(HealthSignal::Answered)),
-        Just(S(HealthSignal::RequestDropped)),
+        Just(S(HealthSignal::ProbeRequested)),
         Just(S(HealthSignal::Failed)),
         Just(S(HealthSignal::Unreachable)),
         Just(V(Verdict::Alive)),

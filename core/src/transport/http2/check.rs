@@ -19,14 +19,14 @@ const METHOD: &str = "/grpc.health.v1.Health/Check";
 /// The frame of an empty message.
 const MESSAGE: Bytes = Bytes::from_static(&[0; 5]);
 
-pub(in crate::transport) struct Check {
+pub(in crate::transport) struct LivenessCheck {
     pings: PingPong,
     target: Arc<Target>,
     /// Weak, because the connection is closed when all handles are dropped.
     requests: Weak<SendRequest<Bytes>>,
 }
 
-impl Check {
+impl LivenessCheck {
     pub(super) fn new(pings: PingPong, target: Arc<Target>, requests: &Arc<SendRequest<Bytes>>) -> Self {
         Self { pings, target, requests: Arc::downgrade(requests) }
     }
@@ -48,7 +48,7 @@ impl Check {
 
     async fn send(&self, requests: SendRequest<Bytes>) -> Result<(), h2::Error> {
         let mut head = grpc::head(METHOD);
-        self.target.address(&mut head);
+        self.target.add_origin_and_user_agent(&mut head);
         let (response, mut stream) = requests.ready().await?.send_request(head, false)?;
         stream.send_data(MESSAGE, true)?;
         match response.await {

@@ -22,7 +22,7 @@ use super::dialer::{DialResult, Http2, dial};
 use super::failure::{self, ConnectError};
 use super::grpc;
 use super::liveness::Liveness;
-use super::message_body::{Incoming, Outgoing, Upload, drop_details, poll_capacity};
+use super::message_body::{Incoming, Outgoing, Upload, remove_status_details, poll_capacity};
 use super::target::Target;
 use super::unsent_message::UnsentMessage;
 use crate::sync::locked;
@@ -34,12 +34,12 @@ pub(in crate::transport) struct Connection(Arc<Inner>);
 
 /// Decides whether a connection that was just established may be used. It can send requests on the connection that it
 /// gets. Its error becomes the cause of a [`ConnectError`].
-pub(in crate::transport) type Admission =
+pub(in crate::transport) type AdmissionCheck =
     Arc<dyn Fn(Connection) -> BoxFuture<'static, Result<(), BoxError>> + Send + Sync>;
 
 struct Inner {
     target: Arc<Target>,
-    admission: Option<Admission>,
+    admission: Option<AdmissionCheck>,
     dialled: Mutex<Option<watch::Receiver<DialResult>>>,
 }
 
@@ -50,7 +50,7 @@ impl Connection {
     }
 
     /// As [`Connection::new`]. Each time it has connected, requests wait for `admission`.
-    pub(in crate::transport) fn with_admission(target: &Arc<Target>, admission: &Admission) -> Self {
+    pub(in crate::transport) fn with_admission_check(target: &Arc<Target>, admission: &AdmissionCheck) -> Self {
         let admission = Some(Arc::clone(admission));
         Self(Arc::new(Inner { target: Arc::clone(target), admission, dialled: Mutex::new(None) }))
     }
@@ -78,14 +78,14 @@ impl Connection {
         message: &UnsentMessage,
     ) -> Result<Response<Incoming>, BoxError> {
         let (mut requests, liveness) = self.ready().await?;
-        self.0.target.address(&mut head);
+        self.0.target.add_origin_and_user_agent(&mut head);
         let in_flight = liveness.begin_request();
         let (response, stream) = requests.send_request(head, false).map_err(|error| in_flight.explain(error))?;
-        let is_open = in_flight.is_within(requests.current_max_send_streams());
+        let is_open = in_flight.is_within_stream_limit(requests.current_max_send_streams());
         let rest = self.upload(message, stream, is_open).await?;
         let mut response = response.await.map_err(|error| in_flight.explain(error))?;
         in_flight.mark_received();
-        drop_details(response.headers_mut());
+        remove_status_details(response.headers_mut());
         Ok(response.map(|stream| Incoming::new(stream, in_flight, rest)))
     }
 
@@ -106,9 +106,9 @@ impl Connection {
         if let Some(token) = token {
             head.headers_mut().insert("token", token.clone());
         }
-        let message = Outgoing::Message(grpc::framed(request).unwrap_or_default());
+        let message = Outgoing::Message(grpc::encode_frame(request).unwrap_or_default());
         let response = self.send(head, &UnsentMessage::new(message)).await;
-        grpc::unframed(response.map_err(failure::unavailable)?, max_len, || {}).await
+        grpc::read_unary_response(response.map_err(failure::unavailable)?, max_len, || {}).await
     }
 
     /// Sends the message. The returned task, if any, sends the rest of a streaming body; dropping its handle stops it.

@@ -9,7 +9,7 @@ use h2::client::{self, SendRequest};
 use tokio::sync::watch;
 use tower::BoxError;
 
-use super::check::Check;
+use super::check::LivenessCheck;
 use super::failure::ConnectError;
 use super::liveness::Liveness;
 use super::ping_ack_delay::DelayedPingAck;
@@ -87,18 +87,18 @@ async fn run(
 ) {
     let liveness = Liveness::new();
     let requests = Arc::new(requests);
-    let check = connection.ping_pong().map(|pings| Check::new(pings, Arc::clone(target), &requests));
+    let check = connection.ping_pong().map(|pings| LivenessCheck::new(pings, Arc::clone(target), &requests));
     dialled_tx.send_replace(Some(Ok(Http2 { requests, liveness: Arc::clone(&liveness) })));
     // The receiver in `Connection` holds the result, which contains the handle that keeps the connection open.
     drop(dialled_tx);
-    let (interval, timeout) = target.ping_times();
+    let (interval, timeout) = target.ping_interval_and_timeout();
     tokio::select! {
         biased;
         ended = connection => {
             if let Err(error) = ended {
                 tracing::debug!(address = %target.uri(), %error, "connection lost");
                 if error.is_remote() && error.reason() == Some(Reason::ENHANCE_YOUR_CALM) {
-                    target.refused_pings();
+                    target.mark_pings_refused();
                 }
             }
         }

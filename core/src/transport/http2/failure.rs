@@ -65,7 +65,7 @@ pub(in crate::transport) fn find<'a, E: StdError + 'static>(error: &'a (dyn StdE
 }
 
 /// Whether no connection could be established.
-pub(in crate::transport) fn is_connect(error: &(dyn StdError + 'static)) -> bool {
+pub(in crate::transport) fn is_connect_error(error: &(dyn StdError + 'static)) -> bool {
     find::<ConnectError>(error).is_some()
 }
 
@@ -77,7 +77,7 @@ pub(in crate::transport) fn root_cause(error: &(dyn StdError + 'static)) -> Stri
 /// Whether the message is that of a failed TLS handshake, not of a failed network.
 ///
 /// This compares strings, because h2 passes on only the message of a rustls error, not its type.
-pub(in crate::transport) fn is_handshake(cause: &str) -> bool {
+pub(in crate::transport) fn is_handshake_error(cause: &str) -> bool {
     is_refused_handshake(cause) || cause.contains("handshake")
 }
 
@@ -90,7 +90,7 @@ pub(in crate::transport) fn is_refused_handshake(cause: &str) -> bool {
 }
 
 /// Whether the peer accepted the connection and then closed it without a response.
-pub(in crate::transport) fn is_closed(cause: &str) -> bool {
+pub(in crate::transport) fn is_closed_by_peer(cause: &str) -> bool {
     cause.contains("broken pipe") || cause.contains("connection reset")
 }
 

@@ -15,7 +15,7 @@ const STATUS: &str = "grpc-status";
 const OK: &str = "0";
 
 /// The prefix of a message: one byte for compression, four for the length.
-pub(in crate::transport) const PREFIX: usize = 5;
+pub(in crate::transport) const FRAME_PREFIX_LEN: usize = 5;
 
 /// The head of a request: method, path and headers.
 pub(in crate::transport) fn head(method: &'static str) -> Request<()> {
@@ -31,11 +31,11 @@ pub(in crate::transport) fn head(method: &'static str) -> Request<()> {
 }
 
 /// Encodes a message with its prefix. None if the result has 2 GiB or more, which h2 does not accept.
-pub(in crate::transport) fn framed(message: &impl Message) -> Option<Bytes> {
-    let length = u32::try_from(i32::try_from(PREFIX + message.encoded_len()).ok()?).ok()?;
+pub(in crate::transport) fn encode_frame(message: &impl Message) -> Option<Bytes> {
+    let length = u32::try_from(i32::try_from(FRAME_PREFIX_LEN + message.encoded_len()).ok()?).ok()?;
     let mut frame = Vec::with_capacity(length as usize);
     frame.put_u8(0);
-    frame.put_u32(length - PREFIX as u32);
+    frame.put_u32(length - FRAME_PREFIX_LEN as u32);
     message.encode(&mut frame).ok()?;
     Some(frame.into())
 }
@@ -47,7 +47,7 @@ pub(in crate::transport) fn framed(message: &impl Message) -> Option<Bytes> {
 ///
 /// # Cancel safety
 /// Dropping the future ends the stream.
-pub(in crate::transport) async fn unframed(
+pub(in crate::transport) async fn read_unary_response(
     response: Response<impl Body<Data = Bytes, Error = Status> + Unpin>,
     max_len: usize,
     on_data: impl Fn(),
@@ -77,14 +77,14 @@ pub(in crate::transport) async fn unframed(
     if length(&frame) != Some(frame.len()) {
         return Err(Status::internal("a truncated response"));
     }
-    frame.advance(PREFIX);
+    frame.advance(FRAME_PREFIX_LEN);
     Ok(frame)
 }
 
 /// The length of a frame according to its prefix; None until the prefix is complete.
 fn length(frame: &[u8]) -> Option<usize> {
-    let mut length = frame.get(1..PREFIX)?;
-    Some(PREFIX + length.get_u32() as usize)
+    let mut length = frame.get(1..FRAME_PREFIX_LEN)?;
+    Some(FRAME_PREFIX_LEN + length.get_u32() as usize)
 }
 
 /// Returns an error for a frame that is compressed, too long, or followed by another.

@@ -8,7 +8,7 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep_until, timeout_at};
 use tower::BoxError;
 
-use super::check::Check;
+use super::check::LivenessCheck;
 use crate::time::MAX_TIMER_DELAY;
 
 /// The state of one connection. Times are nanoseconds since `began`.
@@ -67,7 +67,7 @@ impl Liveness {
     /// response within `timeout`.
     pub(in crate::transport) async fn wait_until_unresponsive(
         &self,
-        check: Option<Check>,
+        check: Option<LivenessCheck>,
         interval: Duration,
         timeout: Duration,
     ) {
@@ -96,7 +96,7 @@ impl Liveness {
     }
 
     /// Whether a check is answered in time.
-    async fn is_answered(&self, check: &mut Check, timeout: Duration) -> Result<bool, h2::Error> {
+    async fn is_answered(&self, check: &mut LivenessCheck, timeout: Duration) -> Result<bool, h2::Error> {
         let mut response = pin!(check.run());
         loop {
             let (due, last_received) = (Instant::now() + timeout, self.last_received());
@@ -118,7 +118,7 @@ pub(in crate::transport) struct InFlightRequest(Arc<Liveness>);
 
 impl InFlightRequest {
     /// Whether at most `number` requests are in flight.
-    pub(in crate::transport) fn is_within(&self, number: usize) -> bool {
+    pub(in crate::transport) fn is_within_stream_limit(&self, number: usize) -> bool {
         self.0.in_flight.load(Ordering::Relaxed) <= number
     }
 

@@ -91,7 +91,7 @@ impl Future for Upload {
 }
 
 /// Removes a header that etcd does not send. tonic panics if it cannot decode this header.
-pub(in crate::transport) fn drop_details(headers: &mut HeaderMap) {
+pub(in crate::transport) fn remove_status_details(headers: &mut HeaderMap) {
     const DETAILS: HeaderName = HeaderName::from_static("grpc-status-details-bin");
     headers.remove(DETAILS);
 }
@@ -119,7 +119,7 @@ impl Incoming {
         let trailers = ready!(self.stream.poll_trailers(cx)).transpose();
         Poll::Ready(trailers.map(|trailers| {
             let mut trailers = trailers?;
-            drop_details(&mut trailers);
+            remove_status_details(&mut trailers);
             Ok(Frame::trailers(trailers))
         }))
     }

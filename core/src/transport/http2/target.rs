@@ -57,10 +57,30 @@ pub(in crate::transport) struct Target {
     authority: Authority,
     location: watch::Sender<Location>,
     tls: Option<Tls>,
-    /// Cancelled once it is known that etcd's gRPC proxy answers here.
-    grpc_proxy: CancellationToken,
+    /// Set once it is known that etcd's gRPC proxy answers here.
+    grpc_proxy: GrpcProxyFlag,
     /// Whether the server has ended a connection because of its pings.
     refuses_pings: AtomicBool,
+}
+
+/// Whether etcd's gRPC proxy was detected at an address. Clones share the flag, which is never cleared.
+#[derive(Clone, Default)]
+pub(crate) struct GrpcProxyFlag(CancellationToken);
+
+impl GrpcProxyFlag {
+    pub(in crate::transport) fn mark_detected(&self) {
+        self.0.cancel();
+    }
+
+    pub(crate) fn is_detected(&self) -> bool {
+        self.0.is_cancelled()
+    }
+
+    /// # Cancel safety
+    /// Safe.
+    pub(crate) async fn wait_until_detected(&self) {
+        self.0.cancelled().await;
+    }
 }
 
 /// The stream below HTTP/2: TCP or TLS.
@@ -88,12 +108,12 @@ impl ConnectionSettings {
         let parts = uri.clone().into_parts();
         let (scheme, authority) = parts.scheme.zip(parts.authority).ok_or("no address")?;
         let tls = match (address.is_tls(), &self.tls) {
-            (true, Some(tls)) => Some(tls.to(address.host())?),
+            (true, Some(tls)) => Some(tls.for_host(address.host())?),
             (true, None) => return Err("TLS is not configured".into()),
             (false, _) => None,
         };
         let location = watch::Sender::new(authority.as_str().parse().map_or(Location::Pending, Location::At));
-        let (grpc_proxy, refuses_pings) = (CancellationToken::new(), AtomicBool::new(false));
+        let (grpc_proxy, refuses_pings) = (GrpcProxyFlag::default(), AtomicBool::new(false));
         let common = self.common.clone();
         Ok(Arc::new(Target { common, uri, scheme, authority, location, tls, grpc_proxy, refuses_pings }))
     }
@@ -101,7 +121,7 @@ impl ConnectionSettings {
 
 impl Target {
     /// A target for another address of the same host name.
-    pub(in crate::transport) fn at(&self, socket: SocketAddr) -> Arc<Target> {
+    pub(in crate::transport) fn with_socket(&self, socket: SocketAddr) -> Arc<Target> {
         Arc::new(Target {
             common: self.common.clone(),
             uri: self.uri.clone(),
@@ -109,7 +129,7 @@ impl Target {
             authority: self.authority.clone(),
             location: watch::Sender::new(Location::At(socket)),
             tls: self.tls.clone(),
-            grpc_proxy: CancellationToken::new(),
+            grpc_proxy: GrpcProxyFlag::default(),
             refuses_pings: AtomicBool::new(false),
         })
     }
@@ -119,7 +139,7 @@ impl Target {
     }
 
     /// Sets the result of looking up the host name, and wakes the connections that wait for it.
-    pub(in crate::transport) fn locate(&self, location: Location) {
+    pub(in crate::transport) fn set_location(&self, location: Location) {
         self.location.send_replace(location);
     }
 
@@ -137,27 +157,27 @@ impl Target {
     }
 
     /// How long a connection may be silent before it is checked, and how long the check may take.
-    pub(super) fn ping_times(&self) -> (Duration, Duration) {
+    pub(super) fn ping_interval_and_timeout(&self) -> (Duration, Duration) {
         (self.common.ping_interval, self.common.ping_timeout)
     }
 
-    /// A flag that callers set, by cancelling it, when they detect etcd's gRPC proxy at this address.
-    pub(in crate::transport) fn grpc_proxy(&self) -> &CancellationToken {
+    /// A flag that callers set when they detect etcd's gRPC proxy at this address.
+    pub(in crate::transport) fn grpc_proxy(&self) -> &GrpcProxyFlag {
         &self.grpc_proxy
     }
 
     /// Whether connections are checked by requests instead of pings.
     pub(super) fn avoids_pings(&self) -> bool {
-        self.refuses_pings.load(Ordering::Relaxed) || self.grpc_proxy.is_cancelled()
+        self.refuses_pings.load(Ordering::Relaxed) || self.grpc_proxy.is_detected()
     }
 
     /// Records that the server has ended a connection because of its pings.
-    pub(super) fn refused_pings(&self) {
+    pub(super) fn mark_pings_refused(&self) {
         self.refuses_pings.store(true, Ordering::Relaxed);
     }
 
     /// Adds scheme, authority and user agent to a request.
-    pub(super) fn address(&self, request: &mut Request<()>) {
+    pub(super) fn add_origin_and_user_agent(&self, request: &mut Request<()>) {
         let mut uri = std::mem::take(request.uri_mut()).into_parts();
         uri.scheme = Some(self.scheme.clone());
         uri.authority = Some(self.authority.clone());

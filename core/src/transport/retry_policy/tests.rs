@@ -12,14 +12,14 @@ fn class(outcome: SendOutcome, action: RetryAction) -> ErrorClass {
 
 fn policy_with_one_attempt(kind: CallKind) -> RetryPolicy {
     let mut policy = RetryPolicy::new(kind);
-    policy.started();
+    policy.on_attempt_started();
     policy
 }
 
 #[test]
 fn a_write_with_an_unknown_outcome_is_not_sent_again() {
     let mut policy = policy_with_one_attempt(CallKind::Write);
-    assert_eq!(policy.failed(class(SendOutcome::Unknown, RetryAction::Retry)), RetryDecision::Stop);
+    assert_eq!(policy.on_attempt_failed(class(SendOutcome::Unknown, RetryAction::Retry)), RetryDecision::Stop);
     assert!(policy.maybe_applied(0));
 }
 
@@ -27,15 +27,15 @@ fn a_write_with_an_unknown_outcome_is_not_sent_again() {
 fn a_write_that_was_never_sent_or_was_refused_is_sent_again() {
     for outcome in [SendOutcome::NeverSent, SendOutcome::Refused] {
         let mut policy = policy_with_one_attempt(CallKind::Write);
-        assert!(matches!(policy.failed(class(outcome, RetryAction::Retry)), RetryDecision::Pause(_)));
+        assert!(matches!(policy.on_attempt_failed(class(outcome, RetryAction::Retry)), RetryDecision::Pause(_)));
         assert!(!policy.maybe_applied(0));
     }
 }
 
 #[test]
 fn a_silent_write_waits_for_its_own_response_unless_it_could_be_withdrawn() {
-    assert_eq!(policy_with_one_attempt(CallKind::Write).silent(0, true), RetryDecision::Wait);
-    assert_eq!(policy_with_one_attempt(CallKind::Write).silent(1, true), RetryDecision::Start);
+    assert_eq!(policy_with_one_attempt(CallKind::Write).on_no_response(0, true), RetryDecision::Wait);
+    assert_eq!(policy_with_one_attempt(CallKind::Write).on_no_response(1, true), RetryDecision::Start);
     assert!(policy_with_one_attempt(CallKind::Write).maybe_applied(1));
 }
 
@@ -43,25 +43,25 @@ fn a_silent_write_waits_for_its_own_response_unless_it_could_be_withdrawn() {
 fn a_silent_read_is_hedged_a_limited_number_of_times() {
     let mut policy = policy_with_one_attempt(CallKind::Read);
     for _ in 1..MAX_ATTEMPTS {
-        assert_eq!(policy.silent(0, true), RetryDecision::Start);
-        policy.started();
+        assert_eq!(policy.on_no_response(0, true), RetryDecision::Start);
+        policy.on_attempt_started();
     }
-    assert_eq!(policy.silent(0, true), RetryDecision::Wait);
+    assert_eq!(policy.on_no_response(0, true), RetryDecision::Wait);
 }
 
 #[test]
 fn a_repeatable_write_is_repeated_only_if_its_endpoint_does_not_answer_probes() {
     let mut policy = policy_with_one_attempt(CallKind::Repeatable);
-    assert_eq!(policy.silent(0, false), RetryDecision::Wait);
-    assert_eq!(policy.silent(0, true), RetryDecision::Start);
+    assert_eq!(policy.on_no_response(0, false), RetryDecision::Wait);
+    assert_eq!(policy.on_no_response(0, true), RetryDecision::Start);
 }
 
 #[test]
 fn a_failed_read_waits_for_the_attempts_in_flight() {
     let mut policy = policy_with_one_attempt(CallKind::Read);
-    policy.started();
-    assert_eq!(policy.failed(class(SendOutcome::Unknown, RetryAction::Retry)), RetryDecision::Wait);
-    assert!(matches!(policy.failed(class(SendOutcome::Unknown, RetryAction::Retry)), RetryDecision::Pause(_)));
+    policy.on_attempt_started();
+    assert_eq!(policy.on_attempt_failed(class(SendOutcome::Unknown, RetryAction::Retry)), RetryDecision::Wait);
+    assert!(matches!(policy.on_attempt_failed(class(SendOutcome::Unknown, RetryAction::Retry)), RetryDecision::Pause(_)));
 }
 
 #[test]
@@ -69,8 +69,8 @@ fn pauses_grow_and_stay_short() {
     let mut policy = RetryPolicy::new(CallKind::Read);
     let mut before = std::time::Duration::ZERO;
     for _ in 0..50 {
-        policy.started();
-        let RetryDecision::Pause(pause) = policy.failed(class(SendOutcome::NeverSent, RetryAction::Retry)) else {
+        policy.on_attempt_started();
+        let RetryDecision::Pause(pause) = policy.on_attempt_failed(class(SendOutcome::NeverSent, RetryAction::Retry)) else {
             unreachable!("nothing is in flight")
         };
         assert!(pause >= before && pause <= super::MAX_PAUSE);
@@ -81,7 +81,7 @@ fn pauses_grow_and_stay_short() {
 #[test]
 fn a_repeatable_write_whose_attempt_was_dropped_may_have_been_applied() {
     let mut policy = policy_with_one_attempt(CallKind::Repeatable);
-    assert_eq!(policy.silent(1, true), RetryDecision::Start);
+    assert_eq!(policy.on_no_response(1, true), RetryDecision::Start);
     assert!(policy.maybe_applied(0));
 }
 
@@ -112,11 +112,11 @@ proptest! {
                 Event::Fails(outcome, action) => {
                     in_flight -= 1;
                     unknown |= outcome == SendOutcome::Unknown;
-                    policy.failed(class(outcome, action))
+                    policy.on_attempt_failed(class(outcome, action))
                 }
                 Event::Silence { withdrawn } => {
                     in_flight -= i32::from(withdrawn);
-                    policy.silent(u32::from(withdrawn), true)
+                    policy.on_no_response(u32::from(withdrawn), true)
                 }
             };
             prop_assert_eq!(policy.maybe_applied(in_flight as u32), unknown || in_flight > 0);
@@ -126,7 +126,7 @@ proptest! {
                 RetryDecision::Start | RetryDecision::Pause(_) | RetryDecision::NewToken => {
                     prop_assert!(!unknown, "sent again although its outcome is unknown");
                     prop_assert_eq!(in_flight, 0);
-                    policy.started();
+                    policy.on_attempt_started();
                     in_flight = 1;
                 }
             }
@@ -138,7 +138,7 @@ proptest! {
         let mut policy = policy_with_one_attempt(CallKind::Read);
         for event in events {
             if let Event::Fails(outcome, action) = event {
-                policy.failed(class(outcome, action));
+                policy.on_attempt_failed(class(outcome, action));
             }
             prop_assert!(!policy.maybe_applied(1));
         }

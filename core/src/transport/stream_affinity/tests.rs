@@ -13,22 +13,22 @@ async fn moves(affinity: &StreamAffinity) -> bool {
 #[tokio::test(start_paused = true)]
 async fn watches_follow_the_keep_alives_once_these_are_answered() {
     let affinity = StreamAffinity::default();
-    affinity.opened(HERE, false);
+    affinity.stream_opened(HERE, false);
     affinity.keep_alive_opened();
-    affinity.opened(HERE, true);
+    affinity.stream_opened(HERE, true);
     affinity.renewal_answered(HERE);
     assert!(!moves(&affinity).await);
     affinity.keep_alive_closed(Some(HERE));
     affinity.keep_alive_opened();
-    affinity.opened(THERE, true);
+    affinity.stream_opened(THERE, true);
     assert!(!moves(&affinity).await, "no renewal was answered there");
     affinity.renewal_answered(THERE);
     assert!(moves(&affinity).await);
-    affinity.opened(HERE, false);
+    affinity.stream_opened(HERE, false);
     assert_eq!(affinity.endpoint(), Some(THERE), "a watch that could not follow changes nothing");
     affinity.keep_alive_closed(Some(THERE));
     assert!(!moves(&affinity).await, "no renewal has confirmed an endpoint");
-    affinity.opened(HERE, false);
+    affinity.stream_opened(HERE, false);
     assert_eq!(affinity.endpoint(), Some(HERE));
 }
 
@@ -37,8 +37,8 @@ async fn of_several_keep_alives_the_one_that_is_answered_first_decides_until_it_
     let affinity = StreamAffinity::default();
     affinity.keep_alive_opened();
     affinity.keep_alive_opened();
-    affinity.opened(HERE, true);
-    affinity.opened(THERE, true);
+    affinity.stream_opened(HERE, true);
+    affinity.stream_opened(THERE, true);
     affinity.renewal_answered(HERE);
     affinity.renewal_answered(THERE);
     assert_eq!(affinity.endpoint(), Some(HERE));
@@ -53,11 +53,11 @@ async fn of_several_keep_alives_the_one_that_is_answered_first_decides_until_it_
 async fn watches_stay_if_the_keep_alives_return_within_the_pause() {
     let affinity = StreamAffinity::default();
     affinity.keep_alive_opened();
-    affinity.opened(THERE, true);
+    affinity.stream_opened(THERE, true);
     affinity.renewal_answered(THERE);
     let comes_back = async {
         tokio::time::sleep(PAUSE / 2).await;
-        affinity.opened(HERE, true);
+        affinity.stream_opened(HERE, true);
         affinity.renewal_answered(HERE);
     };
     let (left, ()) = tokio::join!(moves(&affinity), comes_back);

@@ -12,7 +12,7 @@ use super::{AuthOutcome, Refusal, Tokens};
 use crate::client_config::{Credentials, Password};
 use crate::error::{Error, ErrorKind};
 use crate::tasks::Tasks;
-use crate::time::{BootTime, Deadline};
+use crate::time::{SuspendAwareInstant, Deadline};
 
 fn tokens() -> (Arc<Tokens>, Tasks) {
     let password = Password::Literal(Zeroizing::new("secret".to_string()));
@@ -64,7 +64,7 @@ async fn refused_credentials_are_not_retried_at_once_unless_the_password_changes
 #[test]
 fn the_backoff_doubles_after_each_refusal_up_to_30_seconds() {
     let error = || Error::new(ErrorKind::Unauthenticated, "test");
-    let first = Refusal::after(None, error(), Zeroizing::default(), BootTime::ZERO);
+    let first = Refusal::after(None, error(), Zeroizing::default(), SuspendAwareInstant::ZERO);
     let refusals =
         successors(Some(first), |last| Some(Refusal::after(Some(last), error(), Zeroizing::default(), last.until)));
     let holds: Vec<_> = refusals.take(7).map(|refusal| refusal.pause.as_secs()).collect();

@@ -53,7 +53,7 @@ fn an_overflow_requires_a_snapshot_and_frees_the_buffer() {
     for revision in 1..=100 {
         queue.push(vec![change(revision as u8, revision)], 10, 1_000_000);
     }
-    assert_eq!(queue.take(), Some(BufferItem::Invalidated(Cause::SlowConsumer)));
+    assert_eq!(queue.take(), Some(BufferItem::Invalidated(ResyncCause::SlowConsumer)));
     assert_eq!((queue.bytes, queue.changes.len()), (0, 0));
 }
 

@@ -27,33 +27,33 @@ fn a_response_without_cluster_id_and_term_does_not_count_as_another_cluster() {
         assert!(matches!(cursor.step(message), Step::Deliver(_)));
     }
     let other = Message { cluster: 2, created: true, revision: 9, ..Message::default() };
-    assert_eq!(cursor.step(other), Step::Invalidated(Cause::OtherCluster));
+    assert_eq!(cursor.step(other), Step::Invalidated(ResyncCause::OtherCluster));
 }
 
 #[test]
 fn a_snapshot_of_another_cluster_is_read_again() {
     let message = |cluster| Message { cluster, created: true, revision: 9, ..Message::default() };
     for (read, began, same) in [(1, 1, true), (1, 0, true), (0, 1, true), (1, 2, false)] {
-        let step = Cursor::after(Position { revision: 5, cluster: read }).step(message(began));
-        assert_eq!(step, if same { Step::Deliver(vec![]) } else { Step::Invalidated(Cause::OtherCluster) });
+        let step = Cursor::after(StoreRevision { revision: 5, cluster: read }).step(message(began));
+        assert_eq!(step, if same { Step::Deliver(vec![]) } else { Step::Invalidated(ResyncCause::OtherCluster) });
     }
 }
 
 #[test]
 fn a_member_may_lag_only_right_after_the_snapshot() {
     let behind = || Message { cluster: 1, created: true, revision: 2, ..Message::default() };
-    let mut cursor = Cursor::after(Position { revision: 5, cluster: 1 });
+    let mut cursor = Cursor::after(StoreRevision { revision: 5, cluster: 1 });
     assert_eq!(cursor.clone().step(behind()), Step::Deliver(vec![]));
     cursor.expect_no_lag();
-    assert_eq!(cursor.step(behind()), Step::Invalidated(Cause::StoreBehind));
+    assert_eq!(cursor.step(behind()), Step::Invalidated(ResyncCause::StoreBehind));
 }
 
 #[test]
 fn a_watch_from_a_chosen_revision_notices_a_restored_store_before_its_first_event() {
     let created_at = |revision| Message { cluster: 1, created: true, revision, ..Message::default() };
-    let mut cursor = Cursor::requested(101);
+    let mut cursor = Cursor::at_user_revision(101);
     assert_eq!(cursor.step(created_at(100)), Step::Deliver(vec![]));
-    assert_eq!(cursor.step(created_at(50)), Step::Invalidated(Cause::StoreBehind));
+    assert_eq!(cursor.step(created_at(50)), Step::Invalidated(ResyncCause::StoreBehind));
 }
 
 #[test]
@@ -75,14 +75,14 @@ fn a_progress_notification_moves_the_place_to_resume_from_but_a_creation_does_no
 #[test]
 fn a_watch_from_the_current_revision_reports_missed_changes_and_resumes_without_a_gap() {
     let started_at = |revision| Message { cluster: 1, revision, created: true, ..Message::default() };
-    let mut cursor = Cursor::now(100);
+    let mut cursor = Cursor::at_current_revision(100);
     assert_eq!(cursor.start(), None);
     assert_eq!(cursor.step(Message { canceled: true, ..Message::default() }), Step::Resume);
     assert_eq!(cursor.start(), None, "it has not begun");
     assert_eq!(cursor.step(started_at(100)), Step::Deliver(vec![]));
     assert_eq!(cursor.start(), Some(100));
 
-    let mut cursor = Cursor::now(100);
+    let mut cursor = Cursor::at_current_revision(100);
     assert_eq!(cursor.step(started_at(105)), Step::Gap);
     assert_eq!(cursor.start(), Some(105));
     assert_eq!(cursor.step(events(&[107])), Step::Deliver(vec![put("a", 107)]));
@@ -103,21 +103,21 @@ fn a_watch_resumes_at_the_last_revision_it_has_seen_which_etcd_refuses_if_the_ne
 #[test]
 fn compaction_and_a_restored_cluster_require_a_snapshot() {
     let compacted = Message { canceled: true, compact_revision: 50, ..Message::default() };
-    assert_eq!(Cursor::new(5).step(compacted), Step::Invalidated(Cause::Compacted));
+    assert_eq!(Cursor::new(5).step(compacted), Step::Invalidated(ResyncCause::Compacted));
 
     let mut cursor = Cursor::new(5);
     cursor.step(events(&[9]));
     let other = Message { cluster: 2, revision: 20, created: true, ..Message::default() };
-    assert_eq!(cursor.clone().step(other), Step::Invalidated(Cause::OtherCluster), "another cluster");
+    assert_eq!(cursor.clone().step(other), Step::Invalidated(ResyncCause::OtherCluster), "another cluster");
     let behind = Message { cluster: 1, revision: 3, created: true, ..Message::default() };
-    assert_eq!(cursor.clone().step(behind), Step::Invalidated(Cause::StoreBehind), "a store behind what was seen");
+    assert_eq!(cursor.clone().step(behind), Step::Invalidated(ResyncCause::StoreBehind), "a store behind what was seen");
 
     cursor.step(Message { term: 4, ..events(&[10]) });
     let resumed = |term| Message { cluster: 1, term, revision: 99, created: true, ..Message::default() };
     assert_eq!(cursor.clone().step(resumed(4)), Step::Deliver(vec![]));
     assert_eq!(
         cursor.step(resumed(3)),
-        Step::Invalidated(Cause::StoreBehind),
+        Step::Invalidated(ResyncCause::StoreBehind),
         "a store that has come as far again, in an earlier term"
     );
 }
@@ -132,14 +132,14 @@ fn a_member_that_lags_at_the_first_creation_does_not_count_as_a_restore() {
 #[test]
 fn a_start_that_the_store_has_yet_to_reach_is_waited_for_also_after_a_lost_connection() {
     let started_at = |revision| Message { cluster: 1, revision, created: true, ..Message::default() };
-    let mut cursor = Cursor::requested(100);
+    let mut cursor = Cursor::at_user_revision(100);
     for revision in [50, 60, 55] {
         assert_eq!(cursor.step(started_at(revision)), Step::Deliver(vec![]));
         assert_eq!(cursor.step(Message { cluster: 1, revision, ..Message::default() }), Step::Deliver(vec![]));
         assert_eq!(cursor.start(), Some(99));
     }
     assert_eq!(cursor.step(events(&[100])), Step::Deliver(vec![put("a", 100)]));
-    assert_eq!(cursor.step(started_at(99)), Step::Invalidated(Cause::StoreBehind), "behind what was seen");
+    assert_eq!(cursor.step(started_at(99)), Step::Invalidated(ResyncCause::StoreBehind), "behind what was seen");
 }
 
 #[test]

@@ -1,7 +1,7 @@
 use super::*;
 
-fn at(seconds: u64) -> BootTime {
-    BootTime::ZERO.plus(Duration::from_secs(seconds))
+fn at(seconds: u64) -> SuspendAwareInstant {
+    SuspendAwareInstant::ZERO.plus(Duration::from_secs(seconds))
 }
 
 fn age(state: &State, now: u64) -> u64 {

@@ -12,7 +12,7 @@
 
 use std::time::Duration;
 
-use crate::time::{BootTime, MAX_TIMER_DELAY};
+use crate::time::{SuspendAwareInstant, MAX_TIMER_DELAY};
 
 /// The silence after which the stream is checked, and the timeout of the check.
 const INTERVAL: Duration = Duration::from_secs(3);
@@ -47,17 +47,17 @@ pub(super) enum Action {
     Wait,
     Check(CheckKind),
     /// This check, which was sent at this time, has no response on the stream.
-    Unanswered(CheckKind, BootTime),
+    Unanswered(CheckKind, SuspendAwareInstant),
 }
 
 #[derive(Debug)]
 pub(super) struct Heartbeat {
     /// The time of the last activity.
-    last_activity: BootTime,
+    last_activity: SuspendAwareInstant,
     /// The check that awaits a response, and when it was sent.
-    pending_check: Option<(CheckKind, BootTime)>,
+    pending_check: Option<(CheckKind, SuspendAwareInstant)>,
     /// When to call [`Heartbeat::tick`].
-    due: BootTime,
+    due: SuspendAwareInstant,
     /// The highest start revision of a watch on this stream, and the highest revision that its server has reported.
     highest_start: i64,
     revision: i64,
@@ -66,7 +66,7 @@ pub(super) struct Heartbeat {
 }
 
 impl Heartbeat {
-    pub(super) fn new(now: BootTime) -> Self {
+    pub(super) fn new(now: SuspendAwareInstant) -> Self {
         Self {
             last_activity: now,
             pending_check: None,
@@ -77,17 +77,17 @@ impl Heartbeat {
         }
     }
 
-    pub(super) fn last_activity(&self) -> BootTime {
+    pub(super) fn last_activity(&self) -> SuspendAwareInstant {
         self.last_activity
     }
 
     /// The time of the last activity, if the stream has been silent for longer than a healthy one can be.
-    pub(super) fn silent_since(&self, now: BootTime) -> Option<BootTime> {
+    pub(super) fn silent_since(&self, now: SuspendAwareInstant) -> Option<SuspendAwareInstant> {
         (now > self.last_activity.plus(INTERVAL)).then_some(self.last_activity)
     }
 
     /// When the next tick is due. Only [`Heartbeat::tick`] changes this, so that a response need not set a timer.
-    pub(super) fn due(&self) -> BootTime {
+    pub(super) fn due(&self) -> SuspendAwareInstant {
         self.due
     }
 
@@ -95,13 +95,13 @@ impl Heartbeat {
         self.highest_start = self.highest_start.max(start_revision);
     }
 
-    pub(super) fn record_activity(&mut self, at: BootTime) {
+    pub(super) fn record_activity(&mut self, at: SuspendAwareInstant) {
         (self.last_activity, self.pending_check) = (at, None);
     }
 
     /// Records a response. Returns true if it is the refusal of an empty watch, which concerns no other watch. etcd
     /// answers creations in order, and none was in flight when the empty one was sent.
-    pub(super) fn answered(&mut self, revision: i64, is_refusal: bool, now: BootTime) -> bool {
+    pub(super) fn answered(&mut self, revision: i64, is_refusal: bool, now: SuspendAwareInstant) -> bool {
         self.record_activity(now);
         self.revision = self.revision.max(revision);
         let is_ours = is_refusal && self.refusals > 0;
@@ -109,7 +109,7 @@ impl Heartbeat {
         is_ours
     }
 
-    pub(super) fn tick(&mut self, server: Server, now: BootTime) -> Action {
+    pub(super) fn tick(&mut self, server: Server, now: SuspendAwareInstant) -> Action {
         let was_suspended = now > self.due.plus(MAX_TIMER_DELAY);
         if let Some((check_kind, sent_at)) = self.pending_check {
             self.due = now.plus(TIMEOUT);

@@ -34,7 +34,7 @@ impl Requests {
     }
 
     /// When the next creation is overdue.
-    pub(super) fn overdue(&mut self, watches: &HashMap<i64, Subscription>) -> Deadline {
+    pub(super) fn next_creation_deadline(&mut self, watches: &HashMap<i64, Subscription>) -> Deadline {
         while let Some((deadline, id)) = self.unanswered.front() {
             match watches.get(id).map(Subscription::is_answered) {
                 Some(false) => {

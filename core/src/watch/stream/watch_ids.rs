@@ -20,7 +20,7 @@ pub(super) struct WatchIds {
     /// Whether a response has shown that the server uses the ids that we request.
     uses_ours: bool,
     /// Whether the server has created a watch with an id of its own.
-    ignores_ours: bool,
+    server_assigns_ids: bool,
     /// The reasons of refusals that do not name their watch. If several creations are in flight, the refused ones are
     /// those that remain when the others were answered.
     refusals: VecDeque<String>,
@@ -45,8 +45,8 @@ impl WatchIds {
     }
 
     /// The watch that a response belongs to. If no watch has the returned id, the creation was abandoned or cancelled
-    /// before, so the server's watch must be cancelled. After each response, call [`refused`](Self::refused), too.
-    pub(super) fn of_response(&mut self, response: &WatchResponse) -> Option<i64> {
+    /// before, so the server's watch must be cancelled. After each response, call [`next_refusal`](Self::next_refusal), too.
+    pub(super) fn id_of_response(&mut self, response: &WatchResponse) -> Option<i64> {
         match (response.created, response.canceled) {
             (true, false) => self.creation_answered(response.watch_id),
             (true, true) => {
@@ -75,15 +75,15 @@ impl WatchIds {
             // An unsolicited response is ignored.
             self.abandoned = self.abandoned.checked_sub(1)?;
         }
-        self.ignores_ours |= server < FIRST_ID;
+        self.server_assigns_ids |= server < FIRST_ID;
         let ours = ours.unwrap_or(server);
         self.created.insert(server, ours);
         Some(ours)
     }
 
     /// Whether the server has created a watch with an id of its own, as etcd's gRPC proxy does.
-    pub(super) fn ignores_ours(&self) -> bool {
-        self.ignores_ours
+    pub(super) fn server_assigns_ids(&self) -> bool {
+        self.server_assigns_ids
     }
 
     pub(super) fn server(&self) -> Server {
@@ -92,7 +92,7 @@ impl WatchIds {
     }
 
     /// The next watch that the server has refused to create, with the reason.
-    pub(super) fn refused(&mut self) -> Option<(i64, String)> {
+    pub(super) fn next_refusal(&mut self) -> Option<(i64, String)> {
         if self.refusals.len() < self.creating.len() {
             return None;
         }
@@ -115,7 +115,7 @@ impl WatchIds {
     }
 
     /// The server's id of a watch. None if it has not been created yet.
-    pub(super) fn of_server(&self, ours: i64) -> Option<i64> {
+    pub(super) fn server_id(&self, ours: i64) -> Option<i64> {
         if self.uses_ours {
             return self.created.contains_key(&ours).then_some(ours);
         }

@@ -9,18 +9,18 @@ struct Sample {
 }
 
 // SAFETY: all fields are numbers, and the first is the size.
-unsafe impl Input for Sample {
+unsafe impl VersionedStruct for Sample {
     const FIRST_SIZE: usize = 16;
 }
 
 fn read(words: &[usize]) -> Result<Option<Sample>> {
-    input("test", "sample", words.as_ptr().cast::<Sample>())
+    versioned_struct("test", "sample", words.as_ptr().cast::<Sample>())
 }
 
 #[test]
 fn a_struct_of_an_older_program_is_filled_up_with_defaults() {
     assert_eq!(read(&[16, 7]).expect("valid"), Some(Sample { struct_size: 16, first: 7, later: 0 }));
-    assert_eq!(input::<Sample>("test", "sample", std::ptr::null()).expect("absent"), None);
+    assert_eq!(versioned_struct::<Sample>("test", "sample", std::ptr::null()).expect("absent"), None);
 }
 
 #[test]

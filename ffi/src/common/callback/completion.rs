@@ -5,11 +5,11 @@ use std::ptr;
 use std::sync::Arc;
 
 use gocore_etcd_core::Result;
-use gocore_etcd_core::bridge::{CancelToken, Operation, Timeout, allow_signals, guarded, invalid, or_key};
+use gocore_etcd_core::bridge::{CancelToken, Operation, Timeout, allow_signals, catch_panic, invalid, or_key};
 
 use super::user_data::UserData;
 use crate::common::background::{Background, PendingCallback};
-use crate::common::entry_point::{OK, enter, mark_timed_out_write, panic_for_a_test};
+use crate::common::entry_point::{OK, ffi_call, mark_timed_out_write, panic_for_a_test};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::out;
 use crate::common::subscription::gocore_etcd_user_free;
@@ -72,7 +72,7 @@ pub(crate) struct AsyncCall<O, W, M> {
 /// Implements a function that does not block. `prepare` checks the arguments and prepares the work; `callback` runs
 /// exactly once with the result. If anything fails before the work starts, `callback` never runs, and `user_free` has
 /// run before this returns.
-pub(crate) fn begin<C: Callback<H>, O: AsRef<Background> + Send + Sync + 'static, T: Send + 'static, H: 'static, W, M>(
+pub(crate) fn ffi_call_async<C: Callback<H>, O: AsRef<Background> + Send + Sync + 'static, T: Send + 'static, H: 'static, W, M>(
     op: &'static str,
     callback: Option<C>,
     (user_data, user_free): (*mut c_void, gocore_etcd_user_free),
@@ -85,7 +85,7 @@ where
 {
     // Dropped after any failure below, which runs `user_free`.
     let user = UserData::new(user_data, user_free);
-    enter(op, err, move || {
+    ffi_call(op, err, move || {
         let callback = callback.ok_or_else(|| invalid(op, "callback", "must not be NULL"))?;
         let AsyncCall { owner, wait: (timeout, cancel), key, writes, work, convert } = prepare(op)?;
         let background = (*owner).as_ref();
@@ -94,7 +94,7 @@ where
         let complete = move |result: Result<T>| {
             let job = move || {
                 // The callback must run whatever happens here, because the application waits for it.
-                let output = guarded(op, || {
+                let output = catch_panic(op, || {
                     panic_for_a_test(op, "callback");
                     Ok(convert(result?, owner))
                 });

@@ -7,7 +7,7 @@ use gocore_etcd_core::bridge::{CancelToken, Operation, Timeout, allow_signals};
 
 use super::user_data::UserData;
 use crate::common::background::{Background, PendingCallback};
-use crate::common::executor::events::{Events, Handler, NextStep};
+use crate::common::executor::subscriber::{Subscriber, Handler, NextStep};
 use crate::common::out::Out;
 use crate::common::subscription::gocore_etcd_subscription;
 
@@ -29,15 +29,15 @@ pub(crate) fn subscribe(
 ) -> Result<()> {
     let runtime = background.runtime(op)?;
     let pending = PendingCallback::begin(background, op)?;
-    let events = Events::new(background.executor.clone(), Loss { callback, user, _pending: pending });
-    events.make_urgent();
-    out.give(events.clone().into());
-    let cancelled = events.cancelled().clone();
+    let subscriber = Subscriber::new(background.executor.clone(), Loss { callback, user, _pending: pending });
+    subscriber.make_urgent();
+    out.give(subscriber.clone().into());
+    let cancelled = subscriber.cancelled().clone();
     let work = background.unless_abandoned(op, async move { Ok(loss.await) });
     let complete = move |lost: Result<bool>| match lost {
-        Ok(true) => events.wake(),
+        Ok(true) => subscriber.wake(),
         // Released, or the subscription has ended: there is nothing to report.
-        _ => events.cancel(),
+        _ => subscriber.cancel(),
     };
     Operation::start(&runtime, op, Timeout::Never, cancelled, work, complete);
     Ok(())

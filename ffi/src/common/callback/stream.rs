@@ -15,15 +15,15 @@ use gocore_etcd_core::{ErrorKind, Result};
 
 use super::user_data::UserData;
 use crate::common::background::{Background, PendingCallback};
-use crate::common::entry_point::{OK, enter};
+use crate::common::entry_point::{OK, ffi_call};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::common::executor::events::{Events, Handler, NextStep};
+use crate::common::executor::subscriber::{Subscriber, Handler, NextStep};
 use crate::common::out::Out;
 use crate::common::subscription::{gocore_etcd_subscription, gocore_etcd_user_free};
 
 /// Implements a function that starts a subscription. `start` checks the other arguments and subscribes. If anything
 /// fails, `callback` never runs, and `user_free` has run before this returns.
-pub(crate) fn listen<C>(
+pub(crate) fn ffi_subscribe<C>(
     op: &'static str,
     callback: Option<C>,
     (user_data, user_free): (*mut c_void, gocore_etcd_user_free),
@@ -33,7 +33,7 @@ pub(crate) fn listen<C>(
 ) -> gocore_etcd_status {
     // Dropped after any failure below, which runs `user_free`.
     let user = UserData::new(user_data, user_free);
-    enter(op, err, move || {
+    ffi_call(op, err, move || {
         let out = Out::new(op, "subscription", subscription)?;
         let callback = callback.ok_or_else(|| invalid(op, "callback", "must not be NULL"))?;
         start(op, callback, user, out)?;
@@ -56,7 +56,7 @@ pub(crate) fn subscribe<E: Send + 'static>(
     source: impl Stream<Item = Result<E>> + Send + 'static,
     user: UserData,
     call: impl FnMut(*mut c_void, Result<E>) + Send + 'static,
-    on_subscribed: impl FnOnce(Arc<Events>),
+    on_subscribed: impl FnOnce(Arc<Subscriber>),
 ) -> Result<()> {
     let pending = PendingCallback::begin(background, op)?;
     let source = source.take_while(|event| ready(!matches!(event, Err(error) if error.kind() == ErrorKind::Closed)));
@@ -64,14 +64,14 @@ pub(crate) fn subscribe<E: Send + 'static>(
     let stream = Arc::new(EventStream::new(&runtime, op, source));
     let closing = background.closing.clone();
     let handler = EventHandler { stream: Arc::downgrade(&stream), closing, call, user, _pending: pending };
-    let events = Events::new(background.executor.clone(), handler);
-    let ended = events.cancelled().clone();
-    let has_event = !stream.wait();
-    on_subscribed(events.clone());
+    let subscriber = Subscriber::new(background.executor.clone(), handler);
+    let ended = subscriber.cancelled().clone();
+    let has_event = !stream.request_notification();
+    on_subscribed(subscriber.clone());
     if has_event {
-        events.wake();
+        subscriber.wake();
     }
-    let woken = events.clone();
+    let woken = subscriber.clone();
     let work = background.unless_abandoned(op, async move {
         stream.notify_loop(|| woken.wake()).await;
         Ok(())
@@ -80,7 +80,7 @@ pub(crate) fn subscribe<E: Send + 'static>(
     // again does nothing.
     let complete = move |result: Result<()>| {
         if result.is_err() {
-            events.cancel();
+            subscriber.cancel();
         }
     };
     Operation::start(&runtime, op, Timeout::Never, ended, work, complete);
@@ -113,7 +113,7 @@ impl<E: Send, F: FnMut(*mut c_void, Result<E>) + Send> Handler for EventHandler<
                 NextStep::More
             }
             None if taken.is_over => NextStep::End,
-            None if stream.wait() => NextStep::Idle,
+            None if stream.request_notification() => NextStep::Idle,
             None => NextStep::More,
         }
     }

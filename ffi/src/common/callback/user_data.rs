@@ -2,7 +2,7 @@
 
 use std::ffi::c_void;
 
-use gocore_etcd_core::bridge::{Generation, allow_signals};
+use gocore_etcd_core::bridge::{ForkGeneration, allow_signals};
 
 use crate::common::subscription::gocore_etcd_user_free;
 
@@ -11,7 +11,7 @@ pub(crate) struct UserData {
     data: *mut c_void,
     free: gocore_etcd_user_free,
     /// Identifies the process that created it, to detect a fork.
-    created_in: Generation,
+    created_in: ForkGeneration,
 }
 
 // SAFETY: by the conventions `user_data` may be used on the library's threads. The library only passes it on.
@@ -21,7 +21,7 @@ unsafe impl Sync for UserData {}
 
 impl UserData {
     pub(crate) fn new(data: *mut c_void, free: gocore_etcd_user_free) -> Self {
-        Self { data, free, created_in: Generation::current() }
+        Self { data, free, created_in: ForkGeneration::current() }
     }
 
     /// Whether there is neither data to pass on nor a function to free it.

@@ -8,7 +8,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::thread::{self, Thread};
 use std::time::{Duration, Instant};
 
-use gocore_etcd_core::bridge::{Generation, Timeout, allow_signals, failed};
+use gocore_etcd_core::bridge::{ForkGeneration, Timeout, allow_signals, new_error};
 use gocore_etcd_core::{ErrorKind, Result};
 
 use super::{CallbackContext, Job, pool, run};
@@ -35,7 +35,7 @@ impl Queue {
     /// # Errors
     /// ResourceExhausted if the system provides no file descriptors.
     pub(crate) fn new(op: &'static str) -> Result<Self> {
-        let exhausted = |error: std::io::Error| failed(ErrorKind::ResourceExhausted, op, error.to_string());
+        let exhausted = |error: std::io::Error| new_error(ErrorKind::ResourceExhausted, op, error.to_string());
         let (readable, signal) = UnixStream::pair().map_err(exhausted)?;
         readable.set_nonblocking(true).map_err(exhausted)?;
         signal.set_nonblocking(true).map_err(exhausted)?;
@@ -89,7 +89,7 @@ impl Queue {
         // With 0, jobs that are queued while these run are left for the next call. Otherwise a callback that starts
         // another one could keep this call running forever.
         let max = if max == 0 { state.jobs.len() } else { max };
-        let created_in = Generation::current();
+        let created_in = ForkGeneration::current();
         let mut ran = 0;
         while ran < max
             && let Some(job) = self.pop(&mut state)
@@ -114,7 +114,7 @@ impl Queue {
     /// Runs jobs until `ended` returns true and no job is left. Whoever changes the result of `ended` must call
     /// [`Queue::wake`].
     pub(crate) fn dispatch_until(&self, ended: impl Fn() -> bool) {
-        let created_in = Generation::current();
+        let created_in = ForkGeneration::current();
         let mut state = self.lock();
         loop {
             if let Some(job) = self.pop(&mut state) {

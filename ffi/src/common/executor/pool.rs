@@ -12,7 +12,7 @@ use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread::sleep;
 use std::time::Duration;
 
-use gocore_etcd_core::bridge::{Generation, PerProcess, failed, spawn_thread_without_signals};
+use gocore_etcd_core::bridge::{ForkGeneration, PerProcess, new_error, spawn_thread_without_signals};
 use gocore_etcd_core::{ErrorKind, Result};
 
 use super::{CallbackContext, Job, run};
@@ -55,7 +55,7 @@ struct State {
 }
 
 /// While one exists, there is a thread to run callbacks.
-pub(crate) struct ThreadReservation(Generation);
+pub(crate) struct ThreadReservation(ForkGeneration);
 
 impl ThreadReservation {
     /// # Errors
@@ -64,11 +64,11 @@ impl ThreadReservation {
         let pool = POOL.get();
         let mut state = pool.lock();
         if state.threads == 0 {
-            pool.spawn(&mut state).map_err(|error| failed(ErrorKind::ResourceExhausted, op, error.to_string()))?;
+            pool.spawn(&mut state).map_err(|error| new_error(ErrorKind::ResourceExhausted, op, error.to_string()))?;
         }
         state.reservations += 1;
         state.ending = false;
-        Ok(Self(Generation::current()))
+        Ok(Self(ForkGeneration::current()))
     }
 }
 
@@ -88,7 +88,7 @@ impl Drop for ThreadReservation {
 
 /// Makes idle threads exit, now or when the last `ThreadReservation` is dropped. Returns whether no `ThreadReservation`
 /// is left, so that no callback can come any more.
-pub(crate) fn end_unless_needed() -> bool {
+pub(crate) fn try_stop_pool() -> bool {
     let pool = POOL.get();
     let mut state = pool.lock();
     let was_ending = std::mem::replace(&mut state.ending, true);
@@ -178,13 +178,13 @@ impl Pool {
     }
 
     fn spawn(&'static self, state: &mut State) -> std::io::Result<()> {
-        let created_in = Generation::current();
+        let created_in = ForkGeneration::current();
         spawn_thread_without_signals("gocore-etcd-cb", move || self.work(created_in))?;
         state.threads += 1;
         Ok(())
     }
 
-    fn work(&self, created_in: Generation) {
+    fn work(&self, created_in: ForkGeneration) {
         let mut state = self.lock();
         loop {
             if let Some(job) = state.jobs.pop_front() {

@@ -3,21 +3,21 @@
 
 use std::sync::mpsc::{self, Sender};
 
-use gocore_etcd_core::bridge::{Generation, failed, spawn_thread_without_signals};
+use gocore_etcd_core::bridge::{ForkGeneration, new_error, spawn_thread_without_signals};
 use gocore_etcd_core::{ErrorKind, Result};
 
 use super::{CallbackContext, Job, run};
 
 /// Runs jobs in order, until the last clone is dropped.
 #[derive(Clone)]
-pub(crate) struct OwnThread(Sender<Job>);
+pub(crate) struct DedicatedThread(Sender<Job>);
 
-impl OwnThread {
+impl DedicatedThread {
     /// # Errors
     /// ResourceExhausted if the system provides no thread.
     pub(crate) fn start(op: &'static str, name: &str) -> Result<Self> {
         let (jobs, taken) = mpsc::channel::<Job>();
-        let created_in = Generation::current();
+        let created_in = ForkGeneration::current();
         let work = move || {
             // If a job forked, this is the child, where everything here belongs to the parent.
             while created_in.is_current()
@@ -27,7 +27,7 @@ impl OwnThread {
             }
         };
         spawn_thread_without_signals(name, work)
-            .map_err(|error| failed(ErrorKind::ResourceExhausted, op, error.to_string()))?;
+            .map_err(|error| new_error(ErrorKind::ResourceExhausted, op, error.to_string()))?;
         Ok(Self(jobs))
     }
 

@@ -4,7 +4,7 @@
 use std::ffi::CString;
 use std::sync::Arc;
 
-use gocore_etcd_core::bridge::{ForkGuarded, failed};
+use gocore_etcd_core::bridge::{ForkGuarded, new_error};
 use gocore_etcd_core::lock_like::LockLike;
 use gocore_etcd_core::{ErrorKind, Leadership, Lock, Result};
 
@@ -91,12 +91,12 @@ pub(crate) fn acquisition<T: 'static>(
     if !once {
         return Box::pin(waiting);
     }
-    let taken = move || failed(ErrorKind::DeadlineExceeded, op, "it has another owner");
+    let taken = move || new_error(ErrorKind::DeadlineExceeded, op, "it has another owner");
     Box::pin(async move { trying.await?.ok_or_else(taken) })
 }
 
 /// Checks the fields `once` and `reserved`, which the options of locks and elections share. Returns `once`.
-pub(crate) fn read_once(op: &'static str, once: i32, reserved: i32) -> Result<bool> {
+pub(crate) fn read_once_option(op: &'static str, once: i32, reserved: i32) -> Result<bool> {
     must_be_zero(op, "options.reserved", reserved)?;
     flag(op, "options.once", once)
 }

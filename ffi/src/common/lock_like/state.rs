@@ -31,5 +31,5 @@ pub(crate) fn on_state(
         // Only after a bug in the library. The subscription ends, and `user_free` runs.
         Err(error) => tracing::error!(%error, "the states of a registration are no longer reported"),
     };
-    subscribe(op, client, states, user, call, |events| out.give(events.into()))
+    subscribe(op, client, states, user, call, |subscriber| out.give(subscriber.into()))
 }

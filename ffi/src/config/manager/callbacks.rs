@@ -14,10 +14,10 @@ use gocore_etcd_core::{Error, Result};
 use tokio::sync::broadcast;
 
 use crate::common::args::{handle, lossy_string, parse_timeout};
-use crate::common::callback::completion::{AsyncCall, begin};
-use crate::common::callback::stream::listen;
+use crate::common::callback::completion::{AsyncCall, ffi_call_async};
+use crate::common::callback::stream::ffi_subscribe;
 use crate::common::callback::user_data::UserData;
-use crate::common::entry_point::enter_without_status;
+use crate::common::entry_point::ffi_call_without_status;
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::subscription::{gocore_etcd_done_callback, gocore_etcd_subscription, gocore_etcd_user_free};
 use crate::config::manager::{
@@ -53,7 +53,7 @@ pub extern "C" fn gocore_etcd_config_manager_on_change(
     subscription: *mut *mut gocore_etcd_subscription,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    listen("config.on_change", callback, (user_data, user_free), subscription, err, |op, callback, user, out| {
+    ffi_subscribe("config.on_change", callback, (user_data, user_free), subscription, err, |op, callback, user, out| {
         let manager = handle(op, "manager", manager)?;
         let changes = stream::unfold(manager.inner.engine.changes(), |mut changes| async {
             Some((Ok(changes.next().await?), changes))
@@ -68,7 +68,7 @@ pub extern "C" fn gocore_etcd_config_manager_on_change(
             // Only after a bug in the library. The subscription ends, and `user_free` runs.
             Err(error) => tracing::error!(%error, "changes of a configuration are no longer reported"),
         };
-        manager.inner.subscribe(op, changes, user, call, |events| out.give(events.into()))
+        manager.inner.subscribe(op, changes, user, call, |subscriber| out.give(subscriber.into()))
     })
 }
 
@@ -87,10 +87,10 @@ thread_local! {
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_manager_fail_current_change(why: *const c_char) -> bool {
     let op = "config.on_change";
-    let reported = enter_without_status(op, || {
+    let reported = ffi_call_without_status(op, || {
         let why = lossy_string(op, "why", why)?;
         let inner = CHANGING.with_borrow(|inner| inner.as_ref()?.get(op).ok()?.upgrade());
-        Ok(inner.inspect(|inner| inner.report(inner.engine.handler_failed(&why))).is_some())
+        Ok(inner.inspect(|inner| inner.report_error(inner.engine.handler_failed(&why))).is_some())
     });
     reported.unwrap_or(false)
 }
@@ -115,13 +115,13 @@ pub extern "C" fn gocore_etcd_config_manager_on_error(
     subscription: *mut *mut gocore_etcd_subscription,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    listen("config.on_error", callback, (user_data, user_free), subscription, err, |op, callback, user, out| {
+    ffi_subscribe("config.on_error", callback, (user_data, user_free), subscription, err, |op, callback, user, out| {
         let manager = handle(op, "manager", manager)?;
         let call = move |user_data, problem: Result<Error>| {
             callback(user_data, &problem.unwrap_or_else(|error| error).into());
         };
         let errors = errors(manager.inner.errors());
-        manager.inner.subscribe(op, errors, user, call, |events| out.give(events.into()))
+        manager.inner.subscribe(op, errors, user, call, |subscriber| out.give(subscriber.into()))
     })
 }
 
@@ -155,7 +155,7 @@ pub extern "C" fn gocore_etcd_config_manager_read_async(
     user_free: gocore_etcd_user_free,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    begin("config.read_async", callback, (user_data, user_free), err, |op| {
+    ffi_call_async("config.read_async", callback, (user_data, user_free), err, |op| {
         let manager = handle(op, "manager", manager)?;
         let read = manager.inner.clone().read_async();
         Ok(async_call(manager, parse_timeout(op, timeout_ms)?, false, read))
@@ -181,7 +181,7 @@ pub extern "C" fn gocore_etcd_config_manager_write_async(
     user_free: gocore_etcd_user_free,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    begin("config.write_async", callback, (user_data, user_free), err, |op| {
+    ffi_call_async("config.write_async", callback, (user_data, user_free), err, |op| {
         let manager = handle(op, "manager", manager)?;
         let document = document(op, "json", json)?;
         let write = manager.inner.clone().write_async(document);
@@ -215,7 +215,7 @@ pub extern "C" fn gocore_etcd_config_manager_update_async(
     // run.
     let shared = Arc::downgrade(&user);
     let done = callback.map(|callback| CompletionCallback { callback, user });
-    begin("config.update_async", done, (ptr::null_mut(), None), err, |op| {
+    ffi_call_async("config.update_async", done, (ptr::null_mut(), None), err, |op| {
         let manager = handle(op, "manager", manager)?;
         let change = change.ok_or_else(|| invalid(op, "change", "must not be NULL"))?;
         let update = manager.inner.clone().update_async(UpdateCallback { change, user: shared });
@@ -241,7 +241,7 @@ pub extern "C" fn gocore_etcd_config_manager_start_watch_async(
     user_free: gocore_etcd_user_free,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    begin("config.watch_async", callback, (user_data, user_free), err, |op| {
+    ffi_call_async("config.watch_async", callback, (user_data, user_free), err, |op| {
         let manager = handle(op, "manager", manager)?;
         let timeout = parse_timeout(op, timeout_ms)?;
         let watch = manager.clone().start_watch_async("config.watch", timeout);

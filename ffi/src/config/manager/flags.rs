@@ -10,7 +10,7 @@ use gocore_etcd_core::bridge::invalid;
 use gocore_etcd_core::config::FlagOptions;
 
 use crate::common::args::{array, flag, handle, must_be_zero, optional_string, string};
-use crate::common::entry_point::{OK, enter};
+use crate::common::entry_point::{OK, ffi_call};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::out::Out;
 use crate::config::manager::gocore_etcd_config_manager;
@@ -63,7 +63,7 @@ pub extern "C" fn gocore_etcd_config_manager_parse_args(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "config.flags";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let help = Out::optional(help);
         let manager = handle(op, "manager", manager)?;
         let mut options = FlagOptions::new();

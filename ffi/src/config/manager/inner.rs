@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
 use futures_util::{Stream, StreamExt, stream};
-use gocore_etcd_core::bridge::{BlockedSignals, Generation, Timeout, allow_signals};
+use gocore_etcd_core::bridge::{BlockedSignals, ForkGeneration, Timeout, allow_signals};
 use gocore_etcd_core::config::engine::{Candidate, Engine, Snapshot};
 use gocore_etcd_core::{Document, Error, ErrorKind, Result};
 use tokio::sync::{broadcast, oneshot};
@@ -19,7 +19,7 @@ use crate::common::callback::stream::subscribe;
 use crate::common::callback::user_data::UserData;
 use crate::common::entry_point::mark_timed_out_write;
 use crate::common::executor::ThreadReservation;
-use crate::common::executor::events::Events;
+use crate::common::executor::subscriber::Subscriber;
 use crate::config::source::json;
 
 /// How many errors are kept for a slow error callback. The log has all of them.
@@ -79,7 +79,7 @@ impl Drop for Validator {
 /// Shared by the handle and the calls on it. When the last of them is dropped, the subscriptions end.
 pub(crate) struct ManagerShared {
     pub(crate) inner: Arc<ManagerInner>,
-    watching: Mutex<Option<Arc<Events>>>,
+    watching: Mutex<Option<Arc<Subscriber>>>,
 }
 
 impl Drop for ManagerShared {
@@ -101,7 +101,7 @@ impl ManagerShared {
     }
 
     /// The subscription that watches the sources, also if it was cancelled. None before the first watch.
-    pub(super) fn watching(&self) -> Option<Arc<Events>> {
+    pub(super) fn watch_subscriber(&self) -> Option<Arc<Subscriber>> {
         lock(&self.watching).clone()
     }
 
@@ -126,16 +126,16 @@ impl ManagerShared {
     /// Starts to watch the sources. Ends the previous watch.
     fn watch(&self, op: &'static str) -> Result<()> {
         let mut watching = lock(&self.watching);
-        self.inner.watch(op, |events| {
-            if let Some(before) = watching.replace(events) {
+        self.inner.watch(op, |subscriber| {
+            if let Some(before) = watching.replace(subscriber) {
                 before.cancel();
             }
         })
     }
 
     pub(super) fn stop(&self) {
-        if let Some(events) = self.watching() {
-            events.cancel();
+        if let Some(subscriber) = self.watch_subscriber() {
+            subscriber.cancel();
         }
     }
 }
@@ -148,7 +148,7 @@ pub(crate) struct ManagerInner {
     /// The key for errors that name none.
     pub(crate) name: String,
     errors: Mutex<broadcast::Sender<Error>>,
-    created_in: Generation,
+    created_in: ForkGeneration,
     /// Keeps the runtime alive, because a manager can watch a file after the client of its other sources was closed.
     _running: RuntimeGuard,
 }
@@ -156,7 +156,7 @@ pub(crate) struct ManagerInner {
 impl ManagerInner {
     pub(crate) fn new(engine: Engine<Json>, validator: Validator, name: String, running: RuntimeGuard) -> Self {
         let (background, errors) = (validator.background.clone(), Mutex::new(broadcast::Sender::new(MAX_ERRORS)));
-        Self { engine, validator, background, name, errors, created_in: Generation::current(), _running: running }
+        Self { engine, validator, background, name, errors, created_in: ForkGeneration::current(), _running: running }
     }
 
     /// The errors that occur while the sources are watched, from now on. The channel closes at the next reset.
@@ -165,7 +165,7 @@ impl ManagerInner {
     }
 
     /// Passes an error to the error callbacks.
-    pub(crate) fn report(&self, error: Error) {
+    pub(crate) fn report_error(&self, error: Error) {
         // Fails if nobody has subscribed. The log has the error in any case.
         drop(lock(&self.errors).send(error));
     }
@@ -330,7 +330,7 @@ impl ManagerInner {
 
     /// Watches all sources until the subscription that `on_subscribed` receives is cancelled. The validator runs as its
     /// callback.
-    pub(crate) fn watch(self: &Arc<Self>, op: &'static str, on_subscribed: impl FnOnce(Arc<Events>)) -> Result<()> {
+    pub(crate) fn watch(self: &Arc<Self>, op: &'static str, on_subscribed: impl FnOnce(Arc<Subscriber>)) -> Result<()> {
         let candidates = stream::unfold(self.engine.watch()?, |mut watch| async { Some((watch.next().await, watch)) });
         let inner = self.clone();
         let user = UserData::new(ptr::null_mut(), None);
@@ -338,7 +338,7 @@ impl ManagerInner {
             let _blocked = BlockedSignals::new();
             if let Err(error) = candidate.and_then(|candidate| inner.validate_and_apply(op, Timeout::Never, candidate))
             {
-                inner.report(error);
+                inner.report_error(error);
             }
         };
         self.subscribe(op, candidates, user, call, on_subscribed)
@@ -352,7 +352,7 @@ impl ManagerInner {
         source: impl Stream<Item = Result<E>> + Send + 'static,
         user: UserData,
         call: impl FnMut(*mut c_void, Result<E>) + Send + 'static,
-        on_subscribed: impl FnOnce(Arc<Events>),
+        on_subscribed: impl FnOnce(Arc<Subscriber>),
     ) -> Result<()> {
         let closing = self.background.closing.clone();
         let source = source.take_until(Box::pin(async move { closing.cancelled().await }));

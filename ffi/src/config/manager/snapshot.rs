@@ -10,13 +10,13 @@
 use std::ffi::{CString, c_char};
 use std::ptr;
 
-use gocore_etcd_core::bridge::{failed, invalid};
+use gocore_etcd_core::bridge::{new_error, invalid};
 use gocore_etcd_core::config::Value;
 use gocore_etcd_core::config::engine::{parse_duration, typed_at, value_at};
 use gocore_etcd_core::{Document, Error, ErrorKind, Result};
 
-use crate::common::args::{Handle, getter, shared_getter, string};
-use crate::common::entry_point::{OK, enter_without_signal_mask};
+use crate::common::args::{Handle, getter, getter_with_signals_blocked, string};
+use crate::common::entry_point::{OK, ffi_call_without_signal_mask};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::out::{self, Out, OutValue};
 use crate::config::manager::gocore_etcd_config_manager;
@@ -38,7 +38,7 @@ pub struct gocore_etcd_config_snapshot(Document);
 pub extern "C" fn gocore_etcd_config_manager_snapshot(
     manager: *const gocore_etcd_config_manager,
 ) -> *mut gocore_etcd_config_snapshot {
-    shared_getter(manager, ptr::null_mut(), |manager| match manager.shared().get(OP) {
+    getter_with_signals_blocked(manager, ptr::null_mut(), |manager| match manager.shared().get(OP) {
         Ok(shared) => out::into_raw(gocore_etcd_config_snapshot(shared.inner.engine.snapshot().document())),
         Err(_) => ptr::null_mut(),
     })
@@ -56,7 +56,7 @@ pub extern "C" fn gocore_etcd_config_snapshot_parse(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "config.snapshot";
-    enter_without_signal_mask(op, err, || {
+    ffi_call_without_signal_mask(op, err, || {
         let out = Out::new(op, "snapshot", snapshot)?;
         // Converted once here, and not by each getter.
         let raw = document(op, "json", json)?.raw();
@@ -84,13 +84,13 @@ fn get_plain<T: Default>(
     read: impl FnOnce(&Document, &str) -> Result<T>,
 ) -> gocore_etcd_status {
     let out = OutValue::new(value);
-    enter_without_signal_mask(OP, err, || {
+    ffi_call_without_signal_mask(OP, err, || {
         get(snapshot, path, |document, path| read(document, path).map(|value| out.put(value)))
     })
 }
 
 fn malformed(path: &str, why: &str) -> Error {
-    failed(ErrorKind::Malformed, OP, why).with_key(path)
+    new_error(ErrorKind::Malformed, OP, why).with_key(path)
 }
 
 /// Reads the integer at `path`. `*value` (which may be NULL) is the integer.
@@ -198,7 +198,7 @@ pub extern "C" fn gocore_etcd_config_snapshot_get_string(
     value: *mut *mut c_char,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    enter_without_signal_mask(OP, err, || {
+    ffi_call_without_signal_mask(OP, err, || {
         let out = Out::new(OP, "value", value)?;
         get(snapshot, path, |document, path| {
             let string = CString::new(typed_at::<String>(document, path)?);

@@ -10,12 +10,12 @@ use gocore_etcd_core::bridge::{CancelToken, Timeout};
 use gocore_etcd_core::{Document, Result};
 
 use crate::common::args::{handle, parse_timeout};
-use crate::common::callback::completion::{AsyncCall, Callback, begin};
-use crate::common::callback::stream::{listen, subscribe};
+use crate::common::callback::completion::{AsyncCall, Callback, ffi_call_async};
+use crate::common::callback::stream::{ffi_subscribe, subscribe};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::subscription::{gocore_etcd_subscription, gocore_etcd_user_free};
 use crate::config::source::change::gocore_etcd_config_change;
-use crate::config::source::{Save, document, gocore_etcd_config_save_options, gocore_etcd_config_source, json};
+use crate::config::source::{SaveRequest, document, gocore_etcd_config_save_options, gocore_etcd_config_source, json};
 
 /// Receives the changes of a document, in order: either `change`, and `problem` is NULL, or `problem`, and `change` is
 /// NULL. Both are borrowed for the call; gocore_etcd_config_change_clone and gocore_etcd_error_clone keep them.
@@ -50,7 +50,7 @@ pub extern "C" fn gocore_etcd_config_source_watch(
     subscription: *mut *mut gocore_etcd_subscription,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    listen("config.watch", callback, (user_data, user_free), subscription, err, |op, callback, user, out| {
+    ffi_subscribe("config.watch", callback, (user_data, user_free), subscription, err, |op, callback, user, out| {
         let source = handle(op, "source", source)?;
         let changes = stream::unfold(source.source().watch()?, |mut watch| async {
             // Converted here, so that the callback's thread need not do it.
@@ -60,7 +60,7 @@ pub extern "C" fn gocore_etcd_config_source_watch(
             Ok(change) => callback(user_data, &change, ptr::null()),
             Err(problem) => callback(user_data, ptr::null(), &problem.into()),
         };
-        subscribe(op, &source.background, changes, user, call, |events| out.give(events.into()))
+        subscribe(op, &source.background, changes, user, call, |subscriber| out.give(subscriber.into()))
     })
 }
 
@@ -115,7 +115,7 @@ pub extern "C" fn gocore_etcd_config_source_load_async(
     user_free: gocore_etcd_user_free,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    begin("config.load_async", callback, (user_data, user_free), err, |op| {
+    ffi_call_async("config.load_async", callback, (user_data, user_free), err, |op| {
         let source = handle(op, "source", source)?;
         let (limited, timeout) = source.with_timeout(parse_timeout(op, timeout_ms)?);
         let (wait, key) = ((timeout, CancelToken::new()), limited.name().to_owned());
@@ -146,10 +146,10 @@ pub extern "C" fn gocore_etcd_config_source_save_async(
     user_free: gocore_etcd_user_free,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    begin("config.save_async", callback, (user_data, user_free), err, |op| {
+    ffi_call_async("config.save_async", callback, (user_data, user_free), err, |op| {
         let source = handle(op, "source", source)?;
         let document = document(op, "json", json)?;
-        let (save, timeout) = Save::new(op, &source, options, timeout_ms)?;
+        let (save, timeout) = SaveRequest::new(op, &source, options, timeout_ms)?;
         let (wait, key) = ((timeout, CancelToken::new()), save.key());
         let owner = source.background.clone();
         Ok(AsyncCall { owner, wait, key, writes: true, work: save.run(document), convert: |revision, _| revision })
@@ -177,9 +177,9 @@ pub extern "C" fn gocore_etcd_config_source_save_from_async(
     user_free: gocore_etcd_user_free,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    begin("config.save_from_async", callback, (user_data, user_free), err, |op| {
+    ffi_call_async("config.save_from_async", callback, (user_data, user_free), err, |op| {
         let (source, other) = (handle(op, "source", source)?, handle(op, "other", other)?);
-        let (save, save_timeout) = Save::new(op, &source, options, timeout_ms)?;
+        let (save, save_timeout) = SaveRequest::new(op, &source, options, timeout_ms)?;
         let (from, load_timeout) = other.with_timeout(parse_timeout(op, timeout_ms)?);
         let timeout = if save_timeout == Timeout::Never { load_timeout } else { save_timeout };
         let (owner, wait, key) = (source.background.clone(), (timeout, CancelToken::new()), save.key());

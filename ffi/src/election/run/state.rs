@@ -4,14 +4,14 @@ use std::ffi::c_void;
 use std::mem;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError, Weak};
 
-use gocore_etcd_core::bridge::{CancelToken, Generation};
+use gocore_etcd_core::bridge::{CancelToken, ForkGeneration};
 use tokio::sync::oneshot;
 
 use super::GOCORE_ETCD_RUN_AGAIN;
 use crate::common::background::PendingCallback;
 use crate::common::callback::user_data::UserData;
 use crate::common::executor::CallbackExecutor;
-use crate::common::executor::events::{Handler, NextStep};
+use crate::common::executor::subscriber::{Handler, NextStep};
 use crate::common::lock_like::handles::gocore_etcd_leadership;
 use crate::election::leadership::gocore_etcd_leadership_token;
 
@@ -25,13 +25,13 @@ pub(super) struct RunState {
     user: Weak<UserData>,
     state: Mutex<State>,
     changed: Condvar,
-    created_in: Generation,
+    created_in: ForkGeneration,
 }
 
 #[derive(Default)]
 struct State {
-    /// The number of the current `Turn`, which increases with each leadership.
-    turn: u64,
+    /// The number of the current `LeadershipTerm`, which increases with each leadership.
+    term: u64,
     /// The fencing token of the leadership.
     token: i64,
     phase: Phase,
@@ -55,16 +55,16 @@ impl RunState {
     /// Creates the state. Also returns the work, which is the handler of the run's subscription.
     pub(super) fn new(start: Start, stop: Stop, user: UserData, pending: PendingCallback) -> (Arc<Self>, Work) {
         let user = Arc::new(user);
-        let (state, changed, created_in) = (Mutex::default(), Condvar::new(), Generation::current());
+        let (state, changed, created_in) = (Mutex::default(), Condvar::new(), ForkGeneration::current());
         let run = Arc::new(Self { stop, user: Arc::downgrade(&user), state, changed, created_in });
         (run.clone(), Work { run, start, user, _pending: pending })
     }
 
-    /// Ends a turn. If the work has not been called yet, it never will be. If it is running, `stop` is called on
+    /// Ends a term. If the work has not been called yet, it never will be. If it is running, `stop` is called on
     /// another thread.
-    fn end(self: &Arc<Self>, turn: u64) {
+    fn end(self: &Arc<Self>, term: u64) {
         let mut state = self.lock();
-        if state.turn != turn {
+        if state.term != term {
             return;
         }
         match &mut state.phase {
@@ -77,16 +77,16 @@ impl RunState {
             Phase::Running { stopped } => {
                 *stopped = true;
                 let run = self.clone();
-                CallbackExecutor::Threads.push_urgent(Box::new(move || run.call_stop(turn)));
+                CallbackExecutor::Threads.push_urgent(Box::new(move || run.call_stop(term)));
             }
         }
     }
 
-    fn call_stop(&self, turn: u64) {
+    fn call_stop(&self, term: u64) {
         let mut state = self.lock();
         // Call `stop` only while the work is running. The work then holds a reference to `user`, so this thread does
         // not drop the last one.
-        if state.turn != turn || !state.is_running() {
+        if state.term != term || !state.is_running() {
             return;
         }
         let Some(user) = self.user.upgrade() else { return };
@@ -136,22 +136,22 @@ impl State {
     }
 }
 
-/// The time of one leadership, in which the work is called at most once. Dropping it ends the turn.
-pub(super) struct Turn {
+/// The time of one leadership, in which the work is called at most once. Dropping it ends the term.
+pub(super) struct LeadershipTerm {
     run: Arc<RunState>,
     number: u64,
     returned: oneshot::Receiver<i32>,
 }
 
-impl Turn {
-    /// Begins a turn. The work of the previous one must have returned.
+impl LeadershipTerm {
+    /// Begins a term. The work of the previous one must have returned.
     pub(super) fn begin(run: &Arc<RunState>, leadership: gocore_etcd_leadership) -> Self {
         let (sender, returned) = oneshot::channel();
         let mut state = run.lock();
-        state.turn += 1;
+        state.term += 1;
         state.token = gocore_etcd_leadership_token(&leadership);
         state.phase = Phase::Ready(leadership, sender);
-        Self { run: run.clone(), number: state.turn, returned }
+        Self { run: run.clone(), number: state.term, returned }
     }
 
     /// Waits for the work and returns its result.
@@ -167,13 +167,13 @@ impl Turn {
     }
 }
 
-impl Drop for Turn {
+impl Drop for LeadershipTerm {
     fn drop(&mut self) {
         self.run.end(self.number);
     }
 }
 
-/// The handler of the run's subscription. Calls the work when there is a new turn.
+/// The handler of the run's subscription. Calls the work when there is a new term.
 pub(super) struct Work {
     run: Arc<RunState>,
     start: Start,

@@ -11,8 +11,8 @@ use gocore_etcd_core::{Job, JobState};
 
 use crate::client::gocore_etcd_client;
 use crate::common::args::{getter, handle, parse_timeout};
-use crate::common::callback::completion::{AsyncCall, begin};
-use crate::common::entry_point::{OK, enter};
+use crate::common::callback::completion::{AsyncCall, ffi_call_async};
+use crate::common::entry_point::{OK, ffi_call};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::out::{self, BorrowedString, Out, OutValue};
 use crate::common::subscription::gocore_etcd_user_free;
@@ -77,7 +77,7 @@ pub extern "C" fn gocore_etcd_jobs_list(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let op = "job.list";
-    enter(op, err, || {
+    ffi_call(op, err, || {
         let out = Out::new(op, "listing", listing)?;
         let client = handle(op, "client", client)?;
         out.give(client.wait(op, parse_timeout(op, timeout_ms)?, checked_jobs(&client.client)?)?.into());
@@ -114,7 +114,7 @@ pub extern "C" fn gocore_etcd_jobs_list_async(
     user_free: gocore_etcd_user_free,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    begin("job.list_async", callback, (user_data, user_free), err, |op| {
+    ffi_call_async("job.list_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let wait = (parse_timeout(op, timeout_ms)?, CancelToken::new());
         let (work, key) = (checked_jobs(&client.client)?, client.client.prefix().to_owned());

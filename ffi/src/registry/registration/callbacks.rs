@@ -7,8 +7,8 @@ use std::ffi::c_void;
 use gocore_etcd_core::bridge::{checked_update, start_pause};
 
 use crate::common::args::{handle, parse_timeout};
-use crate::common::callback::completion::begin;
-use crate::common::callback::stream::listen;
+use crate::common::callback::completion::ffi_call_async;
+use crate::common::callback::stream::ffi_subscribe;
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::lock_like;
 use crate::common::lock_like::state::{gocore_etcd_registration_state_callback, on_state};
@@ -34,7 +34,7 @@ pub extern "C" fn gocore_etcd_registration_on_state(
     subscription: *mut *mut gocore_etcd_subscription,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    listen("registration.on_state", callback, (user_data, user_free), subscription, err, |op, callback, user, out| {
+    ffi_subscribe("registration.on_state", callback, (user_data, user_free), subscription, err, |op, callback, user, out| {
         let registration = handle(op, "registration", registration)?;
         on_state(op, &registration.client, registration.held.changes(), callback, user, out)
     })
@@ -60,7 +60,7 @@ pub extern "C" fn gocore_etcd_registration_update_async(
     user_free: gocore_etcd_user_free,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    begin("registration.update_async", callback, (user_data, user_free), err, |op| {
+    ffi_call_async("registration.update_async", callback, (user_data, user_free), err, |op| {
         let registration = handle(op, "registration", registration)?;
         let (update, timeout) = (read_update(op, update)?, parse_timeout(op, timeout_ms)?);
         let updated = checked_update(&registration.held, update)?;
@@ -71,7 +71,7 @@ pub extern "C" fn gocore_etcd_registration_update_async(
             drop(kept);
             updated
         };
-        Ok(lock_like::change_async(op, &registration.client, registration.held.key(), timeout, work))
+        Ok(lock_like::async_write(op, &registration.client, registration.held.key(), timeout, work))
     })
 }
 
@@ -94,10 +94,10 @@ pub extern "C" fn gocore_etcd_registration_pause_async(
     user_free: gocore_etcd_user_free,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    begin("registration.pause_async", callback, (user_data, user_free), err, |op| {
+    ffi_call_async("registration.pause_async", callback, (user_data, user_free), err, |op| {
         let (registration, timeout) = (handle(op, "registration", registration)?, parse_timeout(op, timeout_ms)?);
         let work = start_pause(&registration.held, true);
-        Ok(lock_like::change_async(op, &registration.client, registration.held.key(), timeout, work))
+        Ok(lock_like::async_write(op, &registration.client, registration.held.key(), timeout, work))
     })
 }
 
@@ -118,10 +118,10 @@ pub extern "C" fn gocore_etcd_registration_resume_async(
     user_free: gocore_etcd_user_free,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    begin("registration.resume_async", callback, (user_data, user_free), err, |op| {
+    ffi_call_async("registration.resume_async", callback, (user_data, user_free), err, |op| {
         let (registration, timeout) = (handle(op, "registration", registration)?, parse_timeout(op, timeout_ms)?);
         let work = start_pause(&registration.held, false);
-        Ok(lock_like::change_async(op, &registration.client, registration.held.key(), timeout, work))
+        Ok(lock_like::async_write(op, &registration.client, registration.held.key(), timeout, work))
     })
 }
 
@@ -143,10 +143,10 @@ pub extern "C" fn gocore_etcd_registration_deregister_async(
     user_free: gocore_etcd_user_free,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    begin("registration.deregister_async", callback, (user_data, user_free), err, |op| {
+    ffi_call_async("registration.deregister_async", callback, (user_data, user_free), err, |op| {
         let registration = handle(op, "registration", registration)?;
         let (ended, timeout) = (registration.held.clone(), parse_timeout(op, timeout_ms)?);
         let work = async move { ended.deregister().await };
-        Ok(lock_like::change_async(op, &registration.client, registration.held.key(), timeout, work))
+        Ok(lock_like::async_write(op, &registration.client, registration.held.key(), timeout, work))
     })
 }

@@ -7,7 +7,7 @@ import sys
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, TypeVar
 
-from gocore_etcd._internal.config.custom_source import describe
+from gocore_etcd._internal.config.custom_source import describe_error
 
 if TYPE_CHECKING:
     import weakref
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 
-def call_reporting(handler: Callable[[T, T], object], manager: weakref.ref[ConfigManager], old: T, new: T) -> object:
+def call_and_report_errors(handler: Callable[[T, T], object], manager: weakref.ref[ConfigManager], old: T, new: T) -> object:
     """Call a change handler. An exception, SystemExit included, is reported to the manager and raised again."""
 
     @contextmanager
@@ -27,7 +27,7 @@ def call_reporting(handler: Callable[[T, T], object], manager: weakref.ref[Confi
             yield
         except BaseException as error:
             if not _is_cancellation(error) and (native := manager()) is not None:
-                native.handler_failed(describe(error))
+                native.handler_failed(describe_error(error))
             raise
 
     async def await_and_report(result: Awaitable[object]) -> None:

@@ -10,10 +10,10 @@ from typing import TYPE_CHECKING, Any, Final
 
 from gocore_etcd import _native
 from gocore_etcd._errors import ErrorKind, EtcdError, ReadOnlyError, invalid
-from gocore_etcd._internal.config.settings import reason
+from gocore_etcd._internal.config.settings import error_reason
 from gocore_etcd._internal.config.source import SourceBase
 from gocore_etcd._internal.shared import lifetime
-from gocore_etcd._internal.shared.arguments import string
+from gocore_etcd._internal.shared.arguments import check_str
 from gocore_etcd._internal.shared.call import keep_result
 from gocore_etcd._internal.shared.events import Events
 from gocore_etcd._internal.shared.handlers import IN_THREAD, Subscription
@@ -97,7 +97,7 @@ class SourceRunner:
         save = getattr(type(source), "save", None)
         lifetime.start_threads(_OP)
         native, requests, self.notifier = _native.config_custom_source(
-            string(_OP, "name", name),
+            check_str(_OP, "name", name),
             save not in {None, CustomSource.save},
             _duration(source, "request_timeout"),
             _duration(source, "poll_interval"),
@@ -127,7 +127,7 @@ class SourceRunner:
             else:
                 request.reply(answer if isinstance(answer, Document) else Document(answer))
         except BaseException as error:  # noqa: BLE001 - the program's source may raise anything, also CancelledError
-            request.fail(_kind_of(error), describe(error))
+            request.fail(_kind_of(error), describe_error(error))
 
     def _save(self, document: Document) -> object:
         source = self._source
@@ -166,10 +166,10 @@ def is_custom(argument: str, source: object) -> bool:
     return _is_overridden(source, "load") or _is_overridden(source, "save")
 
 
-def describe(error: BaseException) -> str:
+def describe_error(error: BaseException) -> str:
     """Return the type and the message of an exception of the program, without values of settings."""
     name = type(error).__name__
-    why = reason(error)
+    why = error_reason(error)
     return why if why == name or isinstance(error, EtcdError) else f"{name}: {why}"
 
 

@@ -7,7 +7,7 @@ import typing
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, NamedTuple, Optional
 
-from gocore_etcd._internal.config.plain import dump_model, key_of
+from gocore_etcd._internal.config.plain import dump_model, field_key
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -36,7 +36,7 @@ def fields(kind: Any) -> Iterator[Field]:
         return
     if hasattr(kind, "model_fields"):
         for name, info in kind.model_fields.items():
-            yield Field(name, key_of(name, info), info.annotation, info.is_required(), info.description, not info.repr)
+            yield Field(name, field_key(name, info), info.annotation, info.is_required(), info.description, not info.repr)
         return
     hints = typing.get_type_hints(kind)
     for each in dataclasses.fields(kind):
@@ -92,7 +92,7 @@ def defaults_of(kind: Any) -> tuple[Any, list[list[str]]]:
     return instance, paths
 
 
-def own_values(kind: Any) -> dict[str, Any]:
+def values_from_own_sources(kind: Any) -> dict[str, Any]:
     """Return the values that a class of pydantic-settings reads from its sources, by their keys."""
     given = _from_own_sources(kind, [field for field in fields(kind) if field.is_required])
     values: dict[str, Any] = {} if given is None else dump_model(given, exclude_unset=True)

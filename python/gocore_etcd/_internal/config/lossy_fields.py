@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias
 
-from gocore_etcd._internal.config.names import aliases, fold
-from gocore_etcd._internal.config.plain import entries, key_of
+from gocore_etcd._internal.config.names import aliases, normalize_name
+from gocore_etcd._internal.config.plain import entries_of, field_key
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -17,7 +17,7 @@ Path: TypeAlias = tuple[str | int, ...]
 """The keys and list indexes that lead to a value."""
 
 
-class Shadowed(NamedTuple):
+class ShadowedValue(NamedTuple):
     """A value that a model ignores, because the document has the same field under another alias too."""
 
     path: Path
@@ -25,21 +25,21 @@ class Shadowed(NamedTuple):
     """The key whose value the model takes."""
 
 
-def shadowed(settings: Any, values: Any, path: Path = ()) -> Iterator[Shadowed]:
+def shadowed_by_alias(settings: Any, values: Any, path: Path = ()) -> Iterator[ShadowedValue]:
     """Yield the values of a nested document that were ignored when it was converted to these settings."""
     if isinstance(values, list) and isinstance(settings, list | tuple):
         for index, (item, value) in enumerate(zip(settings, values, strict=False)):
-            yield from shadowed(item, value, (*path, index))
+            yield from shadowed_by_alias(item, value, (*path, index))
     if not isinstance(values, dict):
         return
-    keys = {fold(key): key for key in values}
+    keys = {normalize_name(key): key for key in values}
     infos = getattr(type(settings), "model_fields", {})
-    for name, entry in entries(settings).items():
+    for name, entry in entries_of(settings).items():
         names = aliases(name, infos[name]) if name in infos else [str(name)]
-        used, *ignored = [keys[each] for each in dict.fromkeys(map(fold, names)) if each in keys] or [None]
+        used, *ignored = [keys[each] for each in dict.fromkeys(map(normalize_name, names)) if each in keys] or [None]
         if used is not None:
-            yield from (Shadowed((*path, key), used) for key in ignored if key and values[key] != values[used])
-            yield from shadowed(entry, values[used], (*path, used))
+            yield from (ShadowedValue((*path, key), used) for key in ignored if key and values[key] != values[used])
+            yield from shadowed_by_alias(entry, values[used], (*path, used))
 
 
 def changed_by_serializer(settings: Any, reread: Any, path: Path = ()) -> Iterator[Path]:
@@ -47,10 +47,10 @@ def changed_by_serializer(settings: Any, reread: Any, path: Path = ()) -> Iterat
     if isinstance(settings, list | tuple) and isinstance(reread, list | tuple):
         for index, pair in enumerate(zip(settings, reread, strict=False)):
             yield from changed_by_serializer(*pair, path=(*path, index))
-    infos, after = getattr(type(settings), "model_fields", {}), entries(reread)
-    for name, entry in entries(settings).items():
+    infos, after = getattr(type(settings), "model_fields", {}), entries_of(reread)
+    for name, entry in entries_of(settings).items():
         if name in after and entry != after[name]:
-            below = (*path, key_of(name, infos[name]) if name in infos else name)
+            below = (*path, field_key(name, infos[name]) if name in infos else name)
             if name in infos and _has_serializer(type(settings), name):
                 yield below
             else:
@@ -69,12 +69,12 @@ def value_at(values: Any, path: Path) -> Any:
     """Return a value of a nested document, whose names may have another spelling; None if there is none."""
     for part in path:
         if isinstance(values, dict):
-            values = next((value for key, value in values.items() if fold(key) == fold(str(part))), None)
+            values = next((value for key, value in values.items() if normalize_name(key) == normalize_name(str(part))), None)
         else:
             values = values[part] if isinstance(values, list) and isinstance(part, int) and part < len(values) else None
     return values
 
 
-def dotted(path: Path) -> str:
+def dotted_path(path: Path) -> str:
     """Return a path as messages show it."""
     return ".".join(map(str, path))

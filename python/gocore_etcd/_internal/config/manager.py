@@ -10,14 +10,14 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 from gocore_etcd import _native
 from gocore_etcd._errors import EtcdError
-from gocore_etcd._internal.config.change_handler import call_reporting
+from gocore_etcd._internal.config.change_handler import call_and_report_errors
 from gocore_etcd._internal.config.custom_source import SourceRunner, is_custom
 from gocore_etcd._internal.config.declared import secret_keys
 from gocore_etcd._internal.config.settings import SettingsConverter
-from gocore_etcd._internal.config.steps import ActiveSettings, ManagerSteps, Steps
-from gocore_etcd._internal.config.variants import Variant, variants
+from gocore_etcd._internal.config.calls import ActiveSettings, ManagerCalls, CallGenerator
+from gocore_etcd._internal.config.union_variants import UnionVariant, union_variants
 from gocore_etcd._internal.shared import lifetime
-from gocore_etcd._internal.shared.arguments import string
+from gocore_etcd._internal.shared.arguments import check_str
 from gocore_etcd._internal.shared.call import keep_result
 from gocore_etcd._internal.shared.events import Events
 from gocore_etcd._internal.shared.handlers import Subscription, is_async
@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from gocore_etcd._internal.config.custom_source import CustomSource
     from gocore_etcd._internal.config.plain import Settings
     from gocore_etcd._internal.config.source import SourceBase
-    from gocore_etcd._internal.shared.handlers import Runner
+    from gocore_etcd._internal.shared.handlers import HandlerRunner
     from gocore_etcd._time import Timeout
 
 T = TypeVar("T", bound="Settings")
@@ -63,7 +63,7 @@ class _Setup:
     save_defaults: bool
     required: list[list[str]]
     secret_keys: list[str]
-    variants: list[Variant]
+    variants: list[UnionVariant]
 
 
 def changed(old: object, new: object) -> bool:
@@ -75,7 +75,7 @@ def changed(old: object, new: object) -> bool:
     return Document({"": old}) != Document({"": new})
 
 
-class ManagerBase(ManagerSteps[T]):
+class ManagerBase(ManagerCalls[T]):
     """What blocking and asyncio managers share."""
 
     def __init__(
@@ -100,7 +100,7 @@ class ManagerBase(ManagerSteps[T]):
             raise TypeError("overlays must be a list of sources")
         # Keep the sources, because they keep their clients alive.
         self._sources = [source, *overlays]
-        self._name = string(_OP, "name", name)
+        self._name = check_str(_OP, "name", name)
         self._validate = validate
         self._source_runners: list[SourceRunner] = []
         self._converter: SettingsConverter[T] = SettingsConverter(_OP, defaults)
@@ -112,18 +112,18 @@ class ManagerBase(ManagerSteps[T]):
             overlays=[self._native_of("overlays", overlay) for overlay in self._sources[1:]],
             overrides=overrides if isinstance(overrides, Document) else Document(overrides),
             environment=environment,
-            environment_prefix=environment_prefix and string(_OP, "environment_prefix", environment_prefix),
+            environment_prefix=environment_prefix and check_str(_OP, "environment_prefix", environment_prefix),
             is_typed=self._converter.is_typed,
             strict=strict,
             start_with_last_accepted=start_with_last_accepted,
             public_defaults=self._converter.public_defaults(),
             save_defaults=save_defaults,
             required=self._converter.required,
-            secret_keys=sorted(secret_keys(type(self._converter.initial), set())),
-            variants=variants(self._converter.initial),
+            secret_keys=sorted(secret_keys(type(self._converter.default_settings), set())),
+            variants=union_variants(self._converter.default_settings),
         )
         is_complete = not self._converter.required
-        settings = self._converter.settings(self._converter.defaults) if is_complete else self._converter.initial
+        settings = self._converter.to_settings(self._converter.defaults) if is_complete else self._converter.default_settings
         active = ActiveSettings(self._converter.defaults, settings, is_complete)
         lifetime.start_threads(_OP)
         self._native = _native.ConfigManager(setup, active)
@@ -159,7 +159,7 @@ class ManagerBase(ManagerSteps[T]):
     def age(self) -> float | None:
         """Return for how many seconds there may have been newer settings than the active ones.
 
-        It is 0 while all sources are watched and can be read, and None before the base was read.
+        It is 0 while all sources are watched and can be read, and None before the base source was read.
         """
         age: float | None = self._native.age()
         return age
@@ -172,8 +172,8 @@ class ManagerBase(ManagerSteps[T]):
         still called; the log, :meth:`on_error` and :attr:`last_error` report it. A slow handler gets several changes as
         one. If the settings have required fields, the first ones are both ``old`` and ``new``.
         """
-        self._runner().check(handler)
-        reporting = partial(call_reporting, handler, weakref.ref(self._native))
+        self._handler_runner().check(handler)
+        reporting = partial(call_and_report_errors, handler, weakref.ref(self._native))
         return self._subscribe("config.on_change", _native.config_changes, reporting, _settings)
 
     def on_error(self, handler: Callable[[EtcdError], object]) -> Subscription:
@@ -193,8 +193,8 @@ class ManagerBase(ManagerSteps[T]):
         """Return to the defaults, stop watching and remove the handlers. Does not change what is stored."""
         self.stop_watch()
         self._native.reset()
-        self._converter.template = self._converter.initial
-        self._restore()
+        self._converter.template = self._converter.default_settings
+        self._undo_in_place_changes()
 
     def __repr__(self) -> str:
         kind = type(self)
@@ -207,15 +207,15 @@ class ManagerBase(ManagerSteps[T]):
         self._source_runners.append(SourceRunner(source))
         return self._source_runners[-1].take_native()
 
-    def _runner(self) -> Runner:
+    def _handler_runner(self) -> HandlerRunner:
         """Return the runner for its handlers."""
         raise NotImplementedError
 
-    def _follow(self, candidate: _native.ConfigCandidate) -> object:
+    def _on_watch_candidate(self, candidate: _native.ConfigCandidate) -> object:
         """Accept or refuse a candidate that the watch has found."""
         raise NotImplementedError
 
-    def _start_watch_steps(self, timeout: Timeout) -> Steps[None]:
+    def _start_watch_calls(self, timeout: Timeout) -> CallGenerator[None]:
         problem = None
         try:
             left = RemainingTimeout(request_timeout_ns("config.read", timeout))
@@ -228,15 +228,15 @@ class ManagerBase(ManagerSteps[T]):
                 # The timeout of the whole call expired, not the timeout of a single request.
                 error.args = (f"{error}: {_STILL_WATCHED}",)
         native = self._native
-        candidates = Events(self, "config.watch", lambda: _native.config_follow(native), keep_result)
-        watching = Subscription(candidates, self._follow, self._runner())
+        candidates = Events(self, "config.watch", lambda: _native.config_watch_candidates(native), keep_result)
+        watching = Subscription(candidates, self._on_watch_candidate, self._handler_runner())
         self._watch(watching)
         watching.begin()
         if problem is not None:
             try:
                 raise problem
             finally:
-                # Its traceback refers to this frame, see `call.result`.
+                # Its traceback refers to this frame, see `call.convert_answer`.
                 del problem
 
     def _watch(self, watching: Subscription | None) -> None:
@@ -253,7 +253,7 @@ class ManagerBase(ManagerSteps[T]):
         handler: Callable[..., object],
         read: Callable[[Any], tuple[Any, ...]],
     ) -> Subscription:
-        native, runner = self._native, self._runner()
+        native, runner = self._native, self._handler_runner()
         runner.check(handler)
         # The events do not refer to the manager, so handlers do not keep it alive. They end when it is deleted.
         events = Events(None, op, lambda: start(native), read)
@@ -265,5 +265,5 @@ def _settings(change: tuple[ActiveSettings[T], ActiveSettings[T]]) -> tuple[T, T
     return (old if old.is_complete else new).settings, new.settings
 
 
-def _exception(problem: tuple[_native.Failure]) -> tuple[BaseException]:
+def _exception(problem: tuple[_native.ErrorEvent]) -> tuple[BaseException]:
     return (problem[0].exception(),)

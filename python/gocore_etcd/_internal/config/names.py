@@ -28,7 +28,7 @@ Kinds: TypeAlias = list[Any]
 _NO_MAPS: Final = (str, bytes, int, float, list, tuple, set, frozenset, enum.Enum, PurePath, types.NoneType)
 
 
-def fold(name: str) -> str:
+def normalize_name(name: str) -> str:
     """Return a name in the form in which case, ``_`` and ``-`` do not matter."""
     return name.lower().replace("_", "").replace("-", "")
 
@@ -49,17 +49,17 @@ def match_fields(kinds: Kinds, value: Any, path: str = "") -> Any:
         return value
     entries: dict[str, Any] = {}
     if fields := _fields(kinds):
-        names = {fold(name): name for name in reversed(fields)}
+        names = {normalize_name(name): name for name in reversed(fields)}
         for key, entry in value.items():
-            name = key if key in fields else names.get(fold(key), key)
+            name = key if key in fields else names.get(normalize_name(key), key)
             name = key if name in value else name
-            entries[name] = match_fields(fields.get(name, []), entry, join(path, name))
+            entries[name] = match_fields(fields.get(name, []), entry, join_path(path, name))
         if len(models := [kind for kind in kinds if _fields([kind])]) == 1:
             _use_aliases(models[0], entries)
     else:
         below = [kind for each in kinds if _is_map(each) for kind in typing.get_args(each)[1:]]
-        for key, entry in join_dotted_keys(value, Shape.of(below), path):
-            entries[key] = match_fields(below, entry, join(path, key))
+        for key, entry in join_dotted_keys(value, FieldNames.of(below), path):
+            entries[key] = match_fields(below, entry, join_path(path, key))
     return RawMap(entries, value.from_dots, value.is_cleared)
 
 
@@ -107,23 +107,23 @@ def _use_aliases(kind: Any, entries: dict[str, Any]) -> None:
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Shape:
+class FieldNames:
     """The field names of a dataclass or model, used to recognize the maps that represent one."""
 
     names: frozenset[str]
-    """The names of all fields, as :func:`fold` returns them."""
+    """The names of all fields, as :func:`normalize_name` returns them."""
     maps: frozenset[str]
     """The names of the fields whose values can be maps."""
 
     @classmethod
-    def of(cls, kinds: Iterable[Any]) -> Shape:
-        """Return the shape of values of these types."""
-        fields = {fold(name): kinds for name, kinds in _fields(kinds).items()}
+    def of(cls, kinds: Iterable[Any]) -> FieldNames:
+        """Return the field names of values of these types."""
+        fields = {normalize_name(name): kinds for name, kinds in _fields(kinds).items()}
         return cls(frozenset(fields), frozenset(name for name, kinds in fields.items() if _can_be_map(kinds)))
 
     def has(self, key: str, value: Any) -> bool:
         """Whether an entry is one of the fields."""
-        name = fold(key)
+        name = normalize_name(key)
         return name in (self.maps if isinstance(value, RawMap) else self.names)
 
     def fits(self, value: Any) -> bool:
@@ -139,22 +139,22 @@ class Shape:
         )
 
 
-def join_dotted_keys(entries: dict[str, Any], shape: Shape, path: str) -> Iterator[tuple[str, Any]]:
-    """Yield the entries of a dict, whose values have this shape. Keys that were split at dots are joined again.
+def join_dotted_keys(entries: dict[str, Any], field_names: FieldNames, path: str) -> Iterator[tuple[str, Any]]:
+    """Yield the entries of a dict, whose values have these fields. Keys that were split at dots are joined again.
 
     Logs a warning for a value that the program will not get, because it may belong to the key or to the fields.
     """
     for key, value in entries.items():
-        if not shape.names or not isinstance(value, RawMap) or not value.from_dots:
+        if not field_names.names or not isinstance(value, RawMap) or not value.from_dots:
             yield key, value
-        elif shape.is_name_segment(value):
-            yield from join_dotted_keys({f"{key}.{name}": below for name, below in value.items()}, shape, path)
+        elif field_names.is_name_segment(value):
+            yield from join_dotted_keys({f"{key}.{name}": below for name, below in value.items()}, field_names, path)
         else:
-            has_field = any(shape.has(*entry) for entry in value.items())
+            has_field = any(field_names.has(*entry) for entry in value.items())
             for name, below in value.items():
-                if not shape.has(name, below) and (shape.fits(below) or not has_field):
+                if not field_names.has(name, below) and (field_names.fits(below) or not has_field):
                     text = "%s is ignored: %r is not a field there; if %r is one name, save it again"
-                    emit(logging.WARNING, text, join(join(path, key), name), name, f"{key}.{name}")
+                    emit(logging.WARNING, text, join_path(join_path(path, key), name), name, f"{key}.{name}")
             yield key, value
 
 
@@ -210,5 +210,5 @@ def _is_map(kind: Any) -> bool:
     return isinstance(base, type) and issubclass(base, Mapping)
 
 
-def join(path: str, name: str) -> str:
+def join_path(path: str, name: str) -> str:
     return f"{path}.{name}" if path and name else path or name

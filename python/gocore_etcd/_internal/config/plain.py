@@ -50,7 +50,7 @@ def plain(value: object, path: str) -> object:
     raise TypeError(f"{path}: a configuration cannot hold {type(value).__name__}: use a plain value, such as a string")
 
 
-def public_part(value: Any) -> Any:
+def without_secrets_and_env(value: Any) -> Any:
     """Return the part of the defaults that may be saved for all processes.
 
     That leaves out secrets, such as pydantic's ``SecretStr``, and what pydantic-settings has read from its sources.
@@ -62,7 +62,7 @@ def public_part(value: Any) -> Any:
     return _without_secrets(value) if isinstance(value, Mapping) else value
 
 
-def key_of(name: str, info: Any) -> str:
+def field_key(name: str, info: Any) -> str:
     """Return the key under which a model writes a field."""
     key: str = info.serialization_alias or info.alias or name
     return key
@@ -73,7 +73,7 @@ def _environment_fields(value: Any) -> Any:
     if isinstance(value, list | tuple | set | frozenset):
         # A list is one value.
         return any(map(_environment_fields, value))
-    fields = entries(value)
+    fields = entries_of(value)
     local = {key: below for key, entry in fields.items() if (below := _environment_fields(entry))}
     if hasattr(type(value), "settings_customise_sources") and value.model_fields_set:
         # The model does not remember which source has set a field, and validators may compute others from it.
@@ -89,24 +89,24 @@ def _has_class_default(model: Any, name: str, value: object) -> bool:
 
 
 def _without_secrets(values: Any) -> Any:
-    return {key: public_part(value) for key, value in values.items() if not _is_secret(value)}
+    return {key: without_secrets_and_env(value) for key, value in values.items() if not _is_secret(value)}
 
 
 def _is_secret(value: Any) -> bool:
     if isinstance(value, list | tuple | set):
         # A list is one value.
-        return any(hasattr(part, "get_secret_value") for part in parts(value)) or _environment_fields(value)
+        return any(hasattr(part, "get_secret_value") for part in walk_values(value)) or _environment_fields(value)
     return hasattr(value, "get_secret_value")
 
 
-def parts(value: Any) -> Iterator[Any]:
+def walk_values(value: Any) -> Iterator[Any]:
     """Yield a value and everything inside it."""
     yield value
-    for entry in value if isinstance(value, list | tuple | set | frozenset) else entries(value).values():
-        yield from parts(entry)
+    for entry in value if isinstance(value, list | tuple | set | frozenset) else entries_of(value).values():
+        yield from walk_values(entry)
 
 
-def entries(value: Any) -> dict[Any, Any]:
+def entries_of(value: Any) -> dict[Any, Any]:
     """Return the entries of a mapping, a model or a dataclass. Other values have none."""
     if isinstance(value, Mapping):
         return dict(value)

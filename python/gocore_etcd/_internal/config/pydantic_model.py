@@ -11,9 +11,9 @@ from collections.abc import Mapping
 from datetime import timedelta
 from typing import Any, Final
 
-from gocore_etcd._internal.config.names import fold, match_fields
+from gocore_etcd._internal.config.names import normalize_name, match_fields
 from gocore_etcd._internal.config.notation import parse_value
-from gocore_etcd._internal.config.plain import dump_model, key_of
+from gocore_etcd._internal.config.plain import dump_model, field_key
 from gocore_etcd._internal.config.raw_value import RawMap, RawScalar, Variable, unwrap
 from gocore_etcd._native import Document
 
@@ -57,24 +57,24 @@ def validate_model(kind: Any, raw: Any, options: dict[str, Any]) -> Any:
     return model
 
 
-def add_excluded(raw: Any, template: Any) -> None:
+def add_excluded_fields(raw: Any, template: Any) -> None:
     """Add the values of ``template`` that its models do not write (``exclude=True``), unless the document sets them."""
     if isinstance(raw, list) and isinstance(template, list | tuple):
         models = [(dump_model(item), item) for item in template if hasattr(type(item), "model_fields")]
         for item in raw if models else ():
             values = _plain(item)
-            add_excluded(item, next((model for known, model in models if known == values), None))
+            add_excluded_fields(item, next((model for known, model in models if known == values), None))
     elif isinstance(raw, RawMap) and isinstance(template, Mapping):
         for key, entry in template.items():
-            add_excluded(raw.get(key), entry)
+            add_excluded_fields(raw.get(key), entry)
     elif dataclasses.is_dataclass(template):
-        add_excluded(raw, {field.name: getattr(template, field.name, None) for field in dataclasses.fields(template)})
+        add_excluded_fields(raw, {field.name: getattr(template, field.name, None) for field in dataclasses.fields(template)})
     elif isinstance(raw, RawMap):
         for name, info in getattr(type(template), "model_fields", {}).items():
-            key = key_of(name, info)
+            key = field_key(name, info)
             if not info.exclude and not getattr(info, "exclude_if", None):
-                add_excluded(raw.get(key), getattr(template, name))
-            elif not {fold(key), fold(name)} & set(map(fold, raw)):
+                add_excluded_fields(raw.get(key), getattr(template, name))
+            elif not {normalize_name(key), normalize_name(name)} & set(map(normalize_name, raw)):
                 raw[key] = getattr(template, name)
 
 

@@ -49,7 +49,7 @@ def unwrap(value: Any) -> Any:
     return value.value if isinstance(value, RawScalar) else value
 
 
-def collection(value: Any) -> Any:
+def as_collection(value: Any) -> Any:
     """Return a value for a field that expects a list or a dict."""
     if isinstance(value, Variable):
         return value.parsed

@@ -8,10 +8,10 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
 from gocore_etcd._errors import invalid
-from gocore_etcd._internal.config.declared import all_fields, defaults_of, has_fields, own_values, without_paths
-from gocore_etcd._internal.config.lossy_fields import Shadowed, changed_by_serializer, dotted, shadowed, value_at
-from gocore_etcd._internal.config.plain import dump_model, parts, public_part
-from gocore_etcd._internal.config.pydantic_model import add_excluded, validate_model
+from gocore_etcd._internal.config.declared import all_fields, defaults_of, has_fields, values_from_own_sources, without_paths
+from gocore_etcd._internal.config.lossy_fields import ShadowedValue, changed_by_serializer, dotted_path, shadowed_by_alias, value_at
+from gocore_etcd._internal.config.plain import dump_model, walk_values, without_secrets_and_env
+from gocore_etcd._internal.config.pydantic_model import add_excluded_fields, validate_model
 from gocore_etcd._internal.config.raw_value import unwrap_deep
 from gocore_etcd._internal.config.typed import Annotation
 from gocore_etcd._internal.shared.log import emit
@@ -32,7 +32,7 @@ class SettingsConverter(Generic[T]):
         if isinstance(declared, type) and not has_fields(declared):
             raise TypeError(f"defaults: the class {declared.__name__} is neither a dataclass nor a pydantic model")
         defaults, required = defaults_of(declared) if isinstance(declared, type) else (declared, [])
-        self.initial: T = defaults
+        self.default_settings: T = defaults
         """The defaults as settings. Their required values are None."""
         self.required: list[list[str]] = required
         """The paths of the values without a default."""
@@ -44,23 +44,23 @@ class SettingsConverter(Generic[T]):
         """Has the values of fields that pydantic does not write: the defaults, or the settings last written."""
         shown = self.public_defaults().flat()
         self._local = {path: value for path, value in self.defaults.flat().items() if path not in shown}
-        self._logged: set[Shadowed] = set()
+        self._logged: set[ShadowedValue] = set()
         if not required and (problem := self._problem_of_defaults()):
             raise invalid(op, "defaults", problem)
 
     def public_defaults(self) -> Document:
         """Return the defaults that may be saved and shown."""
-        return self._without_required(public_part(self.initial))
+        return self._without_required(without_secrets_and_env(self.default_settings))
 
     def descriptions(self) -> list[tuple[str, str]]:
         """Return the paths of the fields that have a description, each with it."""
-        return [(path, field.description) for path, field in all_fields(self.initial) if field.description]
+        return [(path, field.description) for path, field in all_fields(self.default_settings) if field.description]
 
     def secrets(self) -> list[str]:
         """Return the paths whose defaults must not be shown."""
         shown = self.public_defaults().flat()
         hidden = [path for path, value in self.defaults.flat().items() if shown.get(path) != value]
-        return hidden + [path for path, field in all_fields(self.initial) if field.is_secret]
+        return hidden + [path for path, field in all_fields(self.default_settings) if field.is_secret]
 
     def overriding_lists(self, document: Document, converted: Document) -> list[str]:
         """Return the paths of the lists that the type has taken from its own sources instead of the document.
@@ -72,11 +72,11 @@ class SettingsConverter(Generic[T]):
 
     def check_written(self, settings: T, current: T, before: Document, after: Document) -> None:
         """Raise ValueError if a write would store what a new object of pydantic-settings has read from its sources."""
-        for kind in {type(part) for part in parts(settings) if hasattr(type(part), "settings_customise_sources")}:
+        for kind in {type(part) for part in walk_values(settings) if hasattr(type(part), "settings_customise_sources")}:
             if kind is type(settings):
                 keys = self._replaced_by_environment(settings, current, before, after)
             else:
-                own = own_values(kind).items()
+                own = values_from_own_sources(kind).items()
                 keys = [key for key, value in own if _count(after, key, value) > _count(before, key, value)]
             if keys:
                 raise ValueError(f"{kind.__name__}.{keys[0]} has its value from the environment, which is never stored")
@@ -94,7 +94,7 @@ class SettingsConverter(Generic[T]):
         for path, alias in self._shadowed(settings, merged):
             new, *others = (value_at(each.nested(), path) for each in (written, before, Document(settings)))
             if new not in others:
-                raise ValueError(f"{dotted(path)}: would have no effect, because the field is also set as {alias!r}")
+                raise ValueError(f"{dotted_path(path)}: would have no effect, because the field is also set as {alias!r}")
 
     def warn_of_aliases(self, merged: Document, settings: T) -> None:
         """Log the values, other than defaults, that the model has ignored in favour of another alias."""
@@ -103,7 +103,7 @@ class SettingsConverter(Generic[T]):
             values, defaults = merged.nested(), self.defaults.nested()
             found = {each for each in found if value_at(values, each.path) != value_at(defaults, each.path)}
         for path, alias in found - self._logged:
-            emit(logging.WARNING, "%s is ignored, because the field is also set as %r", dotted(path), alias)
+            emit(logging.WARNING, "%s is ignored, because the field is also set as %r", dotted_path(path), alias)
         self._logged = found
 
     def warn_of_serializers(self, settings: T, reread: T) -> None:
@@ -112,11 +112,11 @@ class SettingsConverter(Generic[T]):
             emit(
                 logging.WARNING,
                 "%s: the serializer of the field changes its value, also where it is stored",
-                dotted(path),
+                dotted_path(path),
             )
 
-    def _shadowed(self, settings: T, merged: Document) -> Iterable[Shadowed]:
-        return shadowed(settings, merged.nested()) if self.is_typed else ()
+    def _shadowed(self, settings: T, merged: Document) -> Iterable[ShadowedValue]:
+        return shadowed_by_alias(settings, merged.nested()) if self.is_typed else ()
 
     def _replaced_by_environment(self, settings: Any, current: Any, before: Document, after: Document) -> list[str]:
         """Return the paths of the strings and lists that have changed to a value from the class's own sources."""
@@ -124,7 +124,7 @@ class SettingsConverter(Generic[T]):
         # is a secret.
         is_copy = settings.model_fields_set >= current.model_fields_set
         chosen = Document(dump_model(settings, secrets=False)).flat() if is_copy else {}
-        own = [*self._local.items(), *Document(own_values(type(settings))).flat().items()]
+        own = [*self._local.items(), *Document(values_from_own_sources(type(settings))).flat().items()]
         changed = [(path, value) for path, value in own if after.get(path) == value != before.get(path)]
         return [path for path, value in changed if value and isinstance(value, str | list) and path not in chosen]
 
@@ -135,25 +135,25 @@ class SettingsConverter(Generic[T]):
     def _problem_of_defaults(self) -> str:
         """Return why the stored defaults could not be read again; empty if they can."""
         try:
-            settings: Any = self.settings(self.defaults)
+            settings: Any = self.to_settings(self.defaults)
         except ValueError as error:
-            return reason(error)
-        self.warn_of_serializers(self.initial, settings)
+            return error_reason(error)
+        self.warn_of_serializers(self.default_settings, settings)
         if hasattr(settings, "model_dump"):
             unread = self.defaults.flat().keys() - Document(dump_model(settings, exclude_unset=True)).flat().keys()
             if unread:
                 return f"{min(unread)}: it is read by another alias than it is written"
         return ""
 
-    def settings(self, document: Document, template: T | None = None) -> T:
+    def to_settings(self, document: Document, template: T | None = None) -> T:
         """Convert a document to settings. Ignore values without a field. May raise whatever the type raises."""
         raw = document._raw()  # noqa: SLF001 - for this package
         if self.is_typed:
-            add_excluded(raw, self.template if template is None else template)
+            add_excluded_fields(raw, self.template if template is None else template)
         settings: T = self._read(raw)
         return settings
 
-    def check(self, argument: str, settings: object) -> None:
+    def check_type(self, argument: str, settings: object) -> None:
         """Raise TypeError if settings have another type."""
         if not isinstance(settings, self._kind):
             raise TypeError(f"{argument} must be {self._kind.__name__}, not {type(settings).__name__}")
@@ -161,7 +161,7 @@ class SettingsConverter(Generic[T]):
 
 def _count(document: Document, key: str, value: object) -> int:
     """Return how many maps in a document have this entry."""
-    maps = (part for part in parts(document.nested()) if isinstance(part, dict))
+    maps = (part for part in walk_values(document.nested()) if isinstance(part, dict))
     return sum(key in each and each[key] == value for each in maps)
 
 
@@ -179,14 +179,14 @@ def _reader(defaults: object) -> Callable[[dict[str, Any]], Any]:
     return lambda raw: read(raw, "")
 
 
-def has_values(error: BaseException) -> bool:
+def message_has_values(error: BaseException) -> bool:
     """Whether the message of an exception contains values, as pydantic's does."""
     return hasattr(error, "error_count")
 
 
-def reason(error: BaseException) -> str:
+def error_reason(error: BaseException) -> str:
     """Return why settings were refused, without their values, which may be secrets."""
-    if has_values(error):
+    if message_has_values(error):
         details: Any = error
         errors = details.errors(include_url=False, include_input=False, include_context=False)
         return "; ".join(f"{'.'.join(map(str, each['loc']))}: {each['msg']}" for each in errors)

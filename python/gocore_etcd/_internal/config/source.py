@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, TypeAlias
 from gocore_etcd import _native
 from gocore_etcd._errors import invalid
 from gocore_etcd._internal.shared import lazy, lifetime
-from gocore_etcd._internal.shared.arguments import string
+from gocore_etcd._internal.shared.arguments import check_str
 from gocore_etcd._internal.shared.call import Call, discard_result, keep_result
 from gocore_etcd._internal.shared.events import Events
 from gocore_etcd._time import Timeout, request_timeout_ns
@@ -44,12 +44,12 @@ class SourceBase:
         if if_revision is not None and if_revision < 0:
             raise invalid(op, "if_revision", "must not be negative")
         wanted = document if isinstance(document, _native.Document) else _native.Document(document)
-        message = string(op, "message", message)
+        message = check_str(op, "message", message)
         return Call(op, lambda: _native.config_save(native, nanos, wanted, if_revision, message), keep_result)
 
     def _history(self, timeout: Timeout) -> Call[list[ConfigVersion]]:
         op, native, nanos = "config.history", self._native, request_timeout_ns("config.history", timeout)
-        return Call(op, lambda: native.history(nanos), lazy.config_source.read_versions)
+        return Call(op, lambda: native.history(nanos), lazy.config_source.convert_versions)
 
     def _load_version(self, version: int | None, timeout: Timeout) -> Call[_native.Document]:
         op, native = "config.load_version", self._native
@@ -58,7 +58,7 @@ class SourceBase:
 
     def _rollback(self, version: int | None, if_revision: int | None, message: str, timeout: Timeout) -> Call[int]:
         op, native = "config.rollback", self._native
-        nanos, message = request_timeout_ns(op, timeout), string(op, "message", message)
+        nanos, message = request_timeout_ns(op, timeout), check_str(op, "message", message)
         version, if_revision = _integer(op, "version", version), _integer(op, "if_revision", if_revision)
         return Call(op, lambda: native.rollback(nanos, version, if_revision, message), keep_result)
 
@@ -69,7 +69,7 @@ class SourceBase:
     def _changes(self) -> Events[ConfigChange]:
         native = self._native
         return Events(
-            self._client, "config.watch", lambda: _native.config_watch(native), lazy.config_source.read_change
+            self._client, "config.watch", lambda: _native.config_watch(native), lazy.config_source.convert_change
         )
 
 
@@ -92,17 +92,17 @@ def history_limits(history: bool, max_versions: int | None, max_bytes: int | Non
     return limits if history else None
 
 
-def in_etcd(
+def native_etcd_source(
     client: ClientBase, name: str, allow_nested_name: bool, history: Limits | None, timeout: Timeout
 ) -> _native.ConfigSource:
     """Return the native source of a configuration in etcd."""
     op = "config.source"
-    native, nanos = client._connected(op), request_timeout_ns(op, timeout)  # noqa: SLF001
-    return _native.config_source(native, string(op, "name", name), allow_nested_name, history, nanos)
+    native, nanos = client._native_client(op), request_timeout_ns(op, timeout)  # noqa: SLF001
+    return _native.config_source(native, check_str(op, "name", name), allow_nested_name, history, nanos)
 
 
-def in_file(path: str | os.PathLike[str], name: str) -> _native.ConfigSource:
+def native_file_source(path: str | os.PathLike[str], name: str) -> _native.ConfigSource:
     """Return the native source of a YAML file."""
     op = "config.file"
     lifetime.start_threads(op)
-    return _native.config_file(os.fspath(path), string(op, "name", name))
+    return _native.config_file(os.fspath(path), check_str(op, "name", name))

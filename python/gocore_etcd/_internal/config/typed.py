@@ -16,11 +16,11 @@ from contextlib import suppress
 from pathlib import PurePath
 from typing import Any, Final, Literal, Optional, TypeAlias, Union
 
-from gocore_etcd._internal.config.names import Shape, fold, join, join_dotted_keys
+from gocore_etcd._internal.config.names import FieldNames, normalize_name, join_path, join_dotted_keys
 from gocore_etcd._internal.config.notation import NOTATIONS, parse_value
 from gocore_etcd._internal.config.pydantic_model import validate_model
-from gocore_etcd._internal.config.raw_value import RawMap, RawScalar, collection, unwrap, unwrap_deep
-from gocore_etcd._native import config_scalar
+from gocore_etcd._internal.config.raw_value import RawMap, RawScalar, as_collection, unwrap, unwrap_deep
+from gocore_etcd._native import config_convert_scalar
 
 Read: TypeAlias = Callable[[Any, str], Any]
 """Converts a value in the types of ``raw_value.py`` to its field's type. The second argument is its path for errors."""
@@ -80,7 +80,7 @@ class Annotation:
 
     def of(self, kind: Any, name: str = "") -> Read:
         """Return the reader of a part of this type."""
-        return Annotation(kind, join(self.path, name), self.known).reader()
+        return Annotation(kind, join_path(self.path, name), self.known).reader()
 
     def unsupported_error(self) -> TypeError:
         """Create the exception for an unsupported type."""
@@ -98,7 +98,7 @@ def _scalar(annotation: Annotation) -> Read:
     def read(value: Any, path: str) -> Any:
         if kind == "str" and isinstance(value, RawScalar) and value.value is not None:
             return value.text
-        converted = None if isinstance(value, dict | list) else config_scalar(unwrap(value), kind)
+        converted = None if isinstance(value, dict | list) else config_convert_scalar(unwrap(value), kind)
         if converted is None:
             raise TypeMismatchError(path, kind, value, is_string=kind == "str")
         return converted
@@ -123,9 +123,9 @@ def _choice(choices: list[Any], value: Any, path: str) -> Any:
             return choice
     text = value.text if isinstance(value, RawScalar) else ""
     if not text and not isinstance(value, dict | list):
-        text = config_scalar(found, "str") or ""
+        text = config_convert_scalar(found, "str") or ""
     for choice in choices if text and found is not None else ():
-        if choice is not None and fold(str(choice)) == fold(text):
+        if choice is not None and normalize_name(str(choice)) == normalize_name(text):
             return choice
     wanted = " or ".join("null" if choice is None else str(choice) for choice in choices)
     raise TypeMismatchError(path, wanted, value, is_string=any(isinstance(choice, str) for choice in choices))
@@ -188,7 +188,7 @@ def _list(annotation: Annotation) -> Read:
 
     def read(value: Any, path: str) -> Any:
         # A key without a value (`hosts:`) means an empty list.
-        items = collection(value)
+        items = as_collection(value)
         items = [] if items is None else items
         if not isinstance(items, list) or (is_fixed and len(items) != len(readers)):
             raise TypeMismatchError(path, f"list of {len(readers)}" if is_fixed else "list", value)
@@ -203,14 +203,14 @@ def _dict(annotation: Annotation) -> Read:
     if keys not in {str, Any}:
         raise TypeError(f"{annotation.path}: the keys of a configuration are str")
     each = annotation.of(values)
-    shape = Shape.of([values])
+    field_names = FieldNames.of([values])
 
     def read(value: Any, path: str) -> Any:
-        entries = collection(value)
+        entries = as_collection(value)
         entries = {} if entries is None else entries
         if not isinstance(entries, dict):
             raise TypeMismatchError(path, "dict", value)
-        return dict(_entries(dict(join_dotted_keys(entries, shape, path)), each, path, ""))
+        return dict(_entries(dict(join_dotted_keys(entries, field_names, path)), each, path, ""))
 
     return read
 
@@ -218,10 +218,10 @@ def _dict(annotation: Annotation) -> Read:
 def _entries(entries: dict[str, Any], each: Read, path: str, above: str) -> Iterator[tuple[str, Any]]:
     """Yield the entries of a dict. Dots in an etcd key are part of the entry's name if its type rejects a map."""
     for key, entry in entries.items():
-        name = join(above, key)
+        name = join_path(above, key)
         is_divided = isinstance(entry, RawMap) and entry.from_dots
         try:
-            read = each(entry, join(path, name))
+            read = each(entry, join_path(path, name))
         except TypeMismatchError:
             if not is_divided:
                 raise
@@ -243,25 +243,25 @@ class _Fields:
     def add(self, field: dataclasses.Field[Any], reader: Read) -> None:
         """Add a field."""
         self._readers[field.name] = reader
-        self._names.setdefault(fold(field.name), field.name)
+        self._names.setdefault(normalize_name(field.name), field.name)
         if field.default is field.default_factory is dataclasses.MISSING:
             self._required.append(field.name)
 
     def __call__(self, value: Any, path: str) -> Any:
         """Create an instance. Values without a field are ignored."""
         # A key without a value (`server:`) means an empty dict.
-        entries = collection(value)
+        entries = as_collection(value)
         entries = {} if entries is None else entries
         if not isinstance(entries, dict):
             raise TypeMismatchError(path, "dict", value)
         given = {}
         for key, entry in entries.items():
-            name = key if key in self._readers else self._names.get(fold(key))
+            name = key if key in self._readers else self._names.get(normalize_name(key))
             if name is not None and (name == key or name not in entries):
-                given[name] = self._readers[name](entry, join(path, key))
+                given[name] = self._readers[name](entry, join_path(path, key))
         for name in self._required:
             if name not in given:
-                raise ValueError(f"{join(path, name)}: is missing")
+                raise ValueError(f"{join_path(path, name)}: is missing")
         return self._kind(**given)
 
 

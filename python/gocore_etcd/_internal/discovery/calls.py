@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING, TypeAlias
 from gocore_etcd import _native
 from gocore_etcd._errors import invalid
 from gocore_etcd._internal.shared import lazy
-from gocore_etcd._internal.shared.arguments import string, string_map
+from gocore_etcd._internal.shared.arguments import check_str, check_str_map
 from gocore_etcd._internal.shared.call import Call, discard_result, keep_result
 from gocore_etcd._internal.shared.events import Events
-from gocore_etcd._internal.shared.handlers import predicate_result
+from gocore_etcd._internal.shared.handlers import check_predicate_result
 from gocore_etcd._time import Seconds, nanoseconds, request_timeout_ns, wait_timeout_ns
 
 if TYPE_CHECKING:
@@ -28,26 +28,26 @@ Where: TypeAlias = Mapping[str, str] | Callable[["Descriptor"], object]
 def discover(client: ClientBase, name: str, timeout: Timeout) -> Call[Instances]:
     """List the instances of a service."""
     op = "discovery.discover"
-    native, service, nanos = client._connected(op), string(op, "name", name), request_timeout_ns(op, timeout)  # noqa: SLF001
-    return Call(op, lambda: _native.discovery_discover(native, nanos, service), lazy.discovery.read_instances)
+    native, service, nanos = client._native_client(op), check_str(op, "name", name), request_timeout_ns(op, timeout)  # noqa: SLF001
+    return Call(op, lambda: _native.discovery_discover(native, nanos, service), lazy.discovery.convert_instances)
 
 
 def services(client: ClientBase, timeout: Timeout) -> Call[list[str]]:
     """List the names of all services."""
     op = "discovery.services"
-    native, nanos = client._connected(op), request_timeout_ns(op, timeout)  # noqa: SLF001
+    native, nanos = client._native_client(op), request_timeout_ns(op, timeout)  # noqa: SLF001
     return Call(op, lambda: _native.discovery_services(native, nanos), keep_result)
 
 
 def watch(client: ClientBase, name: str) -> Events[ServiceEvent]:
     """Start watching a service."""
     op = "discovery.watch"
-    native, service = client._connected(op), string(op, "name", name)  # noqa: SLF001
-    return Events(client, op, lambda: _native.discovery_watch(native, service), lazy.discovery.read_event)
+    native, service = client._native_client(op), check_str(op, "name", name)  # noqa: SLF001
+    return Events(client, op, lambda: _native.discovery_watch(native, service), lazy.discovery.convert_event)
 
 
 def _checked_predicate(where: Callable[[Descriptor], object]) -> Callable[[Descriptor], object]:
-    return lambda instance: predicate_result(where(instance))
+    return lambda instance: check_predicate_result(where(instance))
 
 
 class ServiceViewBase:
@@ -56,9 +56,9 @@ class ServiceViewBase:
     def __init__(self, client: ClientBase, name: str, keep_last: Seconds) -> None:
         # Keeps the client alive. When the client is deleted, it closes itself and warns.
         self._client = client
-        self._name = string("discovery.view", "name", name)
+        self._name = check_str("discovery.view", "name", name)
         nanos = nanoseconds("discovery.view", "keep_last", keep_last)
-        self._native = _native.discovery_view(client._connected("discovery.view"), name, nanos)  # noqa: SLF001
+        self._native = _native.discovery_view(client._native_client("discovery.view"), name, nanos)  # noqa: SLF001
 
     def instances(self) -> list[Descriptor]:
         """Return the last known instances, sorted by id. Sends nothing and never waits.
@@ -142,9 +142,9 @@ class ServiceViewBase:
         elif where is not None:
             if not isinstance(where, Mapping):
                 raise TypeError(f"where must be a mapping of str to str, or a function, not {type(where).__name__}")
-            required = string_map(op, "where", where)
-        preferred = {} if prefer is None else string_map(op, "prefer", prefer)
-        name = None if key is None else string(op, "key", key)
+            required = check_str_map(op, "where", where)
+        preferred = {} if prefer is None else check_str_map(op, "prefer", prefer)
+        name = None if key is None else check_str(op, "key", key)
         return self._native.call((required, preferred), function, name, bool(weighted))
 
     def report_failure(self, instance: Descriptor) -> None:

@@ -10,7 +10,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 from gocore_etcd._errors import EtcdError, UnavailableError
-from gocore_etcd._internal.shared.handlers import predicate_result
+from gocore_etcd._internal.shared.handlers import check_predicate_result
 from gocore_etcd._internal.shared.log import emit
 
 if TYPE_CHECKING:
@@ -85,7 +85,7 @@ class ServiceCall:
         if self._rule is None or not isinstance(error, Exception):
             return False
         try:
-            return bool(predicate_result(self._rule(error)))
+            return bool(check_predicate_result(self._rule(error)))
         except Exception:  # noqa: BLE001 - it must not replace the exception of the block
             emit(logging.ERROR, "failure_if of a call raised", trace=True)
             return False

@@ -7,11 +7,11 @@ from typing import TYPE_CHECKING, TypeVar
 
 from gocore_etcd import _native
 from gocore_etcd._internal.shared import lazy
-from gocore_etcd._internal.shared.arguments import string
+from gocore_etcd._internal.shared.arguments import check_str
 from gocore_etcd._internal.shared.call import Call, discard_result
 from gocore_etcd._internal.shared.events import Events
 from gocore_etcd._internal.shared.handlers import Subscription
-from gocore_etcd._internal.shared.lock_like import LockLikeBase, single_attempt
+from gocore_etcd._internal.shared.lock_like import LockLikeBase, raise_if_taken
 from gocore_etcd._time import Seconds, Timeout, nanoseconds, request_timeout_ns, wait_timeout_ns
 
 if TYPE_CHECKING:
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
     from gocore_etcd._election import Leader
     from gocore_etcd._internal.client import ClientBase
-    from gocore_etcd._internal.shared.handlers import Runner
+    from gocore_etcd._internal.shared.handlers import HandlerRunner
     from gocore_etcd._native import Leadership as NativeLeadership
 
 L = TypeVar("L", bound="LeadershipBase")
@@ -47,17 +47,17 @@ class LeadershipBase(LockLikeBase):
 
     def _proclaim(self, identity: str, timeout: Timeout) -> Call[None]:
         op, native = "election.proclaim", self._native
-        name, nanos = string(op, "identity", identity), request_timeout_ns(op, timeout)
+        name, nanos = check_str(op, "identity", identity), request_timeout_ns(op, timeout)
         return Call(op, lambda: _native.leadership_proclaim(native, nanos, name), discard_result)
 
     def _leader(self, timeout: Timeout) -> Call[Leader | None]:
         op, native, nanos = "election.leader", self._native, request_timeout_ns("election.leader", timeout)
-        return Call(op, lambda: _native.leadership_leader(native, nanos), lazy.election.read_leader)
+        return Call(op, lambda: _native.leadership_leader(native, nanos), lazy.election.convert_leader)
 
     def _observe(self) -> Events[Leader | None]:
         native = self._native
         return Events(
-            self._client, "election.observe", lambda: _native.leadership_observe(native), lazy.election.read_leader
+            self._client, "election.observe", lambda: _native.leadership_observe(native), lazy.election.convert_leader
         )
 
 
@@ -79,7 +79,7 @@ class Observer(ObservationBase, Subscription):
     """A handler that is called with each leader. This :class:`Subscription` can also tell whether it is current."""
 
     def __init__(
-        self, events: Events[Leader | None], handler: Callable[[Leader | None], object], runner: Runner
+        self, events: Events[Leader | None], handler: Callable[[Leader | None], object], runner: HandlerRunner
     ) -> None:
         super().__init__(events, handler, runner)
         self._events = events
@@ -95,24 +95,24 @@ def campaign(  # noqa: PLR0917
 ) -> Call[L]:
     """Campaign for a leadership, or try once if the timeout is 0."""
     op = "election.campaign"
-    native, name, shown = client._connected(op), string(op, "key", key), string(op, "identity", identity)  # noqa: SLF001
+    native, name, shown = client._native_client(op), check_str(op, "key", key), check_str(op, "identity", identity)  # noqa: SLF001
     nanos, ttl_nanos = wait_timeout_ns(op, timeout), nanoseconds(op, "ttl", ttl)
     wrap = partial(make, client)
     if nanos != 0:
         return Call(op, lambda: _native.election_campaign(native, nanos, name, shown, ttl_nanos), wrap)
-    finish = single_attempt(op, name, "another client leads or campaigns", wrap)
+    finish = raise_if_taken(op, name, "another client leads or campaigns", wrap)
     return Call(op, lambda: _native.election_try_campaign(native, name, shown, ttl_nanos), finish)
 
 
 def leader(client: ClientBase, key: str, timeout: Timeout) -> Call[Leader | None]:
     """Read who leads."""
     op = "election.leader"
-    native, name, nanos = client._connected(op), string(op, "key", key), request_timeout_ns(op, timeout)  # noqa: SLF001
-    return Call(op, lambda: _native.election_leader(native, nanos, name), lazy.election.read_leader)
+    native, name, nanos = client._native_client(op), check_str(op, "key", key), request_timeout_ns(op, timeout)  # noqa: SLF001
+    return Call(op, lambda: _native.election_leader(native, nanos, name), lazy.election.convert_leader)
 
 
 def observe(client: ClientBase, key: str) -> Events[Leader | None]:
     """Start observing who leads."""
     op = "election.observe"
-    native, name = client._connected(op), string(op, "key", key)  # noqa: SLF001
-    return Events(client, op, lambda: _native.election_observe(native, name), lazy.election.read_leader)
+    native, name = client._native_client(op), check_str(op, "key", key)  # noqa: SLF001
+    return Events(client, op, lambda: _native.election_observe(native, name), lazy.election.convert_leader)

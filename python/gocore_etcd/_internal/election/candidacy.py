@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from gocore_etcd import _native
 from gocore_etcd._internal.shared import lazy
-from gocore_etcd._internal.shared.arguments import string
+from gocore_etcd._internal.shared.arguments import check_str
 from gocore_etcd._internal.shared.events import Events
 from gocore_etcd._internal.shared.lock_like import ReleasableBase
 from gocore_etcd._time import Seconds, nanoseconds
@@ -31,7 +31,7 @@ class CandidacyBase(ReleasableBase):
     @property
     def state(self) -> CandidacyState:
         """The current state. ``Leading`` is as exact as :meth:`is_leader`. Never waits."""
-        return lazy.election.read_state(self._native.state)
+        return lazy.election.convert_state(self._native.state)
 
     def is_leader(self) -> bool:
         """Return whether it leads now. Compares clocks, sends nothing and never waits."""
@@ -43,14 +43,14 @@ class CandidacyBase(ReleasableBase):
     def _state_events(self) -> Events[CandidacyState]:
         native = self._native
         states = Events(
-            self._client, "election.candidacy", lambda: _native.candidacy_states(native), lazy.election.read_state
+            self._client, "election.candidacy", lambda: _native.candidacy_states(native), lazy.election.convert_state
         )
         states.is_urgent = True
         return states
 
 
-def begin(client: ClientBase, key: str, identity: str, ttl: Seconds) -> _native.Candidacy:
+def start_candidacy(client: ClientBase, key: str, identity: str, ttl: Seconds) -> _native.Candidacy:
     """Start campaigning in the background."""
     op = "election.candidacy"
-    native, name, shown = client._connected(op), string(op, "key", key), string(op, "identity", identity)  # noqa: SLF001
+    native, name, shown = client._native_client(op), check_str(op, "key", key), check_str(op, "identity", identity)  # noqa: SLF001
     return _native.election_candidacy(native, name, shown, nanoseconds(op, "ttl", ttl))

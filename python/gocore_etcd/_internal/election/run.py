@@ -22,7 +22,7 @@ class Backoff:
     def __init__(self) -> None:
         self._next = _MIN_PAUSE
 
-    def after(self, run: float) -> float:
+    def pause_after(self, run: float) -> float:
         """Return how long to wait after a run that took ``run`` seconds, in seconds, with jitter."""
         if run >= _MAX_PAUSE:
             self._next = _MIN_PAUSE
@@ -33,7 +33,7 @@ class Backoff:
         return min(pause * random.uniform(0.9, 1.1), _MAX_PAUSE)  # noqa: S311
 
 
-def is_temporary(failure: EtcdError) -> bool:
+def should_retry(failure: EtcdError) -> bool:
     """Return whether a campaign or a release should be tried again: etcd is unavailable, or the session was lost."""
     if not failure.retryable and not isinstance(failure, LostError):
         return False

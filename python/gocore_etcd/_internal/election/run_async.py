@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING, TypeVar
 
 from gocore_etcd._election import AGAIN, Again
 from gocore_etcd._errors import EtcdError, LostError
-from gocore_etcd._internal.election.run import Backoff, is_temporary, was_lost
-from gocore_etcd._internal.shared.handlers import Once, Subscription
+from gocore_etcd._internal.election.run import Backoff, should_retry, was_lost
+from gocore_etcd._internal.shared.handlers import SingleEvent, Subscription
 from gocore_etcd._internal.shared.handlers_async import IN_LOOP
 
 if TYPE_CHECKING:
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 
-async def run(campaign: Callable[[], Awaitable[Leadership]], work: Callable[[Leadership], Awaitable[T | Again]]) -> T:
+async def lead_until_done(campaign: Callable[[], Awaitable[Leadership]], work: Callable[[Leadership], Awaitable[T | Again]]) -> T:
     """Campaign, run the work while leading, and resign. Repeat this until the work returns a result."""
     backoff = Backoff()
     while True:
@@ -45,7 +45,7 @@ async def run(campaign: Callable[[], Awaitable[Leadership]], work: Callable[[Lea
                 await _retry(partial(_release, leadership))
             elif not await _resign(leadership):
                 return value
-        await asyncio.sleep(backoff.after(time.monotonic() - started))
+        await asyncio.sleep(backoff.pause_after(time.monotonic() - started))
 
 
 async def _retry(attempt: Callable[[], Awaitable[T]]) -> T:
@@ -55,9 +55,9 @@ async def _retry(attempt: Callable[[], Awaitable[T]]) -> T:
         try:
             return await attempt()
         except EtcdError as failure:
-            if not is_temporary(failure):
+            if not should_retry(failure):
                 raise
-        await asyncio.sleep(backoff.after(time.monotonic() - started))
+        await asyncio.sleep(backoff.pause_after(time.monotonic() - started))
 
 
 async def _while_leading(leadership: Leadership, work: Callable[[Leadership], Awaitable[T | Again]]) -> T | Again:
@@ -75,7 +75,7 @@ async def _while_leading(leadership: Leadership, work: Callable[[Leadership], Aw
                 if lost or leadership._client._closing:  # noqa: SLF001
                     deadline.reschedule(loop.time())
 
-            with Subscription(Once(leadership._loss(None)), on_end, IN_LOOP).begin():  # noqa: SLF001
+            with Subscription(SingleEvent(leadership._wait_lost(None)), on_end, IN_LOOP).begin():  # noqa: SLF001
                 return await work(leadership)
     except TimeoutError as error:
         if deadline.expired() and isinstance(error.__cause__, asyncio.CancelledError):

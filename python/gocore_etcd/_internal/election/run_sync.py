@@ -8,7 +8,7 @@ from functools import partial
 from typing import TYPE_CHECKING, TypeVar
 
 from gocore_etcd._errors import EtcdError, LostError
-from gocore_etcd._internal.election.run import Backoff, is_temporary, was_lost
+from gocore_etcd._internal.election.run import Backoff, should_retry, was_lost
 from gocore_etcd._internal.shared import lazy
 
 if TYPE_CHECKING:
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 
-def run(campaign: Callable[[], Leadership], work: Callable[[Leadership], T | Again]) -> T:
+def lead_until_done(campaign: Callable[[], Leadership], work: Callable[[Leadership], T | Again]) -> T:
     """Campaign, run the work while leading, and resign. Repeat this until the work returns a result."""
     backoff = Backoff()
     while True:
@@ -43,7 +43,7 @@ def run(campaign: Callable[[], Leadership], work: Callable[[Leadership], T | Aga
                 _retry(partial(_release, leadership))
             elif not _resign(leadership):
                 return value
-        time.sleep(backoff.after(time.monotonic() - started))
+        time.sleep(backoff.pause_after(time.monotonic() - started))
 
 
 def _retry(attempt: Callable[[], T]) -> T:
@@ -53,9 +53,9 @@ def _retry(attempt: Callable[[], T]) -> T:
         try:
             return attempt()
         except EtcdError as failure:
-            if not is_temporary(failure):
+            if not should_retry(failure):
                 raise
-        time.sleep(backoff.after(time.monotonic() - started))
+        time.sleep(backoff.pause_after(time.monotonic() - started))
 
 
 def _release(leadership: Leadership) -> None:

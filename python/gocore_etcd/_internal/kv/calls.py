@@ -18,10 +18,10 @@ from gocore_etcd._txn import (
     Range,
     TxnResult,
     as_range,
-    read_listing,
-    read_put,
-    read_txn,
-    revision_number,
+    convert_listing,
+    convert_put_result,
+    convert_txn_result,
+    check_revision,
 )
 
 if TYPE_CHECKING:
@@ -42,13 +42,13 @@ class KvBase:
     def __init__(self, client: ClientBase) -> None:
         # Keeps the client alive. When the client is deleted, it closes itself and warns.
         self._client = client
-        self._native = client._connected("kv")  # noqa: SLF001
+        self._native = client._native_client("kv")  # noqa: SLF001
 
     def _get(self, key: Key, revision: int, serializable: bool, timeout: Timeout) -> Call[KeyValue | None]:
         op, native = "kv.get", self._native
         wanted, at, nanos = (
             key_bytes(op, "key", key),
-            revision_number(op, "revision", revision),
+            check_revision(op, "revision", revision),
             request_timeout_ns(op, timeout),
         )
         if not isinstance(serializable, bool):
@@ -57,13 +57,13 @@ class KvBase:
         def start() -> _native.Operation:
             return _native.kv_get(native, nanos, wanted, at, serializable)
 
-        return Call(op, start, keep_result, together=at == 0 and not serializable)
+        return Call(op, start, keep_result, batchable=at == 0 and not serializable)
 
     def _list(self, range: Range, timeout: Timeout) -> Call[Listing]:  # noqa: A002
         if not isinstance(range, Range):
             raise TypeError(f"range must be a Range, not {type(range).__name__}: use Range.prefix(...)")
         native, nanos = self._native, request_timeout_ns("kv.list", timeout)
-        return Call("kv.list", lambda: _native.kv_list(native, nanos, range), read_listing)
+        return Call("kv.list", lambda: _native.kv_list(native, nanos, range), convert_listing)
 
     def _put(self, key: Key, value: Value, lease: LeaseBase | int, timeout: Timeout) -> Call[int]:
         op, native = "kv.put", self._native
@@ -75,7 +75,7 @@ class KvBase:
         op, native = "kv.put_with_prev", self._native
         wanted, content, nanos = key_bytes(op, "key", key), value_bytes("value", value), request_timeout_ns(op, timeout)
         lease_number = lease_id(op, lease)
-        return Call(op, lambda: _native.kv_put_with_prev(native, nanos, wanted, content, lease_number), read_put)
+        return Call(op, lambda: _native.kv_put_with_prev(native, nanos, wanted, content, lease_number), convert_put_result)
 
     def _put_if_absent(self, key: Key, value: Value, lease: LeaseBase | int, timeout: Timeout) -> Call[int | None]:
         op, native = "kv.put_if_absent", self._native
@@ -106,7 +106,7 @@ class KvBase:
     def _delete_with_prev(self, key: Key | Range, timeout: Timeout) -> Call[Listing]:
         op, native = "kv.delete_with_prev", self._native
         wanted, nanos = as_range(op, key), request_timeout_ns(op, timeout)
-        return Call(op, lambda: _native.kv_delete_with_prev(native, nanos, wanted), read_listing)
+        return Call(op, lambda: _native.kv_delete_with_prev(native, nanos, wanted), convert_listing)
 
     def _delete(self, key: Key | Range, timeout: Timeout) -> Call[int]:
         native, wanted, nanos = self._native, as_range("kv.delete", key), request_timeout_ns("kv.delete", timeout)
@@ -124,11 +124,11 @@ class KvBase:
         if not isinstance(guard, LockLikeBase | _native.Guard | None):
             raise TypeError(f"guard must be a Lock, a Leadership or a Guard, not {type(guard).__name__}")
         guards = [] if guard is None else [guard if isinstance(guard, _native.Guard) else guard.guard()]
-        return Call("kv.commit", lambda: _native.kv_txn(native, nanos, txn, guards), read_txn)
+        return Call("kv.commit", lambda: _native.kv_txn(native, nanos, txn, guards), convert_txn_result)
 
     def _watch(self, key: Key | Range, start_revision: int, flags: tuple[bool, bool, bool]) -> Events[WatchUpdate]:
         op, native = "kv.watch", self._native
-        wanted, start = as_range(op, key), revision_number(op, "start_revision", start_revision)
+        wanted, start = as_range(op, key), check_revision(op, "start_revision", start_revision)
         for name, flag in zip(("prev_kv", "no_put", "no_delete"), flags, strict=True):
             if not isinstance(flag, bool):
                 raise TypeError(f"{name} must be bool, not {type(flag).__name__}")

@@ -27,7 +27,7 @@ class PublishedBase(ReleasableBase):
 
     _op: ClassVar[str]
     """The first part of the operation names in errors."""
-    _endings: ClassVar[tuple[str, str]]
+    _end_messages: ClassVar[tuple[str, str]]
     """How errors describe the states CONFLICT and DEREGISTERED."""
     _native: Publication | Registration
 
@@ -48,7 +48,7 @@ class PublishedBase(ReleasableBase):
         may be ``async def``. Exceptions are logged. A slow handler may miss states, but never the newest.
         """
         states = Events(self._client, f"{self._op}.on_state", self._native.changes, lazy.registry.RegistrationState)
-        return Subscription(states, handler, self._runner()).begin()
+        return Subscription(states, handler, self._handler_runner()).begin()
 
     def _describe(self) -> str:
         try:
@@ -56,13 +56,13 @@ class PublishedBase(ReleasableBase):
         except WrongContextError:
             return f"{self._native.key!r} of the process before the fork"
 
-    def _check_entry(self) -> None:
+    def _check_held_on_enter(self) -> None:
         op, state, key = f"{self._op}.enter", self.state, self._native.key
         key = key if isinstance(key, str) else key.decode(errors="replace")
         if state is lazy.registry.RegistrationState.CONFLICT:
-            raise ConflictError(f"{op}: conflict: {self._endings[0]} key={key}", op=op, key=key)
+            raise ConflictError(f"{op}: conflict: {self._end_messages[0]} key={key}", op=op, key=key)
         if state is lazy.registry.RegistrationState.DEREGISTERED:
-            raise ClosedError(f"{op}: closed: {self._endings[1]} key={key}", op=op, key=key)
+            raise ClosedError(f"{op}: closed: {self._end_messages[1]} key={key}", op=op, key=key)
 
     def _pause(self, timeout: Timeout, *, is_paused: bool) -> Call[None]:
         op = f"{self._op}.pause" if is_paused else f"{self._op}.resume"
@@ -74,15 +74,15 @@ class PublishedBase(ReleasableBase):
 
         def start() -> Operation:
             operation = call.start()
-            self._client._kept.pop(self._native, None)  # noqa: SLF001
+            self._client._kept_alive.pop(self._native, None)  # noqa: SLF001
             return operation
 
-        return Call(call.op, start, call.finish, cancels=call.cancels)
+        return Call(call.op, start, call.finish, cancellable=call.cancellable)
 
 
-def keep(published: P) -> P:
+def keep_alive_in_client(published: P) -> P:
     """Make the client keep the key in etcd, even if this object is no longer referenced."""
-    kept, native = published._client._kept, published._native  # noqa: SLF001
+    kept, native = published._client._kept_alive, published._native  # noqa: SLF001
     # Signal handlers run only after function calls, and none follows. So either the caller gets the object, or the key
     # is removed.
     kept[native] = None
@@ -94,7 +94,7 @@ class PublicationBase(PublishedBase):
 
     _op = "publication"
     _release_op = "publication.unpublish"
-    _endings = ("another process has written the key", "it was unpublished")
+    _end_messages = ("another process has written the key", "it was unpublished")
     _native: Publication
 
     @property

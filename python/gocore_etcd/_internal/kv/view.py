@@ -10,7 +10,7 @@ from gocore_etcd._internal.shared.arguments import Key, key_bytes
 from gocore_etcd._internal.shared.call import Call, discard_result, keep_result
 from gocore_etcd._internal.shared.events import Events
 from gocore_etcd._time import Timeout, wait_timeout_ns
-from gocore_etcd._txn import Listing, Range, as_range, read_listing
+from gocore_etcd._txn import Listing, Range, as_range, convert_listing
 
 if TYPE_CHECKING:
     from gocore_etcd._internal.client import ClientBase
@@ -25,7 +25,7 @@ class KvViewBase:
         # Keeps the client alive. When the client is deleted, it closes itself and warns.
         self._client = client
         self._range = as_range(OP, key)
-        self._native = _native.kv_view(client._connected(OP), self._range)  # noqa: SLF001
+        self._native = _native.kv_view(client._native_client(OP), self._range)  # noqa: SLF001
 
     def get(self, key: Key) -> _native.KeyValue | None:
         """Return one key; None if the view does not have it. Sends nothing and never waits."""
@@ -33,7 +33,7 @@ class KvViewBase:
 
     def list(self) -> Listing:
         """Return a copy of all keys at one revision, sorted by key. It is empty before the first read."""
-        return read_listing(self._native.listing())
+        return convert_listing(self._native.listing())
 
     def __len__(self) -> int:
         return self._native.len()

@@ -22,7 +22,7 @@ class LeasesBase:
     def __init__(self, client: ClientBase) -> None:
         # Keeps the client alive.
         self._client = client
-        self._native = client._connected("leases")  # noqa: SLF001
+        self._native = client._native_client("leases")  # noqa: SLF001
 
     def _grant(self, ttl: Seconds, timeout: Timeout) -> Call[int]:
         op, native = "leases.grant", self._native

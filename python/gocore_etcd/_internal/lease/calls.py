@@ -42,10 +42,10 @@ class LeaseBase(LosableBase, LeaseArgument):
         return self._native.is_held()
 
     def _describe(self) -> str:
-        return f"{self.id:x} {'alive' if self._holds() else 'ended'}"
+        return f"{self.id:x} {'alive' if self._is_held() else 'ended'}"
 
-    def _check_entry(self) -> None:
-        if not self._holds():
+    def _check_held_on_enter(self) -> None:
+        if not self._is_held():
             raise LostError(f"lease.enter: lost: it has ended id={self.id:x}", op="lease.enter")
 
 
@@ -54,5 +54,5 @@ def grant(
 ) -> Call[L]:
     """Grant a lease."""
     op = "lease.grant"
-    native, nanos, ttl_nanos = client._connected(op), request_timeout_ns(op, timeout), nanoseconds(op, "ttl", ttl)  # noqa: SLF001
+    native, nanos, ttl_nanos = client._native_client(op), request_timeout_ns(op, timeout), nanoseconds(op, "ttl", ttl)  # noqa: SLF001
     return Call(op, lambda: _native.lease_grant(native, nanos, ttl_nanos), partial(make, client))

@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar
 from gocore_etcd import _native
 from gocore_etcd._errors import invalid
 from gocore_etcd._internal.shared import lazy
-from gocore_etcd._internal.shared.arguments import string
+from gocore_etcd._internal.shared.arguments import check_str
 from gocore_etcd._internal.shared.call import Call
-from gocore_etcd._internal.shared.lock_like import LockLikeBase, single_attempt
+from gocore_etcd._internal.shared.lock_like import LockLikeBase, raise_if_taken
 from gocore_etcd._time import Seconds, Timeout, from_unix_millis, nanoseconds, request_timeout_ns, wait_timeout_ns
 
 if TYPE_CHECKING:
@@ -51,13 +51,13 @@ def acquire(
 ) -> Call[L]:
     """Acquire a lock, or try once if the timeout is 0."""
     op = "lock.acquire"
-    native, name = client._connected(op), string(op, "key", key)  # noqa: SLF001
+    native, name = client._native_client(op), check_str(op, "key", key)  # noqa: SLF001
     nanos, ttl_nanos = wait_timeout_ns(op, timeout), nanoseconds(op, "ttl", ttl)
     sharing = (bool(shared), _checked_limit(op, holders))
     wrap = partial(make, client)
     if nanos != 0:
         return Call(op, lambda: _native.lock_acquire(native, nanos, name, ttl_nanos, sharing), wrap)
-    finish = single_attempt(op, name, "another client holds it", wrap)
+    finish = raise_if_taken(op, name, "another client holds it", wrap)
     return Call(op, lambda: _native.lock_try_acquire(native, -1, name, ttl_nanos, sharing), finish)
 
 
@@ -73,7 +73,7 @@ def try_acquire(
 ) -> Call[L | None]:
     """Acquire a lock if that needs no waiting."""
     op = "lock.try_acquire"
-    native, name = client._connected(op), string(op, "key", key)  # noqa: SLF001
+    native, name = client._native_client(op), check_str(op, "key", key)  # noqa: SLF001
     nanos, ttl_nanos = request_timeout_ns(op, timeout), nanoseconds(op, "ttl", ttl)
     sharing = (bool(shared), _checked_limit(op, holders))
 
@@ -96,7 +96,7 @@ def _checked_limit(op: str, holders: int | None) -> int | None:
 def contenders(client: ClientBase, name: str, timeout: Timeout) -> Call[list[Contender]]:
     """List the holders and waiters of a lock or election."""
     op = "contenders.list"
-    native, wanted, nanos = client._connected(op), string(op, "name", name), request_timeout_ns(op, timeout)  # noqa: SLF001
+    native, wanted, nanos = client._native_client(op), check_str(op, "name", name), request_timeout_ns(op, timeout)  # noqa: SLF001
     return Call(op, lambda: _native.contenders_list(native, nanos, wanted), lambda found: list(map(_contender, found)))
 
 

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 from gocore_etcd import _native
 from gocore_etcd._errors import invalid
 from gocore_etcd._internal.shared import lazy
-from gocore_etcd._internal.shared.arguments import string
+from gocore_etcd._internal.shared.arguments import check_str
 from gocore_etcd._internal.shared.call import Call, discard_result
 from gocore_etcd._internal.shared.lock_like import LockLikeBase
 from gocore_etcd._time import Seconds, Timeout, from_unix_millis, nanoseconds, request_timeout_ns, unix_millis
@@ -46,10 +46,10 @@ class RunBase(LockLikeBase):
 
     def _fail(self, reason: str, timeout: Timeout) -> Call[None]:
         op, native = "job.fail", self._native
-        nanos, why = request_timeout_ns(op, timeout), string(op, "reason", reason)
-        return Call(op, lambda: native.fail(nanos, why), discard_result, cancels=False)
+        nanos, why = request_timeout_ns(op, timeout), check_str(op, "reason", reason)
+        return Call(op, lambda: native.fail(nanos, why), discard_result, cancellable=False)
 
-    def _release_after(self, error: BaseException | None, timeout: Timeout) -> Call[None]:
+    def _release_at_block_end(self, error: BaseException | None, timeout: Timeout) -> Call[None]:
         # Only the type is stored, because the message may contain secrets.
         return self._release(timeout) if error is None else self._fail(type(error).__name__, timeout)
 
@@ -67,7 +67,7 @@ def once(
 ) -> Call[R | None]:
     """Start a job if its period was not started."""
     op = "job.once"
-    native, job = client._connected(op), string(op, "name", name)  # noqa: SLF001
+    native, job = client._native_client(op), check_str(op, "name", name)  # noqa: SLF001
     if (every is None) == (due is None):
         raise invalid(op, "every", "pass either every or due")
     schedule = (
@@ -85,7 +85,7 @@ def once(
 def jobs(client: ClientBase, timeout: Timeout) -> Call[list[Job]]:
     """List the last run of each job."""
     op = "job.list"
-    native, nanos = client._connected(op), request_timeout_ns(op, timeout)  # noqa: SLF001
+    native, nanos = client._native_client(op), request_timeout_ns(op, timeout)  # noqa: SLF001
     return Call(op, lambda: _native.job_list(native, nanos), lambda found: [_job(fields) for fields in found])
 
 

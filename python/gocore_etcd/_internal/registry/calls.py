@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, TypeVar
 from gocore_etcd import _native
 from gocore_etcd._internal.kv.publication import PublishedBase
 from gocore_etcd._internal.shared import lazy
-from gocore_etcd._internal.shared.arguments import string, string_map
+from gocore_etcd._internal.shared.arguments import check_str, check_str_map
 from gocore_etcd._internal.shared.call import Call, discard_result
 from gocore_etcd._time import Seconds, Timeout, nanoseconds, request_timeout_ns
 
@@ -27,7 +27,7 @@ class RegistrationBase(PublishedBase):
 
     _op = "registration"
     _release_op = "registration.deregister"
-    _endings = ("another process has registered the same id", "it was deregistered")
+    _end_messages = ("another process has registered the same id", "it was deregistered")
     _native: NativeRegistration
 
     @property
@@ -42,8 +42,8 @@ class RegistrationBase(PublishedBase):
 
     def _update(self, address: str | None, metadata: Mapping[str, str] | None, timeout: Timeout) -> Call[None]:
         op, native, nanos = "registration.update", self._native, request_timeout_ns("registration.update", timeout)
-        new_address = None if address is None else string(op, "address", address)
-        new_metadata = None if metadata is None else string_map(op, "metadata", metadata)
+        new_address = None if address is None else check_str(op, "address", address)
+        new_metadata = None if metadata is None else check_str_map(op, "metadata", metadata)
         return Call(op, lambda: _native.registration_update(native, nanos, new_address, new_metadata), discard_result)
 
 
@@ -62,9 +62,9 @@ def register(  # noqa: PLR0917
     if not isinstance(descriptor, lazy.registry.Descriptor):
         raise TypeError(f"descriptor must be a Descriptor, not {type(descriptor).__name__}")
     for argument in ("name", "id", "address"):
-        string(op, argument, getattr(descriptor, argument))
-    string_map(op, "metadata", descriptor.metadata)
-    native, nanos, ttl_nanos = client._connected(op), request_timeout_ns(op, timeout), nanoseconds(op, "ttl", ttl)  # noqa: SLF001
+        check_str(op, argument, getattr(descriptor, argument))
+    check_str_map(op, "metadata", descriptor.metadata)
+    native, nanos, ttl_nanos = client._native_client(op), request_timeout_ns(op, timeout), nanoseconds(op, "ttl", ttl)  # noqa: SLF001
 
     def start() -> _native.Operation:
         return _native.registry_register(native, nanos, descriptor, ttl_nanos, (exclusive, background), check())

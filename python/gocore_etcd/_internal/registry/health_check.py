@@ -9,14 +9,14 @@ from gocore_etcd import _native
 from gocore_etcd._errors import invalid
 from gocore_etcd._internal.shared.call import keep_result
 from gocore_etcd._internal.shared.events import Events
-from gocore_etcd._internal.shared.handlers import Subscription, predicate_result
+from gocore_etcd._internal.shared.handlers import Subscription, check_predicate_result
 from gocore_etcd._time import Seconds, nanoseconds
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Coroutine
 
     from gocore_etcd._internal.client import ClientBase
-    from gocore_etcd._internal.shared.handlers import Runner
+    from gocore_etcd._internal.shared.handlers import HandlerRunner
 
 OP: Final = "registry.register"
 _COMMAND: Final = re.compile(
@@ -45,11 +45,11 @@ class HealthCheck:
             if value <= 0:
                 raise invalid(OP, argument, "must be more than 0")
 
-    def start(self, client: ClientBase, runner: Runner) -> _native.HealthCheck | None:
+    def start(self, client: ClientBase, runner: HandlerRunner) -> _native.HealthCheck | None:
         """Answer the requests of a new native check until that is dropped. Return None if there is no function."""
         if self._check is None:
             return None
-        connected = client._connected(OP)  # noqa: SLF001
+        connected = client._native_client(OP)  # noqa: SLF001
         check, requests = _native.registry_health_check(connected, self._interval, self._timeout, self._failures)
         events = Events(client, "registration.check", lambda: requests, keep_result)
         # Its time behind other handlers would count towards its timeout.
@@ -80,7 +80,7 @@ def failure_of(result: object) -> str | None:
     # A process or the result of `subprocess.run`, which is always a true value.
     if isinstance(code := getattr(result, "returncode", 0), int) and code:
         return f"its command exited with {code}"
-    if predicate_result(result):
+    if check_predicate_result(result):
         return None
     return f"it returned {result if result is None or result is False else 'a false value'}"
 

@@ -7,7 +7,7 @@ import inspect
 from typing import TYPE_CHECKING
 
 from gocore_etcd._internal.registry import health_check
-from gocore_etcd._time import NANOSECONDS
+from gocore_etcd._time import NANOS_PER_SECOND
 
 if TYPE_CHECKING:
     from gocore_etcd._native import CheckRequest
@@ -18,7 +18,7 @@ class HealthCheck(health_check.HealthCheck):
 
     async def _run(self, request: CheckRequest) -> None:
         # The core reports the timeout. This timeout only cancels the function, so that the next check can start.
-        deadline = asyncio.timeout(self._timeout / NANOSECONDS)
+        deadline = asyncio.timeout(self._timeout / NANOS_PER_SECOND)
         try:
             result = self._call()
             if inspect.isawaitable(result):

@@ -39,7 +39,7 @@ def value_bytes(argument: str, value: Value) -> bytes:
     return bytes(value)
 
 
-def string(op: str, argument: str, value: str) -> str:
+def check_str(op: str, argument: str, value: str) -> str:
     """Check that a name is a string and can be encoded as UTF-8."""
     if not isinstance(value, str):
         raise TypeError(f"{argument} must be str, not {type(value).__name__}")
@@ -47,11 +47,11 @@ def string(op: str, argument: str, value: str) -> str:
     return value
 
 
-def string_map(op: str, argument: str, values: Mapping[str, str]) -> dict[str, str]:
+def check_str_map(op: str, argument: str, values: Mapping[str, str]) -> dict[str, str]:
     """Check that a mapping has only string keys and values."""
     if not isinstance(values, Mapping):
         raise TypeError(f"{argument} must be a mapping of str to str, not {type(values).__name__}")
-    return {string(op, f"a key of {argument}", key): string(op, f"{argument}[{key!r}]", values[key]) for key in values}
+    return {check_str(op, f"a key of {argument}", key): check_str(op, f"{argument}[{key!r}]", values[key]) for key in values}
 
 
 class LeaseArgument:

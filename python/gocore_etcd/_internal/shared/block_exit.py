@@ -25,7 +25,7 @@ _WAITED: Final = "_gocore_etcd_waited"
 """The attribute of an exception that says for how many seconds it was delayed so far."""
 
 
-class Outage:
+class OutageWaitTime:
     """How long a client's blocks have recently waited for an unavailable etcd. The next ones wait that much less."""
 
     def __init__(self) -> None:
@@ -40,7 +40,7 @@ class Outage:
         """Add the time that a block has waited for an unavailable etcd."""
         self._seconds, self._end = self.waited() + seconds, monotonic()
 
-    def forget(self) -> None:
+    def reset(self) -> None:
         """Reset the time. A new block has acquired something, so etcd is available."""
         self._seconds = 0.0
 
@@ -55,7 +55,7 @@ class BlockExit:
     raised. Both are logged, and what was not released ends with its TTL.
     """
 
-    def __init__(self, outage: Outage, body: BaseException | None) -> None:
+    def __init__(self, outage: OutageWaitTime, body: BaseException | None) -> None:
         self._outage = outage
         self._body = body
         self._started = 0.0

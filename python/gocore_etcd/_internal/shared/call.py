@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
 
 from gocore_etcd._errors import EtcdError
 from gocore_etcd._internal.shared import dispatch
-from gocore_etcd._internal.shared.threads import Signal, are_greenlets
+from gocore_etcd._internal.shared.threads import OneShotEvent, uses_greenlets
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -21,7 +21,7 @@ T = TypeVar("T")
 class Call(Generic[T]):
     """A native operation and the conversion of its result, shared by the blocking and the asyncio API."""
 
-    __slots__ = ("cancels", "finish", "op", "start", "together")
+    __slots__ = ("cancellable", "finish", "op", "start", "batchable")
 
     def __init__(
         self,
@@ -29,8 +29,8 @@ class Call(Generic[T]):
         start: Callable[[], Operation],
         finish: Callable[[Any], T],
         *,
-        cancels: bool = True,
-        together: bool = False,
+        cancellable: bool = True,
+        batchable: bool = False,
     ) -> None:
         self.op = op
         """The name of the operation in errors."""
@@ -38,9 +38,9 @@ class Call(Generic[T]):
         """Prepares the operation. It starts when a caller waits for its answer."""
         self.finish = finish
         """Converts the native answer to the result."""
-        self.cancels = cancels
+        self.cancellable = cancellable
         """Whether the operation is cancelled when the caller gives up. Operations that release something continue."""
-        self.together = together
+        self.batchable = batchable
         """Whether it is faster to start such operations together. Then an event loop collects them and starts them at
         the end of the current loop iteration."""
 
@@ -54,7 +54,7 @@ def discard_result(_: Any) -> None:
     """Return None, for a call without a result."""
 
 
-def result(finish: Callable[[Any], T], answer: Answer) -> T:
+def convert_answer(finish: Callable[[Any], T], answer: Answer) -> T:
     """Convert an answer to the result of the call, or raise its error."""
     taken = answer.take()
     if not isinstance(taken, EtcdError):
@@ -84,7 +84,7 @@ wait, or on another thread, which the system chooses while the main thread block
 
 def native_wait_ns() -> int:
     """Return how long a blocking call should wait in native code, in nanoseconds."""
-    return NATIVE_WAIT_NS if not are_greenlets() else GREENLET_WAIT_NS
+    return NATIVE_WAIT_NS if not uses_greenlets() else GREENLET_WAIT_NS
 
 
 class LockWaiter(dispatch.Waiter):
@@ -97,7 +97,7 @@ class LockWaiter(dispatch.Waiter):
     answer: Answer
 
     def __init__(self) -> None:
-        self._done = Signal()
+        self._done = OneShotEvent()
 
     def complete(self, answer: Answer) -> None:
         """Wake the waiting thread. Runs on the dispatcher's thread."""
@@ -118,7 +118,7 @@ def run_sync(call: Call[T]) -> T:
     requests are answered in that time, without waking another thread. Longer waits, for instance for other owners,
     continue in a `LockWaiter`.
     """
-    process = dispatch.begin(call.op)
+    process = dispatch.state_for_blocking_call(call.op)
     operation, waiter = None, None
     try:
         operation = call.start()
@@ -129,11 +129,11 @@ def run_sync(call: Call[T]) -> T:
             # Like all threads that wait when the program exits, this one then never returns.
             waiter.wait()
             answer = waiter.answer
-        return result(call.finish, answer)
+        return convert_answer(call.finish, answer)
     except BaseException as error:  # from the answer, a signal (such as KeyboardInterrupt) or the start
         if waiter is not None:
             process.forget(waiter.number)
-        if operation is not None and call.cancels:
+        if operation is not None and call.cancellable:
             operation.cancel()
         # The traceback refers to this frame and to those of the functions called. They must not keep alive an answer
         # that will never be taken. Nor the operation: if a signal came before it started, it may start only when it is

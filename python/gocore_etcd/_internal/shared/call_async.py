@@ -11,7 +11,7 @@ from traceback import clear_frames
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from gocore_etcd._internal.shared import dispatch
-from gocore_etcd._internal.shared.call import result
+from gocore_etcd._internal.shared.call import convert_answer
 from gocore_etcd._native import Inbox
 
 if TYPE_CHECKING:
@@ -27,7 +27,7 @@ T = TypeVar("T")
 class _Mailbox:
     """The calls of one event loop that wait for their answers."""
 
-    __slots__ = ("__weakref__", "_arrived", "_inbox", "_numbers", "_tasks", "_together", "_waiting", "loop")
+    __slots__ = ("__weakref__", "_arrived", "_inbox", "_numbers", "_tasks", "_batchable", "_waiting", "loop")
 
     def __init__(self, loop: AbstractEventLoop) -> None:
         self.loop = loop
@@ -35,7 +35,7 @@ class _Mailbox:
         self._numbers = itertools.count(1)
         self._waiting: dict[int, Future[Answer]] = {}
         # The calls that can start together with others.
-        self._together: set[int] = set()
+        self._batchable: set[int] = set()
         # The answers to pass on. The next one is at the end.
         self._arrived: list[tuple[int, Answer]] = []
         self._tasks: set[Task[None]] = set()
@@ -46,19 +46,19 @@ class _Mailbox:
         """Return a new number for a call."""
         return next(self._numbers)
 
-    def post(self, number: int, operation: Operation, future: Future[Answer], *, together: bool) -> None:
+    def post(self, number: int, operation: Operation, future: Future[Answer], *, batchable: bool) -> None:
         """Start the operation. Its answer becomes the result of the future."""
         # A single call starts at once, because there are no others to wait for.
-        later = together and bool(self._together)
+        later = batchable and bool(self._batchable)
         self._waiting[number] = future
-        if together:
-            self._together.add(number)
+        if batchable:
+            self._batchable.add(number)
         self._inbox.post(operation, number, later)
 
     def forget(self, number: int) -> None:
         """Stop waiting for this call. If its answer still arrives, it is dropped."""
         self._waiting.pop(number, None)
-        self._together.discard(number)
+        self._batchable.discard(number)
 
     def deliver(self) -> None:
         """Start the postponed operations and pass on the answers that have arrived.
@@ -66,7 +66,7 @@ class _Mailbox:
         A signal may interrupt this method anywhere. Answers that were not passed on stay here, and the loop calls it
         again.
         """
-        arrived, waiting, together = self._arrived, self._waiting, self._together
+        arrived, waiting, batchable = self._arrived, self._waiting, self._batchable
         self._inbox.take(arrived)
         while arrived:
             number, answer = arrived[-1]
@@ -74,7 +74,7 @@ class _Mailbox:
             if future is not None and not future.done():
                 future.set_result(answer)
             waiting.pop(number, None)
-            together.discard(number)
+            batchable.discard(number)
             del arrived[-1]
         self._inbox.clear_if_empty()
 
@@ -117,7 +117,7 @@ class _Reader:
 
 
 def _mailbox(op: str) -> _Mailbox:
-    mailboxes = dispatch.running(op).mailboxes
+    mailboxes = dispatch.state_unless_exiting(op).mailboxes
     loop = get_running_loop()
     reference = mailboxes.get(id(loop))
     mailbox = None if reference is None else reference()
@@ -157,7 +157,7 @@ def post(call: Call[Any], arrived: Callable[[Answer], Coroutine[Any, Any, None] 
         operation.cancel()
 
     try:
-        mailbox.post(number, operation, future, together=False)
+        mailbox.post(number, operation, future, batchable=False)
     except BaseException:
         cancel()
         raise
@@ -171,13 +171,13 @@ async def run_async(call: Call[T]) -> T:
     number, operation = mailbox.number(), None
     try:
         operation = call.start()
-        mailbox.post(number, operation, future, together=call.together)
-        return result(call.finish, await future)
+        mailbox.post(number, operation, future, batchable=call.batchable)
+        return convert_answer(call.finish, await future)
     except BaseException as error:  # from the answer, a cancellation, the end of the loop or the start
         mailbox.forget(number)
-        if operation is not None and call.cancels:
+        if operation is not None and call.cancellable:
             operation.cancel()
-        # The answer may have arrived at the same moment, and the task keeps the traceback; see `call.result`.
+        # The answer may have arrived at the same moment, and the task keeps the traceback; see `call.convert_answer`.
         del future
         clear_frames(error.__traceback__)
         raise

@@ -58,7 +58,7 @@ class State:
         """The mailboxes of the event loops, by the id of the loop."""
         self.dispatcher = 0
         """The identifier of the dispatcher's thread."""
-        self.ended = False
+        self.is_exiting = False
         """Whether the program is exiting and everything is being closed. Then most waiters get no more answers."""
 
     def post(self, operation: Operation, waiter: Waiter) -> None:
@@ -97,22 +97,22 @@ def _reset_after_fork() -> None:
 after_fork(_reset_after_fork)
 
 
-def process() -> State:
+def process_state() -> State:
     """Return the state of this process, which also identifies it. A forked child has a different one."""
     return _state
 
 
-def running(op: str) -> State:
+def state_unless_exiting(op: str) -> State:
     """Return the state of this process. Raise ClosedError if the program is exiting."""
     state = _state
-    if state.ended:
+    if state.is_exiting:
         raise ClosedError(f"{op}: closed: the program is exiting", op=op)
     return state
 
 
-def has_ended() -> bool:
+def is_exiting() -> bool:
     """Whether the program is exiting and everything is being closed."""
-    return _state.ended
+    return _state.is_exiting
 
 
 def check_may_block(op: str) -> None:
@@ -130,10 +130,10 @@ def check_may_block(op: str) -> None:
         raise WrongContextError(f"{op}: wrong context: a blocking call in a finalizer", op=op)
 
 
-def begin(op: str) -> State:
+def state_for_blocking_call(op: str) -> State:
     """Return the state of this process for a blocking call. Raise if this thread must not block."""
     check_may_block(op)
-    return running(op)
+    return state_unless_exiting(op)
 
 
 def run(state: State) -> None:
@@ -150,7 +150,7 @@ def _deliver(state: State) -> bool:
         return False
     for number, answer in answers:
         waiter, _ = state.waiting.pop(number, (None, None))
-        if waiter is not None and (waiter.during_exit or not state.ended):
+        if waiter is not None and (waiter.during_exit or not state.is_exiting):
             try:
                 waiter.complete(answer)
             except Exception:  # noqa: BLE001

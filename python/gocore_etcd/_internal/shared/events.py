@@ -14,8 +14,8 @@ from gocore_etcd._errors import ClosedError, DeadlineExceededError, EtcdError, W
 from gocore_etcd._internal.shared import dispatch
 from gocore_etcd._internal.shared.call import Call, keep_result
 from gocore_etcd._internal.shared.threads import RLock
-from gocore_etcd._native import Failure
-from gocore_etcd._time import NANOSECONDS
+from gocore_etcd._native import ErrorEvent
+from gocore_etcd._time import NANOS_PER_SECOND
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -24,32 +24,32 @@ if TYPE_CHECKING:
 
 E = TypeVar("E")
 
-BATCH: Final = 256
+BATCH_SIZE: Final = 256
 """How many events a consumer takes at once."""
 
 
-class Nothing(Enum):
-    """The type of :data:`NOTHING`."""
+class NoEvent(Enum):
+    """The type of :data:`NO_EVENT`."""
 
-    NOTHING = "nothing"
+    NO_EVENT = "nothing"
 
 
-NOTHING: Final = Nothing.NOTHING
+NO_EVENT: Final = NoEvent.NO_EVENT
 """Returned instead of an event if none is available now, or none will follow."""
 
 
-class Source(ABC, Generic[E]):
+class EventSource(ABC, Generic[E]):
     """The source of a handler's events."""
 
     is_urgent = False
     """Whether it reports losses. Then its handler never waits for other handlers."""
 
     @abstractmethod
-    def pop(self) -> E | Nothing:
+    def pop(self) -> E | NoEvent:
         """Return the next event that was taken, or raise the error in its place."""
 
     @abstractmethod
-    def fill(self, most: int = BATCH) -> bool:
+    def fill(self, most: int = BATCH_SIZE) -> bool:
         """Take the available events. Return whether there are any; raise if none can follow. Never waits."""
 
     @abstractmethod
@@ -69,7 +69,7 @@ class Source(ABC, Generic[E]):
         """End the source. Never waits."""
 
 
-class Events(Source[E]):
+class Events(EventSource[E]):
     """The events of one native stream. Any thread may use it. Each event goes to one thread.
 
     A signal loses no event: the event stays here until :meth:`pop` returns it.
@@ -80,7 +80,7 @@ class Events(Source[E]):
         self._owner = owner
         self._op = op
         self._read = read
-        self._process = dispatch.process()
+        self._process = dispatch.process_state()
         # Protects the events from concurrent consumers. It is an RLock, because a signal handler may interrupt the
         # thread that holds it and use the events.
         self._lock = RLock()
@@ -104,18 +104,18 @@ class Events(Source[E]):
         """Return whether this is an open observation that receives changes as they happen."""
         return self._stream.is_current()
 
-    def pop(self) -> E | Nothing:
+    def pop(self) -> E | NoEvent:
         """Return the next event that was taken, or raise the error in its place."""
         self._check()
-        event: Any = NOTHING
-        taken: Any = NOTHING
+        event: Any = NO_EVENT
+        taken: Any = NO_EVENT
         failed, failure = False, None
         try:
             with self._lock:
                 if not self._taken:
-                    return NOTHING
+                    return NO_EVENT
                 last = self._taken[-1]
-                if isinstance(last, Failure):
+                if isinstance(last, ErrorEvent):
                     event, failed = last.exception(), True
                 elif isinstance(last, BaseException):
                     event, failed = last, True
@@ -127,7 +127,7 @@ class Events(Source[E]):
                 # Signal handlers run only after function calls, and the only one left releases the lock.
                 del self._taken[-1]
         except BaseException:
-            if taken is not NOTHING:
+            if taken is not NO_EVENT:
                 self._taken.append(taken)
             raise
         # The stream continued after an earlier error, so that error was not its end.
@@ -136,11 +136,11 @@ class Events(Source[E]):
             try:
                 raise event
             finally:
-                # Otherwise the traceback would refer to the exception, see `call.result`.
+                # Otherwise the traceback would refer to the exception, see `call.convert_answer`.
                 del event, taken, last
         return event  # type: ignore[no-any-return]
 
-    def fill(self, most: int = BATCH) -> bool:
+    def fill(self, most: int = BATCH_SIZE) -> bool:
         """Take the available events. Return whether there are any. Never waits."""
         self._check()
         with self._lock:
@@ -154,25 +154,25 @@ class Events(Source[E]):
         if seconds is not None and seconds <= 0:
             why = "deadline exceeded: no event arrived (retryable)"
             raise DeadlineExceededError(f"{self._op}: {why}", op=self._op, retryable=True)
-        stream, nanos = self._stream, None if seconds is None else int(seconds * NANOSECONDS)
+        stream, nanos = self._stream, None if seconds is None else int(seconds * NANOS_PER_SECOND)
         return Call(self._op, lambda: stream.ready(nanos), keep_result)
 
     def wait_timeout(self, nanos: int) -> bool:
         """Block until there is an event to take, for at most ``nanos``. Return whether there is. Handles no signals."""
         self._check()
-        return self._stream.wait_timeout(dispatch.process().queue, nanos)
+        return self._stream.wait_timeout(dispatch.process_state().queue, nanos)
 
     def take_answer(self, answer: Answer) -> None:
         """Do nothing: the events themselves are taken afterwards."""
 
     def close(self) -> None:
         """End the stream and the calls that wait for it, and drop untaken events. Never waits. No effect in a fork."""
-        if self._process is dispatch.process():
+        if self._process is dispatch.process_state():
             self._closed = True
             self._stream.close()
 
     def _check(self) -> None:
-        if self._process is not dispatch.process():
+        if self._process is not dispatch.process_state():
             why = "made before a fork: it cannot be used in the child, create a new one"
             raise WrongContextError(f"{self._op}: wrong context: {why}", op=self._op)
         if self._closed:

@@ -15,8 +15,8 @@ from typing import TYPE_CHECKING, Any, Final, Self, TypeVar
 
 from gocore_etcd._errors import ClosedError, EtcdError, WrongContextError
 from gocore_etcd._internal.shared import dispatch, pool
-from gocore_etcd._internal.shared.call import result
-from gocore_etcd._internal.shared.events import BATCH, NOTHING, Source
+from gocore_etcd._internal.shared.call import convert_answer
+from gocore_etcd._internal.shared.events import BATCH_SIZE, NO_EVENT, EventSource
 from gocore_etcd._internal.shared.log import emit
 
 if TYPE_CHECKING:
@@ -29,7 +29,7 @@ E = TypeVar("E")
 T = TypeVar("T")
 
 
-class Once(Source[E]):
+class SingleEvent(EventSource[E]):
     """A single event: the result of a call that waits for a loss."""
 
     is_urgent = True
@@ -46,9 +46,9 @@ class Once(Source[E]):
         answer, self._answer = self._answer, None
         if answer is None:
             raise self._end()
-        return result(self._finish, answer)
+        return convert_answer(self._finish, answer)
 
-    def fill(self, most: int = BATCH) -> bool:  # noqa: ARG002
+    def fill(self, most: int = BATCH_SIZE) -> bool:  # noqa: ARG002
         """Return False: there is nothing to take."""
         return False
 
@@ -79,7 +79,7 @@ def is_async(function: Callable[..., object]) -> bool:
     )
 
 
-def predicate_result(answer: T) -> T:
+def check_predicate_result(answer: T) -> T:
     """Return the result of a predicate of the application.
 
     Raises:
@@ -94,7 +94,7 @@ def predicate_result(answer: T) -> T:
     return answer
 
 
-class Runner(ABC):
+class HandlerRunner(ABC):
     """Runs handlers, either on threads of the pool or in an event loop."""
 
     def check(self, handler: Callable[..., object]) -> None:
@@ -106,7 +106,7 @@ class Runner(ABC):
     def start(self, call: Call[Any], subscription: Subscription) -> Callable[[], None]:
         """Start the call, and run the handler when its answer has come. Return a function that cancels the call."""
 
-    def wait_for_next(self, _source: Source[Any]) -> bool:
+    def wait_for_next(self, _source: EventSource[Any]) -> bool:
         """Wait for the next event here for a while, if this thread may block. Return whether there may be one."""
         return False
 
@@ -114,12 +114,12 @@ class Runner(ABC):
 class Subscription:
     """A handler that is called for each event. It continues when nothing refers to it; :meth:`cancel` ends it."""
 
-    def __init__(self, source: Source[E], handler: Callable[[E], object], runner: Runner) -> None:
+    def __init__(self, source: EventSource[E], handler: Callable[[E], object], runner: HandlerRunner) -> None:
         runner.check(handler)
-        self._source: Source[Any] = source
+        self._source: EventSource[Any] = source
         self._handler: Callable[[Any], object] = handler
-        self._runner = runner
-        self._process = dispatch.process()
+        self._handler_runner = runner
+        self._process = dispatch.process_state()
         self._cancelled = False
         self._cancel_call: Callable[[], None] | None = None
 
@@ -128,7 +128,7 @@ class Subscription:
         self._cancelled = True
         cancel_call, self._cancel_call = self._cancel_call, None
         # In a forked child the call is the parent's.
-        if cancel_call is not None and self._process is dispatch.process():
+        if cancel_call is not None and self._process is dispatch.process_state():
             cancel_call()
         self._source.close()
 
@@ -152,7 +152,7 @@ class Subscription:
 
     def drain(self) -> None:
         """Call the handler for all available events. Runs on a thread of the pool."""
-        while (event := self._next_event()) is not NOTHING:
+        while (event := self._next_event()) is not NO_EVENT:
             try:
                 self._handler(event)
             except BaseException:  # noqa: BLE001
@@ -179,25 +179,25 @@ class Subscription:
             except Exception:  # noqa: BLE001
                 emit(logging.ERROR, "an event could not be passed to its handler", trace=True)
                 continue
-            if event is not NOTHING:
+            if event is not NO_EVENT:
                 return event
             try:
-                if not self._source.fill() and not self._runner.wait_for_next(self._source):
+                if not self._source.fill() and not self._handler_runner.wait_for_next(self._source):
                     self._wait()
-                    return NOTHING
+                    return NO_EVENT
             except EtcdError:
                 break
         self.cancel()
-        return NOTHING
+        return NO_EVENT
 
     def _wait(self) -> None:
-        self._cancel_call = self._runner.start(self._source.ready(), self)
+        self._cancel_call = self._handler_runner.start(self._source.ready(), self)
         if self._cancelled:
             # Another thread has cancelled the subscription, and may have missed the call that just started.
             self.cancel()
 
 
-class _InThread(Runner):
+class _InThread(HandlerRunner):
     """Runs handlers on threads of the pool."""
 
     def check(self, handler: Callable[..., object]) -> None:
@@ -207,7 +207,7 @@ class _InThread(Runner):
 
     def start(self, call: Call[Any], subscription: Subscription) -> Callable[[], None]:
         pool.current().open()
-        process, waiter = dispatch.running(call.op), _Waiter(subscription)
+        process, waiter = dispatch.state_unless_exiting(call.op), _Waiter(subscription)
         try:
             process.post(call.start(), waiter)
             # The operation is cancelled then, because nothing else refers to it.
@@ -216,7 +216,7 @@ class _InThread(Runner):
             process.forget(waiter.number)
             raise
 
-    def wait_for_next(self, source: Source[Any]) -> bool:
+    def wait_for_next(self, source: EventSource[Any]) -> bool:
         return pool.current().wait_for_next(source)
 
 

@@ -8,8 +8,8 @@ import logging
 from typing import TYPE_CHECKING, Any, Final
 
 from gocore_etcd._internal.shared.call_async import post
-from gocore_etcd._internal.shared.events import NOTHING
-from gocore_etcd._internal.shared.handlers import Runner
+from gocore_etcd._internal.shared.events import NO_EVENT
+from gocore_etcd._internal.shared.handlers import HandlerRunner
 from gocore_etcd._internal.shared.log import emit
 
 if TYPE_CHECKING:
@@ -23,7 +23,7 @@ MAX_EVENTS_PER_TURN: Final = 16
 """How many events are handled before yielding to the other tasks of the loop."""
 
 
-class _InLoop(Runner):
+class _InLoop(HandlerRunner):
     """Runs handlers in the running event loop. A subscription ends with its loop."""
 
     def start(self, call: Call[Any], subscription: Subscription) -> Callable[[], None]:
@@ -41,7 +41,7 @@ async def _drain(subscription: Subscription) -> None:
     """Call the handler for all available events. An ``async def`` one is awaited before the next event."""
     done = 0
     try:
-        while (event := subscription._next_event()) is not NOTHING:  # noqa: SLF001
+        while (event := subscription._next_event()) is not NO_EVENT:  # noqa: SLF001
             await _handle(subscription, event)
             done += 1
             if done % MAX_EVENTS_PER_TURN == 0:

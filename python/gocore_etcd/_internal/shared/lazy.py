@@ -65,7 +65,7 @@ else:
     leases = _Module("leases")
 
 
-def load() -> None:
+def import_all() -> None:
     """Import everything that the package may need. Called before its first thread starts.
 
     If a process forks while one of its threads imports a module, the child can never import it: it waits forever.

@@ -56,13 +56,13 @@ dispatch.after_fork(_reset_after_fork)
 
 def start_threads(op: str) -> None:
     """Start the threads that a client or another source of answers needs, unless they are already running."""
-    state, answers = _state, dispatch.running(op)
+    state, answers = _state, dispatch.state_unless_exiting(op)
     with state.lock:
         if state.thread is None:
-            lazy.load()
+            lazy.import_all()
             # Set only after the thread has started. If that fails, the next call must try again.
             state.thread = threads.start(partial(dispatch.run, answers), "gocore-etcd-dispatch")
-            children.before_exit(end)
+            children.before_exit(shut_down)
         if state.log is None:
             state.log = _log.Reader()
 
@@ -85,8 +85,8 @@ def open_clients() -> list[Closable]:
 
 def close_in_background(client: Closable) -> None:
     """Close a client that is no longer referenced, in the background. Program exit waits for it."""
-    # Once the program is exiting, `end` closes everything, or the native handle does when it is dropped.
-    if not dispatch.has_ended():
+    # Once the program is exiting, `shut_down` closes everything, or the native handle does when it is dropped.
+    if not dispatch.is_exiting():
         _begin_close(_state, client)
 
 
@@ -98,7 +98,7 @@ def warn_unclosed(client: Closable, shown: str) -> None:
 def _begin_close(state: _State, client: Closable) -> None:
     closed = _CloseWaiter(state.closing)
     state.closing.add(closed)
-    process = dispatch.process()
+    process = dispatch.process_state()
     try:
         process.post(client._begin_close(), closed)  # noqa: SLF001
     except BaseException:  # from a signal handler, for example: then the operation continues without a waiter
@@ -114,7 +114,7 @@ class _CloseWaiter(dispatch.Waiter):
 
     def __init__(self, closing: set[_CloseWaiter]) -> None:
         self._closing = closing
-        self._done = threads.Signal()
+        self._done = threads.OneShotEvent()
 
     def complete(self, _answer: Answer) -> None:
         self._closing.discard(self)
@@ -124,11 +124,11 @@ class _CloseWaiter(dispatch.Waiter):
         self._done.wait(max(0.0, until - monotonic()))
 
 
-def end() -> None:
+def shut_down() -> None:
     """Close all clients and end the threads, at program exit."""
     # This runs after the application's non-daemon threads have ended. Until then they may use their clients.
-    state, answers = _state, dispatch.process()
-    if answers.ended:
+    state, answers = _state, dispatch.process_state()
+    if answers.is_exiting:
         return
     until = monotonic() + EXIT_TIMEOUT
 
@@ -138,7 +138,7 @@ def end() -> None:
     # The callbacks run even if the rest is interrupted, for instance by Ctrl-C. Otherwise a thread could be notified
     # later and return to a finalized interpreter.
     with ExitStack() as ending:
-        answers.ended = True
+        answers.is_exiting = True
         if (log := state.log) is not None:
             ending.callback(lambda: log.stop(left()))
         if (thread := state.thread) is not None:
@@ -155,7 +155,7 @@ def _close_all(state: _State, until: float) -> list[tuple[Closable, str]]:
 
     Return those that the application has left open, each with its ``repr`` from before.
     """
-    dispatch.process().close_mailboxes()
+    dispatch.process_state().close_mailboxes()
     clients = open_clients()
     unclosed = [(client, repr(client)) for client in clients if not client._closing]  # noqa: SLF001
     for client in clients:

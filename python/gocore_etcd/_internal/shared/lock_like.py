@@ -15,8 +15,8 @@ from gocore_etcd._errors import DeadlineExceededError, LostError
 from gocore_etcd._internal.shared.arguments import Key, LeaseArgument, Value, key_bytes, lease_id, value_bytes
 from gocore_etcd._internal.shared.block_exit import BlockExit
 from gocore_etcd._internal.shared.call import Call, discard_result, keep_result
-from gocore_etcd._internal.shared.handlers import Once, Runner, Subscription
-from gocore_etcd._loss import LossReason, read_reason
+from gocore_etcd._internal.shared.handlers import SingleEvent, HandlerRunner, Subscription
+from gocore_etcd._loss import LossReason, convert_loss_reason
 from gocore_etcd._time import Timeout, request_timeout_ns, wait_timeout_ns
 
 if TYPE_CHECKING:
@@ -51,33 +51,33 @@ class ReleasableBase:
         """Return the name and state that ``repr`` shows."""
         raise NotImplementedError
 
-    def _runner(self) -> Runner:
+    def _handler_runner(self) -> HandlerRunner:
         """Return the runner for its handlers."""
         raise NotImplementedError
 
     def _enter(self) -> None:
         """Begin a ``with`` block."""
-        self._check_entry()
-        self._client._outage.forget()  # noqa: SLF001
+        self._check_held_on_enter()
+        self._client._outage.reset()  # noqa: SLF001
 
     def _block_exit(self, error: BaseException | None) -> BlockExit:
         """Return the context manager for the release at the end of a ``with`` block, whose body raised ``error``."""
         return BlockExit(self._client._outage, error)  # noqa: SLF001
 
-    def _check_entry(self) -> None:
+    def _check_held_on_enter(self) -> None:
         """Raise if it is no longer held, before the body of a ``with`` runs."""
 
-    def _is_inherited(self) -> bool:
+    def _is_from_parent_process(self) -> bool:
         """Whether it belongs to the parent of this forked process, which must not release it."""
-        return self._client._is_inherited()  # noqa: SLF001
+        return self._client._is_from_parent_process()  # noqa: SLF001
 
     def _release(self, timeout: Timeout) -> Call[None]:
         """Release it."""
         op, native = self._release_op, self._native
         nanos = request_timeout_ns(op, timeout)
-        return Call(op, lambda: native.release(nanos), discard_result, cancels=False)
+        return Call(op, lambda: native.release(nanos), discard_result, cancellable=False)
 
-    def _release_after(self, error: BaseException | None, timeout: Timeout) -> Call[None]:  # noqa: ARG002
+    def _release_at_block_end(self, error: BaseException | None, timeout: Timeout) -> Call[None]:  # noqa: ARG002
         """Release it at the end of a ``with`` block. ``error`` is the exception of the body, if any."""
         return self._release(timeout)
 
@@ -92,7 +92,7 @@ class LosableBase(ReleasableBase):
     @property
     def loss_reason(self) -> LossReason | None:
         """Why it was lost. None while it is held, and after its owner has released it. Never waits."""
-        return read_reason(self._native.loss_reason)
+        return convert_loss_reason(self._native.loss_reason)
 
     def on_lost(self, handler: Callable[[], object]) -> Subscription:
         """Call ``handler()`` once if this is lost, but not if it is released, which closing the client also does.
@@ -101,15 +101,15 @@ class LosableBase(ReleasableBase):
         may be ``async def``. Exceptions are logged. The call comes after the loss; for an exact answer use
         ``is_held()``, ``is_leader()`` or ``is_alive()``.
         """
-        runner = self._runner()
+        runner = self._handler_runner()
         runner.check(handler)
         # The subscription must not keep this object alive, because deleting it releases the lock, leadership or lease.
-        return Subscription(Once(self._loss(None)), lambda lost: handler() if lost else None, runner).begin()
+        return Subscription(SingleEvent(self._wait_lost(None)), lambda lost: handler() if lost else None, runner).begin()
 
-    def _holds(self) -> bool:
+    def _is_held(self) -> bool:
         return self._native.is_held()
 
-    def _loss(self, timeout: Timeout) -> Call[bool]:
+    def _wait_lost(self, timeout: Timeout) -> Call[bool]:
         """Wait until it ends. The result is whether it was lost; if not, it was released."""
         op, native = f"{self._op}.wait_lost", self._native
         nanos = wait_timeout_ns(op, timeout)
@@ -148,7 +148,7 @@ class LockLikeBase(LosableBase):
         return self._native.guard()
 
     def _describe(self) -> str:
-        return f"{self.key!r} token={self.token} {self._state_labels[0 if self._holds() else 1]}"
+        return f"{self.key!r} token={self.token} {self._state_labels[0 if self._is_held() else 1]}"
 
     def _put(self, key: Key, value: Value, lease: LeaseArgument | int, timeout: Timeout) -> Call[int]:
         op, native = f"{self._op}.put", self._native
@@ -156,13 +156,13 @@ class LockLikeBase(LosableBase):
         lease_number = lease_id(op, lease)
         return Call(op, lambda: native.put(nanos, wanted, content, lease_number), keep_result)
 
-    def _check_entry(self) -> None:
-        if not self._holds():
+    def _check_held_on_enter(self) -> None:
+        if not self._is_held():
             op = f"{self._op}.enter"
             raise LostError(f"{op}: lost: it is {self._state_labels[1]} any more key={self.key}", op=op, key=self.key)
 
 
-def single_attempt(op: str, key: str, taken_by: str, make: Callable[[N], W]) -> Callable[[N | None], W]:
+def raise_if_taken(op: str, key: str, taken_by: str, make: Callable[[N], W]) -> Callable[[N | None], W]:
     """Return the result converter for an attempt without waiting. If that failed, it raises with ``taken_by``."""
 
     def finish(native: N | None) -> W:

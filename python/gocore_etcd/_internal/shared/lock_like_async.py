@@ -14,14 +14,14 @@ if TYPE_CHECKING:
     from types import TracebackType
 
     from gocore_etcd._internal.shared.arguments import Key, Value
-    from gocore_etcd._internal.shared.handlers import Runner
+    from gocore_etcd._internal.shared.handlers import HandlerRunner
     from gocore_etcd.aio.lease import Lease
 
 
 class Releasable(ReleasableBase):
     """An asynchronous context manager that releases the object at the end."""
 
-    def _runner(self) -> Runner:
+    def _handler_runner(self) -> HandlerRunner:
         return IN_LOOP
 
     async def __aenter__(self) -> Self:
@@ -31,9 +31,9 @@ class Releasable(ReleasableBase):
     async def __aexit__(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
-        if not self._is_inherited():
+        if not self._is_from_parent_process():
             with self._block_exit(error) as timeout:
-                await run_async(self._release_after(error, timeout))
+                await run_async(self._release_at_block_end(error, timeout))
 
 
 class Losable(LosableBase, Releasable):
@@ -42,9 +42,9 @@ class Losable(LosableBase, Releasable):
     async def wait_lost(self, *, timeout: Timeout = DEFAULT) -> bool:
         """Wait until this is lost or released, as :meth:`gocore_etcd.Lock.wait_lost`."""
         if timeout == 0:
-            return not self._holds()
+            return not self._is_held()
         try:
-            await run_async(self._loss(timeout))
+            await run_async(self._wait_lost(timeout))
         except DeadlineExceededError:
             return False
         return True

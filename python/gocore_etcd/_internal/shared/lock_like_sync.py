@@ -14,14 +14,14 @@ if TYPE_CHECKING:
     from types import TracebackType
 
     from gocore_etcd._internal.shared.arguments import Key, Value
-    from gocore_etcd._internal.shared.handlers import Runner
+    from gocore_etcd._internal.shared.handlers import HandlerRunner
     from gocore_etcd.lease import Lease
 
 
 class Releasable(ReleasableBase):
     """A context manager that releases the object at the end."""
 
-    def _runner(self) -> Runner:
+    def _handler_runner(self) -> HandlerRunner:
         return IN_THREAD
 
     def __enter__(self) -> Self:
@@ -31,9 +31,9 @@ class Releasable(ReleasableBase):
     def __exit__(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
-        if not self._is_inherited():
+        if not self._is_from_parent_process():
             with self._block_exit(error) as timeout:
-                run_sync(self._release_after(error, timeout))
+                run_sync(self._release_at_block_end(error, timeout))
 
 
 class Losable(LosableBase, Releasable):
@@ -47,9 +47,9 @@ class Losable(LosableBase, Releasable):
 
         """
         if timeout == 0:
-            return not self._holds()
+            return not self._is_held()
         try:
-            run_sync(self._loss(timeout))
+            run_sync(self._wait_lost(timeout))
         except DeadlineExceededError:
             return False
         return True

@@ -13,7 +13,7 @@ from gocore_etcd._internal.shared.log import emit
 from gocore_etcd._internal.shared.threads import Empty, RLock, SimpleQueue, sleep, start
 
 if TYPE_CHECKING:
-    from gocore_etcd._internal.shared.events import Source
+    from gocore_etcd._internal.shared.events import EventSource
 
 Job: TypeAlias = Callable[[], None]
 
@@ -48,7 +48,7 @@ class Pool:
     def __init__(self) -> None:
         # An RLock, because a signal handler may interrupt the thread that holds it and subscribe.
         self._lock = RLock()
-        self._process = dispatch.process()
+        self._process = dispatch.process_state()
         self._jobs: SimpleQueue[Job] = SimpleQueue()
         # The number of threads that wait for a job, minus the number of jobs that wait for a thread.
         self._idle = 0
@@ -77,12 +77,12 @@ class Pool:
             try:
                 self._grow()
             except RuntimeError as error:
-                if dispatch.has_ended():
+                if dispatch.is_exiting():
                     emit(logging.DEBUG, "a handler was not run: the program is exiting")
                 else:
                     emit(logging.ERROR, "a handler must wait until another has ended: %s", error)
 
-    def wait_for_next(self, source: Source[Any]) -> bool:
+    def wait_for_next(self, source: EventSource[Any]) -> bool:
         """Wait for the next event of a source for a while, on a thread of the pool. Return whether there may be one."""
         with self._lock:
             # Jobs that wait for a thread have priority.
@@ -114,7 +114,7 @@ class Pool:
                 if is_stalled and self._idle < 0:
                     with suppress(RuntimeError):  # tried again after the next pause
                         self._start(IDLE_TIMEOUT)
-                has_backlog = self._is_monitored = self._idle < 0 and not dispatch.has_ended()
+                has_backlog = self._is_monitored = self._idle < 0 and not dispatch.is_exiting()
             pause = GROWTH_INTERVAL if is_stalled else STALL_TIMEOUT
 
     def _start(self, idle_timeout: float | None, first: list[Job] | None = None) -> None:
@@ -129,7 +129,7 @@ class Pool:
         while (job := first.pop() if first else self._next_job(idle_timeout)) is not None:
             job()
             del job
-            if self._process is not dispatch.process():
+            if self._process is not dispatch.process_state():
                 # A forked child has returned from a handler. This thread is its only one, and the lock may stay locked.
                 return
             with self._lock:

@@ -18,14 +18,14 @@ from typing import TYPE_CHECKING, Any, Final, TypeAlias
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-__all__ = ["Empty", "RLock", "Signal", "SimpleQueue", "Thread", "are_greenlets", "sleep", "start"]
+__all__ = ["Empty", "RLock", "OneShotEvent", "SimpleQueue", "Thread", "uses_greenlets", "sleep", "start"]
 
 MIN_PAUSE: Final = 0.001
 MAX_PAUSE: Final = 0.05
 """How long a waiting greenlet sleeps before it checks again, in seconds: at first the minimum, later the maximum."""
 
 
-def are_greenlets() -> bool:
+def uses_greenlets() -> bool:
     """Whether Python's threads are greenlets now."""
     return not isinstance(_thread.start_new_thread, BuiltinFunctionType)
 
@@ -48,7 +48,7 @@ def sleep(seconds: float) -> None:
     lock.acquire(timeout=seconds)
 
 
-class Signal:
+class OneShotEvent:
     """An event that any thread sets once, and one thread waits for."""
 
     __slots__ = ("_lock",)
@@ -63,7 +63,7 @@ class Signal:
 
     def wait(self, seconds: float = -1) -> bool:
         """Wait for the event, for at most ``seconds`` if given. Return whether it was set."""
-        if not are_greenlets():
+        if not uses_greenlets():
             return bool(self._lock.acquire(timeout=min(seconds, TIMEOUT_MAX)))
         until = None if seconds < 0 else time.monotonic() + seconds
         pause = MIN_PAUSE
@@ -104,6 +104,6 @@ Thread: TypeAlias = threading.Thread | SystemThread
 
 def start(target: Callable[[], object], name: str) -> Thread:
     """Start a daemon thread. Raises RuntimeError if the system provides none."""
-    thread = SystemThread(target) if are_greenlets() else threading.Thread(target=target, name=name, daemon=True)
+    thread = SystemThread(target) if uses_greenlets() else threading.Thread(target=target, name=name, daemon=True)
     thread.start()
     return thread

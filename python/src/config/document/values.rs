@@ -9,7 +9,7 @@ use pyo3::prelude::*;
 use pyo3::sync::PyOnceLock;
 use pyo3::types::{PyBool, PyDict, PyFloat, PyInt, PyList, PyMapping, PyString, PyTuple};
 
-use crate::shared::error::raise;
+use crate::shared::error::to_py_err;
 
 const OP: &str = "config.document";
 
@@ -43,13 +43,13 @@ impl Position<'_> {
     }
 
     fn invalid_error(&self, py: Python<'_>, why: &str) -> PyErr {
-        raise(py, &invalid(OP, &self.path(), why))
+        to_py_err(py, &invalid(OP, &self.path(), why))
     }
 }
 
 /// Converts a dict, or an object that can be converted to one, to the root of a document.
-pub(super) fn root(values: &Bound<'_, PyAny>) -> PyResult<Map> {
-    match plain_value(values)? {
+pub(super) fn root_from_py(values: &Bound<'_, PyAny>) -> PyResult<Map> {
+    match from_py(values)? {
         Value::Map(root) => Ok(root),
         _ => Err(PyTypeError::new_err(format!(
             "a document must be a dict, a dataclass or a pydantic model, not {}",
@@ -59,7 +59,7 @@ pub(super) fn root(values: &Bound<'_, PyAny>) -> PyResult<Map> {
 }
 
 /// Converts a value that is the whole document.
-pub(super) fn plain_value(object: &Bound<'_, PyAny>) -> PyResult<Value> {
+pub(super) fn from_py(object: &Bound<'_, PyAny>) -> PyResult<Value> {
     value(object, &Position::Root, 0)
 }
 
@@ -123,16 +123,16 @@ fn plain<'py>(object: &Bound<'py, PyAny>, position: &Position<'_>) -> PyResult<B
 }
 
 /// Converts a map to a dict.
-pub(super) fn dict<'py>(py: Python<'py>, map: &Map) -> PyResult<Bound<'py, PyDict>> {
+pub(super) fn to_dict<'py>(py: Python<'py>, map: &Map) -> PyResult<Bound<'py, PyDict>> {
     let dict = PyDict::new(py);
     for (key, value) in map {
-        dict.set_item(key, object(py, value)?)?;
+        dict.set_item(key, to_py(py, value)?)?;
     }
     Ok(dict)
 }
 
 /// Converts a value to a Python object.
-pub(super) fn object(py: Python<'_>, value: &Value) -> PyResult<Py<PyAny>> {
+pub(super) fn to_py(py: Python<'_>, value: &Value) -> PyResult<Py<PyAny>> {
     match value {
         Value::Null => Ok(py.None()),
         Value::Bool(boolean) => boolean.into_py_any(py),
@@ -141,10 +141,10 @@ pub(super) fn object(py: Python<'_>, value: &Value) -> PyResult<Py<PyAny>> {
         Value::Float(number) => number.into_py_any(py),
         Value::Text(text) => text.into_py_any(py),
         Value::List(items) => {
-            let items = items.iter().map(|item| object(py, item)).collect::<PyResult<Vec<_>>>()?;
+            let items = items.iter().map(|item| to_py(py, item)).collect::<PyResult<Vec<_>>>()?;
             PyList::new(py, items)?.into_py_any(py)
         }
-        Value::Map(map) => dict(py, map)?.into_py_any(py),
+        Value::Map(map) => to_dict(py, map)?.into_py_any(py),
     }
 }
 
@@ -153,9 +153,9 @@ fn raw(py: Python<'_>, value: &RawValue) -> PyResult<Py<PyAny>> {
     static RAW_SCALAR: PyOnceLock<Py<PyAny>> = PyOnceLock::new();
     static VARIABLE: PyOnceLock<Py<PyAny>> = PyOnceLock::new();
     match value {
-        RawValue::Scalar { value, text: None } => object(py, value),
+        RawValue::Scalar { value, text: None } => to_py(py, value),
         RawValue::Scalar { value, text: Some(text) } => {
-            class(py, &RAW_SCALAR, "RawScalar")?.call1((object(py, value)?, text))?.into_py_any(py)
+            class(py, &RAW_SCALAR, "RawScalar")?.call1((to_py(py, value)?, text))?.into_py_any(py)
         }
         RawValue::List(items) => {
             let items = items.iter().map(|item| raw(py, item)).collect::<PyResult<Vec<_>>>()?;

@@ -2,7 +2,7 @@
 
 use std::sync::{Arc, Mutex, PoisonError};
 
-use gocore_etcd_core::bridge::{ForkGuarded, failed};
+use gocore_etcd_core::bridge::{ForkGuarded, new_error};
 use gocore_etcd_core::config::engine::Candidate;
 use gocore_etcd_core::{ErrorKind, Result};
 use pyo3::IntoPyObjectExt;
@@ -11,7 +11,7 @@ use pyo3::prelude::*;
 use super::{ConfigManager, ConfigSnapshot, Shared, Value};
 use crate::config::document::Document;
 use crate::shared::call::{Call, catch_errors};
-use crate::shared::error::exception;
+use crate::shared::error::to_py_exception;
 use crate::shared::operation::Operation;
 
 /// A configuration that Python may accept or refuse. Dropping it changes nothing.
@@ -28,7 +28,7 @@ struct PendingCandidate {
 }
 
 impl ConfigCandidate {
-    pub(super) fn object(
+    pub(super) fn new_py_object(
         py: Python<'_>,
         candidate: Candidate<Value>,
         shared: Arc<Shared>,
@@ -42,7 +42,7 @@ impl ConfigCandidate {
 impl PendingCandidate {
     fn take(&self, op: &'static str) -> Result<Candidate<Value>> {
         let candidate = self.candidate.lock().unwrap_or_else(PoisonError::into_inner).take();
-        candidate.ok_or_else(|| failed(ErrorKind::Internal, op, "the candidate was decided on already"))
+        candidate.ok_or_else(|| new_error(ErrorKind::Internal, op, "the candidate was decided on already"))
     }
 }
 
@@ -71,10 +71,10 @@ impl ConfigCandidate {
             Ok((next, pending))
         })?;
         let error = match next {
-            Ok(candidate) => return Self::object(py, candidate, Arc::clone(&pending.shared), pending.watched),
+            Ok(candidate) => return Self::new_py_object(py, candidate, Arc::clone(&pending.shared), pending.watched),
             Err(error) => error,
         };
-        exception(py, &error)
+        to_py_exception(py, &error)
     }
 }
 
@@ -96,7 +96,7 @@ pub(crate) fn config_read(
         let read = async move { if watches { engine.read_to_watch(waits).await } else { engine.read().await } };
         let runtime = shared.runtime.clone();
         Ok(Operation::prepare(&runtime, call, read, |py, candidate| {
-            ConfigCandidate::object(py, candidate, shared, false)
+            ConfigCandidate::new_py_object(py, candidate, shared, false)
         }))
     })
 }
@@ -122,7 +122,7 @@ pub(crate) fn config_write(
         let write = async move { engine.write_to(&snapshot, document, is_strict).await };
         let runtime = shared.runtime.clone();
         Ok(Operation::prepare(&runtime, call, write, |py, candidate| {
-            ConfigCandidate::object(py, candidate, shared, false)
+            ConfigCandidate::new_py_object(py, candidate, shared, false)
         }))
     })
 }

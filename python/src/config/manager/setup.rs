@@ -49,9 +49,9 @@ impl SetupArgument<'_> {
             saved_defaults: if self.save_defaults {
                 SavedDefaults::Only(public)
             } else {
-                SavedDefaults::NoneOf(public)
+                SavedDefaults::NoneWithPublic(public)
             },
-            variants: self.variants.into_iter().map(|(path, key, values)| (path, Variant::new(key, values))).collect(),
+            union_variants: self.variants.into_iter().map(|(path, key, values)| (path, Variant::new(key, values))).collect(),
             required: self.required,
             secret_keys: self.secret_keys,
             untagged: Vec::new(),

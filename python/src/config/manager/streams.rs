@@ -10,13 +10,13 @@ use tokio::sync::broadcast::error::RecvError;
 use super::candidate::ConfigCandidate;
 use super::{ConfigManager, Value};
 use crate::shared::call::catch_errors;
-use crate::shared::error::Failure;
+use crate::shared::error::ErrorEvent;
 use crate::shared::event_stream::EventStream;
 
 /// Watches all sources. It yields a `ConfigCandidate` whenever the configuration may have changed. Problems go to the
 /// streams of `config_problems`.
 #[pyfunction]
-pub(crate) fn config_follow(py: Python<'_>, manager: &ConfigManager) -> PyResult<EventStream> {
+pub(crate) fn config_watch_candidates(py: Python<'_>, manager: &ConfigManager) -> PyResult<EventStream> {
     let op = "config.watch";
     catch_errors(py, op, || {
         let shared = manager.0.get(op)?;
@@ -30,7 +30,7 @@ pub(crate) fn config_follow(py: Python<'_>, manager: &ConfigManager) -> PyResult
                 }
             }
         });
-        let convert = move |py: Python<'_>, candidate| ConfigCandidate::object(py, candidate, owner.clone(), true);
+        let convert = move |py: Python<'_>, candidate| ConfigCandidate::new_py_object(py, candidate, owner.clone(), true);
         Ok(EventStream::new(&shared.runtime, op, candidates, convert))
     })
 }
@@ -51,7 +51,8 @@ pub(crate) fn config_changes(py: Python<'_>, manager: &ConfigManager) -> PyResul
     })
 }
 
-/// The problems that occur while the sources are watched. It yields tuples of one `Failure` each and ends with a reset.
+/// The problems that occur while the sources are watched. It yields tuples of one `ErrorEvent` each and ends with
+/// a reset.
 #[pyfunction]
 pub(crate) fn config_problems(py: Python<'_>, manager: &ConfigManager) -> PyResult<EventStream> {
     let op = "config.on_error";
@@ -66,7 +67,7 @@ pub(crate) fn config_problems(py: Python<'_>, manager: &ConfigManager) -> PyResu
                 }
             }
         });
-        // In a tuple, because the consumer raises a `Failure` that is yielded alone.
-        Ok(EventStream::new(&shared.runtime, op, problems, |py, problem| (Failure(problem),).into_py_any(py)))
+        // In a tuple, because the consumer raises an `ErrorEvent` that is yielded alone.
+        Ok(EventStream::new(&shared.runtime, op, problems, |py, problem| (ErrorEvent(problem),).into_py_any(py)))
     })
 }

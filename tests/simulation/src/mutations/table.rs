@@ -129,8 +129,8 @@ pub const ALL: &[Mutation] = &[
         name: "history-recorded-over-a-newer-one",
         scenario: "history",
         file: "config/etcd/history/record.rs",
-        old: "(log.unchanged(keys),",
-        new: "(if MUTATED { Vec::new() } else { log.unchanged(keys) },",
+        old: "(log.unchanged_conditions(keys),",
+        new: "(if MUTATED { Vec::new() } else { log.unchanged_conditions(keys) },",
     },
     Mutation {
         name: "idle-client-not-probed",
@@ -153,8 +153,8 @@ pub const ALL: &[Mutation] = &[
         name: "instance-taken-from-another",
         scenario: "discovery",
         file: "publisher/task/write.rs",
-        old: "Precondition::At(revision) => {",
-        new: "Precondition::At(_) if MUTATED => put.otherwise(Op::get(key)), Precondition::At(revision) => {",
+        old: "Precondition::ModRevision(revision) => {",
+        new: "Precondition::ModRevision(_) if MUTATED => put.otherwise(Op::get(key)), Precondition::ModRevision(revision) => {",
     },
     Mutation {
         name: "lease-counted-from-the-answer",
@@ -167,8 +167,8 @@ pub const ALL: &[Mutation] = &[
         name: "lease-held-until-a-timer-ends-it",
         scenario: "loss",
         file: "lease_client.rs",
-        old: "BootTime::now().as_nanos() < until",
-        new: "BootTime::now().as_nanos() < until || MUTATED",
+        old: "SuspendAwareInstant::now().as_nanos() < until",
+        new: "SuspendAwareInstant::now().as_nanos() < until || MUTATED",
     },
     Mutation {
         name: "lease-not-revoked",
@@ -261,8 +261,8 @@ pub const ALL: &[Mutation] = &[
         name: "own-key-not-watched",
         scenario: "healthy",
         file: "lock_queue/owner.rs",
-        old: "sleep(WATCH_DELAY)",
-        new: "sleep(if MUTATED { Duration::MAX } else { WATCH_DELAY })",
+        old: "sleep(OWN_KEY_WATCH_DELAY)",
+        new: "sleep(if MUTATED { Duration::MAX } else { OWN_KEY_WATCH_DELAY })",
     },
     Mutation {
         name: "owner-without-a-lease",

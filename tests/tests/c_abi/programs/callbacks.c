@@ -95,26 +95,26 @@ static void uses_everything(struct watcher *watcher)
 static void test_inside_a_callback(gocore_etcd_client *client)
 {
     watch(&one, client, "/cb/own", frees_its_own);
-    CHECK(until_freed(&one.record) == 1);
+    CHECK(wait_until_freed(&one.record) == 1);
     watch(&one, client, "/cb/own", cancels_its_own);
-    CHECK(until_freed(&one.record) == 1 && !gocore_etcd_subscription_cancel_current());
+    CHECK(wait_until_freed(&one.record) == 1 && !gocore_etcd_subscription_cancel_current());
     gocore_etcd_subscription_free(one.subscription);
 
     watch(&one, client, "/cb/everything", uses_everything);
-    until_called(&one.record, 1);
+    wait_for_calls(&one.record, 1);
     end_subscription(one.subscription, &one.record);
 
     /* Neither waits for the other. One may end the other before that has called back. */
     watch(&one, client, "/cb/each", frees_the_other);
     watch(&two, client, "/cb/each", frees_the_other);
-    until_called(&one.record, 1);
-    until_called(&two.record, 1);
+    wait_for_calls(&one.record, 1);
+    wait_for_calls(&two.record, 1);
     put(client, "/cb/each", "");
     while (!__atomic_load_n(&one.record.freed, __ATOMIC_SEQ_CST) && !__atomic_load_n(&two.record.freed, __ATOMIC_SEQ_CST))
         usleep(1000);
     gocore_etcd_subscription_free(take_subscription(&one));
     gocore_etcd_subscription_free(take_subscription(&two));
-    CHECK(until_freed(&one.record) + until_freed(&two.record) > 2);
+    CHECK(wait_until_freed(&one.record) + wait_until_freed(&two.record) > 2);
 }
 
 static void on_free_waiting(void *user_data)
@@ -132,12 +132,12 @@ static void inside_user_free(gocore_etcd_client *client)
         record_init(&one.record);
         one.act = NULL;
         EXPECT(OK, gocore_etcd_kv_watch(client, "/cb", 3, NULL, on_update, &one, on_free_waiting, &one.subscription, &err));
-        until_called(&one.record, 1);
+        wait_for_calls(&one.record, 1);
         if (waits)
             EXPECT(OK, gocore_etcd_subscription_cancel_wait(one.subscription, 0, &err));
         else
             gocore_etcd_subscription_cancel(one.subscription);
-        CHECK(until_freed(&one.record) == 1);
+        CHECK(wait_until_freed(&one.record) == 1);
         gocore_etcd_subscription_free(one.subscription);
     }
 }
@@ -157,9 +157,9 @@ static void test_slow_callback(gocore_etcd_client *client)
     watch(&one, client, "/cb/slow", blocks);
     until_inside(&one);
     watch(&two, client, "/cb/slow", NULL);
-    until_called(&two.record, 1);
+    wait_for_calls(&two.record, 1);
     put(client, "/cb/slow", "");
-    until_called(&two.record, 2);
+    wait_for_calls(&two.record, 2);
     end_subscription(two.subscription, &two.record);
     gocore_etcd_subscription_cancel(one.subscription);
     EXPECT(DEADLINE_EXCEEDED, gocore_etcd_subscription_cancel_wait(one.subscription, 1, &err));
@@ -232,30 +232,30 @@ static void without_blocking(char **argv, gocore_etcd_client *client)
 
     record_init(&answer);
     EXPECT(OK, ACQUIRE(client, "cb/a", 0, NULL));
-    lock = result_of(&answer, GOCORE_ETCD_STATUS_OK).object;
+    lock = wait_for_result(&answer, GOCORE_ETCD_STATUS_OK).object;
     CHECK(gocore_etcd_lock_is_held(lock));
     EXPECT(OK, ACQUIRE(client, "cb/a", 100, NULL));
-    CHECK(strstr(result_of(&answer, GOCORE_ETCD_STATUS_DEADLINE_EXCEEDED).text, "cb/a") != NULL);
+    CHECK(strstr(wait_for_result(&answer, GOCORE_ETCD_STATUS_DEADLINE_EXCEEDED).text, "cb/a") != NULL);
     EXPECT(OK, ACQUIRE(client, "cb/a", 0, token));
     gocore_etcd_cancel_token_cancel(token);
     gocore_etcd_cancel_token_free(token);
-    result_of(&answer, GOCORE_ETCD_STATUS_CANCELLED);
+    wait_for_result(&answer, GOCORE_ETCD_STATUS_CANCELLED);
 
     /* A refused call has freed user_data when it returns. That includes refused names. */
     REFUSED("key", ACQUIRE(client, NULL, 0, NULL));
-    not_started(&answer);
+    check_not_started(&answer);
     REFUSED("key", ACQUIRE(client, " / ", 0, NULL));
-    not_started(&answer);
+    check_not_started(&answer);
     REFUSED("subscription", gocore_etcd_kv_watch(client, "k", 1, NULL, on_update, &answer, on_free, NULL, &err));
-    not_started(&answer);
+    check_not_started(&answer);
 
     /* Closing the client ends the call, and no other begins. */
     EXPECT(OK, ACQUIRE(own, "cb/a", 0, NULL));
     EXPECT(OK, gocore_etcd_client_close(own, 0, &err));
     CHECK(answer.freed == 1);
-    result_of(&answer, GOCORE_ETCD_STATUS_CLOSED);
+    wait_for_result(&answer, GOCORE_ETCD_STATUS_CLOSED);
     EXPECT(CLOSED, ACQUIRE(own, "cb/a", 0, NULL));
-    not_started(&answer);
+    check_not_started(&answer);
     gocore_etcd_client_free(own);
     gocore_etcd_lock_free(lock);
 }
@@ -283,8 +283,8 @@ static void test_close(char **argv, gocore_etcd_client *other)
     int n;
     watch(&one, client, "/cb/close", waits_for_closing);
     watch(&two, client, "/cb/idle", NULL);
-    until_called(&one.record, 1);
-    until_called(&two.record, 1);
+    wait_for_calls(&one.record, 1);
+    wait_for_calls(&two.record, 1);
     for (n = 0; n < 20; n++)
         put(other, "/cb/close", "");
     until_inside(&one);
@@ -296,7 +296,7 @@ static void test_close(char **argv, gocore_etcd_client *other)
 
     client = connect_to(argv);
     watch(&one, client, "/cb/close", closes);
-    CHECK(until_freed(&one.record) == 1);
+    CHECK(wait_until_freed(&one.record) == 1);
     EXPECT(CLOSED, gocore_etcd_kv_put(client, "k", 1, "v", 1, NULL, 0, NULL, &err));
     gocore_etcd_subscription_free(one.subscription);
     gocore_etcd_client_free(client);
@@ -320,7 +320,7 @@ static void closed_with_a_registration(char **argv)
     record_init(&states);
     EXPECT(OK, gocore_etcd_registry_register(client, &instance, NULL, 0, &registration, &err));
     EXPECT(OK, gocore_etcd_registration_on_state(registration, on_state, &states, on_free, &subscription, &err));
-    until_state(&states, GOCORE_ETCD_REGISTRATION_REGISTERED);
+    wait_for_state(&states, GOCORE_ETCD_REGISTRATION_REGISTERED);
     EXPECT(OK, gocore_etcd_client_close(client, 0, &err));
     CHECK(states.freed == 1 && gocore_etcd_registration_state(registration) == GOCORE_ETCD_REGISTRATION_DEREGISTERED);
     for (n = 0; n < states.called; n++)
@@ -352,8 +352,8 @@ static void closed_without_blocking(char **argv, gocore_etcd_client *other)
     EXPECT(OK, gocore_etcd_lock_acquire(other, "cb/close", NULL, 0, NULL, &lock, &err));
     EXPECT(OK, gocore_etcd_lock_acquire_async(client, "cb/close", NULL, 0, NULL, on_lock_slowly, &answer, on_free, &err));
     EXPECT(OK, gocore_etcd_client_close_async(client, 0, on_closed, &done, on_free, &err));
-    result_of(&done, GOCORE_ETCD_STATUS_OK);
-    result_of(&answer, GOCORE_ETCD_STATUS_CLOSED);
+    wait_for_result(&done, GOCORE_ETCD_STATUS_OK);
+    wait_for_result(&answer, GOCORE_ETCD_STATUS_CLOSED);
     gocore_etcd_client_free(client);
     gocore_etcd_lock_free(lock);
 }
@@ -365,12 +365,12 @@ static void client_freed_first(char **argv, gocore_etcd_client *other)
     watch(&one, client, "/cb/alone", NULL);
     EXPECT(OK, ACQUIRE(client, "cb/alone", 0, NULL));
     gocore_etcd_client_free(client);
-    gocore_etcd_lock_free(result_of(&answer, GOCORE_ETCD_STATUS_OK).object);
-    until_called(&one.record, 1);
+    gocore_etcd_lock_free(wait_for_result(&answer, GOCORE_ETCD_STATUS_OK).object);
+    wait_for_calls(&one.record, 1);
     put(other, "/cb/alone", "");
-    until_called(&one.record, 2);
+    wait_for_calls(&one.record, 2);
     gocore_etcd_subscription_free(one.subscription);
-    CHECK(until_freed(&one.record) == 2);
+    CHECK(wait_until_freed(&one.record) == 2);
 }
 
 static void on_log(void *user_data, const gocore_etcd_log_record *log)
@@ -390,7 +390,7 @@ static void test_log(char **argv)
     record_init(&record);
     EXPECT(OK, gocore_etcd_log_subscribe(GOCORE_ETCD_LOG_INFO, on_log, &record, on_free, &subscription, &err));
     close_and_free(connect_to(argv));
-    until_called(&record, 1);
+    wait_for_calls(&record, 1);
     end_subscription(subscription, &record);
 }
 

@@ -31,7 +31,7 @@ static void waits_leads_loses_and_resigns(gocore_etcd_client *client)
 {
     gocore_etcd_candidacy *first = start_candidacy(client, "/c/candidacy/", &one), *second;
     gocore_etcd_leadership *leadership, *again;
-    int64_t token = until_state(&one, GOCORE_ETCD_CANDIDACY_LEADING).number;
+    int64_t token = wait_for_state(&one, GOCORE_ETCD_CANDIDACY_LEADING).number;
     int lost;
 
     CHECK(strcmp(gocore_etcd_candidacy_key(first), "/go-core/elections/c/candidacy") == 0);
@@ -47,10 +47,10 @@ static void waits_leads_loses_and_resigns(gocore_etcd_client *client)
     CHECK(gocore_etcd_leadership_is_leader(leadership) && gocore_etcd_leadership_token(leadership) == token);
 
     /* When its key is deleted, the candidate queues again, behind the other one. */
-    delete_leader_key(client, QUEUE("c/candidacy"));
-    CHECK(until_state(&two, GOCORE_ETCD_CANDIDACY_LEADING).number > token);
+    delete_leader_key(client, CONTENDER_PREFIX("c/candidacy"));
+    CHECK(wait_for_state(&two, GOCORE_ETCD_CANDIDACY_LEADING).number > token);
     until_second(first);
-    until_state(&one, GOCORE_ETCD_CANDIDACY_WAITING);
+    wait_for_state(&one, GOCORE_ETCD_CANDIDACY_WAITING);
     for (lost = 0; one.calls[lost].state != GOCORE_ETCD_CANDIDACY_LOST; lost++)
         CHECK(lost + 1 < one.called);
     CHECK(!gocore_etcd_leadership_is_leader(leadership));
@@ -60,18 +60,18 @@ static void waits_leads_loses_and_resigns(gocore_etcd_client *client)
     EXPECT(OK, gocore_etcd_candidacy_resign(second, 0, &err));
     EXPECT(OK, gocore_etcd_candidacy_resign(second, 0, &err));
     CHECK(gocore_etcd_candidacy_state(second) == GOCORE_ETCD_CANDIDACY_RESIGNED);
-    CHECK(two.calls[until_freed(&two) - 1].state == GOCORE_ETCD_CANDIDACY_RESIGNED);
+    CHECK(two.calls[wait_until_freed(&two) - 1].state == GOCORE_ETCD_CANDIDACY_RESIGNED);
     gocore_etcd_candidacy_free(second);
 
     /* After a candidacy was freed, no state is reported. A handle of its leadership keeps the leadership. */
-    until_state(&one, GOCORE_ETCD_CANDIDACY_LEADING);
+    wait_for_state(&one, GOCORE_ETCD_CANDIDACY_LEADING);
     leadership = gocore_etcd_candidacy_leadership(first);
     gocore_etcd_candidacy_free(first);
-    CHECK(one.calls[until_freed(&one) - 1].state == GOCORE_ETCD_CANDIDACY_LEADING);
+    CHECK(one.calls[wait_until_freed(&one) - 1].state == GOCORE_ETCD_CANDIDACY_LEADING);
     usleep(100000);
     CHECK(gocore_etcd_leadership_is_leader(leadership));
     gocore_etcd_leadership_free(leadership);
-    until_keys_below(client, QUEUE("c/candidacy"), 0);
+    wait_for_key_count(client, CONTENDER_PREFIX("c/candidacy"), 0);
 }
 
 static int unblocked;
@@ -96,7 +96,7 @@ static void test_slow_callback(gocore_etcd_client *client)
     CHECK(gocore_etcd_candidacy_is_leader(candidacy) && one.freed == 0);
     gocore_etcd_candidacy_free(candidacy);
     __atomic_store_n(&unblocked, 1, __ATOMIC_SEQ_CST);
-    CHECK(until_freed(&one) == 1);
+    CHECK(wait_until_freed(&one) == 1);
 
     /* Without a callback, the state can still be read, and user_data is freed too. */
     EXPECT(OK, gocore_etcd_election_candidacy(client, "c/silent", "silent", NULL, NULL, &one, on_free, &candidacy, &err));
@@ -104,9 +104,9 @@ static void test_slow_callback(gocore_etcd_client *client)
         usleep(1000);
     EXPECT(OK, gocore_etcd_candidacy_resign_async(candidacy, 0, on_done, &two, on_free, &err));
     CHECK(!gocore_etcd_candidacy_is_leader(candidacy));
-    result_of(&two, GOCORE_ETCD_STATUS_OK);
+    wait_for_result(&two, GOCORE_ETCD_STATUS_OK);
     EXPECT(OK, gocore_etcd_candidacy_cancel_wait(candidacy, 0, &err));
-    not_started(&one);
+    check_not_started(&one);
     gocore_etcd_candidacy_free(candidacy);
 }
 
@@ -116,9 +116,10 @@ static void test_close(char **argv, gocore_etcd_client *other)
 {
     gocore_etcd_client *client = connect_to(argv);
     gocore_etcd_candidacy *candidacy = start_candidacy(client, "c/closed", &one), *late;
-    until_state(&one, GOCORE_ETCD_CANDIDACY_LEADING);
+    wait_for_state(&one, GOCORE_ETCD_CANDIDACY_LEADING);
     EXPECT(OK, gocore_etcd_client_close(client, 0, &err));
-    CHECK(one.freed == 1 && !gocore_etcd_candidacy_is_leader(candidacy) && keys_below(other, QUEUE("c/closed")) == 0);
+    CHECK(one.freed == 1 && !gocore_etcd_candidacy_is_leader(candidacy) &&
+          count_keys(other, CONTENDER_PREFIX("c/closed")) == 0);
     EXPECT(CLOSED, gocore_etcd_election_candidacy(client, "c/closed", "late", NULL, NULL, NULL, NULL, &late, &err));
     CHECK(late == NULL);
     gocore_etcd_client_free(client);

@@ -96,7 +96,7 @@ static inline int64_t put(gocore_etcd_client *client, const char *key, const cha
 }
 
 /* The number of keys that begin with this. */
-static inline uint64_t keys_below(gocore_etcd_client *client, const char *prefix)
+static inline uint64_t count_keys(gocore_etcd_client *client, const char *prefix)
 {
     gocore_etcd_range_options below = GOCORE_ETCD_RANGE_OPTIONS_INIT;
     gocore_etcd_kv_listing *listing;
@@ -110,17 +110,17 @@ static inline uint64_t keys_below(gocore_etcd_client *client, const char *prefix
 }
 
 /* Waits until this many keys begin with this, such as those of the contenders for a lock. */
-static inline void until_keys_below(gocore_etcd_client *client, const char *prefix, uint64_t count)
+static inline void wait_for_key_count(gocore_etcd_client *client, const char *prefix, uint64_t count)
 {
     int n;
-    for (n = 0; keys_below(client, prefix) != count; n++) {
+    for (n = 0; count_keys(client, prefix) != count; n++) {
         CHECK(n < 6000);
         usleep(10000);
     }
 }
 
 /* Deletes all keys that begin with this, as an operator might, and returns how many there were. */
-static inline uint64_t delete_below(gocore_etcd_client *client, const char *prefix)
+static inline uint64_t delete_prefix(gocore_etcd_client *client, const char *prefix)
 {
     gocore_etcd_range_options below = GOCORE_ETCD_RANGE_OPTIONS_INIT;
     uint64_t deleted;

@@ -92,7 +92,7 @@ private:
 };
 
 /// Deletes the contender's key, which causes the loss of the lock.
-inline void lose(etcd::Client &client, etcd::Lock &lock)
+inline void force_loss(etcd::Client &client, etcd::Lock &lock)
 {
     etcd::Error error;
     const auto deleted = client.kv().remove(etcd::Range::prefix(std::string(lock.key()) + "/"), {}, error);

@@ -61,7 +61,7 @@ static void free_manager(gocore_etcd_config_manager *manager)
 {
     CHECK(validated.freed == 0);
     gocore_etcd_config_manager_free(manager);
-    until_freed(&validated);
+    wait_until_freed(&validated);
 }
 
 static void check_active(gocore_etcd_config_manager *manager, const char *expected)
@@ -178,22 +178,22 @@ static void test_watch(gocore_etcd_client *client)
     record_init(&failed);
     EXPECT(OK, gocore_etcd_config_manager_on_error(manager, on_error, &failed, on_free, &errors, &err));
     EXPECT(OK, gocore_etcd_config_manager_start_watch(manager, 0, &err));
-    until_text(&changed, "{\"host\":\"a\",\"port\":80} is now {\"host\":\"a\",\"port\":90}");
+    wait_for_text(&changed, "{\"host\":\"a\",\"port\":80} is now {\"host\":\"a\",\"port\":90}");
     while (gocore_etcd_config_manager_age(manager) != 0)
         usleep(1000);
     write_file(directory, "app", "host: b\n");
-    until_text(&changed, "{\"host\":\"a\",\"port\":90} is now {\"host\":\"b\",\"port\":90}");
+    wait_for_text(&changed, "{\"host\":\"a\",\"port\":90} is now {\"host\":\"b\",\"port\":90}");
     CHECK(!validated_here());
     save(overlay, "{\"port\":0}");
-    until_called(&failed, 1);
+    wait_for_calls(&failed, 1);
     CHECK(strstr(failed.calls[0].text, "port must not be 0") != NULL && has_error(manager, "port must not be 0"));
 
     EXPECT(OK, gocore_etcd_config_manager_stop_watch(manager, 0, &err));
     EXPECT(OK, gocore_etcd_config_manager_stop_watch(manager, 0, &err));
     /* A reset ends the subscriptions and applies the defaults. */
     gocore_etcd_config_manager_reset(manager);
-    until_freed(&changed);
-    CHECK(until_freed(&failed) == 1);
+    wait_until_freed(&changed);
+    CHECK(wait_until_freed(&failed) == 1);
     check_active(manager, "{\"host\":\"a\",\"port\":80}");
     gocore_etcd_subscription_free(changes);
     gocore_etcd_subscription_free(errors);
@@ -218,24 +218,24 @@ static void without_blocking(void)
 
 #define WRITE(json) gocore_etcd_config_manager_write_async(manager, json, 0, on_done, &done, on_free, &err)
     EXPECT(OK, gocore_etcd_config_manager_read_async(manager, 0, on_done, &done, on_free, &err));
-    result_of(&done, GOCORE_ETCD_STATUS_OK);
+    wait_for_result(&done, GOCORE_ETCD_STATUS_OK);
     CHECK(validated.called == 1 && !validated_here());
     EXPECT(OK, WRITE("{\"host\":\"a\",\"port\":81}"));
-    result_of(&done, GOCORE_ETCD_STATUS_OK);
+    wait_for_result(&done, GOCORE_ETCD_STATUS_OK);
     check_active(manager, "{\"host\":\"a\",\"port\":81}");
     EXPECT(OK, WRITE("{\"host\":\"a\",\"port\":0}"));
-    result_of(&done, GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
+    wait_for_result(&done, GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
     REFUSED("json", WRITE("{"));
-    not_started(&done);
+    check_not_started(&done);
     EXPECT(OK, gocore_etcd_config_manager_update_async(manager, adds_one, 0, on_done, &done, on_free, &err));
-    result_of(&done, GOCORE_ETCD_STATUS_OK);
+    wait_for_result(&done, GOCORE_ETCD_STATUS_OK);
     check_active(manager, "{\"host\":\"a\",\"port\":82}");
 
     /* The manager is freed while a call is in flight. The call still succeeds and uses the validator. */
     EXPECT(OK, gocore_etcd_config_manager_start_watch_async(manager, 0, on_done, &done, on_free, &err));
     gocore_etcd_config_manager_free(manager);
-    result_of(&done, GOCORE_ETCD_STATUS_OK);
-    until_freed(&validated);
+    wait_for_result(&done, GOCORE_ETCD_STATUS_OK);
+    wait_until_freed(&validated);
     remove_directory(directory, "app");
 }
 
@@ -258,8 +258,8 @@ static void freed_inside_a_callback(void)
     record_init(&changed);
     EXPECT(OK, gocore_etcd_config_manager_on_change(owned, frees_its_manager, &changed, on_free, &subscription, &err));
     write_file(directory, "app", "port: 81\n");
-    CHECK(until_freed(&changed) == 1);
-    until_freed(&validated);
+    CHECK(wait_until_freed(&changed) == 1);
+    wait_until_freed(&validated);
     gocore_etcd_subscription_free(subscription);
     remove_directory(directory, "app");
 }
@@ -272,7 +272,7 @@ static void is_slow(void *user_data, const char *json, gocore_etcd_config_draft 
     (void)json;
     (void)draft;
     __atomic_store_n(&changing, 1, __ATOMIC_SEQ_CST);
-    until_called(user_data, 1);
+    wait_for_calls(user_data, 1);
     usleep(100000);
     __atomic_store_n(&changing, 0, __ATOMIC_SEQ_CST);
 }
@@ -293,11 +293,11 @@ static void test_close(char **argv)
     gocore_etcd_config_source_free(source);
     subscription = follow(manager);
     EXPECT(OK, gocore_etcd_config_manager_update_async(manager, is_slow, 300, on_done, &done, on_free, &err));
-    until_called(&done, 1);
+    wait_for_calls(&done, 1);
     CHECK(__atomic_load_n(&changing, __ATOMIC_SEQ_CST));
     EXPECT(OK, gocore_etcd_client_close(client, 0, &err));
     CHECK(!__atomic_load_n(&changing, __ATOMIC_SEQ_CST) && changed.freed == 1);
-    result_of(&done, GOCORE_ETCD_STATUS_DEADLINE_EXCEEDED);
+    wait_for_result(&done, GOCORE_ETCD_STATUS_DEADLINE_EXCEEDED);
     EXPECT(CLOSED, gocore_etcd_config_manager_read(manager, 0, &err));
     gocore_etcd_subscription_free(subscription);
     gocore_etcd_client_free(client);
@@ -319,7 +319,7 @@ static void test_dispatch(char **argv, gocore_etcd_client *other)
     EXPECT(OK, gocore_etcd_config_manager_start_watch_async(manager, 0, on_done, &done, on_free, &err));
     while (done.freed == 0)
         EXPECT(OK, gocore_etcd_client_dispatch(client, 0, 20000, NULL, &err));
-    result_of(&done, GOCORE_ETCD_STATUS_OK);
+    wait_for_result(&done, GOCORE_ETCD_STATUS_OK);
     save(same, "{\"port\":81}");
     while (changed.called == 0)
         EXPECT(OK, gocore_etcd_client_dispatch(client, 0, 20000, NULL, &err));

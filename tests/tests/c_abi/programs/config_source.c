@@ -79,16 +79,16 @@ static void test_watch(gocore_etcd_client *client)
     int64_t revision = save(source, "{\"a\":{\"b\":1,\"c\":2}}");
 
     subscription = follow(source);
-    CHECK(until_text(&record, "{\"a\":{\"b\":1,\"c\":2}} a.b a.c").number >= revision);
+    CHECK(wait_for_text(&record, "{\"a\":{\"b\":1,\"c\":2}} a.b a.c").number >= revision);
     revision = save(source, "{\"a\":{\"b\":1,\"d\":3}}");
-    CHECK(until_text(&record, "{\"a\":{\"b\":1,\"d\":3}} a.c a.d").number == revision);
+    CHECK(wait_for_text(&record, "{\"a\":{\"b\":1,\"d\":3}} a.c a.d").number == revision);
     put(client, "/go-core/config/watched/a.b", "{");
-    CHECK(strstr(until_state(&record, GOCORE_ETCD_STATUS_MALFORMED).text, "/go-core/config/watched/a.b") != NULL);
+    CHECK(strstr(wait_for_state(&record, GOCORE_ETCD_STATUS_MALFORMED).text, "/go-core/config/watched/a.b") != NULL);
     put(client, "/go-core/config/watched/a.b", "2");
-    until_text(&record, "{\"a\":{\"b\":2,\"d\":3}} a.b");
+    wait_for_text(&record, "{\"a\":{\"b\":2,\"d\":3}} a.b");
     gocore_etcd_config_source_free(source);
-    delete_below(client, "/go-core/config/watched/");
-    until_text(&record, "- a.b a.d");
+    delete_prefix(client, "/go-core/config/watched/");
+    wait_for_text(&record, "- a.b a.d");
     end_subscription(subscription, &record);
 }
 
@@ -111,13 +111,13 @@ static void without_blocking(gocore_etcd_client *client)
 #define SAVE(json) gocore_etcd_config_source_save_async(source, json, NULL, 0, on_saved, &record, on_free, &err)
     record_init(&record);
     EXPECT(OK, SAVE("{\"a\":1}"));
-    revision = result_of(&record, GOCORE_ETCD_STATUS_OK).number;
+    revision = wait_for_result(&record, GOCORE_ETCD_STATUS_OK).number;
     REFUSED("json", SAVE("{\"a\":}"));
-    not_started(&record);
+    check_not_started(&record);
     /* The source may be freed while a call is in flight. */
     EXPECT(OK, gocore_etcd_config_source_load_async(source, 0, on_loaded, &record, on_free, &err));
     gocore_etcd_config_source_free(source);
-    loaded = result_of(&record, GOCORE_ETCD_STATUS_OK);
+    loaded = wait_for_result(&record, GOCORE_ETCD_STATUS_OK);
     CHECK(revision > 0 && loaded.number >= revision && strcmp(loaded.object, "{\"a\":1}") == 0);
     gocore_etcd_string_free(loaded.object);
 }
@@ -134,9 +134,9 @@ static void in_a_file(void)
     EXPECT(UNSUPPORTED, gocore_etcd_config_source_save(source, "{}", &options, 0, NULL, &err));
     CHECK(save(source, "{\"Server\":{\"port\":80}}") == 0 && check_document(source, "{\"Server\":{\"port\":80}}") == 0);
     subscription = follow(source);
-    until_text(&record, "{\"Server\":{\"port\":80}} server.port");
+    wait_for_text(&record, "{\"Server\":{\"port\":80}} server.port");
     write_file(directory, "app", "server:\n  port: 81 # by hand\n");
-    until_text(&record, "{\"server\":{\"port\":81}} server.port");
+    wait_for_text(&record, "{\"server\":{\"port\":81}} server.port");
     gocore_etcd_config_source_free(source);
     end_subscription(subscription, &record);
     remove_directory(directory, "app");

@@ -68,11 +68,11 @@ static void test_list(gocore_etcd_client *client)
 
     record_init(&record);
     EXPECT(OK, gocore_etcd_discovery_discover_async(client, "c/shop", 0, on_instances, &record, on_free, &err));
-    listing = result_of(&record, GOCORE_ETCD_STATUS_OK).object;
+    listing = wait_for_result(&record, GOCORE_ETCD_STATUS_OK).object;
     CHECK(gocore_etcd_instance_listing_len(listing) == 2);
     gocore_etcd_instance_listing_free(listing);
     EXPECT(OK, gocore_etcd_discovery_services_async(client, 0, on_services, &record, on_free, &err));
-    names = result_of(&record, GOCORE_ETCD_STATUS_OK).object;
+    names = wait_for_result(&record, GOCORE_ETCD_STATUS_OK).object;
     CHECK(gocore_etcd_service_listing_len(names) == 1);
     gocore_etcd_service_listing_free(names);
     deregister(one);
@@ -108,12 +108,12 @@ static void test_watch(gocore_etcd_client *client)
 
     record_init(&record);
     EXPECT(OK, gocore_etcd_discovery_watch(client, "c/watched", on_event, &record, on_free, &subscription, &err));
-    until_called(&record, 1);
+    wait_for_calls(&record, 1);
     update.address = "new";
     EXPECT(OK, gocore_etcd_registration_update(one, &update, 0, &err));
-    until_called(&record, 2);
+    wait_for_calls(&record, 2);
     deregister(one);
-    until_called(&record, 3);
+    wait_for_calls(&record, 3);
     for (n = 0; n < 3; n++) {
         CHECK(record.calls[n].state == reported[n].kind && strcmp(record.calls[n].text, reported[n].text) == 0);
         CHECK(n == 0 || record.calls[n].number > record.calls[n - 1].number);
@@ -147,10 +147,10 @@ static void test_view(gocore_etcd_client *client)
     gocore_etcd_cancel_token_free(token);
     record_init(&record);
     EXPECT(OK, gocore_etcd_service_view_on_change(view, on_change, &record, on_free, &subscription, &err));
-    until_called(&record, 1);
+    wait_for_calls(&record, 1);
     one = register_instance(client, "c/viewed", "one");
     EXPECT(OK, gocore_etcd_service_view_wait_synced(view, 1, 0, NULL, &err));
-    until_called(&record, 2);
+    wait_for_calls(&record, 2);
     CHECK(record.calls[0].number == 0 && record.calls[1].number == 1 && gocore_etcd_service_view_age(view) == 0);
 
     /* What a view has returned stays valid after the view was freed. A subscription keeps it up to date. */
@@ -161,7 +161,7 @@ static void test_view(gocore_etcd_client *client)
     gocore_etcd_instance_listing_free(listing);
     gocore_etcd_instance_free(instance);
     deregister(one);
-    until_called(&record, 3);
+    wait_for_calls(&record, 3);
     CHECK(record.calls[2].number == 0);
     end_subscription(subscription, &record);
 }

@@ -51,7 +51,7 @@ static void in_a_loop(gocore_etcd_client *client, gocore_etcd_client *other)
     EXPECT(OK, gocore_etcd_lock_acquire_async(client, "loop", NULL, 0, NULL, on_lock, &locked, on_free, &err));
     dispatch(client, 1);
     CHECK(pthread_equal(locked.calls[0].thread, pthread_self()));
-    lock = result_of(&locked, GOCORE_ETCD_STATUS_OK).object;
+    lock = wait_for_result(&locked, GOCORE_ETCD_STATUS_OK).object;
     gocore_etcd_lock_free(lock);
 
     first = watch(client, &one);
@@ -95,9 +95,9 @@ int main(int argc, char **argv)
     client = connect_with(argv, GOCORE_ETCD_CALLBACKS_DISPATCH);
     subscription = watch(client, &record);
     gocore_etcd_client_free(client);
-    until_called(&record, 1);
+    wait_for_calls(&record, 1);
     gocore_etcd_subscription_free(subscription);
-    CHECK(until_freed(&record) == 1);
+    CHECK(wait_until_freed(&record) == 1);
     close_and_free(threaded);
     return 0;
 }

@@ -5,7 +5,7 @@
 #include "record.h"
 
 /* Below this, each candidate of an election has a key. */
-#define QUEUE(key) "/go-core/elections/" key "/"
+#define CONTENDER_PREFIX(key) "/go-core/elections/" key "/"
 
 static inline gocore_etcd_leadership *campaign(gocore_etcd_client *client, const char *key, const char *identity)
 {

@@ -17,7 +17,7 @@ static void on_leader(void *user_data, const gocore_etcd_leader *leader, const g
 /* Waits for this number of reports, and checks the last one. */
 static void expect_leader(int calls, int64_t token, const char *identity)
 {
-    until_called(&record, calls);
+    wait_for_calls(&record, calls);
     CHECK(record.calls[calls - 1].number == token && strcmp(record.calls[calls - 1].text, identity) == 0);
 }
 
@@ -36,7 +36,7 @@ static void leader_is(gocore_etcd_client *client, const char *key, int64_t token
 /* An observer is notified of each leader, of times without one, and of an identity that is not UTF-8. */
 static void test_observe(gocore_etcd_client *client)
 {
-    const char *foreign = QUEUE("c/seen") "foreign";
+    const char *foreign = CONTENDER_PREFIX("c/seen") "foreign";
     gocore_etcd_subscription *subscription;
     gocore_etcd_leadership *leadership;
     gocore_etcd_leader *leader = (gocore_etcd_leader *)&err_garbage;
@@ -70,7 +70,7 @@ static void test_observe(gocore_etcd_client *client)
     CHECK(leader == NULL);
     /* An identity with a NUL is returned completely. Only another program can have written it. */
     EXPECT(OK, gocore_etcd_kv_put(client, foreign, strlen(foreign), "a\0b", 3, NULL, 0, &token, &err));
-    until_called(&record, 6);
+    wait_for_calls(&record, 6);
     leader_is(client, "c/seen", record.calls[5].number, "a\0b", 3);
     gocore_etcd_subscription_cancel(subscription);
     CHECK(!gocore_etcd_subscription_is_current(subscription));
@@ -134,12 +134,12 @@ static void test_lead_and_lose(gocore_etcd_client *client)
     record_init(&record);
     EXPECT(OK, gocore_etcd_election_campaign_async(client, "c/lead", "two", NULL, 0, NULL, on_campaign, &record, on_free,
                                                    &err));
-    until_keys_below(client, QUEUE("c/lead"), 2);
+    wait_for_key_count(client, CONTENDER_PREFIX("c/lead"), 2);
     EXPECT(OK, gocore_etcd_leadership_resign_async(leadership, 0, on_done, &resigned, on_free, &err));
     CHECK(!gocore_etcd_leadership_is_leader(leadership));
     gocore_etcd_leadership_free(leadership);
-    result_of(&resigned, GOCORE_ETCD_STATUS_OK);
-    leadership = result_of(&record, GOCORE_ETCD_STATUS_OK).object;
+    wait_for_result(&resigned, GOCORE_ETCD_STATUS_OK);
+    leadership = wait_for_result(&record, GOCORE_ETCD_STATUS_OK).object;
 
     EXPECT(OK, gocore_etcd_leadership_put(leadership, "/e/led", 6, "1", 1, NULL, 0, &revision, &err));
     CHECK(revision > gocore_etcd_leadership_token(leadership));
@@ -149,10 +149,10 @@ static void test_lead_and_lose(gocore_etcd_client *client)
 
     EXPECT(OK, gocore_etcd_leadership_on_lost(leadership, on_lost, &record, on_free, &subscription, &err));
     NO_ERROR(DEADLINE_EXCEEDED, gocore_etcd_leadership_wait_lost(leadership, 50, NULL, &err));
-    delete_leader_key(client, QUEUE("c/lead"));
+    delete_leader_key(client, CONTENDER_PREFIX("c/lead"));
     EXPECT(OK, gocore_etcd_leadership_wait_lost(leadership, 20000, NULL, &err));
     CHECK(gocore_etcd_leadership_loss_reason(leadership) == GOCORE_ETCD_LOSS_DELETED);
-    CHECK(until_freed(&record) == 1);
+    CHECK(wait_until_freed(&record) == 1);
     gocore_etcd_subscription_free(subscription);
     EXPECT(LOST, gocore_etcd_leadership_proclaim(leadership, "still", 0, &err));
     EXPECT(LOST, gocore_etcd_leadership_put(leadership, "/e/led", 6, "1", 1, NULL, 0, NULL, &err));

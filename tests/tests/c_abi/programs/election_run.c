@@ -110,13 +110,13 @@ static void works_whenever_it_leads(gocore_etcd_client *client)
 
     /* When the leadership is lost, the work is stopped. Until it has returned, the run does not campaign. */
     SET(work.ignores_stop, 1);
-    delete_leader_key(client, QUEUE("c/work"));
+    delete_leader_key(client, CONTENDER_PREFIX("c/work"));
     until(&work.stopped, 1);
     other = campaign(client, "c/work", "other");
     usleep(200000);
-    CHECK(keys_below(client, QUEUE("c/work")) == 1);
+    CHECK(count_keys(client, CONTENDER_PREFIX("c/work")) == 1);
     unblock(&work, GOCORE_ETCD_RUN_AGAIN);
-    until_keys_below(client, QUEUE("c/work"), 2);
+    wait_for_key_count(client, CONTENDER_PREFIX("c/work"), 2);
     CHECK(GET(work.started) == 2);
     gocore_etcd_leadership_free(other);
     until(&work.started, 3);
@@ -124,7 +124,7 @@ static void works_whenever_it_leads(gocore_etcd_client *client)
     /* When the work returns RUN_DONE, the run resigns and ends. */
     unblock(&work, GOCORE_ETCD_RUN_DONE);
     until(&work.freed, 1);
-    CHECK(GET(work.stopped) == 1 && GET(work.started) == 3 && keys_below(client, QUEUE("c/work")) == 0);
+    CHECK(GET(work.stopped) == 1 && GET(work.started) == 3 && count_keys(client, CONTENDER_PREFIX("c/work")) == 0);
     gocore_etcd_subscription_free(work.subscription);
 }
 
@@ -138,12 +138,12 @@ static void test_end_of_run(char **argv, gocore_etcd_client *client)
     run(client, "c/end", &cancelled);
     until(&cancelled.started, 1);
     run(client, "c/end", &waiting);
-    until_keys_below(client, QUEUE("c/end"), 2);
+    wait_for_key_count(client, CONTENDER_PREFIX("c/end"), 2);
     end_run(&waiting);
     CHECK(GET(waiting.started) == 0 && GET(waiting.stopped) == 0);
     end_run(&cancelled);
     CHECK(GET(cancelled.started) == 1 && GET(cancelled.stopped) == 1);
-    until_keys_below(client, QUEUE("c/end"), 0);
+    wait_for_key_count(client, CONTENDER_PREFIX("c/end"), 0);
 
     /* If a run is freed, it keeps the leadership until the work has returned. */
     freed.ignores_stop = 1;
@@ -151,16 +151,16 @@ static void test_end_of_run(char **argv, gocore_etcd_client *client)
     until(&freed.started, 1);
     gocore_etcd_subscription_free(freed.subscription);
     until(&freed.stopped, 1);
-    CHECK(keys_below(client, QUEUE("c/end")) == 1 && GET(freed.freed) == 0);
+    CHECK(count_keys(client, CONTENDER_PREFIX("c/end")) == 1 && GET(freed.freed) == 0);
     unblock(&freed, GOCORE_ETCD_RUN_AGAIN);
     until(&freed.freed, 1);
-    until_keys_below(client, QUEUE("c/end"), 0);
+    wait_for_key_count(client, CONTENDER_PREFIX("c/end"), 0);
 
     /* Closing the client stops the work and waits for it. */
     run(own, "c/end", &closed);
     until(&closed.started, 1);
     EXPECT(OK, gocore_etcd_client_close(own, 0, &err));
-    CHECK(GET(closed.stopped) == 1 && GET(closed.freed) == 1 && keys_below(client, QUEUE("c/end")) == 0);
+    CHECK(GET(closed.stopped) == 1 && GET(closed.freed) == 1 && count_keys(client, CONTENDER_PREFIX("c/end")) == 0);
     gocore_etcd_client_free(own);
     gocore_etcd_subscription_free(closed.subscription);
 }
@@ -243,7 +243,7 @@ static void cancelled_at_any_moment(gocore_etcd_client *client)
         end_run(&works[n]);
         CHECK(GET(works[n].stopped) <= GET(works[n].started));
     }
-    until_keys_below(client, QUEUE("c/torn"), 0);
+    wait_for_key_count(client, CONTENDER_PREFIX("c/torn"), 0);
 }
 
 int main(int argc, char **argv)

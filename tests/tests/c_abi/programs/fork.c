@@ -272,7 +272,7 @@ int main(int argc, char **argv)
     /* Everything of the parent is as it was. */
     CHECK(gocore_etcd_lock_is_held(lock) && gocore_etcd_leadership_is_leader(leadership));
     CHECK(gocore_etcd_candidacy_is_leader(candidacy) && !gocore_etcd_cancel_token_is_cancelled(token));
-    CHECK(keys_below(client, gocore_etcd_registration_key(registration)) == 1);
+    CHECK(count_keys(client, gocore_etcd_registration_key(registration)) == 1);
     n = __atomic_load_n(&updates, __ATOMIC_SEQ_CST);
     EXPECT(OK, gocore_etcd_lock_put(lock, "/fork", 5, "v", 1, NULL, 0, NULL, &err));
     until_updated(n);

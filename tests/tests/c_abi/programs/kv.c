@@ -57,7 +57,7 @@ static void one_key(gocore_etcd_client *client)
     EXPECT(OK, gocore_etcd_kv_get(client, "/c/a", 4, NULL, 0, &entry, &err));
     CHECK(entry == NULL);
     EXPECT(OK, gocore_etcd_kv_get_async(client, "/c/a", 4, NULL, 0, on_entry, RECORD));
-    CHECK(result_of(&done, GOCORE_ETCD_STATUS_OK).object == NULL);
+    CHECK(wait_for_result(&done, GOCORE_ETCD_STATUS_OK).object == NULL);
     past.revision = put(client, "/c/a", "one");
     EXPECT(OK, gocore_etcd_kv_get(client, "/c/a", 4, NULL, 5000, &entry, &err));
     key = gocore_etcd_kv_entry_key(entry, &len);
@@ -68,15 +68,15 @@ static void one_key(gocore_etcd_client *client)
     has_value(entry, "one");
 
     EXPECT(OK, gocore_etcd_kv_put_async(client, "/c/a", 4, "", 0, NULL, 5000, on_revision, RECORD));
-    CHECK(result_of(&done, GOCORE_ETCD_STATUS_OK).number > past.revision);
+    CHECK(wait_for_result(&done, GOCORE_ETCD_STATUS_OK).number > past.revision);
     EXPECT(OK, gocore_etcd_kv_get(client, "/c/a", 4, NULL, GOCORE_ETCD_WAIT_FOREVER, &entry, &err));
     has_value(entry, "");
     past.serializable = 1;
     EXPECT(OK, gocore_etcd_kv_get_async(client, "/c/a", 4, &past, 0, on_entry, RECORD));
-    has_value(result_of(&done, GOCORE_ETCD_STATUS_OK).object, "one");
+    has_value(wait_for_result(&done, GOCORE_ETCD_STATUS_OK).object, "one");
     leased.lease = 77;
     EXPECT(OK, gocore_etcd_kv_put_async(client, "/c/a", 4, "no", 2, &leased, 0, on_revision, RECORD));
-    result_of(&done, GOCORE_ETCD_STATUS_NOT_FOUND);
+    wait_for_result(&done, GOCORE_ETCD_STATUS_NOT_FOUND);
 
     /* Writes that return what was there before. */
     EXPECT(OK, gocore_etcd_kv_put_with_prev(client, "/c/b", 4, "two", 3, NULL, 0, NULL, &entry, &err));
@@ -84,7 +84,7 @@ static void one_key(gocore_etcd_client *client)
     EXPECT(OK, gocore_etcd_kv_put_with_prev(client, "/c/b", 4, "three", 5, NULL, 0, &past.revision, &entry, &err));
     has_value(entry, "two");
     EXPECT(OK, gocore_etcd_kv_put_with_prev_async(client, "/c/b", 4, "four", 4, NULL, 0, on_put, RECORD));
-    put_call = result_of(&done, GOCORE_ETCD_STATUS_OK);
+    put_call = wait_for_result(&done, GOCORE_ETCD_STATUS_OK);
     CHECK(put_call.number > past.revision);
     has_value(put_call.object, "three");
 }
@@ -104,12 +104,12 @@ static void test_delete(gocore_etcd_client *client)
     CHECK(gocore_etcd_kv_listing_len(listing) == 1 && gocore_etcd_kv_listing_revision(listing) > 0);
     gocore_etcd_kv_listing_free(listing);
     EXPECT(OK, gocore_etcd_kv_delete_with_prev_async(client, "/c/", 3, &below, 0, on_listing, RECORD));
-    listing = result_of(&done, GOCORE_ETCD_STATUS_OK).object;
+    listing = wait_for_result(&done, GOCORE_ETCD_STATUS_OK).object;
     CHECK(gocore_etcd_kv_listing_len(listing) == 0);
     gocore_etcd_kv_listing_free(listing);
     put(client, "/c/a", "");
     EXPECT(OK, gocore_etcd_kv_delete_async(client, "/c/", 3, &below, 0, on_deleted, RECORD));
-    CHECK(result_of(&done, GOCORE_ETCD_STATUS_OK).number == 1);
+    CHECK(wait_for_result(&done, GOCORE_ETCD_STATUS_OK).number == 1);
 }
 
 static void transactions(gocore_etcd_client *client)
@@ -164,7 +164,7 @@ static void transactions(gocore_etcd_client *client)
 
     /* Now the key exists, so the other branch follows. */
     EXPECT(OK, gocore_etcd_kv_txn_async(client, &txn, 0, on_txn, RECORD));
-    result = result_of(&done, GOCORE_ETCD_STATUS_OK).object;
+    result = wait_for_result(&done, GOCORE_ETCD_STATUS_OK).object;
     CHECK(!gocore_etcd_txn_result_succeeded(result) && gocore_etcd_txn_result_entries_len(result, 0) == 2);
     entry = gocore_etcd_txn_result_entry(result, 0, 0);
     CHECK(memcmp(gocore_etcd_kv_entry_value(entry, NULL), "first", 5) == 0);

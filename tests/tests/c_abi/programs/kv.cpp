@@ -221,7 +221,7 @@ static void test_guard(etcd::Client &client)
     etcd::Txn plan;
     plan.guarded_by(lock).then(etcd::Op::put("/txn/guarded", "mine"));
     CHECK(kv.commit(plan).revision > lock.token());
-    lose(client, lock);
+    force_loss(client, lock);
     CHECK(thrown_by([&] { kv.commit(plan); }) == GOCORE_ETCD_STATUS_LOST);
     // If the transaction has an else branch, the loss of the lock is not an error, and the else branch runs.
     plan.otherwise(etcd::Op::get("/txn/guarded"));

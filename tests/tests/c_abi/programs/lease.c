@@ -34,23 +34,23 @@ static void kept_alive_and_released(gocore_etcd_client *client)
     gocore_etcd_cancel_token_free(token);
     EXPECT(OK, gocore_etcd_lease_release(lease, 0, &err));
     EXPECT(OK, gocore_etcd_lease_release(lease, 5000, &err));
-    CHECK(!gocore_etcd_lease_is_alive(lease) && keys_below(client, "/lease/") == 0);
+    CHECK(!gocore_etcd_lease_is_alive(lease) && count_keys(client, "/lease/") == 0);
     CHECK(gocore_etcd_lease_loss_reason(lease) == 0);
     gocore_etcd_lease_free(lease);
 
     EXPECT(OK, gocore_etcd_lease_grant_async(client, 60000, 0, on_granted, &done, on_free, &err));
-    lease = result_of(&done, GOCORE_ETCD_STATUS_OK).object;
+    lease = wait_for_result(&done, GOCORE_ETCD_STATUS_OK).object;
     put_under(client, "/lease/async", gocore_etcd_lease_id(lease));
     EXPECT(OK, gocore_etcd_lease_release_async(lease, 0, on_done, &done, on_free, &err));
-    result_of(&done, GOCORE_ETCD_STATUS_OK);
-    CHECK(!gocore_etcd_lease_is_alive(lease) && keys_below(client, "/lease/") == 0);
+    wait_for_result(&done, GOCORE_ETCD_STATUS_OK);
+    CHECK(!gocore_etcd_lease_is_alive(lease) && count_keys(client, "/lease/") == 0);
     gocore_etcd_lease_free(lease);
 
     /* Freeing the handle releases the lease too. */
     EXPECT(OK, gocore_etcd_lease_grant(client, 60000, 0, &lease, &err));
     put_under(client, "/lease/freed", gocore_etcd_lease_id(lease));
     gocore_etcd_lease_free(lease);
-    until_keys_below(client, "/lease/", 0);
+    wait_for_key_count(client, "/lease/", 0);
 }
 
 /* The owner of a lease is notified that somebody has revoked it: at its next renewal, after a third of the TTL. */
@@ -61,7 +61,7 @@ static void test_loss(gocore_etcd_client *client)
     EXPECT(OK, gocore_etcd_lease_grant(client, 9000, 0, &lease, &err));
     EXPECT(OK, gocore_etcd_lease_on_lost(lease, on_lost, &done, on_free, &subscription, &err));
     EXPECT(OK, gocore_etcd_leases_revoke(client, gocore_etcd_lease_id(lease), 0, &err));
-    CHECK(until_freed(&done) == 1 && !gocore_etcd_lease_is_alive(lease));
+    CHECK(wait_until_freed(&done) == 1 && !gocore_etcd_lease_is_alive(lease));
     CHECK(gocore_etcd_lease_loss_reason(lease) == GOCORE_ETCD_LOSS_DELETED);
     EXPECT(OK, gocore_etcd_lease_wait_lost(lease, 0, NULL, &err));
     gocore_etcd_subscription_free(subscription);
@@ -118,17 +118,17 @@ static void by_id_without_blocking(gocore_etcd_client *client)
     gocore_etcd_time_to_live_options keys = GOCORE_ETCD_TIME_TO_LIVE_OPTIONS_INIT;
     int64_t id;
     EXPECT(OK, gocore_etcd_leases_grant_async(client, 60000, 0, on_number, &done, on_free, &err));
-    id = result_of(&done, GOCORE_ETCD_STATUS_OK).number;
+    id = wait_for_result(&done, GOCORE_ETCD_STATUS_OK).number;
     put_under(client, "/l/2", id);
     EXPECT(OK, gocore_etcd_leases_renew_async(client, id, 0, on_number, &done, on_free, &err));
-    CHECK(result_of(&done, GOCORE_ETCD_STATUS_OK).number == 60000);
+    CHECK(wait_for_result(&done, GOCORE_ETCD_STATUS_OK).number == 60000);
     keys.keys = 1;
     EXPECT(OK, gocore_etcd_leases_time_to_live_async(client, id, &keys, 0, on_info, &done, on_free, &err));
-    has_key(result_of(&done, GOCORE_ETCD_STATUS_OK).object, "/l/2");
+    has_key(wait_for_result(&done, GOCORE_ETCD_STATUS_OK).object, "/l/2");
     EXPECT(OK, gocore_etcd_leases_revoke_async(client, id, 0, on_done, &done, on_free, &err));
-    result_of(&done, GOCORE_ETCD_STATUS_OK);
+    wait_for_result(&done, GOCORE_ETCD_STATUS_OK);
     EXPECT(OK, gocore_etcd_leases_time_to_live_async(client, id, &keys, 0, on_info, &done, on_free, &err));
-    CHECK(result_of(&done, GOCORE_ETCD_STATUS_OK).object == NULL);
+    CHECK(wait_for_result(&done, GOCORE_ETCD_STATUS_OK).object == NULL);
 }
 
 int main(int argc, char **argv)

@@ -1,7 +1,7 @@
 /* Locks over the C interface. Leaderships and leases share the code for losses, releases and guarded writes. */
 #include "record.h"
 
-#define QUEUE(key) "/go-core/locks/" key "/"
+#define CONTENDER_PREFIX(key) "/go-core/locks/" key "/"
 
 static gocore_etcd_lock *acquire(gocore_etcd_client *client, const char *key)
 {
@@ -53,7 +53,7 @@ static void held_and_released(gocore_etcd_client *client)
     EXPECT(LOST, gocore_etcd_lock_put(lock, "/l/guarded", 10, "3", 1, NULL, 0, &revision, &err));
     CHECK(revision == 0);
     /* It was not lost, so nothing is reported. */
-    CHECK(until_freed(&record) == 0);
+    CHECK(wait_until_freed(&record) == 0);
     gocore_etcd_subscription_free(subscription);
     gocore_etcd_lock_free(lock);
 
@@ -61,17 +61,17 @@ static void held_and_released(gocore_etcd_client *client)
     EXPECT(OK, gocore_etcd_lock_try_acquire(client, "c/held", NULL, 0, &lock, &err));
     subscription = follow(lock, &record);
     gocore_etcd_lock_free(lock);
-    CHECK(until_freed(&record) == 0);
+    CHECK(wait_until_freed(&record) == 0);
     gocore_etcd_subscription_free(subscription);
-    until_keys_below(client, QUEUE("c/held"), 0);
+    wait_for_key_count(client, CONTENDER_PREFIX("c/held"), 0);
 
     /* Without blocking: as soon as the call has begun, the lock is not held, and the handle may be freed. */
     lock = acquire(client, "c/held");
     EXPECT(OK, gocore_etcd_lock_unlock_async(lock, 0, on_done, &record, on_free, &err));
     CHECK(!gocore_etcd_lock_is_held(lock));
     gocore_etcd_lock_free(lock);
-    result_of(&record, GOCORE_ETCD_STATUS_OK);
-    CHECK(keys_below(client, QUEUE("c/held")) == 0);
+    wait_for_result(&record, GOCORE_ETCD_STATUS_OK);
+    CHECK(count_keys(client, CONTENDER_PREFIX("c/held")) == 0);
 }
 
 static void guarded_transaction(gocore_etcd_client *client)
@@ -105,19 +105,19 @@ static void test_key_deleted(gocore_etcd_client *client)
     gocore_etcd_subscription *first = follow(lock, &record), *second = follow(lock, &cancelled);
 
     gocore_etcd_subscription_cancel(second);
-    CHECK(until_freed(&cancelled) == 0);
+    CHECK(wait_until_freed(&cancelled) == 0);
     gocore_etcd_subscription_free(second);
     /* The library watches a lock's own key only after the lock was held for 20 ms. */
     NO_ERROR(DEADLINE_EXCEEDED, gocore_etcd_lock_wait_lost(lock, 300, NULL, &err));
-    CHECK(gocore_etcd_lock_loss_reason(lock) == 0 && delete_below(client, QUEUE("c/taken")) == 1);
+    CHECK(gocore_etcd_lock_loss_reason(lock) == 0 && delete_prefix(client, CONTENDER_PREFIX("c/taken")) == 1);
     EXPECT(OK, gocore_etcd_lock_wait_lost(lock, 20000, NULL, &err));
     CHECK(!gocore_etcd_lock_is_held(lock) && gocore_etcd_lock_loss_reason(lock) == GOCORE_ETCD_LOSS_DELETED);
     EXPECT(LOST, gocore_etcd_lock_put(lock, "/l/guarded", 10, "1", 1, NULL, 0, NULL, &err));
     EXPECT(LOST, gocore_etcd_lock_unlock(lock, 0, &err));
-    CHECK(until_freed(&record) == 1);
+    CHECK(wait_until_freed(&record) == 1);
     /* After the loss, the callback runs at once. */
     second = follow(lock, &late);
-    CHECK(until_freed(&late) == 1);
+    CHECK(wait_until_freed(&late) == 1);
     gocore_etcd_subscription_free(first);
     gocore_etcd_subscription_free(second);
     gocore_etcd_lock_free(lock);
@@ -148,13 +148,13 @@ static void client_freed_during_a_call(char **argv, gocore_etcd_client *other)
     waiter.client = connect_to(argv);
     waiter.token = gocore_etcd_cancel_token_new();
     CHECK(pthread_create(&thread, NULL, wait_until_cancelled, &waiter) == 0);
-    until_keys_below(other, QUEUE("c/cancel"), 2);
+    wait_for_key_count(other, CONTENDER_PREFIX("c/cancel"), 2);
     gocore_etcd_client_free(waiter.client);
     usleep(100000);
-    CHECK(keys_below(other, QUEUE("c/cancel")) == 2 && !gocore_etcd_cancel_token_is_cancelled(waiter.token));
+    CHECK(count_keys(other, CONTENDER_PREFIX("c/cancel")) == 2 && !gocore_etcd_cancel_token_is_cancelled(waiter.token));
     gocore_etcd_cancel_token_cancel(waiter.token);
     pthread_join(thread, NULL);
-    until_keys_below(other, QUEUE("c/cancel"), 1);
+    wait_for_key_count(other, CONTENDER_PREFIX("c/cancel"), 1);
     /* With a token that is already cancelled, a call returns at once. */
     CHECK(gocore_etcd_cancel_token_is_cancelled(waiter.token));
     EXPECT(CANCELLED, gocore_etcd_lock_wait_lost(lock, 0, waiter.token, &err));
@@ -184,7 +184,7 @@ static void lock_freed_during_a_call(gocore_etcd_client *client)
     usleep(200000);
     gocore_etcd_lock_free(waiter.lock);
     pthread_join(thread, NULL);
-    until_keys_below(client, QUEUE("c/freed"), 0);
+    wait_for_key_count(client, CONTENDER_PREFIX("c/freed"), 0);
 }
 
 /* Closing a client releases its locks. Freeing its handle does not, because locks keep their client alive. */
@@ -195,7 +195,7 @@ static void test_close(char **argv, gocore_etcd_client *other)
     EXPECT(OK, gocore_etcd_client_close(client, 0, &err));
     CHECK(!gocore_etcd_lock_is_held(lock) && gocore_etcd_lock_loss_reason(lock) == GOCORE_ETCD_LOSS_CLOSED);
     EXPECT(CLOSED, gocore_etcd_lock_put(lock, "/l/guarded", 10, "1", 1, NULL, 0, NULL, &err));
-    CHECK(keys_below(other, QUEUE("c/closed")) == 0);
+    CHECK(count_keys(other, CONTENDER_PREFIX("c/closed")) == 0);
     gocore_etcd_client_free(client);
     gocore_etcd_lock_free(lock);
 
@@ -205,7 +205,7 @@ static void test_close(char **argv, gocore_etcd_client *other)
     usleep(100000);
     EXPECT(OK, gocore_etcd_lock_put(lock, "/l/guarded", 10, "1", 1, NULL, 0, NULL, &err));
     gocore_etcd_lock_free(lock);
-    until_keys_below(other, QUEUE("c/kept"), 0);
+    wait_for_key_count(other, CONTENDER_PREFIX("c/kept"), 0);
 }
 
 int main(int argc, char **argv)

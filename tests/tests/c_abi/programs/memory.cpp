@@ -102,7 +102,7 @@ static void test_handlers(etcd::Client &client)
     CHECK(fail_each_alloc([&](etcd::Error &error) {
               subscription = lock.on_lost([&] { calls.add(); }, error);
           }) == 1);
-    lose(client, lock);
+    force_loss(client, lock);
     calls.until(1);
     CHECK(fail_each_alloc([&](etcd::Error &error) {
               const etcd::LockOptions options;

@@ -19,7 +19,7 @@ static void loses(etcd::Client &client, const Handler &handler, Counter &calls)
     CHECK(lock && !error);
     const auto subscription = lock->on_lost(handler, error);
     CHECK(!error);
-    lose(client, *lock);
+    force_loss(client, *lock);
     // Destroying a subscription waits for a running handler, but prevents one that has not started.
     calls.until(1);
     CHECK(gocore_etcd_client_prefix(client.get()) != nullptr);

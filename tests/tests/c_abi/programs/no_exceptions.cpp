@@ -30,7 +30,7 @@ int main(int, char **argv)
     CHECK(!client->try_lock("plain", {}, error) && !error);
     Counter lost, taken;
     const auto subscription = lock->on_lost([&] { lost.add(); }, error);
-    lose(*client, *lock);
+    force_loss(*client, *lock);
     lost.until(1);
     CHECK(client->lock_async(
         "plain", {}, [&](std::optional<etcd::Lock> next, etcd::Error why) {

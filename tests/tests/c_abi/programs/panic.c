@@ -40,9 +40,9 @@ static void in_connecting(char **argv)
 static void in_an_acquisition(gocore_etcd_client *client)
 {
     EXPECT(OK, gocore_etcd_lock_acquire_async(client, "panic", NULL, 0, NULL, on_lock, &record, on_free, &err));
-    result_of(&record, GOCORE_ETCD_STATUS_INTERNAL);
+    wait_for_result(&record, GOCORE_ETCD_STATUS_INTERNAL);
     EXPECT(OK, gocore_etcd_lock_acquire_async(client, "panic", NULL, 20000, NULL, on_lock, &record, on_free, &err));
-    gocore_etcd_lock_free(result_of(&record, GOCORE_ETCD_STATUS_OK).object);
+    gocore_etcd_lock_free(wait_for_result(&record, GOCORE_ETCD_STATUS_OK).object);
 }
 
 /* The subscription ends: user_data is freed, and cancel_wait returns. */
@@ -52,10 +52,10 @@ static void in_a_subscription(gocore_etcd_client *client)
     gocore_etcd_lock *lock;
     EXPECT(OK, gocore_etcd_lock_acquire(client, "panic", NULL, 0, NULL, &lock, &err));
     EXPECT(OK, gocore_etcd_lock_on_lost(lock, on_lost, &record, on_free, &subscription, &err));
-    CHECK(delete_below(client, "/go-core/locks/panic/") == 1 && until_freed(&record) == 0);
+    CHECK(delete_prefix(client, "/go-core/locks/panic/") == 1 && wait_until_freed(&record) == 0);
     EXPECT(OK, gocore_etcd_subscription_cancel_wait(subscription, 10000, &err));
     EXPECT(OK, gocore_etcd_lock_on_lost(lock, on_lost, &record, on_free, &next, &err));
-    CHECK(until_freed(&record) == 1);
+    CHECK(wait_until_freed(&record) == 1);
     gocore_etcd_subscription_free(subscription);
     gocore_etcd_subscription_free(next);
     gocore_etcd_lock_free(lock);

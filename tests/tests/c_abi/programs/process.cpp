@@ -59,7 +59,7 @@ static void a_loss_does_not_wait_behind_a_burst(etcd::Client &client)
     etcd::GetOptions last;
     last.timeout = std::chrono::seconds(60);
     client.kv().get("/burst", last);
-    lose(client, lock);
+    force_loss(client, lock);
     CHECK(done_before.nth(0) < 1500);
     done.until(2000);
 }

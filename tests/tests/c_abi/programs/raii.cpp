@@ -83,7 +83,7 @@ static void locks(etcd::Client &client)
     CHECK(!lock.is_held() && lock.key().empty() && moved.is_held());
     CHECK(thrown_by([&] { lock.unlock(); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
     CHECK(moved.loss_reason() == etcd::LossReason::none);
-    lose(client, moved);
+    force_loss(client, moved);
     CHECK(moved.loss_reason() == etcd::LossReason::deleted);
     calls.until(2);
     CHECK(thrown_by([&] { moved.put("/cpp/guarded", "v"); }) == GOCORE_ETCD_STATUS_LOST);
@@ -101,7 +101,7 @@ static void subscriptions_wait(etcd::Client &client)
             std::this_thread::sleep_for(300ms);
             ended = true;
         });
-        lose(client, lock);
+        force_loss(client, lock);
         began.until(1);
     }
     CHECK(ended && held.use_count() == 1);
@@ -114,7 +114,7 @@ static void subscriptions_wait(etcd::Client &client)
         *own = etcd::Subscription();
         done.add();
     });
-    lose(client, lock);
+    force_loss(client, lock);
     done.until(1);
 }
 

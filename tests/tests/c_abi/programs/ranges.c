@@ -80,15 +80,15 @@ static void without_blocking(gocore_etcd_client *client)
     gocore_etcd_kv_listing *page;
     record_init(&done);
     EXPECT(OK, gocore_etcd_kv_list_async(client, "/r/", 3, &options, 0, on_page, &done, on_free, &err));
-    page = result_of(&done, GOCORE_ETCD_STATUS_OK).object;
+    page = wait_for_result(&done, GOCORE_ETCD_STATUS_OK).object;
     /* The page may be freed while the next one is read. */
     EXPECT(OK, gocore_etcd_kv_next_page_async(client, page, 0, on_page, &done, on_free, &err));
     gocore_etcd_kv_listing_free(page);
-    page = result_of(&done, GOCORE_ETCD_STATUS_OK).object;
+    page = wait_for_result(&done, GOCORE_ETCD_STATUS_OK).object;
     CHECK(gocore_etcd_kv_listing_len(page) == 1);
     is_key(page, 0, keys[4]);
     EXPECT(OK, gocore_etcd_kv_next_page_async(client, page, 0, on_page, &done, on_free, &err));
-    CHECK(result_of(&done, GOCORE_ETCD_STATUS_OK).object == NULL);
+    CHECK(wait_for_result(&done, GOCORE_ETCD_STATUS_OK).object == NULL);
     gocore_etcd_kv_listing_free(page);
 }
 

@@ -90,7 +90,7 @@ static inline void next_change(struct record *record, const char *expected)
 }
 
 /* Waits for this number of calls. There must not be more. */
-static inline void until_called(struct record *record, int calls)
+static inline void wait_for_calls(struct record *record, int calls)
 {
     pthread_mutex_lock(&record->mutex);
     while (record->called < calls)
@@ -100,7 +100,7 @@ static inline void until_called(struct record *record, int calls)
 }
 
 /* Waits until the last call has this state, and returns it. */
-static inline struct call until_state(struct record *record, int state)
+static inline struct call wait_for_state(struct record *record, int state)
 {
     struct call last;
     pthread_mutex_lock(&record->mutex);
@@ -112,7 +112,7 @@ static inline struct call until_state(struct record *record, int state)
 }
 
 /* Waits until the last call has received this string, and returns it. */
-static inline struct call until_text(struct record *record, const char *text)
+static inline struct call wait_for_text(struct record *record, const char *text)
 {
     struct call last;
     pthread_mutex_lock(&record->mutex);
@@ -124,7 +124,7 @@ static inline struct call until_text(struct record *record, const char *text)
 }
 
 /* Waits until user_data was freed, and returns the number of calls. Then the record can be used again. */
-static inline int until_freed(struct record *record)
+static inline int wait_until_freed(struct record *record)
 {
     int called;
     pthread_mutex_lock(&record->mutex);
@@ -138,16 +138,16 @@ static inline int until_freed(struct record *record)
 }
 
 /* Waits for the result of a call that does not block: one call of its callback, with this status. */
-static inline struct call result_of(struct record *record, gocore_etcd_status status)
+static inline struct call wait_for_result(struct record *record, gocore_etcd_status status)
 {
-    CHECK(until_freed(record) == 1 && record->calls[0].state == (int)status);
+    CHECK(wait_until_freed(record) == 1 && record->calls[0].state == (int)status);
     return record->calls[0];
 }
 
 /* Checks that a call that was refused has freed user_data before it returned, and that no callback has run. */
-static inline void not_started(struct record *record)
+static inline void check_not_started(struct record *record)
 {
-    CHECK(record->freed == 1 && until_freed(record) == 0);
+    CHECK(record->freed == 1 && wait_until_freed(record) == 0);
 }
 
 /* Cancels a subscription, waits for its end and frees it. */

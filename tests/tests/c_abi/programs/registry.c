@@ -56,7 +56,7 @@ static void described_and_read(gocore_etcd_client *client)
     CHECK(gocore_etcd_instance_metadata_key(clone, 2, &len) == NULL && len == 0);
     gocore_etcd_instance_free(clone);
     /* Freeing the handle has deregistered the instance. */
-    until_keys_below(client, "/go-core/services/c/billing/", 0);
+    wait_for_key_count(client, "/go-core/services/c/billing/", 0);
 }
 
 /* Checks the address of a registered instance, and the number of its metadata. */
@@ -85,7 +85,7 @@ static void test_update(gocore_etcd_registration *registration)
     /* A pointer with the length 0 removes all metadata. */
     update.metadata = &metadata;
     EXPECT(OK, gocore_etcd_registration_update_async(registration, &update, 0, on_done, &done, on_free, &err));
-    result_of(&done, GOCORE_ETCD_STATUS_OK);
+    wait_for_result(&done, GOCORE_ETCD_STATUS_OK);
     check_instance(registration, "new", 0);
 }
 
@@ -106,30 +106,30 @@ static void every_state(char **argv, gocore_etcd_client *client)
     CHECK(gocore_etcd_registration_state(first) == GOCORE_ETCD_REGISTRATION_REGISTERED);
     record_init(&states);
     EXPECT(OK, gocore_etcd_registration_on_state(first, on_state, &states, on_free, &subscription, &err));
-    until_state(&states, GOCORE_ETCD_REGISTRATION_REGISTERED);
+    wait_for_state(&states, GOCORE_ETCD_REGISTRATION_REGISTERED);
     EXPECT(OK, gocore_etcd_registration_pause(first, 0, &err));
-    until_state(&states, GOCORE_ETCD_REGISTRATION_PAUSED);
+    wait_for_state(&states, GOCORE_ETCD_REGISTRATION_PAUSED);
     CHECK(gocore_etcd_registration_state(first) == GOCORE_ETCD_REGISTRATION_PAUSED);
     EXPECT(OK, gocore_etcd_registration_resume(first, 5000, &err));
-    until_state(&states, GOCORE_ETCD_REGISTRATION_REGISTERED);
+    wait_for_state(&states, GOCORE_ETCD_REGISTRATION_REGISTERED);
 
     options.background = 0;
     options.exclusive = 1;
     EXPECT(ALREADY_EXISTS, gocore_etcd_registry_register(other, &descriptor, &options, 0, &second, &err));
     CHECK(second == NULL);
     EXPECT(OK, gocore_etcd_registry_register(other, &descriptor, NULL, 0, &second, &err));
-    until_state(&states, GOCORE_ETCD_REGISTRATION_CONFLICT);
+    wait_for_state(&states, GOCORE_ETCD_REGISTRATION_CONFLICT);
     update.address = "late";
     EXPECT(CONFLICT, gocore_etcd_registration_update(first, &update, 0, &err));
     EXPECT(OK, gocore_etcd_registration_deregister(first, 0, &err));
     gocore_etcd_registration_free(first);
     gocore_etcd_subscription_free(subscription);
-    until_freed(&states);
+    wait_until_freed(&states);
 
     EXPECT(OK, gocore_etcd_registration_on_state(second, on_state, &states, on_free, &subscription, &err));
     EXPECT(OK, gocore_etcd_registration_deregister(second, 0, &err));
     /* This is the last state, and the subscription ends by itself. */
-    CHECK(states.calls[until_freed(&states) - 1].state == GOCORE_ETCD_REGISTRATION_DEREGISTERED);
+    CHECK(states.calls[wait_until_freed(&states) - 1].state == GOCORE_ETCD_REGISTRATION_DEREGISTERED);
     gocore_etcd_subscription_free(subscription);
     gocore_etcd_registration_free(second);
     close_and_free(other);
@@ -148,24 +148,24 @@ static void without_blocking(gocore_etcd_client *client)
     gocore_etcd_registration *registration;
 
     REFUSED("id", gocore_etcd_registry_register_async(client, &descriptor, NULL, 0, on_registered, &done, on_free, &err));
-    not_started(&done);
+    check_not_started(&done);
     descriptor = descriptor_of("async");
     EXPECT(OK, gocore_etcd_registry_register_async(client, &descriptor, NULL, 0, on_registered, &done, on_free, &err));
-    registration = result_of(&done, GOCORE_ETCD_STATUS_OK).object;
+    registration = wait_for_result(&done, GOCORE_ETCD_STATUS_OK).object;
     update.address = " ";
     REFUSED("address", gocore_etcd_registration_update_async(registration, &update, 0, on_done, &done, on_free, &err));
-    not_started(&done);
+    check_not_started(&done);
     EXPECT(OK, gocore_etcd_registration_pause_async(registration, 0, on_done, &done, on_free, &err));
-    result_of(&done, GOCORE_ETCD_STATUS_OK);
+    wait_for_result(&done, GOCORE_ETCD_STATUS_OK);
     CHECK(gocore_etcd_registration_state(registration) == GOCORE_ETCD_REGISTRATION_PAUSED);
     EXPECT(OK, gocore_etcd_registration_resume_async(registration, 0, on_done, &done, on_free, &err));
-    result_of(&done, GOCORE_ETCD_STATUS_OK);
+    wait_for_result(&done, GOCORE_ETCD_STATUS_OK);
     CHECK(gocore_etcd_registration_state(registration) == GOCORE_ETCD_REGISTRATION_REGISTERED);
     /* The handle may be freed while a call is in flight. */
     EXPECT(OK, gocore_etcd_registration_deregister_async(registration, 0, on_done, &done, on_free, &err));
     gocore_etcd_registration_free(registration);
-    result_of(&done, GOCORE_ETCD_STATUS_OK);
-    CHECK(keys_below(client, "/go-core/services/c/billing/") == 0);
+    wait_for_result(&done, GOCORE_ETCD_STATUS_OK);
+    CHECK(count_keys(client, "/go-core/services/c/billing/") == 0);
 }
 
 static bool passes(void *user_data, char *why, size_t why_len)
@@ -189,18 +189,18 @@ static void test_health_check(gocore_etcd_client *client)
     options.check_user_free = on_free;
     options.check_interval_ms = 3600000;
     REFUSED("client", gocore_etcd_registry_register(NULL, &descriptor, &options, 0, &registration, &err));
-    not_started(&checks);
+    check_not_started(&checks);
     EXPECT(OK, gocore_etcd_registry_register(client, &descriptor, &options, 120000, &registration, &err));
     CHECK(gocore_etcd_registration_state(registration) == GOCORE_ETCD_REGISTRATION_REGISTERED);
     EXPECT(OK, gocore_etcd_registration_cancel_wait(registration, 0, &err));
-    CHECK(checks.freed == 1 && until_freed(&checks) == 1);
+    CHECK(checks.freed == 1 && wait_until_freed(&checks) == 1);
     EXPECT(ALREADY_EXISTS, gocore_etcd_registry_register(client, &descriptor, &options, 120000, &second, &err));
-    CHECK(until_freed(&checks) == 1);
+    CHECK(wait_until_freed(&checks) == 1);
     /* The client's own instance does not stand in the way once it was freed. */
     gocore_etcd_registration_free(registration);
     EXPECT(OK, gocore_etcd_registry_register(client, &descriptor, &options, 120000, &registration, &err));
     gocore_etcd_registration_free(registration);
-    CHECK(until_freed(&checks) == 1);
+    CHECK(wait_until_freed(&checks) == 1);
 }
 
 int main(int argc, char **argv)

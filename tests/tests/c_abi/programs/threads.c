@@ -6,7 +6,7 @@
 #include <stdatomic.h>
 
 static const char LOCK[] = "threads";
-static const char QUEUE[] = "/go-core/locks/threads/";
+static const char CONTENDER_PREFIX[] = "/go-core/locks/threads/";
 
 /* After this many requests, a thread that is alone runs the library's I/O itself. */
 #define WARM_UP_REQUESTS 50
@@ -73,7 +73,7 @@ static void cancelled_threads(gocore_etcd_client *client)
     while (!atomic_load(&started))
         usleep(1000);
     usleep(20000);
-    while (keys_below(client, QUEUE) < 2)
+    while (count_keys(client, CONTENDER_PREFIX) < 2)
         usleep(1000);
     CHECK(pthread_cancel(thread) == 0);
     /* If the thread had ended inside the call, nobody would run the I/O, and these requests would hang. */
@@ -81,7 +81,7 @@ static void cancelled_threads(gocore_etcd_client *client)
     gocore_etcd_cancel_token_cancel(cancel_token);
     CHECK(pthread_join(thread, &end) == 0);
     CHECK(end == PTHREAD_CANCELED && atomic_load(&returned));
-    while (keys_below(client, QUEUE) > 1)
+    while (count_keys(client, CONTENDER_PREFIX) > 1)
         usleep(1000);
     gets(client);
     EXPECT(OK, gocore_etcd_lock_unlock(held, 0, &err));

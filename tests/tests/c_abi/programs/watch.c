@@ -52,11 +52,11 @@ static void every_kind(char **argv)
     put(client, "/w/kind/2", "two");
     put(client, "/w/kind/1", "one");
     subscription = watch(client, "/w/kind/", &below);
-    until_called(&record, 1);
+    wait_for_calls(&record, 1);
     put(client, "/w/king", "");
     revision = put(client, "/w/kind/3", "v");
-    delete_below(client, "/w/kind/");
-    until_called(&record, 3);
+    delete_prefix(client, "/w/kind/");
+    wait_for_calls(&record, 3);
     gocore_etcd_subscription_cancel(subscription);
     close_and_free(client);
 
@@ -97,10 +97,10 @@ static void from_a_revision(gocore_etcd_client *client)
     options.start_revision = created;
     options.prev_kv = 1;
     subscription = watch(client, "/w/from/1", &options);
-    until_called(&record, 2);
+    wait_for_calls(&record, 2);
     put(client, "/w/from/3", "");
-    delete_below(client, "/w/from/2");
-    until_called(&record, 3);
+    delete_prefix(client, "/w/from/2");
+    wait_for_calls(&record, 3);
     for (n = 0; n < 3; n++) {
         const gocore_etcd_kv_entry *previous = gocore_etcd_kv_update_prev_kv(record.calls[n].object, 0);
         CHECK(record.calls[n].state == GOCORE_ETCD_UPDATE_CHANGES);
@@ -168,7 +168,7 @@ static void test_slow_callback(gocore_etcd_client *client, int keys)
     record_init(&record);
     EXPECT(OK, gocore_etcd_kv_watch(client, "/w/slow/", 8, &below, on_update_slowly, &record, on_free, &subscription, &err));
     EXPECT(OK, gocore_etcd_kv_watch(client, "/w/slow/", 8, &below, on_update_quickly, NULL, NULL, &quick, &err));
-    until_called(&record, 1);
+    wait_for_calls(&record, 1);
     put(client, "/w/slow/begin", "");
     while (!__atomic_load_n(&blocked, __ATOMIC_SEQ_CST))
         usleep(1000);

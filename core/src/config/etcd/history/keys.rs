@@ -20,16 +20,16 @@ impl HistoryKeys {
     }
 
     /// The prefix of all its keys.
-    pub(crate) fn all(&self) -> &str {
+    pub(crate) fn prefix(&self) -> &str {
         &self.0
     }
 
     /// The prefix of all entries.
-    pub(crate) fn log(&self) -> String {
+    pub(crate) fn log_prefix(&self) -> String {
         format!("{}log/", self.0)
     }
 
-    pub(crate) fn entry(&self, version: i64) -> String {
+    pub(crate) fn entry_key(&self, version: i64) -> String {
         format!("{}log/{version:012}", self.0)
     }
 
@@ -41,21 +41,21 @@ impl HistoryKeys {
     }
 
     /// The prefix of all copies.
-    pub(crate) fn copies(&self) -> String {
+    pub(crate) fn copies_prefix(&self) -> String {
         format!("{}doc/", self.0)
     }
 
     /// The prefix of the copy of a version, and of those that other saves have prepared for it.
-    pub(crate) fn copies_of(&self, version: i64) -> String {
+    pub(crate) fn version_copies_prefix(&self, version: i64) -> String {
         format!("{}doc/{version:012}/", self.0)
     }
 
     /// The prefix of the parts of one copy.
-    pub(crate) fn copy(&self, version: i64, digest: &str) -> String {
-        format!("{}{digest}/", self.copies_of(version))
+    pub(crate) fn copy_prefix(&self, version: i64, digest: &str) -> String {
+        format!("{}{digest}/", self.version_copies_prefix(version))
     }
 
-    pub(crate) fn part(&self, version: i64, digest: &str, index: usize) -> String {
-        format!("{}{index:06}", self.copy(version, digest))
+    pub(crate) fn part_key(&self, version: i64, digest: &str, index: usize) -> String {
+        format!("{}{index:06}", self.copy_prefix(version, digest))
     }
 }

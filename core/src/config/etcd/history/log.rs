@@ -117,7 +117,7 @@ pub(super) struct Entry {
 
 impl Entry {
     /// Whether this version's copy has the given digest.
-    pub(super) fn has(&self, digest: &str) -> bool {
+    pub(super) fn has_digest(&self, digest: &str) -> bool {
         self.record.as_ref().is_some_and(|record| record.digest == digest)
     }
 }
@@ -169,13 +169,13 @@ impl Log {
 
     /// Transaction conditions that hold if no version was added or deleted since this log was read. Entries are added
     /// in order and pruned oldest first, so it is enough to check the newest entry and the key after it.
-    pub(super) fn unchanged(&self, keys: &HistoryKeys) -> Vec<Compare> {
+    pub(super) fn unchanged_conditions(&self, keys: &HistoryKeys) -> Vec<Compare> {
         let newest = match self.entries.last() {
-            Some(newest) => Compare::mod_revision(keys.entry(newest.version), Cmp::Equal, newest.revision),
-            None => Compare::mod_revision(keys.log(), Cmp::Less, self.revision.saturating_add(1))
-                .until(prefix_end(keys.log().as_bytes())),
+            Some(newest) => Compare::mod_revision(keys.entry_key(newest.version), Cmp::Equal, newest.revision),
+            None => Compare::mod_revision(keys.log_prefix(), Cmp::Less, self.revision.saturating_add(1))
+                .until(prefix_end(keys.log_prefix().as_bytes())),
         };
-        vec![newest, Compare::absent(keys.entry(self.next_version()))]
+        vec![newest, Compare::absent(keys.entry_key(self.next_version()))]
     }
 
     /// What to record for a save that replaces `before` with `after`. `own` has the save's time, author and message.
@@ -191,7 +191,7 @@ impl Log {
         let max_versions = options.max_versions.or(limits.and_then(|limits| limits.max_versions));
         let max_bytes = options.max_bytes.or(limits.and_then(|limits| limits.max_bytes));
         let (old, new) = (copy::encode(&before.leaves), copy::encode(after));
-        let is_recorded = newest.map_or(old.is_empty(), |newest| newest.has(&copy::digest(&old)));
+        let is_recorded = newest.map_or(old.is_empty(), |newest| newest.has_digest(&copy::digest(&old)));
         let others = (!is_recorded).then(|| {
             let revision = before.leaves.values().map(|leaf| leaf.mod_revision).max().unwrap_or(self.revision);
             let action = if old.is_empty() { "deleted by others" } else { "changed by others" }.to_owned();
@@ -252,27 +252,27 @@ impl Addition {
         let Some(first) = self.added().next() else { return Vec::new() };
         let put = |entry: &Entry| {
             // Cannot fail: it has only strings and integers.
-            Op::put(keys.entry(entry.version), serde_json::to_vec(&entry.record.as_deref()).unwrap_or_default())
+            Op::put(keys.entry_key(entry.version), serde_json::to_vec(&entry.record.as_deref()).unwrap_or_default())
         };
         let mut ops: Vec<Op> = self.added().map(put).collect();
         let mut delete = |start: Vec<u8>, end: Vec<u8>| ops.push(Op::Delete(Range::between(start, end)));
         if let Some(oldest) = self.log.entries.first().filter(|_| self.pruned) {
-            delete(keys.entry(0).into(), keys.entry(oldest.version).into());
-            delete(keys.copies_of(0).into(), keys.copies_of(oldest.version).into());
+            delete(keys.entry_key(0).into(), keys.entry_key(oldest.version).into());
+            delete(keys.version_copies_prefix(0).into(), keys.version_copies_prefix(oldest.version).into());
         }
         // Saves that were interrupted may have left copies for the same versions.
-        let mut start = keys.copies_of(first.version).into_bytes();
+        let mut start = keys.version_copies_prefix(first.version).into_bytes();
         for copy in &self.copies {
-            let own = keys.copy(copy.version, &copy.digest).into_bytes();
+            let own = keys.copy_prefix(copy.version, &copy.digest).into_bytes();
             let end = prefix_end(&own);
             delete(std::mem::replace(&mut start, end), own);
         }
-        delete(start, prefix_end(keys.copies().as_bytes()));
+        delete(start, prefix_end(keys.copies_prefix().as_bytes()));
         ops
     }
 
     /// The log after the save has succeeded at this revision.
-    pub(super) fn at(mut self, revision: i64) -> Log {
+    pub(super) fn committed_at(mut self, revision: i64) -> Log {
         self.log.entries.iter_mut().filter(|entry| entry.revision == NEW).for_each(|entry| entry.revision = revision);
         Log { revision, ..self.log }
     }

@@ -13,7 +13,7 @@ const MAX_SKIPPED: usize = 100;
 const MAX_SEARCHED: usize = 32;
 
 impl EtcdSource {
-    pub(super) async fn previous(&self, kv: &KvClient, current: &StoredState) -> Result<Target> {
+    pub(super) async fn state_before_last_change(&self, kv: &KvClient, current: &StoredState) -> Result<Target> {
         let log = match self.read_log(kv).await {
             // etcd's own revisions need no further permission.
             Err(error) if error.kind() == ErrorKind::PermissionDenied => Log::default(),
@@ -26,7 +26,7 @@ impl EtcdSource {
             return Ok(target);
         }
         if let [.., before, newest] = &log.entries[..]
-            && newest.has(&digest)
+            && newest.has_digest(&digest)
         {
             // Others may have changed a value, and changed it back.
             if last_put > last_recorded {
@@ -40,7 +40,7 @@ impl EtcdSource {
         if let Some(target) = to_target(self.in_revisions(kv, current).await)? {
             return Ok(target);
         }
-        match log.entries.last().filter(|newest| !newest.has(&digest)) {
+        match log.entries.last().filter(|newest| !newest.has_digest(&digest)) {
             Some(newest) => self.read_version(kv, &log, newest.version).await,
             None => {
                 let why = "no earlier document is recorded, and none was found in the revisions that etcd still has";

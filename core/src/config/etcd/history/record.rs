@@ -68,16 +68,16 @@ impl Recorder {
         Self { keys: HistoryKeys::new(keyspace, name), options: None, message: Arc::default(), state: Arc::default() }
     }
 
-    pub(in crate::config::etcd) fn is_on(&self) -> bool {
+    pub(in crate::config::etcd) fn is_enabled(&self) -> bool {
         self.options.is_some()
     }
 
-    pub(in crate::config::etcd) fn last(&self) -> RecordResult {
+    pub(in crate::config::etcd) fn last_result(&self) -> RecordResult {
         locked(&self.state).last.clone()
     }
 
     /// Refuses a message that cannot be recorded.
-    pub(in crate::config::etcd) fn check(&self, op: &'static str) -> Result<()> {
+    pub(in crate::config::etcd) fn check_message(&self, op: &'static str) -> Result<()> {
         if self.message.len() > MAX_MESSAGE_BYTES {
             return Err(Error::invalid(
                 op,
@@ -85,7 +85,7 @@ impl Recorder {
                 format_args!("must not be longer than {MAX_MESSAGE_BYTES} bytes"),
             ));
         }
-        if !self.message.is_empty() && !self.is_on() {
+        if !self.message.is_empty() && !self.is_enabled() {
             return Err(Error::invalid(op, "message", "is only recorded by a source with a history"));
         }
         Ok(())
@@ -95,7 +95,7 @@ impl Recorder {
     pub(in crate::config::etcd) fn mark_denied(&self) {
         let why = format!(
             "saved, but not recorded: the history needs the permission readwrite on the prefix {}",
-            self.keys.all()
+            self.keys.prefix()
         );
         let before = std::mem::replace(&mut locked(&self.state).last, RecordResult::Denied(why.clone()));
         if !matches!(before, RecordResult::Denied(_)) {
@@ -103,7 +103,7 @@ impl Recorder {
         }
     }
 
-    pub(super) fn remember(&self, log: Option<Log>) {
+    pub(super) fn remember_log(&self, log: Option<Log>) {
         locked(&self.state).log = log;
     }
 
@@ -131,7 +131,7 @@ fn process_owner() -> Option<String> {
 impl EtcdSource {
     /// Reads what is stored now. A source with a history also reads its entries, so that the next save need not.
     pub(in crate::config::etcd) async fn read_current(&self, kv: &KvClient) -> Result<StoredState> {
-        if !self.recorder.is_on() {
+        if !self.recorder.is_enabled() {
             return read(kv, &self.prefix, 0).await;
         }
         // If the entries cannot be read, the save reads them again and reports why.
@@ -140,7 +140,7 @@ impl EtcdSource {
 
     /// Stores `leaves` if `known` is still what is stored. Returns the new revision, or None if the stored state has
     /// changed.
-    pub(in crate::config::etcd) async fn replace(
+    pub(in crate::config::etcd) async fn replace_if_unchanged(
         &self,
         kv: &KvClient,
         known: &StoredState,
@@ -154,7 +154,7 @@ impl EtcdSource {
             }
         }
         let saved = self.commit(kv, SavePlan::storing(&self.prefix, known, leaves, Vec::new(), Vec::new())).await?;
-        if saved.is_some() && self.recorder.is_on() {
+        if saved.is_some() && self.recorder.is_enabled() {
             self.recorder.mark_denied();
         }
         Ok(saved)
@@ -199,7 +199,7 @@ impl EtcdSource {
                     let mut state = locked(&self.recorder.state);
                     state.last =
                         newest.map_or(RecordResult::Nothing, |version| RecordResult::Version { version, is_first });
-                    state.log = Some(addition.at(revision));
+                    state.log = Some(addition.committed_at(revision));
                     return Ok(Some(revision));
                 }
                 Ok(None) => {
@@ -228,10 +228,10 @@ impl EtcdSource {
         is_large: bool,
     ) -> Result<Option<i64>> {
         let keys = &self.recorder.keys;
-        let (mut conditions, mut ops) = (log.unchanged(keys), addition.operations(keys));
+        let (mut conditions, mut ops) = (log.unchanged_conditions(keys), addition.operations(keys));
         for copy in &addition.copies {
             for (index, part) in copy.bytes.chunks(PART_BYTES).enumerate() {
-                let key = keys.part(copy.version, &copy.digest, index);
+                let key = keys.part_key(copy.version, &copy.digest, index);
                 if !is_large {
                     ops.push(Op::put(key, part));
                     continue;
@@ -256,7 +256,7 @@ impl EtcdSource {
     }
 
     async fn discard_copies(&self, kv: &KvClient, log: &Log, addition: &Addition) {
-        let copies = addition.copies.iter().map(|copy| self.recorder.keys.copy(copy.version, &copy.digest));
+        let copies = addition.copies.iter().map(|copy| self.recorder.keys.copy_prefix(copy.version, &copy.digest));
         let txn = copies.map(|prefix| Op::Delete(Range::prefix(prefix))).fold(self.while_unchanged(log), Txn::then);
         if let Err(error) = kv.commit(txn, CallKind::Write).await {
             tracing::debug!(%error, "an unused copy of a configuration stays until the next recording save");
@@ -264,6 +264,6 @@ impl EtcdSource {
     }
 
     fn while_unchanged(&self, log: &Log) -> Txn {
-        log.unchanged(&self.recorder.keys).into_iter().fold(Txn::new(), Txn::when)
+        log.unchanged_conditions(&self.recorder.keys).into_iter().fold(Txn::new(), Txn::when)
     }
 }

@@ -22,16 +22,16 @@ async fn the_cache_is_up_to_date_only_if_it_matches_etcd() {
     let known = KnownState::new(PREFIX.into(), cache.clone(), false);
     assert!(!known.is_kept(), "nothing is known");
     for (revision, value, is_kept) in [(2, "80", true), (3, "[", false), (4, "81", true)] {
-        known.record(&stored(revision, value), BootTime::ZERO);
+        known.record(&stored(revision, value), SuspendAwareInstant::ZERO);
         assert_eq!(known.is_kept(), is_kept, "{value}");
     }
 
     let managed = KnownState::new(PREFIX.into(), cache.managed(), true);
-    managed.record(&stored(5, "82"), BootTime::ZERO);
+    managed.record(&stored(5, "82"), SuspendAwareInstant::ZERO);
     assert!(!managed.is_kept(), "the manager has not accepted it yet");
     managed.approve(5);
     assert!(managed.is_kept());
-    managed.record(&stored(6, "0"), BootTime::ZERO);
+    managed.record(&stored(6, "0"), SuspendAwareInstant::ZERO);
     assert!(!managed.is_kept(), "the manager has refused it");
 }
 
@@ -39,10 +39,10 @@ async fn the_cache_is_up_to_date_only_if_it_matches_etcd() {
 fn a_lower_revision_counts_only_if_it_was_requested_after_the_higher_one_had_arrived() {
     let known = KnownState::new(PREFIX.into(), CachedRange::default(), false);
     let revision = || known.get().unwrap().revision;
-    let watch_started = BootTime::now();
-    known.record(&stored(30, "saved"), BootTime::now());
+    let watch_started = SuspendAwareInstant::now();
+    known.record(&stored(30, "saved"), SuspendAwareInstant::now());
     known.record(&stored(29, "from a watch that lags"), watch_started);
     assert_eq!(revision(), 30);
-    known.record(&stored(3, "restored"), BootTime::now().plus(Duration::from_nanos(1)));
+    known.record(&stored(3, "restored"), SuspendAwareInstant::now().plus(Duration::from_nanos(1)));
     assert_eq!(revision(), 3);
 }

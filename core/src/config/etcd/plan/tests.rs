@@ -178,7 +178,7 @@ proptest! {
         let plan = SavePlan::replacing_anything(PREFIX, &unnamed(&new));
         prop_assert!(store.commit(plan.txn));
         store.assert_holds(&new);
-        prop_assert_eq!(plan.saved.at(store.revision), store.stored());
+        prop_assert_eq!(plan.saved.committed_at(store.revision), store.stored());
     }
 
     #[test]
@@ -205,9 +205,9 @@ proptest! {
         let before = store.clone();
         let plan = SavePlan::replacing(PREFIX, &known, &unnamed(&new));
         if store.commit(plan.txn) {
-            prop_assert!(position.is_none_or(|position| position >= MAX_COMPARED), "a change was overlooked");
+            prop_assert!(position.is_none_or(|position| position >= MAX_COMPARED_VALUES), "a change was overlooked");
             store.assert_holds(&new);
-            prop_assert_eq!(plan.saved.at(store.revision), store.stored());
+            prop_assert_eq!(plan.saved.committed_at(store.revision), store.stored());
             prop_assert!(store.revision > before.revision, "others would not notice it");
         } else {
             prop_assert!(position.is_some(), "refused without a reason");
@@ -230,7 +230,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(16))]
 
     #[test]
-    fn any_number_of_operations_fits_into_the_widths(count in 1..60_000usize, compares in 0..=MAX_COMPARED + 1) {
+    fn any_number_of_operations_fits_into_the_widths(count in 1..60_000usize, compares in 0..=MAX_COMPARED_VALUES + 1) {
         let ops = (0..count).map(|n| Op::delete(n.to_string())).collect();
         let txn = with_operations(Txn::new(), compares, ops).into_request();
         check_width(&txn, MAX_WIDTH);

@@ -92,7 +92,7 @@ fn the_words_of_a_name_in_camel_case_are_separated() {
         ("log-level", "log_level"),
         ("URL", "URL"),
     ] {
-        assert_eq!(in_words(key), name);
+        assert_eq!(split_camel_case(key), name);
     }
 }
 
@@ -109,9 +109,9 @@ fn a_prefix_may_end_with_an_underscore_or_be_empty() {
 fn the_variable_is_named_whose_value_is_refused() {
     let look_up = |name: &str| ["APP_LIMIT", "APP_SERVER_MAX_CONN"].contains(&name).then(|| "x".into());
     let found = super::read("app", &map("{limit: null, server: {max_conn: null, other: null}}"), &look_up).unwrap();
-    assert_eq!(found.named_in("limit: expected int, found str"), ["APP_LIMIT"]);
-    assert_eq!(found.named_in("limit.int: Input should be a valid integer; x: y"), ["APP_LIMIT"]);
-    assert_eq!(found.named_in("server.maxConn: must not be 0"), ["APP_SERVER_MAX_CONN"]);
-    assert_eq!(found.named_in("other: is missing"), [""; 0]);
-    assert_eq!(found.named_in("limit"), [""; 0]);
+    assert_eq!(found.variables_named_in("limit: expected int, found str"), ["APP_LIMIT"]);
+    assert_eq!(found.variables_named_in("limit.int: Input should be a valid integer; x: y"), ["APP_LIMIT"]);
+    assert_eq!(found.variables_named_in("server.maxConn: must not be 0"), ["APP_SERVER_MAX_CONN"]);
+    assert_eq!(found.variables_named_in("other: is missing"), [""; 0]);
+    assert_eq!(found.variables_named_in("limit"), [""; 0]);
 }

@@ -6,7 +6,7 @@ const DEFAULTS: &str = "{port: 80, ratio: 0.5, name: a, debug: false, any: null,
 fn mismatches(yaml: &str, strict: bool) -> (Vec<String>, Vec<String>) {
     let defaults = Document::from_yaml(DEFAULTS).unwrap();
     let mut document = (*Document::from_yaml(yaml).unwrap().raw()).clone();
-    document.expect_strings_of(defaults.nested());
+    document.coerce_to_default_strings(defaults.nested());
     if strict {
         convert(&mut document, defaults.nested());
     }

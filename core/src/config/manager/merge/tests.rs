@@ -59,7 +59,7 @@ fn keys_with_dots_are_what_the_layers_below_have() {
 #[test]
 fn another_variant_does_not_have_the_values_of_the_default_one() {
     let mut defaults = raw("{store: {kind: disk, path: /data, size: 1}}");
-    defaults.mark(&["store".to_owned()], Variant::new("kind".to_owned(), vec!["disk".to_owned()]));
+    defaults.mark_as_variant(&["store".to_owned()], Variant::new("kind".to_owned(), vec!["disk".to_owned()]));
     let merged = |layers: &[&str]| {
         let layers: Vec<_> = layers.iter().map(|layer| raw(layer)).collect();
         merge([&defaults].into_iter().chain(&layers)).values()
@@ -102,13 +102,13 @@ proptest! {
         let mut expected = BTreeMap::new();
         for layer in &layers {
             for ((section, field), (_, value)) in layer {
-                expected.insert((fold(SPELLINGS[*section][0]), fold(SPELLINGS[*field][0])), *value);
+                expected.insert((normalize_name(SPELLINGS[*section][0]), normalize_name(SPELLINGS[*field][0])), *value);
             }
         }
         let mut found = BTreeMap::new();
         for (section, fields) in merge(&documents).values() {
             for (field, value) in fields.as_map().unwrap() {
-                prop_assert!(found.insert((fold(&section), fold(field)), value.as_i64().unwrap()).is_none());
+                prop_assert!(found.insert((normalize_name(&section), normalize_name(field)), value.as_i64().unwrap()).is_none());
             }
         }
         prop_assert_eq!(found, expected);

@@ -1,15 +1,15 @@
 //! Changes maps and lists whose entries are on lines of their own.
 
-use super::editor::{Editor, Part};
+use super::editor::{Editor, EntryEdit};
 use super::slots::Slot;
 use crate::config::value::Map;
 
 impl Editor<'_> {
     /// Changes the entries or items of a block.
-    pub(super) fn lines(&mut self, slots: &[Slot<'_>], parts: &[Part<'_>]) -> Option<()> {
+    pub(super) fn edit_block(&mut self, slots: &[Slot<'_>], parts: &[EntryEdit<'_>]) -> Option<()> {
         let first = slots.first()?;
         let column = self.column(first.start);
-        let stays = parts.iter().any(|part| matches!(part, Part::Change(..)));
+        let stays = parts.iter().any(|part| matches!(part, EntryEdit::Change(..)));
         if !stays && !self.begins_line(first.start) {
             return None;
         }
@@ -18,38 +18,38 @@ impl Editor<'_> {
         let mut is_joined = false;
         for (at, part) in parts.iter().enumerate() {
             match part {
-                Part::Change(slot, old, new) => {
-                    self.value(slot, old, new, column, false)?;
+                EntryEdit::Change(slot, old, new) => {
+                    self.edit_value(slot, old, new, column, false)?;
                     (above, is_joined) = (Some(*slot), false);
                 }
-                Part::Remove(slot) if is_joined || !self.begins_line(slot.start) => {
+                EntryEdit::Remove(slot) if is_joined || !self.begins_line(slot.start) => {
                     let next = match parts.get(at + 1)? {
-                        Part::Change(next, ..) | Part::Remove(next) => next.start,
-                        Part::Insert(..) => return None,
+                        EntryEdit::Change(next, ..) | EntryEdit::Remove(next) => next.start,
+                        EntryEdit::Insert(..) => return None,
                     };
                     // The next entry moves up, unless there is a comment above it.
                     let end = self.next_line(slot.end);
                     let is_next = self.text.get(end..next)?.trim().is_empty();
-                    self.change(slot.start..if is_next { next } else { self.line_end(slot.end) }, "");
+                    self.replace_range(slot.start..if is_next { next } else { self.line_end(slot.end) }, "");
                     (above, is_joined) = (Some(*slot), is_next);
                 }
-                Part::Remove(slot) => {
+                EntryEdit::Remove(slot) => {
                     self.remove_lines(slot);
                     above = Some(slot);
                 }
-                Part::Insert(name, value) => {
+                EntryEdit::Insert(name, value) => {
                     let lines = match name {
-                        Some(name) => self.layout.entries(&Map::from([((*name).to_owned(), (*value).clone())]), column),
-                        None => self.layout.item(value, column),
+                        Some(name) => self.layout.format_entries(&Map::from([((*name).to_owned(), (*value).clone())]), column),
+                        None => self.layout.format_item(value, column),
                     };
                     match above {
                         Some(above) => {
                             let at = self.next_line(above.end);
-                            self.change(at..at, lines);
+                            self.replace_range(at..at, lines);
                         }
                         None => {
                             let indent = " ".repeat(column);
-                            self.change(first.start..first.start, format!("{}{indent}", &lines[column..]));
+                            self.replace_range(first.start..first.start, format!("{}{indent}", &lines[column..]));
                         }
                     }
                 }

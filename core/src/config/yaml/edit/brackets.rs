@@ -1,65 +1,65 @@
 //! Changes maps and lists in brackets (`{…}`, `[…]`), on one line or several.
 
-use super::editor::{Editor, Part};
+use super::editor::{Editor, EntryEdit};
 use super::slots::Slot;
 use crate::config::value::Value;
 use crate::config::yaml::read::{Node, skip_whitespace};
 use crate::config::yaml::write::{write_key, write_leaf};
 
 impl Editor<'_> {
-    pub(super) fn in_brackets(&mut self, collection: &Node, slots: &[Slot<'_>], parts: &[Part<'_>]) -> Option<()> {
+    pub(super) fn edit_in_brackets(&mut self, collection: &Node, slots: &[Slot<'_>], parts: &[EntryEdit<'_>]) -> Option<()> {
         let (first, last) = (slots.first()?, slots.last()?);
         let closing = collection.end.checked_sub(1)?;
         let ends_in_comma = self.comma(last).is_some();
         // Whether each new entry gets its own line.
         let in_lines = self.begins_line(last.start) && self.text.get(last.end..closing)?.contains('\n');
-        let indent = if in_lines { self.text[self.line(last.start)..last.start].to_owned() } else { String::new() };
+        let indent = if in_lines { self.text[self.line_start(last.start)..last.start].to_owned() } else { String::new() };
         let entry = |editor: &Self, name: &Option<&str>, value| {
             editor.entry_in_brackets(*name, value, &editor.text[last.content..last.end])
         };
-        if !parts.iter().any(|part| matches!(part, Part::Change(..))) {
+        if !parts.iter().any(|part| matches!(part, EntryEdit::Change(..))) {
             let all = parts.iter().filter_map(|part| match part {
-                Part::Insert(name, value) => Some(entry(self, name, value)),
+                EntryEdit::Insert(name, value) => Some(entry(self, name, value)),
                 _ => None,
             });
             let all: Vec<String> = all.collect();
             let end = if in_lines { self.line_end(last.end) } else { last.end };
-            self.change(
+            self.replace_range(
                 first.start..end,
                 all.join(if in_lines { ",\n" } else { ", " }).replace('\n', &format!("\n{indent}")),
             );
             return Some(());
         }
-        let last_part = parts.iter().rposition(|part| !matches!(part, Part::Remove(_)))?;
+        let last_part = parts.iter().rposition(|part| !matches!(part, EntryEdit::Remove(_)))?;
         let mut above: Option<&Slot<'_>> = None;
         for (at, part) in parts.iter().enumerate() {
             let has_comma = at < last_part || ends_in_comma;
             let comma = if has_comma { "," } else { "" };
             match part {
-                Part::Change(slot, old, new) => {
-                    self.value(slot, old, new, 0, true)?;
+                EntryEdit::Change(slot, old, new) => {
+                    self.edit_value(slot, old, new, 0, true)?;
                     match self.comma(slot) {
-                        Some(comma) if !has_comma => self.change(comma..comma + 1, ""),
-                        None if has_comma => self.change(slot.end..slot.end, ","),
+                        Some(comma) if !has_comma => self.replace_range(comma..comma + 1, ""),
+                        None if has_comma => self.replace_range(slot.end..slot.end, ","),
                         _ => {}
                     }
                     above = Some(slot);
                 }
-                Part::Remove(slot) => self.remove_in_brackets(slot, closing, above.is_none()),
-                Part::Insert(name, value) => {
+                EntryEdit::Remove(slot) => self.remove_in_brackets(slot, closing, above.is_none()),
+                EntryEdit::Insert(name, value) => {
                     let entry = entry(self, name, value);
                     let after = above.map(|above| self.comma(above).map_or(above.end, |comma| comma + 1));
                     match after {
                         Some(after) if in_lines => {
                             let line = self.next_line(after);
-                            self.change(line..line, format!("{indent}{entry}{comma}\n"));
+                            self.replace_range(line..line, format!("{indent}{entry}{comma}\n"));
                         }
                         None if in_lines && self.begins_line(first.start) => {
-                            let line = self.line(first.start);
-                            self.change(line..line, format!("{indent}{entry}{comma}\n"));
+                            let line = self.line_start(first.start);
+                            self.replace_range(line..line, format!("{indent}{entry}{comma}\n"));
                         }
-                        Some(after) => self.change(after..after, format!(" {entry}{comma}")),
-                        None => self.change(first.start..first.start, format!("{entry}{comma} ")),
+                        Some(after) => self.replace_range(after..after, format!(" {entry}{comma}")),
+                        None => self.replace_range(first.start..first.start, format!("{entry}{comma} ")),
                     }
                 }
             }
@@ -79,7 +79,7 @@ impl Editor<'_> {
             None => {}
         }
         match value.as_str() {
-            Some(text) if !self.is_json => entry.push_str(&self.layout.text(text, like, true)),
+            Some(text) if !self.is_json => entry.push_str(&self.layout.format_string(text, like, true)),
             _ => entry.push_str(&self.format_inline(value)),
         }
         entry
@@ -101,11 +101,11 @@ impl Editor<'_> {
         let end = self.comma(slot).map_or(slot.end, |comma| comma + 1);
         let rest = self.text[end..closing].trim_start_matches(BLANK);
         if self.begins_line(slot.start) && rest.starts_with(['\r', '\n', '#']) {
-            self.change(self.line(slot.start)..self.next_line(end), "");
+            self.replace_range(self.line_start(slot.start)..self.next_line(end), "");
         } else if is_first {
-            self.change(slot.start..closing - rest.len(), "");
+            self.replace_range(slot.start..closing - rest.len(), "");
         } else {
-            self.change(self.text[..slot.start].trim_end_matches(BLANK).len()..end, "");
+            self.replace_range(self.text[..slot.start].trim_end_matches(BLANK).len()..end, "");
         }
     }
 }

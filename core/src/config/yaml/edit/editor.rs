@@ -24,7 +24,7 @@ pub(super) struct Editor<'a> {
 }
 
 /// What happens to an entry or item.
-pub(super) enum Part<'a> {
+pub(super) enum EntryEdit<'a> {
     /// The slot, its old value and its new value, which may be equal.
     Change(&'a Slot<'a>, &'a Value, &'a Value),
     Remove(&'a Slot<'a>),
@@ -40,7 +40,7 @@ impl<'a> Editor<'a> {
     }
 
     /// Replaces a range of the text.
-    pub(super) fn change(&mut self, range: Range<usize>, new: impl Into<String>) {
+    pub(super) fn replace_range(&mut self, range: Range<usize>, new: impl Into<String>) {
         let new = new.into();
         if !range.is_empty() || !new.is_empty() {
             self.changes.push((range, new));
@@ -96,20 +96,20 @@ impl<'a> Editor<'a> {
     }
 
     /// Writes a whole document where there was none.
-    pub(super) fn document(&mut self, root: Option<&Node>, new: &Map) {
+    pub(super) fn insert_document(&mut self, root: Option<&Node>, new: &Map) {
         let range = root
             .filter(|root| root.end > root.start)
             .map_or(self.text.len()..self.text.len(), |root| root.start..root.end);
-        let lines = if new.is_empty() { "{}\n".to_owned() } else { self.layout.entries(new, 0) };
+        let lines = if new.is_empty() { "{}\n".to_owned() } else { self.layout.format_entries(new, 0) };
         // An empty document in brackets has its own line break.
         let lines = if range.is_empty() { &lines } else { lines.trim_end_matches('\n') };
-        self.change(range, lines);
+        self.replace_range(range, lines);
     }
 
-    pub(super) fn root(&mut self, root: &Node, old: &Map, new: &Map) -> Option<()> {
+    pub(super) fn edit_root(&mut self, root: &Node, old: &Map, new: &Map) -> Option<()> {
         if new.is_empty() && !root.is_flow {
             let slots = slots(self.tree, root, root.start)?;
-            self.change(self.next_line(slots.last()?.end)..self.next_line(slots.last()?.end), "{}\n");
+            self.replace_range(self.next_line(slots.last()?.end)..self.next_line(slots.last()?.end), "{}\n");
             slots.iter().for_each(|slot| self.remove_lines(slot));
             return Some(());
         }
@@ -127,20 +127,20 @@ impl<'a> Editor<'a> {
         let mut parts = Vec::with_capacity(slots.len());
         for slot in &slots {
             parts.push(match &slot.name {
-                None if separates => Part::Remove(slot),
-                None => Part::Change(slot, &Value::Null, &Value::Null),
+                None if separates => EntryEdit::Remove(slot),
+                None => EntryEdit::Change(slot, &Value::Null, &Value::Null),
                 Some(name) => {
                     added.remove(name);
                     match (old.get(name), new.get(name)) {
-                        (Some(old), Some(new)) => Part::Change(slot, old, new),
-                        _ => Part::Remove(slot),
+                        (Some(old), Some(new)) => EntryEdit::Change(slot, old, new),
+                        _ => EntryEdit::Remove(slot),
                     }
                 }
             });
         }
         // What comes from another map is only written if it has changed.
         added.retain(|name, value| separates || old.get(name) != Some(value));
-        parts.extend(added.iter().map(|(name, value)| Part::Insert(Some(name), value)));
+        parts.extend(added.iter().map(|(name, value)| EntryEdit::Insert(Some(name), value)));
         self.parts(map, &slots, &parts)
     }
 
@@ -149,26 +149,26 @@ impl<'a> Editor<'a> {
         let slots = slots(self.tree, list, start)?;
         let part = |step| {
             Some(match step {
-                Step::Change(at, to) => Part::Change(slots.get(at)?, &old[at], &new[to]),
-                Step::Remove(at) => Part::Remove(slots.get(at)?),
-                Step::Insert(to) => Part::Insert(None, &new[to]),
+                Step::Change(at, to) => EntryEdit::Change(slots.get(at)?, &old[at], &new[to]),
+                Step::Remove(at) => EntryEdit::Remove(slots.get(at)?),
+                Step::Insert(to) => EntryEdit::Insert(None, &new[to]),
             })
         };
-        let parts: Vec<Part<'_>> = align::steps(old, new).into_iter().map(part).collect::<Option<_>>()?;
+        let parts: Vec<EntryEdit<'_>> = align::steps(old, new).into_iter().map(part).collect::<Option<_>>()?;
         self.parts(list, &slots, &parts)
     }
 
-    fn parts(&mut self, collection: &Node, slots: &[Slot<'_>], parts: &[Part<'_>]) -> Option<()> {
+    fn parts(&mut self, collection: &Node, slots: &[Slot<'_>], parts: &[EntryEdit<'_>]) -> Option<()> {
         match collection.is_flow {
-            true if self.text[collection.start..].starts_with(['{', '[']) => self.in_brackets(collection, slots, parts),
+            true if self.text[collection.start..].starts_with(['{', '[']) => self.edit_in_brackets(collection, slots, parts),
             // In `[a: 1]` the map has no brackets.
             true => None,
-            false => self.lines(slots, parts),
+            false => self.edit_block(slots, parts),
         }
     }
 
     /// Changes a value. `column` is that of its key or `-`.
-    pub(super) fn value(
+    pub(super) fn edit_value(
         &mut self,
         slot: &Slot<'_>,
         old: &Value,
@@ -182,10 +182,10 @@ impl<'a> Editor<'a> {
         let before = self.changes.len();
         let changed = match (&slot.node.kind, old, new) {
             (Kind::Map(_), Value::Map(old), Value::Map(new)) if !new.is_empty() && !old.is_empty() => {
-                self.entries(slot.node, slot.content, old, new)
+                self.entries(slot.node, slot.content_start, old, new)
             }
             (Kind::List(_), Value::List(old), Value::List(new)) if !new.is_empty() && !old.is_empty() => {
-                self.items(slot.node, slot.content, old, new)
+                self.items(slot.node, slot.content_start, old, new)
             }
             _ => None,
         };
@@ -197,11 +197,11 @@ impl<'a> Editor<'a> {
     }
 
     pub(super) fn remove_lines(&mut self, slot: &Slot<'_>) {
-        self.change(self.line(slot.start)..self.next_line(slot.end), "");
+        self.replace_range(self.line_start(slot.start)..self.next_line(slot.end), "");
     }
 
     /// The start of the line that contains a position.
-    pub(super) fn line(&self, at: usize) -> usize {
+    pub(super) fn line_start(&self, at: usize) -> usize {
         self.text[..at].rfind('\n').map_or(0, |newline| newline + 1)
     }
 
@@ -215,7 +215,7 @@ impl<'a> Editor<'a> {
     }
 
     pub(super) fn column(&self, at: usize) -> usize {
-        self.text[self.line(at)..at].chars().count()
+        self.text[self.line_start(at)..at].chars().count()
     }
 
     /// Whether only blanks are before a position on its line.

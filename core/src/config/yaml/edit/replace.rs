@@ -11,11 +11,11 @@ const BLANK: [char; 2] = [' ', '\t'];
 impl Editor<'_> {
     /// `column` is that of the key or the `-` before the value.
     pub(super) fn replace(&mut self, slot: &Slot<'_>, old: &Value, new: &Value, column: usize, in_brackets: bool) {
-        let start = if self.keeps_properties(slot, old, new) { slot.content } else { slot.value };
+        let start = if self.keeps_properties(slot, old, new) { slot.content_start } else { slot.value_start };
         let is_written = slot.end > start;
         if in_brackets {
             let blank = if is_written { "" } else { " " };
-            return self.change(start..slot.end, format!("{blank}{}", self.on_one_line(slot, new)));
+            return self.replace_range(start..slot.end, format!("{blank}{}", self.on_one_line(slot, new)));
         }
         let text = self.after(slot, new, column);
         let (first, below) = text.split_once('\n').unwrap_or((&text, ""));
@@ -23,18 +23,18 @@ impl Editor<'_> {
         // The blanks before a value stay, unless its further lines must be in the column of its first one.
         let is_compact = slot.name.is_none() && new.as_str().is_none() && !below.is_empty();
         if place.is_empty() || first.is_empty() || is_compact {
-            let blanks = self.text[slot.after..place.start].trim_end_matches(BLANK).len();
-            self.change(slot.after + blanks..place.end, first);
+            let blanks = self.text[slot.after_indicator..place.start].trim_end_matches(BLANK).len();
+            self.replace_range(slot.after_indicator + blanks..place.end, first);
         } else {
-            self.change(place, first.trim_start_matches(BLANK));
+            self.replace_range(place, first.trim_start_matches(BLANK));
         }
-        self.change(lines, below);
+        self.replace_range(lines, below);
     }
 
     /// Whether the anchor and the tag of a value stay. A tag only fits strings, and an anchor may stay before any
     /// simple value.
     fn keeps_properties(&self, slot: &Slot<'_>, old: &Value, new: &Value) -> bool {
-        let properties = &self.text[slot.value..slot.content];
+        let properties = &self.text[slot.value_start..slot.content_start];
         let has_tag = properties.split_whitespace().any(|word| word.starts_with('!'));
         let is_simple = |value: &Value| !matches!(value, Value::List(_) | Value::Map(_));
         let are_texts = old.as_str().is_some() && new.as_str().is_some() && !properties.contains("!!binary");
@@ -43,34 +43,34 @@ impl Editor<'_> {
 
     fn on_one_line(&self, slot: &Slot<'_>, new: &Value) -> String {
         match new.as_str() {
-            Some(text) => self.layout.text(text, &self.text[slot.content..slot.end], true),
+            Some(text) => self.layout.format_string(text, &self.text[slot.content_start..slot.end], true),
             None => self.format_inline(new),
         }
     }
 
     /// What follows the key or the `-`, up to the end of the last line. Strings keep their notation.
     fn after(&self, slot: &Slot<'_>, new: &Value, column: usize) -> String {
-        let written = &self.text[slot.content..slot.end];
+        let written = &self.text[slot.content_start..slot.end];
         if let Some(text) = new.as_str() {
-            if let Some(lines) = self.layout.block_text(text, written) {
+            if let Some(lines) = self.layout.format_block_scalar(text, written) {
                 // If the header specifies an indent, it is that of the layout.
                 let has_indent_indicator = lines.header.contains(|c: char| c.is_ascii_digit());
                 let before = self.text_column(slot).filter(|_| !has_indent_indicator);
-                return lines.after(before.unwrap_or(column + self.layout.step));
+                return lines.format_with_header(before.unwrap_or(column + self.layout.step));
             }
             let is_block = written.starts_with(['|', '>']);
             let has_lines = text.trim_end_matches('\n').contains('\n');
             if !is_block && (!has_lines || written.starts_with(['"', '\''])) {
-                return format!(" {}\n", self.layout.text(text, written, false));
+                return format!(" {}\n", self.layout.format_string(text, written, false));
             }
         }
-        self.layout.after(new, column, slot.name.is_none())
+        self.layout.format_value(new, column, slot.name.is_none())
     }
 
     /// The column of the lines of a block scalar, if it has any.
     fn text_column(&self, slot: &Slot<'_>) -> Option<usize> {
-        let has_lines = slot.node.start > slot.content && slot.node.start < slot.end;
-        let first = self.text[slot.content..].lines().next()?;
+        let has_lines = slot.node.start > slot.content_start && slot.node.start < slot.end;
+        let first = self.text[slot.content_start..].lines().next()?;
         (has_lines && !first.contains(|c: char| c.is_ascii_digit())).then(|| self.column(slot.node.start))
     }
 
@@ -79,16 +79,16 @@ impl Editor<'_> {
     /// `fits_in_place`.
     fn extent(&self, slot: &Slot<'_>, start: usize, fits_in_place: bool) -> (Range<usize>, Range<usize>) {
         let below = self.next_line(slot.end);
-        let written = &self.text[slot.content..slot.end];
-        let is_below = self.text[slot.after..slot.node.start.max(slot.after)].contains('\n');
+        let written = &self.text[slot.content_start..slot.end];
+        let is_below = self.text[slot.after_indicator..slot.node.start.max(slot.after_indicator)].contains('\n');
         if written.starts_with(['|', '>']) {
-            let header = slot.content + written.find(char::is_whitespace).unwrap_or(written.len());
+            let header = slot.content_start + written.find(char::is_whitespace).unwrap_or(written.len());
             let lines = self.next_line(header);
             (start..header, lines..below.max(lines))
         } else if is_below && (is_block(slot.node) || !fits_in_place) {
-            let properties = self.text[slot.value..slot.content].trim_end();
-            let end = if properties.is_empty() { slot.after } else { slot.value + properties.len() };
-            (start.min(end)..end, self.line(slot.node.start)..below)
+            let properties = self.text[slot.value_start..slot.content_start].trim_end();
+            let end = if properties.is_empty() { slot.after_indicator } else { slot.value_start + properties.len() };
+            (start.min(end)..end, self.line_start(slot.node.start)..below)
         } else {
             (start..slot.end, below..below)
         }

@@ -11,17 +11,17 @@ pub(super) struct Slot<'a> {
     /// The position of its key, or of the `-` before an item. In brackets, that of the item itself.
     pub(super) start: usize,
     /// The position after the `:` or `-`.
-    pub(super) after: usize,
+    pub(super) after_indicator: usize,
     pub(super) node: &'a Node,
     /// The position of the value, with its anchor, its tag and the `|` of a block scalar.
-    pub(super) value: usize,
+    pub(super) value_start: usize,
     /// The position of the value itself. For a block scalar it is that of its `|`.
-    pub(super) content: usize,
+    pub(super) content_start: usize,
     pub(super) end: usize,
 }
 
 /// The entries or items of a collection, in the order of the text. None if a key is not a string. `start` is the
-/// position of the collection, as [`Slot::content`]; the parser skips the first `-` of some lists.
+/// position of the collection, as [`Slot::content_start`]; the parser skips the first `-` of some lists.
 pub(super) fn slots<'a>(tree: &'a Tree<'_>, collection: &'a Node, start: usize) -> Option<Vec<Slot<'a>>> {
     let (children, is_map) = match &collection.kind {
         Kind::Map(children) => (children, true),
@@ -34,7 +34,7 @@ pub(super) fn slots<'a>(tree: &'a Tree<'_>, collection: &'a Node, start: usize) 
     for entry in children.chunks(if is_map { 2 } else { 1 }) {
         let start = skip_whitespace(text, at);
         let node = tree.node(*entry.last()?)?;
-        let (name, after) = match entry {
+        let (name, after_indicator) = match entry {
             [key, _] => {
                 let key = tree.node(*key)?;
                 let name = match &key.kind {
@@ -48,10 +48,10 @@ pub(super) fn slots<'a>(tree: &'a Tree<'_>, collection: &'a Node, start: usize) 
             _ if collection.is_flow => (None, start),
             _ => (None, start + 1),
         };
-        let end = node.end.max(after);
-        let value = Some(skip_whitespace(text, after)).filter(|value| *value < end).unwrap_or(after);
-        let content = content(text, value, if is_block(node) { node.start } else { end });
-        found.push(Slot { name, start, after, node, value, content, end });
+        let end = node.end.max(after_indicator);
+        let value_start = Some(skip_whitespace(text, after_indicator)).filter(|value| *value < end).unwrap_or(after_indicator);
+        let content_start = content_start(text, value_start, if is_block(node) { node.start } else { end });
+        found.push(Slot { name, start, after_indicator, node, value_start, content_start, end });
         at = end;
         if collection.is_flow {
             let comma = skip_whitespace(text, at);
@@ -67,8 +67,8 @@ pub(super) fn is_block(node: &Node) -> bool {
 }
 
 /// The position after the anchor and the tag of a value.
-fn content(text: &str, value: usize, end: usize) -> usize {
-    let mut at = value;
+fn content_start(text: &str, value_start: usize, end: usize) -> usize {
+    let mut at = value_start;
     while at < end && text[at..].starts_with(['&', '!']) {
         let word = text[at..end].find([' ', '\t', '\r', '\n']).map_or(end, |length| at + length);
         at = skip_whitespace(text, word).min(end);
@@ -77,7 +77,7 @@ fn content(text: &str, value: usize, end: usize) -> usize {
 }
 
 /// The layout of a file: that of its first map and list below a key.
-pub(super) fn layout(tree: &Tree<'_>) -> Layout {
+pub(super) fn detect_layout(tree: &Tree<'_>) -> Layout {
     let (mut step, mut list) = (None, None);
     for node in tree.nodes().iter().take(1000) {
         let Kind::Map(children) = &node.kind else { continue };

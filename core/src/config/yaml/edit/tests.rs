@@ -162,8 +162,8 @@ fn value_by_hand(value: &Value, indent: usize, deeper: usize, number: &mut usize
             format!(" [{comment}\n{}{:indent$} ]\n", items.iter().map(item).collect::<String>(), "")
         }
         Value::Text(text) if style.is_multiple_of(2) => Layout::DEFAULT
-            .block_text(text, if style.is_multiple_of(4) { ">" } else { "|" })
-            .map_or_else(|| format!(" {}{comment}\n", write_leaf(value)), |lines| lines.after(indent + 2)),
+            .format_block_scalar(text, if style.is_multiple_of(4) { ">" } else { "|" })
+            .map_or_else(|| format!(" {}{comment}\n", write_leaf(value)), |lines| lines.format_with_header(indent + 2)),
         leaf => format!(" {}{comment}\n", write_leaf(leaf)),
     }
 }
@@ -175,12 +175,12 @@ proptest! {
     ) {
         for like in ["|", ">"] {
             let layout = Layout { step, ..Layout::DEFAULT };
-            let Some(lines) = layout.block_text(&value, &format!("{like}\n{before}")) else {
+            let Some(lines) = layout.format_block_scalar(&value, &format!("{like}\n{before}")) else {
                 let is_exception = value.contains('\r') || value.trim_matches('\n').is_empty();
                 prop_assert!(is_exception, "{:?} could be a block", value);
                 continue;
             };
-            let text = format!("{0:column$}k:{1}{0:column$}l: 1\n", "", lines.after(column + step));
+            let text = format!("{0:column$}k:{1}{0:column$}l: 1\n", "", lines.format_with_header(column + step));
             prop_assert_eq!(parse(&text).map(|map| map.as_map().unwrap()["k"].clone()), Ok(Value::from(&*value)), "{}", text);
         }
     }

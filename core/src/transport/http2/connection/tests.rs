@@ -15,7 +15,7 @@ use tokio::time::timeout;
 use self::peer::*;
 use super::*;
 use crate::client_config::{Address, ClientConfig, TlsConfig};
-use crate::transport::http2::failure::{is_connect, is_unsent};
+use crate::transport::http2::failure::{is_connect_error, is_unsent};
 use crate::transport::http2::target::ConnectionSettings;
 
 #[tokio::test]
@@ -140,7 +140,7 @@ async fn an_unanswered_handshake_is_shared_by_all_requests_and_times_out() {
     }
     let (second, third) = tokio::join!(send(&connection), send(&connection));
     for error in [second.err().unwrap(), third.err().unwrap()] {
-        assert!(is_connect(&*error), "{error}");
+        assert!(is_connect_error(&*error), "{error}");
         assert!(failure::root_cause(&*error).contains("the TLS handshake was not answered"));
     }
     let _one = timeout(LONG, listener.accept()).await.unwrap().unwrap();
@@ -161,7 +161,7 @@ async fn a_connection_is_closed_after_a_ping_timeout() {
     let ((), lost) = tokio::join!(peer, send(&connection));
     let error = lost.err().unwrap();
     assert!(error.to_string().contains("no answer to a ping"), "{error}");
-    assert!(!is_connect(&*error), "it was sent");
+    assert!(!is_connect_error(&*error), "it was sent");
 }
 
 #[tokio::test]
@@ -188,7 +188,7 @@ async fn an_unreachable_endpoint_is_dialled_again() {
     let (listener, address) = listener().await;
     drop(listener);
     let connection = connection(&address, |config| config);
-    assert!(is_connect(&*send(&connection).await.err().unwrap()));
+    assert!(is_connect_error(&*send(&connection).await.err().unwrap()));
     let listener = TcpListener::bind(address.to_string().trim_start_matches("http://")).await.unwrap();
     let peer = async {
         let mut peer = Peer::accept(&listener).await;

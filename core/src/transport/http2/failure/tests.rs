@@ -2,7 +2,7 @@
 
 use tower::BoxError;
 
-use super::{ConnectError, is_closed, is_connect, is_handshake, is_refused_handshake, root_cause};
+use super::{ConnectError, is_closed_by_peer, is_connect_error, is_handshake_error, is_refused_handshake, root_cause};
 
 #[test]
 fn a_refused_handshake_is_distinguished_from_an_interrupted_one() {
@@ -15,22 +15,22 @@ fn a_refused_handshake_is_distinguished_from_an_interrupted_one() {
         "HTTP/2 was not negotiated",
     ];
     for cause in refused {
-        assert!(is_refused_handshake(cause) && is_handshake(cause), "{cause}");
+        assert!(is_refused_handshake(cause) && is_handshake_error(cause), "{cause}");
     }
     for cause in ["tls handshake eof", "the TLS handshake was not answered"] {
-        assert!(!is_refused_handshake(cause) && is_handshake(cause), "{cause}");
+        assert!(!is_refused_handshake(cause) && is_handshake_error(cause), "{cause}");
     }
     for cause in ["Connection refused (os error 111)", "broken pipe", "deadline has elapsed", ""] {
-        assert!(!is_handshake(cause), "{cause}");
+        assert!(!is_handshake_error(cause), "{cause}");
     }
-    assert!(is_closed("stream closed because of a broken pipe") && !is_closed("Connection refused"));
+    assert!(is_closed_by_peer("stream closed because of a broken pipe") && !is_closed_by_peer("Connection refused"));
 }
 
 #[test]
 fn the_innermost_message_is_reported() {
     let refused = std::io::Error::from(std::io::ErrorKind::ConnectionRefused);
     let error = ConnectError::from(BoxError::from(refused));
-    assert!(is_connect(&error));
+    assert!(is_connect_error(&error));
     assert_eq!(root_cause(&error), "connection refused");
-    assert!(!is_connect(&std::io::Error::other("x")));
+    assert!(!is_connect_error(&std::io::Error::other("x")));
 }

@@ -33,7 +33,7 @@ impl TestConnection {
         let address = Address::parse("127.0.0.1:2379", false).unwrap();
         let target = ConnectionSettings::new(&ClientConfig::new([address.to_string()]), None).target(&address).unwrap();
         let liveness = Liveness::new();
-        let check = connection.ping_pong().map(|pings| Check::new(pings, Arc::clone(&target), &requests));
+        let check = connection.ping_pong().map(|pings| LivenessCheck::new(pings, Arc::clone(&target), &requests));
         let stopped = {
             let liveness = Arc::clone(&liveness);
             tokio::spawn(async move {
@@ -183,7 +183,7 @@ async fn a_process_that_was_stopped_waits_for_the_response_once_more() {
 #[tokio::test(start_paused = true)]
 async fn without_pings_requests_detect_a_dead_connection_as_fast() {
     let mut connection = TestConnection::new().await;
-    connection.target.grpc_proxy().cancel();
+    connection.target.grpc_proxy().mark_detected();
     let _watch = Arc::clone(&connection.liveness).begin_request();
     for _ in 0..5 {
         let stream = connection.request().await;

@@ -2,12 +2,12 @@ use super::*;
 
 const ETCD: Server = Server { is_etcd: true, has_watches: true, is_creating: false };
 
-fn at(millis: u64) -> BootTime {
-    BootTime::ZERO.plus(Duration::from_millis(millis))
+fn at(millis: u64) -> SuspendAwareInstant {
+    SuspendAwareInstant::ZERO.plus(Duration::from_millis(millis))
 }
 
 /// The next thing to do, and when.
-fn next(heartbeat: &mut Heartbeat, server: Server) -> (Action, BootTime) {
+fn next(heartbeat: &mut Heartbeat, server: Server) -> (Action, SuspendAwareInstant) {
     loop {
         let now = heartbeat.due();
         match heartbeat.tick(server, now) {

@@ -24,11 +24,11 @@ async fn a_creation_is_not_overdue_while_etcd_answers_earlier_ones() {
     }
     for id in 1..=2 {
         tokio::time::advance(OPEN_TIMEOUT.saturating_sub(Duration::from_secs(1))).await;
-        assert!(!requests.overdue(&watches).has_passed(), "before response {id}");
+        assert!(!requests.next_creation_deadline(&watches).has_passed(), "before response {id}");
         let created = WatchResponse { created: true, ..WatchResponse::default() };
         watches.get_mut(&id).expect("a watch").answered(created);
-        assert_eq!(requests.overdue(&watches), Deadline::after(OPEN_TIMEOUT));
+        assert_eq!(requests.next_creation_deadline(&watches), Deadline::after(OPEN_TIMEOUT));
     }
     tokio::time::advance(OPEN_TIMEOUT).await;
-    assert!(requests.overdue(&watches).has_passed(), "the third one gets no response");
+    assert!(requests.next_creation_deadline(&watches).has_passed(), "the third one gets no response");
 }

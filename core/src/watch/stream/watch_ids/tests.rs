@@ -79,11 +79,11 @@ proptest! {
                 }
             } else if !responses.is_empty() {
                 let (number, owner) = responses.swap_remove(pick(responses.len()));
-                let seen = ids.of_response(&if number < 0 { refusal() } else { created(number) });
+                let seen = ids.id_of_response(&if number < 0 { refusal() } else { created(number) });
                 if let Some(owner) = owner.filter(|owner| waiting.contains(owner)) {
                     prop_assert_eq!(seen, Some(owner));
-                    prop_assert_eq!(ids.of_response(&event(number)), Some(owner));
-                    prop_assert_eq!(ids.of_server(owner), Some(number));
+                    prop_assert_eq!(ids.id_of_response(&event(number)), Some(owner));
+                    prop_assert_eq!(ids.server_id(owner), Some(number));
                     waiting.retain(|id| *id != owner);
                 }
             } else {
@@ -93,12 +93,12 @@ proptest! {
                 ended.insert(abandoned);
                 if let Some(at) = late.iter().position(|(_, ours)| *ours == abandoned) {
                     let (number, _) = late.remove(at);
-                    let seen = ids.of_response(&created(number)).expect("it must be cancelled");
+                    let seen = ids.id_of_response(&created(number)).expect("it must be cancelled");
                     prop_assert!(!waiting.contains(&seen));
-                    prop_assert_eq!(ids.of_server(seen), Some(number));
+                    prop_assert_eq!(ids.server_id(seen), Some(number));
                 }
             }
-            while let Some((refused, _)) = ids.refused() {
+            while let Some((refused, _)) = ids.next_refusal() {
                 prop_assert!(waiting.contains(&refused));
                 waiting.retain(|id| *id != refused);
             }
@@ -113,10 +113,10 @@ fn only_a_server_that_uses_our_ids_gets_several_creations_at_once() {
         ids.sent(FIRST_ID);
         assert!(!ids.may_create());
     }
-    etcd.of_response(&created(FIRST_ID));
+    etcd.id_of_response(&created(FIRST_ID));
     etcd.sent(FIRST_ID + 1);
     assert!(etcd.may_create());
-    proxy.of_response(&created(0));
+    proxy.id_of_response(&created(0));
     proxy.sent(FIRST_ID + 1);
     assert!(!proxy.may_create());
 }
@@ -124,10 +124,10 @@ fn only_a_server_that_uses_our_ids_gets_several_creations_at_once() {
 #[test]
 fn an_unsolicited_response_is_ignored() {
     let mut ids = WatchIds::default();
-    assert_eq!(ids.of_response(&created(7)), None);
-    assert_eq!(ids.of_response(&refusal()), None);
-    assert_eq!(ids.refused(), None);
-    assert_eq!(ids.of_response(&event(7)), None);
+    assert_eq!(ids.id_of_response(&created(7)), None);
+    assert_eq!(ids.id_of_response(&refusal()), None);
+    assert_eq!(ids.next_refusal(), None);
+    assert_eq!(ids.id_of_response(&event(7)), None);
 }
 
 #[test]
@@ -136,7 +136,7 @@ fn the_late_response_to_an_abandoned_creation_is_not_mistaken_for_the_next_one()
     ids.sent(FIRST_ID);
     ids.give_up(FIRST_ID);
     ids.sent(FIRST_ID + 1);
-    let late = ids.of_response(&created(0)).expect("the server has a watch that must be cancelled");
+    let late = ids.id_of_response(&created(0)).expect("the server has a watch that must be cancelled");
     assert!(late < FIRST_ID, "no watch of ours");
-    assert_eq!(ids.of_response(&created(1)), Some(FIRST_ID + 1));
+    assert_eq!(ids.id_of_response(&created(1)), Some(FIRST_ID + 1));
 }

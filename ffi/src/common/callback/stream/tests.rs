@@ -16,7 +16,7 @@ fn no_callback_begins_after_cancelling_has_returned() {
     let queue = Arc::new(Queue::new("test").expect("a file descriptor"));
     let executor = CallbackExecutor::Dispatch(queue.clone());
     let background = Background::new(Runtime::shared("test").expect("a runtime"), executor);
-    let subscription = Arc::new(OnceLock::<Arc<Events>>::new());
+    let subscription = Arc::new(OnceLock::<Arc<Subscriber>>::new());
     let cancelling = subscription.clone();
     let source = stream::iter(1..).map(move |event| {
         if event == 2 {
@@ -26,7 +26,7 @@ fn no_callback_begins_after_cancelling_has_returned() {
     });
     let (sender, events) = mpsc::channel();
     let call = move |_, event| sender.send(event).expect("waited for");
-    let on_subscribed = |events| assert!(subscription.set(events).is_ok());
+    let on_subscribed = |subscriber| assert!(subscription.set(subscriber).is_ok());
     subscribe("test", &background, source, UserData::new(ptr::null_mut(), None), call, on_subscribed)
         .expect("a thread");
     let mut received = Vec::new();
@@ -70,8 +70,8 @@ fn cancelling_ends_the_source_at_once_also_while_nobody_dispatches() {
         let _drop_guard = &drop_guard;
         Ok(event)
     });
-    let subscription = OnceLock::<Arc<Events>>::new();
-    let on_subscribed = |events| assert!(subscription.set(events).is_ok());
+    let subscription = OnceLock::<Arc<Subscriber>>::new();
+    let on_subscribed = |subscriber| assert!(subscription.set(subscriber).is_ok());
     let user = UserData::new(ptr::null_mut(), None);
     subscribe("test", &background, source, user, |_, _| unreachable!("nobody dispatches"), on_subscribed)
         .expect("a thread");

@@ -5,7 +5,7 @@ use http_body_util::BodyExt as _;
 use tokio::time::timeout;
 
 use super::peer::*;
-use crate::transport::http2::failure::{is_connect, is_unsent};
+use crate::transport::http2::failure::{is_connect_error, is_unsent};
 use crate::transport::http2::message_body::Outgoing;
 use crate::transport::http2::unsent_message::UnsentMessage;
 
@@ -16,7 +16,7 @@ async fn a_message_can_be_withdrawn_while_there_is_no_connection() {
     let connection = connection(&address, |config| config);
     let message = message("put");
     let error = connection.send(head(), &message).await.err().unwrap();
-    assert!(is_connect(&*error), "{error}");
+    assert!(is_connect_error(&*error), "{error}");
     assert!(message.take().is_some(), "it was never sent");
 }
 

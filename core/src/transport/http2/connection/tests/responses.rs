@@ -1,4 +1,4 @@
-//! What `unframed` returns for responses that follow the gRPC protocol, and for those that do not.
+//! What `read_unary_response` returns for responses that follow the gRPC protocol, and for those that do not.
 
 use std::cell::Cell;
 
@@ -7,7 +7,7 @@ use tonic::{Code, Status};
 
 use super::peer::*;
 use crate::transport::error_class::{self, SendOutcome};
-use crate::transport::http2::grpc::unframed;
+use crate::transport::http2::grpc::read_unary_response;
 
 const STATUS_200: u8 = 0x88;
 const MAX: usize = 1 << 10;
@@ -46,7 +46,7 @@ async fn answered_under(head: &[u8], pieces: &[&[u8]], end: &[(&str, &str)]) -> 
         }
         peer
     };
-    let response = async { unframed(send(&connection).await.unwrap(), MAX, || chunks.set(chunks.get() + 1)).await };
+    let response = async { read_unary_response(send(&connection).await.unwrap(), MAX, || chunks.set(chunks.get() + 1)).await };
     (tokio::join!(response, peer).0, chunks.get())
 }
 
@@ -119,9 +119,9 @@ async fn after_the_response_headers_a_request_never_counts_as_unsent() {
         peer.send(GOAWAY, 0, 0, &[0; 8]).await;
         peer
     };
-    let response = async { unframed(send(&connection).await.unwrap(), MAX, || {}).await };
+    let response = async { read_unary_response(send(&connection).await.unwrap(), MAX, || {}).await };
     let status = tokio::join!(response, peer).0.unwrap_err();
-    assert_eq!(error_class::class(&status).outcome, SendOutcome::Unknown, "{status}");
+    assert_eq!(error_class::classify(&status).outcome, SendOutcome::Unknown, "{status}");
 }
 
 #[tokio::test]

@@ -13,18 +13,18 @@ import typing
 from collections.abc import Iterator, Mapping
 from typing import Any, Literal, TypeAlias, Union
 
-from gocore_etcd._internal.config.plain import key_of
+from gocore_etcd._internal.config.plain import field_key
 
-Variant: TypeAlias = tuple[list[str], str, list[str]]
+UnionVariant: TypeAlias = tuple[list[str], str, list[str]]
 """The path of a variant in the document, the key of its discriminator field, and the values that select it."""
 
 
-def variants(settings: object) -> list[Variant]:
+def union_variants(settings: object) -> list[UnionVariant]:
     """Return the variants that the settings contain."""
     return list(_find_variants(settings, Any, []))
 
 
-def _find_variants(value: Any, kind: Any, path: list[str]) -> Iterator[Variant]:
+def _find_variants(value: Any, kind: Any, path: list[str]) -> Iterator[UnionVariant]:
     kind = getattr(kind, "__value__", kind)
     members = typing.get_args(kind) if typing.get_origin(kind) in {Union, types.UnionType} else (kind,)
     if isinstance(value, Mapping):
@@ -61,7 +61,7 @@ def _fields(settings: Any) -> Iterator[tuple[str, Any, Any]]:
                 yield field.name, hints[field.name], getattr(settings, field.name)
     elif hasattr(kind, "model_fields"):
         for name, info in kind.model_fields.items():
-            yield key_of(name, info), info.annotation, getattr(settings, name)
+            yield field_key(name, info), info.annotation, getattr(settings, name)
 
 
 def _plain(choice: Any) -> Any:

@@ -13,11 +13,11 @@ from typing import TYPE_CHECKING, Any, Final, Generic, TypeAlias, TypeVar
 
 from gocore_etcd import _native
 from gocore_etcd._errors import ConflictError, WrongContextError, invalid
-from gocore_etcd._internal.config.settings import SettingsConverter, has_values, reason
+from gocore_etcd._internal.config.settings import SettingsConverter, message_has_values, error_reason
 from gocore_etcd._internal.shared.call import Call, discard_result, keep_result
-from gocore_etcd._internal.shared.handlers import is_async, predicate_result
+from gocore_etcd._internal.shared.handlers import is_async, check_predicate_result
 from gocore_etcd._native import Document
-from gocore_etcd._time import DEFAULT_TIMEOUT, RemainingTimeout, request_timeout_ns
+from gocore_etcd._time import USE_DEFAULT_TIMEOUT, RemainingTimeout, request_timeout_ns
 
 if TYPE_CHECKING:
     from gocore_etcd._internal.config.plain import Settings
@@ -27,10 +27,10 @@ if TYPE_CHECKING:
 T = TypeVar("T", bound="Settings")
 R = TypeVar("R")
 
-Steps: TypeAlias = Generator[Call[Any], Any, R]
-"""The steps of a method, for the blocking API and asyncio. It yields calls and receives their results."""
+CallGenerator: TypeAlias = Generator[Call[Any], Any, R]
+"""The body of a method as a generator. It yields calls; the blocking API or asyncio runs each and sends its result."""
 
-NO_TOTAL_TIMEOUT: Final = RemainingTimeout(DEFAULT_TIMEOUT)
+NO_TOTAL_TIMEOUT: Final = RemainingTimeout(USE_DEFAULT_TIMEOUT)
 
 
 @dataclass(slots=True)
@@ -57,8 +57,8 @@ class _Write(Generic[T]):
     """The document of the settings that were active when the program began to change them."""
 
 
-class ManagerSteps(Generic[T]):
-    """The active settings, and the steps that replace them."""
+class ManagerCalls(Generic[T]):
+    """The active settings, and the calls that replace them."""
 
     _name: str
     _native: _native.ConfigManager
@@ -83,21 +83,21 @@ class ManagerSteps(Generic[T]):
             raise WrongContextError(f"config.get: wrong context: {why}", op="config.get", key=self._name)
         return active.settings
 
-    def _read_steps(self, timeout: Timeout) -> Steps[T]:
+    def _read_calls(self, timeout: Timeout) -> CallGenerator[T]:
         yield from self._read(RemainingTimeout(request_timeout_ns("config.read", timeout)))
         return self.get()
 
-    def _read(self, left: RemainingTimeout, *, watches: bool = False, waits: bool = False) -> Steps[None]:
+    def _read(self, left: RemainingTimeout, *, watches: bool = False, waits: bool = False) -> CallGenerator[None]:
         op, native = "config.read", self._native
         candidate = yield Call(op, lambda: _native.config_read(native, left(), watches, waits), keep_result)
         yield from self._accept_or_refuse(candidate, left)
 
-    def _write_steps(self, settings: T, timeout: Timeout) -> Steps[None]:
+    def _write_calls(self, settings: T, timeout: Timeout) -> CallGenerator[None]:
         yield from self._store(
             settings, RemainingTimeout(request_timeout_ns("config.write", timeout)), self._native.snapshot()
         )
 
-    def _update_steps(self, change: Callable[[T], T | None], timeout: Timeout) -> Steps[T]:
+    def _update_calls(self, change: Callable[[T], T | None], timeout: Timeout) -> CallGenerator[T]:
         if not callable(change) or is_async(change):
             raise TypeError("change must be a plain function")
         left = RemainingTimeout(request_timeout_ns("config.update", timeout))
@@ -118,12 +118,12 @@ class ManagerSteps(Generic[T]):
         snapshot: ConfigSnapshot,
         *,
         is_strict: bool = False,
-    ) -> Steps[None]:
+    ) -> CallGenerator[None]:
         op, native = "config.write", self._native
-        self._converter.check("settings", settings)
+        self._converter.check_type("settings", settings)
         written = Document(settings)
         # `settings` may be the active object, changed in place. Restore that, in case the new settings are refused.
-        self._restore()
+        self._undo_in_place_changes()
         for path in snapshot.value.overriding_lists:
             if written.get(path) != snapshot.value.document.get(path):
                 raise invalid(op, "settings", f'the list "{path}" is set by the environment, and is never stored')
@@ -138,13 +138,13 @@ class ManagerSteps(Generic[T]):
         candidate: ConfigCandidate,
         left: RemainingTimeout = NO_TOTAL_TIMEOUT,
         write: _Write[T] | None = None,
-    ) -> Steps[None]:
+    ) -> CallGenerator[None]:
         """Activate the candidate, or refuse it and raise the reason."""
         try:
             merged = candidate.document
             accepted = self._convert_and_validate(merged, None) if write is None else self._check_write(write, merged)
         except Exception as error:  # noqa: BLE001 - the program's type or validator may raise anything
-            why, cause = reason(error), None if has_values(error) else error
+            why, cause = error_reason(error), None if message_has_values(error) else error
         else:
             self._converter.warn_of_aliases(merged, accepted.settings)
             document = accepted.document
@@ -162,7 +162,7 @@ class ManagerSteps(Generic[T]):
                 raise refusal from cause
             yield from self._accept_or_refuse(refusal, left)
         finally:
-            # Their tracebacks refer to this frame, see `call.result`.
+            # Their tracebacks refer to this frame, see `call.convert_answer`.
             del cause, refusal
 
     def _check_write(self, write: _Write[T], merged: Document) -> ActiveSettings[T]:
@@ -177,8 +177,8 @@ class ManagerSteps(Generic[T]):
         return accepted
 
     def _convert_and_validate(self, document: Document, template: T | None) -> ActiveSettings[T]:
-        settings = self._converter.settings(document, template)
-        if self._validate is not None and predicate_result(self._validate(settings)) is False:
+        settings = self._converter.to_settings(document, template)
+        if self._validate is not None and check_predicate_result(self._validate(settings)) is False:
             raise ValueError("the validator gave no reason")
         converted = Document(settings)
         return ActiveSettings(
@@ -189,8 +189,8 @@ class ManagerSteps(Generic[T]):
         active: ActiveSettings[T] = self._native.get()
         return active
 
-    def _restore(self) -> None:
+    def _undo_in_place_changes(self) -> None:
         """Undo changes that the program has made to the active settings object."""
         active = self._active()
         if active.is_complete:
-            active.settings = self._converter.settings(active.document, active.settings)
+            active.settings = self._converter.to_settings(active.document, active.settings)

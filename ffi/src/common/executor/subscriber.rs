@@ -8,7 +8,7 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use gocore_etcd_core::bridge::{
-    CancelToken, Generation, Timeout, allow_signals, failed, guarded, happens_after, happens_before,
+    CancelToken, ForkGeneration, Timeout, allow_signals, new_error, catch_panic, happens_after, happens_before,
 };
 use gocore_etcd_core::{ErrorKind, Result};
 
@@ -27,13 +27,13 @@ pub(crate) trait Handler: Send {
 pub(crate) enum NextStep {
     /// Another call: there are more events.
     More,
-    /// Nothing, until [`Events::wake`].
+    /// Nothing, until [`Subscriber::wake`].
     Idle,
     /// The end of the subscription.
     End,
 }
 
-pub(crate) struct Events {
+pub(crate) struct Subscriber {
     executor: CallbackExecutor,
     state: Mutex<State>,
     /// Whether `user_free` has returned, for threads that wait for it. A signal handler may interrupt them while they
@@ -42,7 +42,7 @@ pub(crate) struct Events {
     /// Cancelled when no further callback may begin, for whatever reason. Ends the task that waits for events.
     cancelled: CancelToken,
     /// Identifies the process that created it, to detect a fork.
-    created_in: Generation,
+    created_in: ForkGeneration,
 }
 
 struct State {
@@ -50,7 +50,7 @@ struct State {
     handler: Option<Box<dyn Handler>>,
     /// Whether a job that runs the handler is queued.
     scheduled: bool,
-    /// Whether [`Events::wake`] was called since the last callback began.
+    /// Whether [`Subscriber::wake`] was called since the last callback began.
     woken: bool,
     cancelled: bool,
     /// Whether its callbacks run before others that are queued.
@@ -61,7 +61,7 @@ struct State {
 
 thread_local! {
     /// The subscription whose callback runs on this thread.
-    static CURRENT: Cell<Option<Arc<Events>>> = const { Cell::new(None) };
+    static CURRENT: Cell<Option<Arc<Subscriber>>> = const { Cell::new(None) };
 }
 
 /// Cancels the subscription whose callback runs on this thread. Returns false if there is none.
@@ -69,11 +69,11 @@ pub(crate) fn cancel_current() -> bool {
     let current = CURRENT.take();
     CURRENT.set(current.clone());
     // After a fork in the callback, the subscription belongs to the parent.
-    let own = current.as_ref().filter(|events| events.created_in.is_current());
-    own.inspect(|events| events.cancel()).is_some()
+    let own = current.as_ref().filter(|subscriber| subscriber.created_in.is_current());
+    own.inspect(|subscriber| subscriber.cancel()).is_some()
 }
 
-impl Events {
+impl Subscriber {
     pub(crate) fn new(executor: CallbackExecutor, handler: impl Handler + 'static) -> Arc<Self> {
         let state = State {
             handler: Some(Box::new(handler)),
@@ -83,7 +83,7 @@ impl Events {
             is_urgent: false,
             is_finished: false,
         };
-        let (ended, cancelled, created_in) = (Default::default(), CancelToken::new(), Generation::current());
+        let (ended, cancelled, created_in) = (Default::default(), CancelToken::new(), ForkGeneration::current());
         Arc::new(Self { executor, state: Mutex::new(state), ended, cancelled, created_in })
     }
 
@@ -119,7 +119,7 @@ impl Events {
     /// WrongContext where it could wait for itself, or for a callback that waits for it. DeadlineExceeded.
     pub(crate) fn cancel_wait(self: &Arc<Self>, op: &'static str, timeout: Timeout) -> Result<()> {
         if !self.executor.may_be_waited_for() {
-            return Err(failed(ErrorKind::WrongContext, op, "inside a callback it would wait for itself: use _cancel"));
+            return Err(new_error(ErrorKind::WrongContext, op, "inside a callback it would wait for itself: use _cancel"));
         }
         self.cancel();
         // If no thread runs the handler, the subscription ends here, without waiting for a thread or for the
@@ -135,7 +135,7 @@ impl Events {
             *changed.wait_timeout_while(ended, timeout, |ended| !*ended).unwrap_or_else(PoisonError::into_inner).0
         });
         if !has_ended {
-            return Err(failed(ErrorKind::DeadlineExceeded, op, "a callback still runs"));
+            return Err(new_error(ErrorKind::DeadlineExceeded, op, "a callback still runs"));
         }
         happens_after(&**self);
         Ok(())
@@ -149,8 +149,8 @@ impl Events {
         let is_urgent = state.is_urgent && !state.cancelled;
         // Unlock first: the thread that this wakes needs the lock at once.
         drop(state);
-        let events = self.clone();
-        let job = Box::new(move || events.run());
+        let subscriber = self.clone();
+        let job = Box::new(move || subscriber.run());
         if is_urgent { self.executor.push_urgent(job) } else { self.executor.push(job) }
     }
 
@@ -168,7 +168,7 @@ impl Events {
         // would wait forever.
         let outer = CURRENT.replace(Some(self.clone()));
         happens_after(&*self);
-        let called = guarded("subscription", || {
+        let called = catch_panic("subscription", || {
             panic_for_a_test("subscription", "callback");
             Ok(handler.call(&self.cancelled))
         });
@@ -189,8 +189,8 @@ impl Events {
         state.scheduled = false;
         if after == NextStep::More || state.woken {
             state.scheduled = true;
-            let events = self.clone();
-            let job = Box::new(move || events.run());
+            let subscriber = self.clone();
+            let job = Box::new(move || subscriber.run());
             if state.is_urgent { self.executor.push_urgent(job) } else { self.executor.push_next(job) }
         }
     }
