@@ -103,7 +103,9 @@ fn show(report: &Report, output: Output) -> CliResult<()> {
     })?;
     let Report { prefix, denied, error: None, .. } = report else { return Ok(()) };
     let permissions = if denied.is_empty() { "may read and write".to_owned() } else { denied.join("; ") };
-    output.print_event(&(), |()| format!("\nPermissions below {prefix}: {permissions}").trim_start_matches('\n').to_owned())
+    output.print_event(&(), |()| {
+        format!("\nPermissions below {prefix}: {permissions}").trim_start_matches('\n').to_owned()
+    })
 }
 
 /// Checks one member. Its problems are part of the result; only bad settings are an error.

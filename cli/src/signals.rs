@@ -43,7 +43,8 @@ impl Signals {
             unsafe { libc::signal(libc::SIGINT, note_interrupt as extern "C" fn(i32) as libc::sighandler_t) };
         }
         let listen = |number: i32| signal(SignalKind::from_raw(number)).map(|signal| (number, signal));
-        let signals: Result<_, _> = FORWARDED_SIGNALS.into_iter().filter(|number| !is_ignored(*number)).map(listen).collect();
+        let signals: Result<_, _> =
+            FORWARDED_SIGNALS.into_iter().filter(|number| !is_ignored(*number)).map(listen).collect();
         signals.map(Self).map_err(|error| Failure::new(failure::OTHER, format!("signals: {error}")))
     }
 

@@ -16,7 +16,7 @@ use gocore_etcd_core::{Client, ClientConfig};
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep};
 
-use self::launch::{Membership, Port, Timing, find_program, env_var_names};
+use self::launch::{Membership, Port, Timing, env_var_names, find_program};
 use crate::failure::{self, CliResult, Failure};
 use crate::output::{Output, print};
 use crate::signals::{Signals, terminated_by};

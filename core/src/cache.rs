@@ -19,7 +19,7 @@ use crate::client_config::{Address, ClientConfig};
 use crate::error::{Error, ErrorKind};
 use crate::sync::locked;
 use crate::tasks::Tasks;
-use crate::time::{SuspendAwareInstant, Deadline};
+use crate::time::{Deadline, SuspendAwareInstant};
 
 mod fallback;
 mod file;

@@ -223,7 +223,8 @@ impl Lease {
         self.until_fresh_is(true).await;
     }
 
-    /// The next change of [`is_renewed_on_time`](Lease::is_renewed_on_time) or [`why_lost`](Lease::why_lost), from this call on.
+    /// The next change of [`is_renewed_on_time`](Lease::is_renewed_on_time) or [`why_lost`](Lease::why_lost), from this
+    /// call on.
     pub(crate) fn changed(&self) -> Notified<'_> {
         self.0.freshness.notified()
     }

@@ -11,8 +11,8 @@
 //!   is left. No contender becomes the owner without this check. A serializable read from the member that sent the
 //!   delete event is enough to confirm the turn. If it does not confirm it, a linearizable read decides.
 //! - An entry in the queue is an RAII guard. If it is dropped at any await, its key is deleted in the background. If a
-//!   response was lost, the session's record is first written again, which raises the fence ([`crate::lock_session`]), so
-//!   that no earlier request can put the key again.
+//!   response was lost, the session's record is first written again, which raises the fence ([`crate::lock_session`]),
+//!   so that no earlier request can put the key again.
 //!
 //! A contender of a lock may share it with others (`mode.rs`). Its key then has a marker. A reader waits for the newest
 //! exclusive predecessor only. A contender with a limit of N reads its N nearest predecessors, and waits for an

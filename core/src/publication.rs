@@ -32,7 +32,8 @@ impl Publication {
         Self { publisher: client.publishers().start(plan), _client: client }
     }
 
-    /// See [`Publisher::wait_until_published`]. If the future is dropped, so is the publication, which removes what was written.
+    /// See [`Publisher::wait_until_published`]. If the future is dropped, so is the publication, which removes what was
+    /// written.
     pub(crate) async fn wait_until_published(self, timeout: Option<Duration>) -> Result<Self> {
         self.publisher.wait_until_published(timeout).await?;
         Ok(self)

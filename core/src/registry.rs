@@ -169,8 +169,17 @@ impl Client {
         check.map(|check| check.validate(OP)).transpose()?;
         self.check_open(OP)?;
         descriptor.warn_if_unreachable();
-        let (key, value) = (self.keyspace().service_key(&descriptor.name, &descriptor.id).into(), descriptor.to_value());
-        Ok(PublishSpec { key_kind: KeyKind::Instance, key, value, ttl, exclusive, background, has_health_check: check.is_some() })
+        let (key, value) =
+            (self.keyspace().service_key(&descriptor.name, &descriptor.id).into(), descriptor.to_value());
+        Ok(PublishSpec {
+            key_kind: KeyKind::Instance,
+            key,
+            value,
+            ttl,
+            exclusive,
+            background,
+            has_health_check: check.is_some(),
+        })
     }
 
     /// [`Client::register_with`] in two steps: the arguments are checked before it returns, and the future sends the
@@ -185,7 +194,9 @@ impl Client {
     ) -> Result<impl Future<Output = Result<Registration>> + Send + 'static + use<>> {
         let plan = self.plan(descriptor, ttl, options, background, check.as_ref())?;
         let client = self.clone();
-        Ok(Box::pin(async move { start(client, plan, check).wait_until_published(options.timeout).await.map(Registration) }))
+        Ok(Box::pin(
+            async move { start(client, plan, check).wait_until_published(options.timeout).await.map(Registration) },
+        ))
     }
 }
 

@@ -166,9 +166,9 @@ impl Watches {
         self.gone_after(Cursor::new(seen.saturating_add(1)), key, created).await;
     }
 
-    /// As [`Watches::wait_until_gone`], for a key that may be deleted at any moment. [`Watches::wait_until_gone`] starts in the past, and
-    /// etcd takes up to 100 ms to bring such a watch up to date. This one starts at the current revision. Sends one
-    /// request if the store has changed between `seen` and the start of the watch.
+    /// As [`Watches::wait_until_gone`], for a key that may be deleted at any moment. [`Watches::wait_until_gone`]
+    /// starts in the past, and etcd takes up to 100 ms to bring such a watch up to date. This one starts at the current
+    /// revision. Sends one request if the store has changed between `seen` and the start of the watch.
     ///
     /// # Cancel safety
     /// Safe. Dropping the future ends the watch.

@@ -15,7 +15,7 @@ use gocore_etcd_core::Result;
 use gocore_etcd_core::bridge::{CancelToken, ForkGuarded, Runtime, Timeout};
 
 use crate::client::config::{Settings, gocore_etcd_client_config};
-use crate::common::args::{Handle, array, getter, handle, parse_timeout, getter_with_signals_blocked, string};
+use crate::common::args::{Handle, array, getter, getter_with_signals_blocked, handle, parse_timeout, string};
 use crate::common::background::Background;
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, ffi_call, wait};

@@ -12,7 +12,7 @@ use std::sync::Arc;
 use gocore_etcd_core::bridge::invalid;
 use gocore_etcd_core::{Descriptor, Result};
 
-use crate::common::args::{VersionedStruct, array, getter, versioned_struct, string};
+use crate::common::args::{VersionedStruct, array, getter, string, versioned_struct};
 use crate::common::entry_point::{OK, ffi_call};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::out::{self, BorrowedString, Out, OutValue};
@@ -51,7 +51,8 @@ unsafe impl VersionedStruct for gocore_etcd_descriptor {
 }
 
 pub(crate) fn read(op: &'static str, descriptor: *const gocore_etcd_descriptor) -> Result<Descriptor> {
-    let given = versioned_struct(op, "descriptor", descriptor)?.ok_or_else(|| invalid(op, "descriptor", "must not be NULL"))?;
+    let given =
+        versioned_struct(op, "descriptor", descriptor)?.ok_or_else(|| invalid(op, "descriptor", "must not be NULL"))?;
     Ok(Descriptor {
         name: string(op, "descriptor.name", given.name)?.to_owned(),
         id: string(op, "descriptor.id", given.id)?.to_owned(),

@@ -30,7 +30,7 @@ use gocore_etcd_core::bridge::{Timeout, checked_campaign, or_key};
 use gocore_etcd_core::{ErrorKind, Leadership, Result};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{VersionedStruct, handle, versioned_struct, milliseconds, parse_timeout, string};
+use crate::common::args::{VersionedStruct, handle, milliseconds, parse_timeout, string, versioned_struct};
 use crate::common::cancel::{cancel_token, gocore_etcd_cancel_token};
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, ffi_call, wait};

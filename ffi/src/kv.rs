@@ -24,7 +24,7 @@ use gocore_etcd_core::lock_like::LockLike;
 use gocore_etcd_core::{Kv, PutOptions, Range, Result};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{VersionedStruct, bytes, flag, handle, versioned_struct, must_be_zero, parse_timeout};
+use crate::common::args::{VersionedStruct, bytes, flag, handle, must_be_zero, parse_timeout, versioned_struct};
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, ffi_call};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};

@@ -26,7 +26,9 @@ use gocore_etcd_core::bridge::{checked_lock, invalid, or_key};
 use gocore_etcd_core::{ErrorKind, Lock, LockOptions, Result};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{VersionedStruct, flag, getter, handle, versioned_struct, milliseconds, must_be_zero, parse_timeout, string};
+use crate::common::args::{
+    VersionedStruct, flag, getter, handle, milliseconds, must_be_zero, parse_timeout, string, versioned_struct,
+};
 use crate::common::cancel::{cancel_token, gocore_etcd_cancel_token};
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, ffi_call, wait};

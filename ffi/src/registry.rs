@@ -17,7 +17,7 @@ use gocore_etcd_core::bridge::{BlockedSignals, CancelToken, CheckRequest, Timeou
 use gocore_etcd_core::{Descriptor, HealthCheck, RegisterOptions, Registration, Result};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{VersionedStruct, flag, handle, versioned_struct, milliseconds, must_be_zero, parse_timeout};
+use crate::common::args::{VersionedStruct, flag, handle, milliseconds, must_be_zero, parse_timeout, versioned_struct};
 use crate::common::callback::completion::{AsyncCall, ffi_call_async};
 use crate::common::callback::stream::subscribe;
 use crate::common::callback::user_data::UserData;

@@ -35,8 +35,9 @@ inline void stop_and_free(gocore_etcd_candidacy *candidacy) noexcept
 
 } // namespace detail
 
-/// A candidacy in the background. The destructor ends it and waits for a running handler, except inside a handler. (The
-/// work of run_as_leader does not count as a handler.)
+/// A candidacy in the background. The destructor waits for a running handler, except inside a handler, and then ends
+/// the candidacy. So a handler must not wait for that end; call `resign` first if it does. (The work of run_as_leader
+/// does not count as a handler.)
 class [[nodiscard]] Candidacy {
 public:
     Candidacy() noexcept = default;

@@ -302,4 +302,6 @@ def convert_put_result(answer: tuple[int, KeyValue | None]) -> PutResult:
 def convert_txn_result(answer: tuple[Any, ...]) -> TxnResult:
     """Convert the native result of a transaction."""
     succeeded, revision, results = answer
-    return TxnResult(succeeded, revision, [convert_txn_result(each) if isinstance(each, tuple) else each for each in results])
+    return TxnResult(
+        succeeded, revision, [convert_txn_result(each) if isinstance(each, tuple) else each for each in results]
+    )

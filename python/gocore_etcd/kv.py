@@ -149,7 +149,9 @@ class Kv(KvBase):
             AlreadyExistsError: the key exists, and ``exclusive`` is set.
 
         """
-        return keep_alive_in_client(run_sync(self._publish(Publication, key, value, ttl, (exclusive, background), timeout)))
+        return keep_alive_in_client(
+            run_sync(self._publish(Publication, key, value, ttl, (exclusive, background), timeout))
+        )
 
     def view(self, key: Key | Range) -> KvView:
         """Create a local copy of a range, or of one key, that is kept up to date. Starting never waits.

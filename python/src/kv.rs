@@ -290,7 +290,9 @@ pub(crate) fn kv_wait_for(py: Python<'_>, client: &Client, timeout_ns: Option<i6
     };
     let (call, wait) =
         (Call { timeout: Timeout::Default, ..call }, |kv: Kv| async move { kv.wait_for(key, timeout).await });
-    catch_errors(py, call.op, || prepare(client, call, wait, |py, kv| values::KeyValue::from_core(py, kv)?.into_py_any(py)))
+    catch_errors(py, call.op, || {
+        prepare(client, call, wait, |py, kv| values::KeyValue::from_core(py, kv)?.into_py_any(py))
+    })
 }
 
 /// Starts a put; the result is (its revision, the previous `KeyValue` or None).

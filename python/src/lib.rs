@@ -40,11 +40,11 @@ mod _native {
     #[pymodule_export]
     use crate::config::custom_source::{ConfigNotifier, ConfigRequest, config_custom_source};
     #[pymodule_export]
-    use crate::config::document::{Document, config_format_duration, config_parse_duration, config_convert_scalar};
+    use crate::config::document::{Document, config_convert_scalar, config_format_duration, config_parse_duration};
     #[pymodule_export]
     use crate::config::manager::candidate::{ConfigCandidate, config_accept, config_read, config_write};
     #[pymodule_export]
-    use crate::config::manager::streams::{config_changes, config_watch_candidates, config_problems};
+    use crate::config::manager::streams::{config_changes, config_problems, config_watch_candidates};
     #[pymodule_export]
     use crate::config::manager::{ConfigFlag, ConfigManager, ConfigSnapshot};
     #[pymodule_export]

@@ -7,7 +7,9 @@ use pyo3::types::{PyBytes, PyTuple};
 
 use crate::client::Client;
 use crate::kv::RangeArgument;
-use crate::kv::values::{Changes, Connected, Delete, DeleteWithPrev, KeyValue, Put, PutWithPrev, Snapshot, new_gc_untracked};
+use crate::kv::values::{
+    Changes, Connected, Delete, DeleteWithPrev, KeyValue, Put, PutWithPrev, Snapshot, new_gc_untracked,
+};
 use crate::shared::call::catch_errors;
 use crate::shared::error::{to_py_err, unknown_variant};
 use crate::shared::event_stream::{EventStream, stream_until_closed};

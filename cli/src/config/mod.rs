@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
-use gocore_etcd_core::config::engine::{Editor, NestedPolicy, RawValue, PreviousValue};
+use gocore_etcd_core::config::engine::{Editor, NestedPolicy, PreviousValue, RawValue};
 use gocore_etcd_core::{Client, ConfigSourceOptions, Document, ErrorKind, EtcdSource};
 use serde_json::json;
 
@@ -173,7 +173,9 @@ pub(crate) async fn run(client: &Client, arguments: Arguments, output: Output) -
         Command::List => list::run(client, output).await?,
         Command::Get { name, path } => get(&open(&name)?, &name, path, output).await?,
         Command::Set { name, path, value, text, history_flags } => {
-            history_flags.run(open(&name)?, &name, async |source| set(source, &name, &path, &value, text).await).await?;
+            history_flags
+                .run(open(&name)?, &name, async |source| set(source, &name, &path, &value, text).await)
+                .await?;
         }
         Command::Unset { name, path, history_flags } => {
             history_flags.run(open(&name)?, &name, async |source| Ok(Editor(source).unset(&path).await?)).await?;
@@ -203,14 +205,18 @@ pub(crate) async fn run(client: &Client, arguments: Arguments, output: Output) -
             diff(&open(&name)?, &name, &file::read(&file)?, "", &file, recursive).await?;
         }
         Command::Import { name, file, recursive, history_flags, .. } => {
-            history_flags.run(open(&name)?, &name, async |source| import(source, &name, &file, recursive).await).await?;
+            history_flags
+                .run(open(&name)?, &name, async |source| import(source, &name, &file, recursive).await)
+                .await?;
         }
         Command::History { name } => history::list(&open(&name)?, output).await?,
         Command::Rollback { name, version, dry_run: true, .. } => {
             diff_version(&open(&name)?, &name, version).await?;
         }
         Command::Rollback { name, version, history_flags, .. } => {
-            history_flags.run(open(&name)?, &name, async |source| history::rollback(source, &name, version).await).await?;
+            history_flags
+                .run(open(&name)?, &name, async |source| history::rollback(source, &name, version).await)
+                .await?;
         }
         Command::Forget { name } => history::forget(&open(&name)?, &name).await?,
         Command::Watch { name } => watch(&open(&name)?, output).await?,

@@ -145,7 +145,9 @@ impl Watchdog {
         };
         match report {
             Report::Exited => Ok(Progress::Exited),
-            Report::Ended { status, lost } => Ok(Progress::Ended(CommandEnd { status: ExitStatus::from_raw(status), lost })),
+            Report::Ended { status, lost } => {
+                Ok(Progress::Ended(CommandEnd { status: ExitStatus::from_raw(status), lost }))
+            }
             Report::NotStarted { code, why } => Err(Failure::new(code, why)),
         }
     }

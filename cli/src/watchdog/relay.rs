@@ -59,7 +59,9 @@ impl Relay {
     /// Whether a signal that the watchdog received at `received_at` was not passed on to the command. If so, the
     /// watchdog sends it to `gocore-etcd`.
     pub(super) fn is_missed(&self, signal: i32, received_at: u64) -> bool {
-        self.passed_at.get(&signal).is_none_or(|at| at.saturating_add(SAME_SIGNAL_WINDOW.as_nanos() as u64) < received_at)
+        self.passed_at
+            .get(&signal)
+            .is_none_or(|at| at.saturating_add(SAME_SIGNAL_WINDOW.as_nanos() as u64) < received_at)
     }
 }
 

@@ -42,15 +42,15 @@ pub use argument_checks::{
 };
 pub use argument_checks::{checked_publication_update, checked_publish, start_publication_pause};
 pub use event_stream::{EventBatch, EventStream};
-pub use failure::{new_error, invalid, mark_maybe_applied, or_key, error_reason, unparsable_argument, with_op_name};
-pub use fork::{ForkGuarded, ForkGeneration};
+pub use failure::{error_reason, invalid, mark_maybe_applied, new_error, or_key, unparsable_argument, with_op_name};
+pub use fork::{ForkGeneration, ForkGuarded};
 pub use health_check::{CheckRequest, health_check};
 pub use lock::{checked_contenders, checked_jobs, checked_lock, checked_once, lock_of_run, unix_millis};
 pub use log::{Log, LogLevel, LogRecord};
 pub use op::{CancelToken, Operation, Timeout};
 pub use panic_guard::{catch_panic, panic_for_a_test};
 pub use per_process::PerProcess;
-pub use queue::{RingBuffer, CompletionQueue};
+pub use queue::{CompletionQueue, RingBuffer};
 pub use restart_backoff::RestartBackoff;
 pub use runtime::{Runtime, Work};
 pub use signal_mask::{BlockedSignals, allow_signals, spawn_thread_without_signals, wait_for_threads};

@@ -8,7 +8,7 @@ use std::time::Duration;
 use futures_util::FutureExt;
 use tokio_util::sync::CancellationToken;
 
-use super::panic_guard::{panic_to_error, panic_for_a_test};
+use super::panic_guard::{panic_for_a_test, panic_to_error};
 use super::runtime::{Runtime, Work};
 use crate::error::{Error, ErrorKind, Result};
 use crate::sync::locked;

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, SystemTime};
 
-use super::format::{MAX_BYTES, CacheIdentity, checksum, decode, encode};
+use super::format::{CacheIdentity, MAX_BYTES, checksum, decode, encode};
 use crate::kv_client::Snapshot;
 use crate::time::{wall_clock, wall_clock_since};
 

@@ -10,7 +10,7 @@ use super::stamp::ResponseStamp;
 use crate::kv_client::Snapshot;
 use crate::sync::locked;
 use crate::tasks::Tasks;
-use crate::time::{SuspendAwareInstant, Deadline};
+use crate::time::{Deadline, SuspendAwareInstant};
 
 /// How long a change waits for further ones, so that thousands of changes are few writes.
 const DELAY: Duration = Duration::from_secs(1);
@@ -102,7 +102,8 @@ impl Writer {
         let state = LazySnapshot::new(copy.kvs.is_empty(), move || copy.clone());
         let mut progress = locked(&self.progress);
         if !progress.is_changed {
-            progress.content = Some(Content { state, stamp: None, age_then: age, known_at: SuspendAwareInstant::now() });
+            progress.content =
+                Some(Content { state, stamp: None, age_then: age, known_at: SuspendAwareInstant::now() });
         }
         Ok(Some((snapshot, age)))
     }

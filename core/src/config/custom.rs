@@ -307,8 +307,10 @@ impl Poller {
             }
             self.reported = outcome;
             let document = loaded?;
-            let before =
-                std::mem::replace(&mut self.values, document.as_ref().map(Document::comparison_form).unwrap_or_default());
+            let before = std::mem::replace(
+                &mut self.values,
+                document.as_ref().map(Document::comparison_form).unwrap_or_default(),
+            );
             let changed = changed_paths(&flat(&before), &flat(&self.values));
             return Ok(ConfigChange { document, revision: 0, changed });
         }

@@ -332,7 +332,8 @@ fn one_variant<'de, V: Visitor<'de>>(
         let variant = Variant { name: fields::matching_name(key, variants), value: Some(value.into()) };
         return visitor.visit_enum(variant).map_err(|error| error.prepend_key(key));
     }
-    let mut found = map.entries.keys().map(|key| fields::matching_name(key, variants)).filter(|name| variants.contains(name));
+    let mut found =
+        map.entries.keys().map(|key| fields::matching_name(key, variants)).filter(|name| variants.contains(name));
     Err(match (found.next(), found.next()) {
         (Some(one), Some(other)) => {
             Mismatch::custom(format_args!("{one} and {other} are both set, and an enum has only one variant"))

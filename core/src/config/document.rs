@@ -79,6 +79,7 @@ impl Document {
     /// `Malformed`, with line and column.
     pub fn from_json(json: &str) -> Result<Self> {
         match json::parse(json) {
+            Ok(Value::Map(root)) if json::has_long_integer(json) => Ok(Self::new(root).with_long_integers_of(json)),
             Ok(Value::Map(root)) => Ok(Self::new(root)),
             Ok(_) => Err(Error::new(ErrorKind::Malformed, OP).with_detail("the JSON text must be an object")),
             Err(error) => Err(Error::new(ErrorKind::Malformed, OP).with_detail(error.to_string())),
@@ -165,6 +166,23 @@ impl Document {
         let mut raw = RawMap::from(&self.root);
         raw.keep_texts_of(&original.raw());
         Self::from_raw(raw).with_warnings(original.warnings)
+    }
+
+    /// Remembers the digits of the integers in `json` that have more than 64 bits, and so have become floats. Other
+    /// texts are not kept: they may be those of a JSON library, for values that were written in another way.
+    fn with_long_integers_of(self, json: &str) -> Self {
+        fn forget_others(value: &mut RawValue) {
+            match value {
+                RawValue::Scalar { value: Value::Float(_), text: Some(text) } if !text.contains(['.', 'e', 'E']) => {}
+                RawValue::Scalar { text, .. } => *text = None,
+                RawValue::List(items) => items.iter_mut().for_each(forget_others),
+                RawValue::Map(map) => map.entries.values_mut().for_each(forget_others),
+                RawValue::Variable { .. } => {}
+            }
+        }
+        let mut raw = (*self.with_texts_of_json(json).raw()).clone();
+        raw.entries.values_mut().for_each(forget_others);
+        Self::from_raw(raw)
     }
 
     /// Sets what [`Document::warnings`] returns.

@@ -160,7 +160,12 @@ fn merged_list(change: ListChange<'_>, written: &MapsInChanges) -> Result<Value,
 }
 
 /// Applies the difference between `before` and `item` to `stored`.
-fn merged_item(item: &Value, before: &Value, stored: &Value, written: &MapsInChanges) -> Result<Value, AmbiguousChange> {
+fn merged_item(
+    item: &Value,
+    before: &Value,
+    stored: &Value,
+    written: &MapsInChanges,
+) -> Result<Value, AmbiguousChange> {
     match (item, before, stored) {
         _ if item == before => Ok(stored.clone()),
         (Value::List(items), Value::List(before), Value::List(stored)) => {
@@ -259,10 +264,11 @@ pub(super) fn value_at<'a>(map: &'a Map, path: &[String]) -> Option<&'a Value> {
 }
 
 fn find_similar<'a>(map: &'a Map, path: &str, place: &mut Vec<String>) -> Option<&'a Value> {
-    let (key, value) = map.iter().find_map(|(key, value)| match path.strip_prefix(normalize_name(key).as_str())? {
-        "" => Some((key, value)),
-        rest => Some((key, find_similar(value.as_map()?, rest.strip_prefix('.')?, place)?)),
-    })?;
+    let (key, value) =
+        map.iter().find_map(|(key, value)| match path.strip_prefix(normalize_name(key).as_str())? {
+            "" => Some((key, value)),
+            rest => Some((key, find_similar(value.as_map()?, rest.strip_prefix('.')?, place)?)),
+        })?;
     place.push(key.clone());
     Some(value)
 }

@@ -26,7 +26,7 @@ use crate::client::Client;
 use crate::error::{Error, ErrorKind, Result};
 use crate::keyspace;
 use crate::kv_client::{KvClient, Range};
-use crate::time::{SuspendAwareInstant, Deadline};
+use crate::time::{Deadline, SuspendAwareInstant};
 
 mod config_watch;
 mod edits;
@@ -39,7 +39,7 @@ mod save;
 mod tracker;
 
 pub use self::config_watch::ConfigWatch;
-pub use self::edits::{Editor, NestedPolicy, NestedKeys, PreviousValue};
+pub use self::edits::{Editor, NestedKeys, NestedPolicy, PreviousValue};
 pub use self::history::{ConfigVersion, HistoryOptions, RecordResult};
 
 /// How often reading starts again because etcd compacted the revision between two pages.

@@ -9,6 +9,11 @@ pub(crate) fn parse(json: &str) -> Result<Value, serde_json::Error> {
     serde_json::from_str(json).map(read)
 }
 
+/// Whether the text has so many digits in a row that they may be an integer of more than 64 bits.
+pub(crate) fn has_long_integer(json: &str) -> bool {
+    json.as_bytes().split(|byte| !byte.is_ascii_digit()).any(|digits| digits.len() >= 19)
+}
+
 pub(crate) fn write(root: &Map) -> String {
     // Cannot fail: every key is a string and every float is finite.
     serde_json::to_string(&encode_map(root)).unwrap_or_default()

@@ -358,7 +358,7 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
             let defaults = Document::from_serialize(&*self.defaults)?;
             let Enums { tagged: variants, untagged } = Enums::of::<T>((*defaults.raw()).clone());
             let is_typed = !typed_value::is_generic_map::<T>();
-            let setup = Setup { defaults, is_typed, variants, untagged, ..self.setup.clone() };
+            let setup = Setup { defaults, is_typed, union_variants: variants, untagged, ..self.setup.clone() };
             let engine = Engine::new(setup, Arc::clone(&self.defaults))?;
             if let Some(earlier) = &self.earlier {
                 engine.inherit_flags(earlier.untyped());

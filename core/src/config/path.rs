@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use super::flatten::flat;
-use super::letter_case::{normalize_name, lower};
+use super::letter_case::{lower, normalize_name};
 use super::raw_value::{RawMap, RawValue};
 use super::value::Value;
 
@@ -148,8 +148,10 @@ impl RawMap {
                 _ if rest.is_empty() => return Ok(Some(std::mem::replace(place, value))),
                 RawValue::Map(map) if rest.starts_with('.') => {
                     let first = rest[1..].split('.').next().unwrap_or_default();
-                    if let Some(key) =
-                        map.entries.keys().find(|key| normalize_name(key) == normalize_name(first) && lower(key) != lower(first))
+                    if let Some(key) = map
+                        .entries
+                        .keys()
+                        .find(|key| normalize_name(key) == normalize_name(first) && lower(key) != lower(first))
                     {
                         return Err(format!("{key} exists, and programs read {first} as the same name: set {key}"));
                     }

@@ -111,6 +111,7 @@ impl RawValue {
                         most_similar(&item.value(), at, &old).inspect(|from| item.keep_texts_of(&before[*from]));
                     }
                 }
+                keep_texts_of_reordered_scalars(items, before);
                 // If items were inserted or removed, those after the first difference are matched from the end.
                 let start = match items.len() == before.len() {
                     true => items.len(),
@@ -261,7 +262,8 @@ impl RawMap {
     /// The text by which variants are recognized, without regard to case, `_` and `-`.
     fn tag(&self, key: &str) -> Option<String> {
         let folded = normalize_name(key);
-        let similar = || self.entries.iter().find_map(|(name, value)| (normalize_name(name) == folded).then_some(value));
+        let similar =
+            || self.entries.iter().find_map(|(name, value)| (normalize_name(name) == folded).then_some(value));
         match self.entries.get(key).or_else(similar)? {
             RawValue::Scalar { value, text } => text.as_deref().or(value.as_str()).map(normalize_name),
             _ => None,
@@ -337,6 +339,29 @@ impl RawMap {
         let field = normalize_name(field);
         let is_unambiguous = |_: &&String| defaults.keys().filter(|other| normalize_name(other) == field).count() == 1;
         self.entries.keys().find(|key| normalize_name(key) == field).filter(is_unambiguous).cloned()
+    }
+}
+
+/// Where both lists have a value equally often, gives these items the old texts in their order. So each text is used
+/// once, also if several texts have the same value, as `1.1` and `1.10` do.
+fn keep_texts_of_reordered_scalars(items: &mut [RawValue], before: &[RawValue]) {
+    let mut groups = BTreeMap::<String, (Vec<&mut RawValue>, Vec<&RawValue>)>::new();
+    let key = |item: &RawValue| match item {
+        RawValue::Scalar { value, .. } => Some(json::write_value(value)),
+        _ => None,
+    };
+    for item in items {
+        if let Some(key) = key(item) {
+            groups.entry(key).or_default().0.push(item);
+        }
+    }
+    for old in before {
+        if let Some(group) = key(old).and_then(|key| groups.get_mut(&key)) {
+            group.1.push(old);
+        }
+    }
+    for (new, old) in groups.into_values().filter(|(new, old)| new.len() == old.len()) {
+        new.into_iter().zip(old).for_each(|(item, old)| item.keep_texts_of(old));
     }
 }
 

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::listed_instance::ListedInstance;
-use crate::cache::{CacheFallback, CachedRange, ResponseStamp, LazySnapshot};
+use crate::cache::{CacheFallback, CachedRange, LazySnapshot, ResponseStamp};
 use crate::client::Client;
 use crate::descriptor::Descriptor;
 use crate::error::Error;

@@ -103,8 +103,11 @@ impl InstanceTracker {
                     }
                     return None;
                 }
-                let changed =
-                    if is_new { ListedInstance::new(instance.clone()) } else { listed.with_descriptor(instance.clone()) };
+                let changed = if is_new {
+                    ListedInstance::new(instance.clone())
+                } else {
+                    listed.with_descriptor(instance.clone())
+                };
                 (changed, Some(Descriptor::clone(listed)))
             }
             Some(Entry::Unreadable) | None => (ListedInstance::new(instance.clone()), None),

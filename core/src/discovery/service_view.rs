@@ -7,12 +7,12 @@ use std::time::Duration;
 use arc_swap::ArcSwap;
 
 use super::cached_instances::CachedInstances;
-use super::service_range;
 use super::instance_tracker::InstanceTracker;
 use super::last_instances::LastInstances;
 use super::listed_instance::{Health, ListedInstance};
 use super::pick::{PickOptions, Picker};
 use super::service_call::{ServiceCall, log_failure, log_recovery};
+use super::service_range;
 use super::view_state::{ViewState, ViewUpdater};
 use crate::client::Client;
 use crate::descriptor::Descriptor;

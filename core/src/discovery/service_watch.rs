@@ -2,9 +2,9 @@
 
 use std::collections::VecDeque;
 
-use super::service_range;
 use super::instance_tracker::InstanceTracker;
 use super::service_event::ServiceEvent;
+use super::service_range;
 use crate::client::Client;
 use crate::error::{Error, Result};
 use crate::keyspace;

@@ -18,7 +18,7 @@ fn keys_are_built_as_in_go() {
     assert_eq!(keys.lock_key("/jobs//1/"), "/p/locks/jobs//1");
     assert_eq!(keys.service_key("/shop/cart/", "cart-1"), "/p/services/shop/cart/cart-1");
     assert_eq!(keys.service_key("shop", ""), "/p/services/shop");
-    assert_eq!(keys.session(0x1a2b), "/p/.gocore/sessions/1a2b");
+    assert_eq!(keys.session_key(0x1a2b), "/p/.gocore/sessions/1a2b");
 }
 
 #[test]

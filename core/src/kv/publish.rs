@@ -101,7 +101,8 @@ impl Kv {
         check_key(OP, &key)?;
         let (value, ttl) = (checked_value(OP, value)?, Ttl::new(OP, ttl, DEFAULT_TTL)?);
         self.client.check_open(OP)?;
-        let plan = PublishSpec { key_kind: KeyKind::Key, key, value, ttl, exclusive, background, has_health_check: false };
+        let plan =
+            PublishSpec { key_kind: KeyKind::Key, key, value, ttl, exclusive, background, has_health_check: false };
         let (client, timeout) = (self.client.clone(), self.kv_client.request_timeout());
         Ok(Box::pin(async move { Publication::start(client, plan).wait_until_published(Some(timeout)).await }))
     }

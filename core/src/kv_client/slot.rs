@@ -5,7 +5,7 @@ use std::pin::pin;
 use super::KvClient;
 use crate::concurrency_limit::{ConcurrencyLimit, Permit};
 use crate::error::{Error, ErrorKind, Result};
-use crate::time::{SuspendAwareInstant, Deadline};
+use crate::time::{Deadline, SuspendAwareInstant};
 
 impl KvClient {
     /// Waits until `limit` has a free slot. Returns the slot and the deadline of the first request in it.

@@ -109,7 +109,8 @@ impl LeaseClient {
         let mut revoke_on_drop = RevokeOnDrop { leases: self, id, ttl, may_exist: AtomicBool::new(false) };
         let sent = SuspendAwareInstant::now();
         let request = LeaseGrantRequest { ttl: ttl.seconds(), id };
-        let granted = kv_client.call_tracking_sent(&request, &[], CallKind::Repeatable, &revoke_on_drop.may_exist).await;
+        let granted =
+            kv_client.call_tracking_sent(&request, &[], CallKind::Repeatable, &revoke_on_drop.may_exist).await;
         // If the id already existed, the lease may belong to another client and must not be revoked.
         let is_unknown =
             granted.as_ref().is_err_and(|error| error.maybe_applied() && error.kind() != ErrorKind::AlreadyExists);

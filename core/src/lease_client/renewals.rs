@@ -2,8 +2,8 @@
 //!
 //! A renewal is due a third of the TTL after the last confirmed one was sent, with jitter, and then rounded so that
 //! those of many leases are sent together. Each lease has at most one renewal in flight. The server processes a
-//! stream's renewals one after the other, so at most [`MAX_IN_FLIGHT`] are in flight. Of the renewals that are due, the lease
-//! that would expire first is renewed first, so a short TTL never waits behind a thousand long ones.
+//! stream's renewals one after the other, so at most [`MAX_IN_FLIGHT`] are in flight. Of the renewals that are due, the
+//! lease that would expire first is renewed first, so a short TTL never waits behind a thousand long ones.
 //!
 //! If responses have a known delay, as behind etcd's gRPC proxy, renewals are sent earlier by that time, and silence is
 //! noticed later.

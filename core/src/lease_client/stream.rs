@@ -20,11 +20,11 @@ use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
 use tokio::sync::mpsc;
 
-use super::renewals::{Renewals, MAX_IN_FLIGHT};
+use super::renewals::{MAX_IN_FLIGHT, Renewals};
 use super::{CLIENT_CLOSED, LOG, Lease};
 use crate::error::{Error, ErrorKind, Result};
 use crate::tasks::Tasks;
-use crate::time::{SuspendAwareInstant, Deadline, jittered, sleep_until};
+use crate::time::{Deadline, SuspendAwareInstant, jittered, sleep_until};
 use crate::transport::{KeepAlive, KeepAliveResponse, TokenVersion, Transport};
 
 /// How long a connection, or a new token, may take before the next attempt.

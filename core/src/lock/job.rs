@@ -213,7 +213,9 @@ async fn start(store: JobStore, period: Period, ttl: Ttl) -> Result<Option<Run>>
     loop {
         let claim = Record::claim(period, owner.token(), stored.record.as_ref());
         match store.replace(OP, &owner, stored.revision, &claim, deadline).await? {
-            ReplaceOutcome::StoredAt(_) if !owner.is_held() => return Err(owner.lost_error(OP).with_maybe_applied(true)),
+            ReplaceOutcome::StoredAt(_) if !owner.is_held() => {
+                return Err(owner.lost_error(OP).with_maybe_applied(true));
+            }
             ReplaceOutcome::StoredAt(revision) => return Ok(Some(Run::new(store, owner, claim, revision))),
             ReplaceOutcome::Changed(current) => stored = current,
         }

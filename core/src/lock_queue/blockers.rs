@@ -43,8 +43,10 @@ impl<'a> BlockerWatches<'a> {
         for blocker in blockers {
             if self.open.iter().all(|(watched, _)| *watched != blocker) {
                 let (watches, key, created) = (self.watches, blocker.key.clone(), blocker.create_revision);
-                self.open
-                    .push((blocker, async move { watches.wait_until_gone_from_now(&key, seen, Some(created)).await }.boxed()));
+                self.open.push((
+                    blocker,
+                    async move { watches.wait_until_gone_from_now(&key, seen, Some(created)).await }.boxed(),
+                ));
             }
         }
         let ((), gone, _) = select_all(self.open.iter_mut().map(|(_, gone)| gone)).await;

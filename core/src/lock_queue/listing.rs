@@ -93,7 +93,11 @@ fn in_order(kind: ContenderKind, root: usize, kvs: Vec<KeyValue>) -> Vec<Contend
     for queue in keys.chunk_by(|a, b| a.0 == b.0) {
         let mut follows_exclusive = false;
         for (place, (name, segment, kv)) in queue.iter().enumerate() {
-            let mode = if kind == ContenderKind::Lock { LockMode::from_key_value(segment, &kv.value) } else { LockMode::Exclusive };
+            let mode = if kind == ContenderKind::Lock {
+                LockMode::from_key_value(segment, &kv.value)
+            } else {
+                LockMode::Exclusive
+            };
             let shared = mode != LockMode::Exclusive;
             contenders.push(Contender {
                 kind,

@@ -57,9 +57,9 @@ impl LockMode {
         }
     }
 
-    /// The range reads that find the predecessors for [`LockMode::blockers`]. Their results are enough unless they contain
-    /// keys of nested names (`jobs/1` below `jobs`). They select keys that were created at or before `until`; 0 selects
-    /// all.
+    /// The range reads that find the predecessors for [`LockMode::blockers`]. Their results are enough unless they
+    /// contain keys of nested names (`jobs/1` below `jobs`). They select keys that were created at or before `until`; 0
+    /// selects all.
     pub(super) fn predecessor_ranges(self, queue: &str, until: i64) -> Vec<Range> {
         let newest =
             |range: Range, count| range.order(Order::NewestCreated).created_until(until).limit(count).keys_only();

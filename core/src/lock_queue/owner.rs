@@ -9,7 +9,7 @@ use tokio_util::sync::CancellationToken;
 use super::queue_entry::QueueEntry;
 use super::{AcquireRequest, ContenderQueue};
 use crate::error::{Error, ErrorKind, Result};
-use crate::kv_client::{Cmp, Compare, Guard, FIRST_WRITE_TIMEOUT};
+use crate::kv_client::{Cmp, Compare, FIRST_WRITE_TIMEOUT, Guard};
 use crate::lease_client::{CLIENT_CLOSED, Lease};
 use crate::loss_reason::LossReason;
 use crate::monitoring::{StatusGuard, StatusSource};

@@ -42,8 +42,9 @@ pub(super) async fn would_wait(kv_client: &KvClient, queue: &str, mode: LockMode
     Ok(!blockers(kv_client, queue, mode, found, 0, i64::MAX).await?.is_empty())
 }
 
-/// [`LockMode::blockers`] for the contender whose key was created at `mine`. `found` is the result of [`LockMode::predecessor_ranges`] at
-/// `revision` (0 is the current one). If that contains a key of a nested name, this reads the whole queue.
+/// [`LockMode::blockers`] for the contender whose key was created at `mine`. `found` is the result of
+/// [`LockMode::predecessor_ranges`] at `revision` (0 is the current one). If that contains a key of a nested name, this
+/// reads the whole queue.
 pub(super) async fn blockers(
     kv_client: &KvClient,
     queue: &str,

@@ -13,7 +13,7 @@ use crate::error::{Error, ErrorKind};
 use crate::kv_client::KvClient;
 use crate::lock_session::{Session, delete_unless_recreated};
 use crate::sync::locked;
-use crate::time::{Backoff, SuspendAwareInstant, Deadline};
+use crate::time::{Backoff, Deadline, SuspendAwareInstant};
 use crate::transport::CallKind;
 
 /// The pause between two attempts after a failure.

@@ -129,7 +129,8 @@ impl Sessions {
     /// Starts a session: grants its lease, puts its record and spawns the task that supervises it.
     async fn begin(self, ttl: Ttl) -> Result<Arc<State>> {
         let Inner { kv_client, tasks, leases, keyspace, .. } = &*self.0;
-        let kv_client = kv_client.clone().with_op("session.begin").with_deadline(Deadline::after(kv_client.request_timeout()));
+        let kv_client =
+            kv_client.clone().with_op("session.begin").with_deadline(Deadline::after(kv_client.request_timeout()));
         let lease = leases.grant(&kv_client, ttl, LeasePurpose::LockSession).await?;
         let ending = EndOnDrop { leases, lease: Some(lease.clone()) };
         let record = keyspace.session_key(lease.id());

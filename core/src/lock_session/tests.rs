@@ -39,7 +39,7 @@ async fn a_key_that_is_missing_in_an_old_response_does_not_count_as_deleted() {
     let session = sessions.join(ttl, "test", Deadline::NEVER).await.expect("a session");
     session.delete_key(kv_client, "/k").await.expect("there is none");
     // From here on, all responses are older than the fence.
-    session.record_fence(i64::MAX);
+    session.update_fence(i64::MAX);
     let error = session.delete_key(kv_client, "/k").await.expect_err("it may exist");
     assert!(error.is_retryable(), "{error}");
 }

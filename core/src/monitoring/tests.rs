@@ -1,7 +1,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::{ClientStatus, HoldingStatus, HoldingKind, Monitor, StatusSource, check_label};
+use super::{ClientStatus, HoldingKind, HoldingStatus, Monitor, StatusSource, check_label};
 use crate::client::Client;
 use crate::client_config::ClientConfig;
 use crate::error::{Error, ErrorKind};
@@ -26,7 +26,8 @@ impl StatusSource for FakeWatch {
 #[test]
 fn what_is_held_is_listed_in_its_order_until_it_is_dropped() {
     let monitor = Monitor::default();
-    let listed: Vec<_> = ["b", "a", "c"].map(|key| monitor.add_status_entry(HoldingKind::Watch, Arc::new(FakeWatch(key)))).into();
+    let listed: Vec<_> =
+        ["b", "a", "c"].map(|key| monitor.add_status_entry(HoldingKind::Watch, Arc::new(FakeWatch(key)))).into();
     let keys = || monitor.0.status_entries.of(HoldingKind::Watch).into_iter().map(|held| held.key).collect::<Vec<_>>();
     assert_eq!(keys(), ["b", "a", "c"]);
     drop(listed);

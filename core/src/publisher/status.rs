@@ -148,7 +148,8 @@ impl PublisherState {
         self.change(|status| status.state = state);
         match (published, state) {
             (_, RegistrationState::Recovering) => {
-                let (key, what) = (self.printable_key(), self.key_kind.instance_or_key("an instance", "a published key"));
+                let (key, what) =
+                    (self.printable_key(), self.key_kind.instance_or_key("an instance", "a published key"));
                 tracing::warn!(target: LOG, key, "{what} may be gone: its lease was not renewed in time");
             }
             (RegistrationState::Recovering, _) => self.log_restored(),

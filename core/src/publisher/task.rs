@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use super::ownership::{KeyState, Ownership};
 use super::removals::Removals;
-use super::status::{KeyKind, LOG, PublishSpec, RegistrationState, PublisherState, Status};
+use super::status::{KeyKind, LOG, PublishSpec, PublisherState, RegistrationState, Status};
 use crate::descriptor::Descriptor;
 use crate::error::{Error, ErrorKind, Result, printable};
 use crate::lease_client::{CLIENT_CLOSED, Lease, LeaseClient, Ttl};
@@ -56,7 +56,11 @@ impl Task {
             leases,
             watches,
             tasks,
-            _status_guard: shared.kv_client.transport().monitor().add_status_entry(HoldingKind::Instance, shared.clone()),
+            _status_guard: shared
+                .kv_client
+                .transport()
+                .monitor()
+                .add_status_entry(HoldingKind::Instance, shared.clone()),
             shared,
             ttl: plan.ttl,
             exclusive: plan.exclusive,
@@ -131,7 +135,10 @@ impl Task {
             let is_new_error = self.shared.status().last_error().is_none_or(|last| last.kind() != error.kind());
             let key = self.shared.printable_key();
             if is_new_error && !error.is_retryable() {
-                let what = self.shared.key_kind.instance_or_key("an instance cannot be registered", "a key cannot be published");
+                let what = self
+                    .shared
+                    .key_kind
+                    .instance_or_key("an instance cannot be registered", "a key cannot be published");
                 tracing::warn!(target: LOG, %error, key, "{what}; trying again");
             } else {
                 tracing::debug!(target: LOG, %error, key, "registering failed, will be tried again");
@@ -229,9 +236,8 @@ impl Task {
         let what = match is_refused {
             // The other one may be of this process too.
             true => key_kind.instance_or_key("the id is registered already", "the key exists already"),
-            false => {
-                key_kind.instance_or_key("another process has registered the same id", "another process has written the key")
-            }
+            false => key_kind
+                .instance_or_key("another process has registered the same id", "another process has written the key"),
         };
         let address = address_of(key_kind, other);
         let why = address.as_ref().map_or(what.to_owned(), |address| format!("{what}, with the address {address}"));

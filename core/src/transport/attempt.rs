@@ -85,7 +85,8 @@ impl Attempt {
     /// Whether the endpoint was suspected, and has not answered a probe since.
     pub(super) fn is_unresponsive(&self) -> bool {
         let suspected = self.suspected.load(Ordering::Relaxed);
-        let is_alive = |target: AttemptTarget| target.endpoint.was_alive_after(SuspendAwareInstant::from_nanos(suspected));
+        let is_alive =
+            |target: AttemptTarget| target.endpoint.was_alive_after(SuspendAwareInstant::from_nanos(suspected));
         suspected > 0 && !self.target().is_some_and(is_alive)
     }
 

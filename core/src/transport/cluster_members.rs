@@ -66,7 +66,10 @@ impl Transport {
 
     /// Parses the URLs and keeps those with the scheme (http or https) that the user configured: a member that
     /// advertises an http:// address must never cause credentials to be sent without TLS.
-    pub(super) fn usable_addresses<'a, C: FromIterator<Address>>(&self, urls: impl IntoIterator<Item = &'a String>) -> C {
+    pub(super) fn usable_addresses<'a, C: FromIterator<Address>>(
+        &self,
+        urls: impl IntoIterator<Item = &'a String>,
+    ) -> C {
         let tls = self.uses_tls();
         urls.into_iter()
             .filter_map(|url| Address::parse(url, tls).ok())

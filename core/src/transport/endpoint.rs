@@ -23,7 +23,7 @@ use super::traffic_class::TrafficClass;
 use crate::client_config::Address;
 use crate::monitoring::EndpointStatus;
 use crate::sync::locked;
-use crate::time::{self, SuspendAwareInstant, MAX_TIMER_DELAY};
+use crate::time::{self, MAX_TIMER_DELAY, SuspendAwareInstant};
 
 /// Identifies an endpoint for the lifetime of the client. Numbers are not reused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -162,8 +162,8 @@ impl<'a> Probe<'a> {
             if failure::find::<cluster_id::TemporaryRefusal>(source).is_some() {
                 return ProbeResult::misdirected(Verdict::Unreachable, cause);
             }
-            let is_final =
-                failure::is_handshake_error(&cause) || (failure::is_connect_error(source) && !failure::is_closed_by_peer(&cause));
+            let is_final = failure::is_handshake_error(&cause)
+                || (failure::is_connect_error(source) && !failure::is_closed_by_peer(&cause));
             if tries == TRIES || is_final {
                 return ProbeResult::new(Verdict::Unreachable, cause);
             }

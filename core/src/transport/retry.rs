@@ -77,7 +77,11 @@ impl Transport {
     ///
     /// # Cancel safety
     /// As for [`call`](Self::call).
-    pub(super) async fn call_without_token_renewal<R: Request>(&self, call: Call<'_>, request: &R) -> Result<R::Response> {
+    pub(super) async fn call_without_token_renewal<R: Request>(
+        &self,
+        call: Call<'_>,
+        request: &R,
+    ) -> Result<R::Response> {
         let message = call.encode_request(request)?;
         let mut policy = RetryPolicy::new(call.kind);
         match self.send_with_retries(&call, R::METHOD, &message, &mut policy).await {

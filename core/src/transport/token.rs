@@ -18,7 +18,7 @@ use crate::client_config::{Credentials, Password};
 use crate::error::{Error, ErrorKind, Result};
 use crate::sync::locked;
 use crate::tasks::Tasks;
-use crate::time::{SuspendAwareInstant, Deadline};
+use crate::time::{Deadline, SuspendAwareInstant};
 
 /// Identifies the token that a request carried.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::task::{Poll, Waker};
 
 use super::target::Target;
-use super::{ResyncCause, Change};
+use super::{Change, ResyncCause};
 
 use crate::sync::locked;
 use crate::time::SuspendAwareInstant;

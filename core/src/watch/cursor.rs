@@ -1,6 +1,6 @@
 //! The position of a watch: what it has seen, what a response of the server means, and where to resume. No I/O.
 
-use super::{ResyncCause, Change};
+use super::{Change, ResyncCause};
 use crate::kv_client::StoreRevision;
 use crate::wire::WatchResponse;
 

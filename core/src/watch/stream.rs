@@ -27,7 +27,7 @@ use super::ResyncCause;
 use super::subscription::{Progress, Subscription};
 use crate::error::{Error, ErrorKind, Result};
 use crate::tasks::Tasks;
-use crate::time::{SuspendAwareInstant, Deadline, jittered, sleep_until};
+use crate::time::{Deadline, SuspendAwareInstant, jittered, sleep_until};
 use crate::transport::{TokenVersion, Transport, WatchStream};
 use crate::wire::{WatchRequest, WatchResponse};
 

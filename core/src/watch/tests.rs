@@ -44,6 +44,9 @@ fn a_snapshot_shows_whether_it_is_gone() {
     let Change::Put { kv: other, .. } = put(9, 9) else { unreachable!() };
     assert!(snapshot(vec![]).shows_key_gone(Some(5)));
     assert!(snapshot(vec![other.clone()]).shows_key_gone(Some(5)));
-    assert!(snapshot(vec![other]).shows_key_gone(Some(15)), "a cluster restored from a backup begins with lower revisions");
+    assert!(
+        snapshot(vec![other]).shows_key_gone(Some(15)),
+        "a cluster restored from a backup begins with lower revisions"
+    );
     assert!(!snapshot(vec![same]).shows_key_gone(Some(5)));
 }

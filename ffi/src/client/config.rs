@@ -9,7 +9,8 @@ use gocore_etcd_core::bridge::invalid;
 use gocore_etcd_core::{ClientConfig, Pem, Result, TlsConfig};
 
 use crate::common::args::{
-    VersionedStruct, array, bytes, enum_value, flag, versioned_struct, milliseconds, must_be_zero, optional_string, string,
+    VersionedStruct, array, bytes, enum_value, flag, milliseconds, must_be_zero, optional_string, string,
+    versioned_struct,
 };
 use crate::descriptor::{gocore_etcd_metadata, metadata};
 

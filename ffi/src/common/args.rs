@@ -13,7 +13,7 @@ use std::slice;
 use std::sync::Arc;
 use std::time::Duration;
 
-use gocore_etcd_core::bridge::{BlockedSignals, ForkGuarded, Timeout, new_error, invalid};
+use gocore_etcd_core::bridge::{BlockedSignals, ForkGuarded, Timeout, invalid, new_error};
 use gocore_etcd_core::{Error, ErrorKind, Result};
 
 /// The longest timeout: a year. A longer one is a mistake, or was meant to be -1.
@@ -120,7 +120,11 @@ pub(crate) unsafe trait VersionedStruct: Copy {
 /// Copies such a struct. None for NULL. Fields that the caller's version does not have are zero, which is their
 /// default. Fields that this version does not have must be zero. A struct that is smaller than in the first version is
 /// refused.
-pub(crate) fn versioned_struct<T: VersionedStruct>(op: &'static str, argument: impl Display, given: *const T) -> Result<Option<T>> {
+pub(crate) fn versioned_struct<T: VersionedStruct>(
+    op: &'static str,
+    argument: impl Display,
+    given: *const T,
+) -> Result<Option<T>> {
     if given.is_null() {
         return Ok(None);
     }

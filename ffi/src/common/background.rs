@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 use gocore_etcd_core::bridge::{
-    CancelToken, ForkGuarded, PerProcess, Runtime, Timeout, new_error, happens_before, wait_for_threads,
+    CancelToken, ForkGuarded, PerProcess, Runtime, Timeout, happens_before, new_error, wait_for_threads,
 };
 use gocore_etcd_core::{ErrorKind, Result};
 use tokio::sync::watch;

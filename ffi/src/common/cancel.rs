@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use gocore_etcd_core::bridge::{CancelToken, ForkGuarded};
 
-use crate::common::args::{Handle, optional_handle, getter_with_signals_blocked};
+use crate::common::args::{Handle, getter_with_signals_blocked, optional_handle};
 use crate::common::entry_point::ffi_call_without_status;
 use crate::common::out;
 use gocore_etcd_core::Result;

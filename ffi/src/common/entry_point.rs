@@ -9,7 +9,8 @@ use std::future::Future;
 
 pub(crate) use gocore_etcd_core::bridge::{BlockedSignals, panic_for_a_test};
 use gocore_etcd_core::bridge::{
-    CancelToken, Operation, Runtime, Timeout, new_error, catch_panic, happens_after, happens_before, mark_maybe_applied, or_key,
+    CancelToken, Operation, Runtime, Timeout, catch_panic, happens_after, happens_before, mark_maybe_applied,
+    new_error, or_key,
 };
 use gocore_etcd_core::{Error, ErrorKind, Result};
 

@@ -6,8 +6,8 @@
 //! - `subscriber`: a subscription, which runs one callback at a time, can be cancelled from any thread, and ends once
 
 pub(crate) mod dispatch;
-pub(crate) mod subscriber;
 mod pool;
+pub(crate) mod subscriber;
 mod thread;
 
 use std::cell::Cell;

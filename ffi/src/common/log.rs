@@ -13,7 +13,7 @@ use crate::common::args::{enum_value, getter, lossy_string};
 use crate::common::callback::user_data::UserData;
 use crate::common::entry_point::{OK, ffi_call, ffi_call_without_status};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::common::executor::subscriber::{Subscriber, Handler, NextStep};
+use crate::common::executor::subscriber::{Handler, NextStep, Subscriber};
 use crate::common::executor::{CallbackExecutor, ThreadReservation};
 use crate::common::out::Out;
 use crate::common::subscription::{gocore_etcd_subscription, gocore_etcd_user_free};

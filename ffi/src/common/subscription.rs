@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use gocore_etcd_core::bridge::ForkGuarded;
 
-use crate::common::args::{Handle, handle, optional_handle, parse_timeout, getter_with_signals_blocked};
+use crate::common::args::{Handle, getter_with_signals_blocked, handle, optional_handle, parse_timeout};
 use crate::common::entry_point::{OK, ffi_call, ffi_call_without_status};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::executor::subscriber::{self, Subscriber};
@@ -42,7 +42,10 @@ impl From<Arc<Subscriber>> for gocore_etcd_subscription {
 
 impl gocore_etcd_subscription {
     /// A subscription to a source that knows whether it is current.
-    pub(crate) fn with_is_current(subscriber: Arc<Subscriber>, is_current: impl Fn() -> bool + Send + Sync + 'static) -> Self {
+    pub(crate) fn with_is_current(
+        subscriber: Arc<Subscriber>,
+        is_current: impl Fn() -> bool + Send + Sync + 'static,
+    ) -> Self {
         Self { subscriber: ForkGuarded::new(subscriber), is_current: Some(ForkGuarded::new(Box::new(is_current))) }
     }
 }

@@ -15,7 +15,9 @@ use gocore_etcd_core::bridge::{Runtime, invalid};
 use gocore_etcd_core::config::engine::{CustomSource, CustomSourceOptions, SourceRequest};
 use gocore_etcd_core::{Document, ErrorKind, Result};
 
-use crate::common::args::{Handle, VersionedStruct, versioned_struct, milliseconds, optional_string, getter_with_signals_blocked};
+use crate::common::args::{
+    Handle, VersionedStruct, getter_with_signals_blocked, milliseconds, optional_string, versioned_struct,
+};
 use crate::common::background::Background;
 use crate::common::callback::stream::subscribe;
 use crate::common::callback::user_data::UserData;
@@ -130,7 +132,9 @@ fn run_load(load: impl FnOnce(*mut gocore_etcd_config_draft, *mut c_char, usize)
     let mut draft = gocore_etcd_config_draft { document: None, keeps_number_spelling: true };
     run_callback(|why, len| load(&mut draft, why, len))?;
     match draft.document {
-        Some(document) => document.map_err(|error| (ErrorKind::Malformed, gocore_etcd_core::bridge::error_reason(&error))),
+        Some(document) => {
+            document.map_err(|error| (ErrorKind::Malformed, gocore_etcd_core::bridge::error_reason(&error)))
+        }
         None => Err((ErrorKind::NotFound, "nothing is stored".to_owned())),
     }
 }

@@ -28,7 +28,9 @@ use gocore_etcd_core::{Document, ErrorKind, Result};
 use self::inner::Validator;
 pub(crate) use self::inner::{ManagerInner, ManagerShared};
 pub(crate) use self::update_callback::{CompletionCallback, UpdateCallback};
-use crate::common::args::{Handle, VersionedStruct, handle, optional_handle, parse_timeout, getter_with_signals_blocked, string};
+use crate::common::args::{
+    Handle, VersionedStruct, getter_with_signals_blocked, handle, optional_handle, parse_timeout, string,
+};
 use crate::common::background::{Background, RuntimeGuard};
 use crate::common::callback::user_data::UserData;
 use crate::common::entry_point::{OK, ffi_call, ffi_call_without_status};

@@ -14,13 +14,15 @@ pub mod change;
 use std::ffi::{CString, c_char};
 use std::sync::Arc;
 
-use gocore_etcd_core::bridge::{ForkGuarded, Runtime, Timeout, new_error, invalid, unparsable_argument};
+use gocore_etcd_core::bridge::{ForkGuarded, Runtime, Timeout, invalid, new_error, unparsable_argument};
 use gocore_etcd_core::config::HistoryOptions;
 use gocore_etcd_core::config::engine::CustomSource;
 use gocore_etcd_core::{ConfigSourceOptions, Document, ErrorKind, EtcdSource, FileSource, Result, Source};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{Handle, VersionedStruct, flag, handle, versioned_struct, must_be_zero, optional_string, parse_timeout, string};
+use crate::common::args::{
+    Handle, VersionedStruct, flag, handle, must_be_zero, optional_string, parse_timeout, string, versioned_struct,
+};
 use crate::common::background::Background;
 use crate::common::entry_point::{OK, ffi_call, mark_timed_out_write};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};

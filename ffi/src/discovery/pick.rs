@@ -8,7 +8,8 @@ use gocore_etcd_core::bridge::ForkGuarded;
 use gocore_etcd_core::{Descriptor, PickOptions, Result, ServiceCall, ServiceView};
 
 use crate::common::args::{
-    VersionedStruct, array, flag, getter, handle, versioned_struct, must_be_zero, optional_string, getter_with_signals_blocked, string,
+    VersionedStruct, array, flag, getter, getter_with_signals_blocked, handle, must_be_zero, optional_string, string,
+    versioned_struct,
 };
 use crate::common::entry_point::{OK, ffi_call};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
@@ -159,7 +160,9 @@ pub extern "C" fn gocore_etcd_service_call_instance(
 /// does nothing. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_service_call_succeeded(call: *const gocore_etcd_service_call) {
-    getter_with_signals_blocked(call, (), |call| call.call.get("service_call.succeeded").map_or((), ServiceCall::succeeded));
+    getter_with_signals_blocked(call, (), |call| {
+        call.call.get("service_call.succeeded").map_or((), ServiceCall::succeeded)
+    });
 }
 
 /// Reports that the call has failed, as gocore_etcd_service_view_report_failure does.

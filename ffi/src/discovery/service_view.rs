@@ -10,11 +10,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::stream;
-use gocore_etcd_core::bridge::{ForkGuarded, service_key, or_key};
+use gocore_etcd_core::bridge::{ForkGuarded, or_key, service_key};
 use gocore_etcd_core::{Descriptor, Result, ServiceView, ViewOptions};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{Handle, VersionedStruct, getter, handle, versioned_struct, milliseconds, parse_timeout, getter_with_signals_blocked, string};
+use crate::common::args::{
+    Handle, VersionedStruct, getter, getter_with_signals_blocked, handle, milliseconds, parse_timeout, string,
+    versioned_struct,
+};
 use crate::common::callback::stream::{ffi_subscribe, subscribe};
 use crate::common::cancel::{cancel_token, gocore_etcd_cancel_token};
 use crate::common::client_shared::ClientShared;
@@ -110,7 +113,9 @@ pub(crate) fn read<R: Copy>(
     zero: R,
     select: impl FnOnce(&ServiceView) -> R,
 ) -> R {
-    getter_with_signals_blocked(view, zero, |view| view.0.get("service_view").map_or(zero, |shared| select(&shared.view)))
+    getter_with_signals_blocked(view, zero, |view| {
+        view.0.get("service_view").map_or(zero, |shared| select(&shared.view))
+    })
 }
 
 /// The last known instances. Empty before the first read.
@@ -225,16 +230,23 @@ pub extern "C" fn gocore_etcd_service_view_on_change(
     subscription: *mut *mut gocore_etcd_subscription,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    ffi_subscribe("service_view.on_change", callback, (user_data, user_free), subscription, err, |op, callback, user, out| {
-        let shared = handle(op, "view", view)?;
-        let changes =
-            stream::unfold(shared.view.changes(), |mut changes| async { Some((changes.next().await, changes)) });
-        let call = move |user_data, instances: Result<Vec<Descriptor>>| match instances {
-            Ok(instances) => callback(user_data, &instances.into(), ptr::null()),
-            Err(problem) => callback(user_data, ptr::null(), &problem.into()),
-        };
-        subscribe(op, &shared.client, changes, user, call, |subscriber| out.give(subscriber.into()))
-    })
+    ffi_subscribe(
+        "service_view.on_change",
+        callback,
+        (user_data, user_free),
+        subscription,
+        err,
+        |op, callback, user, out| {
+            let shared = handle(op, "view", view)?;
+            let changes =
+                stream::unfold(shared.view.changes(), |mut changes| async { Some((changes.next().await, changes)) });
+            let call = move |user_data, instances: Result<Vec<Descriptor>>| match instances {
+                Ok(instances) => callback(user_data, &instances.into(), ptr::null()),
+                Err(problem) => callback(user_data, ptr::null(), &problem.into()),
+            };
+            subscribe(op, &shared.client, changes, user, call, |subscriber| out.give(subscriber.into()))
+        },
+    )
 }
 
 /// Frees a view, which ends it. NULL is allowed.

@@ -128,10 +128,17 @@ pub extern "C" fn gocore_etcd_leadership_on_lost(
     subscription: *mut *mut gocore_etcd_subscription,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    ffi_subscribe("leadership.on_lost", callback, (user_data, user_free), subscription, err, |op, callback, user, out| {
-        let leadership = handle(op, "leadership", leadership)?;
-        loss::on_lost(op, &leadership, callback, user, out)
-    })
+    ffi_subscribe(
+        "leadership.on_lost",
+        callback,
+        (user_data, user_free),
+        subscription,
+        err,
+        |op, callback, user, out| {
+            let leadership = handle(op, "leadership", leadership)?;
+            loss::on_lost(op, &leadership, callback, user, out)
+        },
+    )
 }
 
 /// Observes who leads `key`: `callback` receives the current leader, or that there is none, and then every change. A
@@ -185,10 +192,17 @@ pub extern "C" fn gocore_etcd_leadership_observe(
     subscription: *mut *mut gocore_etcd_subscription,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    ffi_subscribe("leadership.observe", callback, (user_data, user_free), subscription, err, |op, callback, user, out| {
-        let leadership = handle(op, "leadership", leadership)?;
-        subscribe_to_leaders(op, &leadership.client, leadership.held.observe()?, callback, user, out)
-    })
+    ffi_subscribe(
+        "leadership.observe",
+        callback,
+        (user_data, user_free),
+        subscription,
+        err,
+        |op, callback, user, out| {
+            let leadership = handle(op, "leadership", leadership)?;
+            subscribe_to_leaders(op, &leadership.client, leadership.held.observe()?, callback, user, out)
+        },
+    )
 }
 
 /// Starts the subscription that passes the leaders to `callback`.

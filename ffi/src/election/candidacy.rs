@@ -11,7 +11,7 @@ use gocore_etcd_core::bridge::{ForkGuarded, candidacy_states};
 use gocore_etcd_core::{Candidacy, CandidacyState, Result};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{Handle, getter, handle, parse_timeout, getter_with_signals_blocked};
+use crate::common::args::{Handle, getter, getter_with_signals_blocked, handle, parse_timeout};
 use crate::common::callback::completion::ffi_call_async;
 use crate::common::callback::stream::subscribe;
 use crate::common::callback::user_data::UserData;

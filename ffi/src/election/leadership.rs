@@ -151,13 +151,9 @@ pub extern "C" fn gocore_etcd_leadership_resign(
     ffi_call(op, err, || {
         let leadership = handle(op, "leadership", leadership)?;
         let resigned = leadership.held.clone();
-        lock_like::blocking_write(
-            op,
-            &leadership.client,
-            leadership.held.key(),
-            timeout_ms,
-            async move { resigned.resign().await },
-        )
+        lock_like::blocking_write(op, &leadership.client, leadership.held.key(), timeout_ms, async move {
+            resigned.resign().await
+        })
     })
 }
 

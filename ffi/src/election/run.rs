@@ -9,7 +9,7 @@ use std::time::Duration;
 use gocore_etcd_core::bridge::{Operation, RestartBackoff, Timeout, invalid};
 use gocore_etcd_core::{Candidacy, ErrorKind, Leadership, Result};
 
-use self::state::{RunState, LeadershipTerm};
+use self::state::{LeadershipTerm, RunState};
 use crate::client::gocore_etcd_client;
 use crate::common::args::handle;
 use crate::common::background::PendingCallback;
@@ -157,7 +157,8 @@ impl Run {
                 std::future::pending().await
             }
         };
-        let mut term = LeadershipTerm::begin(&self.state, gocore_etcd_leadership::new(leadership.clone(), self.client.clone()));
+        let mut term =
+            LeadershipTerm::begin(&self.state, gocore_etcd_leadership::new(leadership.clone(), self.client.clone()));
         subscriber.wake();
         let result = tokio::select! {
             biased;

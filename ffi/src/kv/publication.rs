@@ -9,7 +9,7 @@ use std::sync::Arc;
 use gocore_etcd_core::bridge::{ForkGuarded, checked_publication_update, start_publication_pause};
 use gocore_etcd_core::{Publication, Result};
 
-use crate::common::args::{Handle, bytes, getter, handle, parse_timeout, getter_with_signals_blocked};
+use crate::common::args::{Handle, bytes, getter, getter_with_signals_blocked, handle, parse_timeout};
 use crate::common::callback::completion::ffi_call_async;
 use crate::common::callback::stream::ffi_subscribe;
 use crate::common::client_shared::ClientShared;
@@ -144,10 +144,17 @@ pub extern "C" fn gocore_etcd_publication_on_state(
     subscription: *mut *mut gocore_etcd_subscription,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    ffi_subscribe("publication.on_state", callback, (user_data, user_free), subscription, err, |op, callback, user, out| {
-        let publication = handle(op, "publication", publication)?;
-        on_state(op, &publication.client, publication.held.changes(), callback, user, out)
-    })
+    ffi_subscribe(
+        "publication.on_state",
+        callback,
+        (user_data, user_free),
+        subscription,
+        err,
+        |op, callback, user, out| {
+            let publication = handle(op, "publication", publication)?;
+            on_state(op, &publication.client, publication.held.changes(), callback, user, out)
+        },
+    )
 }
 
 /// Changes the value, which has at most 1 MiB. The lease stays the same.

@@ -12,7 +12,7 @@ use gocore_etcd_core::bridge::{CancelToken, Timeout, checked_publish};
 use gocore_etcd_core::{Publication, PublishOptions, Result};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{VersionedStruct, bytes, flag, handle, versioned_struct, milliseconds, parse_timeout};
+use crate::common::args::{VersionedStruct, bytes, flag, handle, milliseconds, parse_timeout, versioned_struct};
 use crate::common::callback::completion::{AsyncCall, ffi_call_async};
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, ffi_call};

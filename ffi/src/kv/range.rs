@@ -7,7 +7,7 @@ use std::ffi::c_void;
 use gocore_etcd_core::bridge::range_starting_at;
 use gocore_etcd_core::{Order, Range, Result, WatchOptions};
 
-use crate::common::args::{VersionedStruct, bytes, enum_value, flag, versioned_struct, invalid_argument, must_be_zero};
+use crate::common::args::{VersionedStruct, bytes, enum_value, flag, invalid_argument, must_be_zero, versioned_struct};
 
 /// Only this key. This is the default.
 pub const GOCORE_ETCD_SCOPE_KEY: i32 = 0;

@@ -11,7 +11,9 @@ use gocore_etcd_core::bridge::{Timeout, checked_txn, invalid};
 use gocore_etcd_core::{Cmp, Compare, Op, Result, Txn};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{VersionedStruct, array, bytes, enum_value, handle, versioned_struct, must_be_zero, optional_handle, parse_timeout};
+use crate::common::args::{
+    VersionedStruct, array, bytes, enum_value, handle, must_be_zero, optional_handle, parse_timeout, versioned_struct,
+};
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, ffi_call};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};

@@ -12,7 +12,7 @@ use gocore_etcd_core::bridge::{ForkGuarded, or_key};
 use gocore_etcd_core::{KvView, Result, WatchOptions};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{Handle, bytes, handle, invalid_argument, parse_timeout, getter_with_signals_blocked};
+use crate::common::args::{Handle, bytes, getter_with_signals_blocked, handle, invalid_argument, parse_timeout};
 use crate::common::callback::stream::{ffi_subscribe, subscribe};
 use crate::common::cancel::{cancel_token, gocore_etcd_cancel_token};
 use crate::common::client_shared::ClientShared;
@@ -188,15 +188,23 @@ pub extern "C" fn gocore_etcd_kv_view_on_change(
     subscription: *mut *mut gocore_etcd_subscription,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    ffi_subscribe("kv_view.on_change", callback, (user_data, user_free), subscription, err, |op, callback, user, out| {
-        let KvViewShared { view, client, .. } = &*handle(op, "view", view)?;
-        let revisions = stream::unfold(view.changes(), |mut changes| async { Some((changes.next().await, changes)) });
-        let call = move |user_data, revision: Result<i64>| match revision {
-            Ok(revision) => callback(user_data, revision, ptr::null()),
-            Err(problem) => callback(user_data, 0, &problem.into()),
-        };
-        subscribe(op, client, revisions, user, call, |subscriber| out.give(subscriber.into()))
-    })
+    ffi_subscribe(
+        "kv_view.on_change",
+        callback,
+        (user_data, user_free),
+        subscription,
+        err,
+        |op, callback, user, out| {
+            let KvViewShared { view, client, .. } = &*handle(op, "view", view)?;
+            let revisions =
+                stream::unfold(view.changes(), |mut changes| async { Some((changes.next().await, changes)) });
+            let call = move |user_data, revision: Result<i64>| match revision {
+                Ok(revision) => callback(user_data, revision, ptr::null()),
+                Err(problem) => callback(user_data, 0, &problem.into()),
+            };
+            subscribe(op, client, revisions, user, call, |subscriber| out.give(subscriber.into()))
+        },
+    )
 }
 
 /// Frees a view, which ends it. NULL is allowed.

@@ -14,7 +14,9 @@ use gocore_etcd_core::bridge::{Timeout, invalid, with_op_name};
 use gocore_etcd_core::{LeaseInfo, Leases, Result};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{VersionedStruct, flag, getter, handle, versioned_struct, milliseconds, must_be_zero, parse_timeout};
+use crate::common::args::{
+    VersionedStruct, flag, getter, handle, milliseconds, must_be_zero, parse_timeout, versioned_struct,
+};
 use crate::common::callback::completion::ffi_call_async;
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, ffi_call};

@@ -18,7 +18,8 @@ use gocore_etcd_core::{ErrorKind, OnceOptions, Result, Run};
 
 use crate::client::gocore_etcd_client;
 use crate::common::args::{
-    Handle, VersionedStruct, flag, getter, handle, versioned_struct, milliseconds, must_be_zero, optional_string, parse_timeout, string,
+    Handle, VersionedStruct, flag, getter, handle, milliseconds, must_be_zero, optional_string, parse_timeout, string,
+    versioned_struct,
 };
 use crate::common::callback::completion::{AsyncCall, Callback, ffi_call_async};
 use crate::common::client_shared::ClientShared;
@@ -58,7 +59,8 @@ unsafe impl VersionedStruct for gocore_etcd_once_options {
 }
 
 fn read_options(op: &'static str, options: *const gocore_etcd_once_options) -> Result<OnceOptions> {
-    let options = versioned_struct(op, "options", options)?.ok_or_else(|| invalid(op, "options", "must not be NULL"))?;
+    let options =
+        versioned_struct(op, "options", options)?.ok_or_else(|| invalid(op, "options", "must not be NULL"))?;
     must_be_zero(op, "options.reserved", options.reserved)?;
     let schedule = match (milliseconds(op, "options.every_ms", options.every_ms)?, options.due_ms) {
         (_, ..0) => return Err(invalid(op, "options.due_ms", "must not be negative")),

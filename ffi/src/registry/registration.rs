@@ -11,7 +11,10 @@ use std::sync::Arc;
 use gocore_etcd_core::bridge::{ForkGuarded, invalid, start_pause};
 use gocore_etcd_core::{DescriptorUpdate, Registration, Result};
 
-use crate::common::args::{Handle, VersionedStruct, getter, handle, versioned_struct, optional_string, parse_timeout, getter_with_signals_blocked};
+use crate::common::args::{
+    Handle, VersionedStruct, getter, getter_with_signals_blocked, handle, optional_string, parse_timeout,
+    versioned_struct,
+};
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, ffi_call};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
@@ -89,7 +92,11 @@ impl Handle for gocore_etcd_registration {
 }
 
 impl gocore_etcd_registration {
-    pub(crate) fn new(registration: Registration, client: Arc<ClientShared>, check: Option<HealthCheckCallbacks>) -> Self {
+    pub(crate) fn new(
+        registration: Registration,
+        client: Arc<ClientShared>,
+        check: Option<HealthCheckCallbacks>,
+    ) -> Self {
         // Cannot fail: the core refuses names with NUL.
         let key = CString::new(registration.key()).unwrap_or_default();
         let shared = ForkGuarded::new(Arc::new(HeldShared { held: Arc::new(registration), client }));

@@ -112,7 +112,9 @@ class ClientBase:
             UnauthenticatedError: the client has no user.
 
         """
-        self._native_client("client.set_password").set_password(_lazy.config.check_type("password", password, str, "str"))
+        self._native_client("client.set_password").set_password(
+            _lazy.config.check_type("password", password, str, "str")
+        )
 
     def __repr__(self) -> str:
         state = "closed" if self._closing else "open" if self._handle else "not connected"

@@ -22,8 +22,8 @@ from gocore_etcd._time import DEFAULT, Timeout
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from gocore_etcd._internal.config.plain import Settings
     from gocore_etcd._internal.config.calls import CallGenerator
+    from gocore_etcd._internal.config.plain import Settings
     from gocore_etcd._internal.shared.handlers import HandlerRunner
     from gocore_etcd._native import ConfigCandidate
 

@@ -91,7 +91,9 @@ class Kv(KvBase):
         """
 
         async def publish() -> Publication:
-            return keep_alive_in_client(await run_async(self._publish(Publication, key, value, ttl, (exclusive, background), timeout)))
+            return keep_alive_in_client(
+                await run_async(self._publish(Publication, key, value, ttl, (exclusive, background), timeout))
+            )
 
         return Pending("publish(...)", publish())
 

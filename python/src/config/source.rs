@@ -111,7 +111,9 @@ impl ConfigSource {
                 None => source.rollback(version).await,
             }
         };
-        catch_errors(py, op, || self.prepare(Call::write(op, timeout_ns), save, |py, revision| revision.into_py_any(py)))
+        catch_errors(py, op, || {
+            self.prepare(Call::write(op, timeout_ns), save, |py, revision| revision.into_py_any(py))
+        })
     }
 
     /// Starts deleting all recorded versions; the result is None.

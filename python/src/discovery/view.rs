@@ -45,8 +45,9 @@ impl ServiceView {
     ) -> PyResult<Option<ServiceCall>> {
         let raised = Cell::new(None);
         let accepts = |instance: &Descriptor| {
-            let accepts =
-                || filter.map_or(Ok(true), |filter| filter.call1((descriptor_to_py(py, instance.clone())?,))?.is_truthy());
+            let accepts = || {
+                filter.map_or(Ok(true), |filter| filter.call1((descriptor_to_py(py, instance.clone())?,))?.is_truthy())
+            };
             // After an exception, which is raised in the end, no further instance matters.
             let first = raised.take();
             let (accepted, error) = match first {
@@ -148,5 +149,9 @@ pub(crate) fn view_wait_synced(
 /// The current list, then each new one.
 #[pyfunction]
 pub(crate) fn view_changes(py: Python<'_>, view: &ServiceView) -> PyResult<EventStream> {
-    view.0.events(py, |view| stream_until_closed!(view.changes()), |py, list| descriptors_to_py(py, list)?.into_py_any(py))
+    view.0.events(
+        py,
+        |view| stream_until_closed!(view.changes()),
+        |py, list| descriptors_to_py(py, list)?.into_py_any(py),
+    )
 }

@@ -7,7 +7,7 @@ use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
 
 use crate::client::Connection;
-use crate::election::{leader_to_py, leader_stream};
+use crate::election::{leader_stream, leader_to_py};
 use crate::lock_like::Releasable;
 use crate::lock_like::methods::lock_like_methods;
 use crate::shared::call::{Call, catch_errors};

@@ -96,7 +96,7 @@ macro_rules! lock_like_methods {
     };
 }
 
-pub(crate) use {losable_methods, lock_like_methods};
+pub(crate) use {lock_like_methods, losable_methods};
 
 /// The name of a loss reason in Python.
 pub(crate) fn reason_name(op: &'static str, reason: Option<LossReason>) -> Result<Option<&'static str>> {

@@ -7,7 +7,7 @@ use gocore_etcd_core::bridge::{self, CancelToken, ForkGuarded, Runtime, Work};
 use gocore_etcd_core::{Error, Result};
 use pyo3::prelude::*;
 
-use crate::shared::answer::{Answer, ToPython, PendingAnswer, Waiters};
+use crate::shared::answer::{Answer, PendingAnswer, ToPython, Waiters};
 use crate::shared::call::Call;
 
 /// An operation. Dropping it cancels it, because a signal may interrupt the caller before it has stored the operation.

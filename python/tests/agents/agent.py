@@ -18,7 +18,7 @@ from concurrent.futures import ThreadPoolExecutor
 from config_commands import Configuration
 from election_commands import Elections
 from gocore_etcd import Client, ClosedError, EtcdError, Leading, LostError, Op
-from output import emit, emit_failure, boottime_ns
+from output import boottime_ns, emit, emit_failure
 from service_commands import Services
 
 # The log lines appear between the events, as with the Rust agent. They are shown when a test fails.

@@ -3,7 +3,7 @@
 from dataclasses import dataclass
 
 from gocore_etcd import config
-from output import emit, boottime_ns
+from output import boottime_ns, emit
 
 
 @dataclass

@@ -1,7 +1,7 @@
 """The commands of the Python agents for elections, and what a candidacy does while it leads."""
 
 from gocore_etcd import Op
-from output import emit, boottime_ns
+from output import boottime_ns, emit
 
 
 class Elections:

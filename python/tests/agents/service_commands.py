@@ -1,7 +1,7 @@
 """The commands of the Python agents for service registration and discovery."""
 
 from gocore_etcd import Descriptor
-from output import emit, boottime_ns
+from output import boottime_ns, emit
 
 
 def tags(info):

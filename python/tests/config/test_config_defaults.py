@@ -322,7 +322,9 @@ class Links(pydantic.BaseModel):
     links: dict[str, dict[str, pydantic.AnyUrl]] = {}
 
 
-def test_a_rewritten_url_is_still_a_secret_and_emptying_an_overridden_map_is_logged(make_manager, config_dir, caplog, until):
+def test_a_rewritten_url_is_still_a_secret_and_emptying_an_overridden_map_is_logged(
+    make_manager, config_dir, caplog, until
+):
     config_dir.write("links: {}")
     settings = make_manager(Links, overrides={"links": {"a": {"url": "https://u:hush@HOST:443/"}}})
     with pytest.raises(InvalidArgumentError, match=r"would store a secret \(key url"):

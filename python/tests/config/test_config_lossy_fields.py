@@ -54,9 +54,11 @@ def test_a_string_field_that_converts_numbers_gets_what_was_written(make_manager
         versions: list[str] = []
         zip: str | None = None
         country: Annotated[str, pydantic.BeforeValidator(str.upper)] = "de"
+        pins: Annotated[list[str], pydantic.BeforeValidator(lambda v: v if v == [] else str(v).split(","))] = []
 
-    config_dir.write("{versions: [1.10], zip: 01234, country: no}")
-    assert make_manager(Model()).read().model_dump() == {"versions": ["1.10"], "zip": "01234", "country": "NO"}
+    config_dir.write("{versions: [1.10], zip: 01234, country: no, pins: 007}")
+    expected = {"versions": ["1.10"], "zip": "01234", "country": "NO", "pins": ["007"]}
+    assert make_manager(Model()).read().model_dump() == expected
 
 
 def test_a_value_that_a_serializer_changes_is_named(make_manager, caplog):

@@ -16,8 +16,8 @@ from gocore_etcd import (
     InvalidArgumentError,
     config,
 )
-from gocore_etcd._internal.config import manager as manager_base
 from gocore_etcd._internal.config import calls as manager_calls
+from gocore_etcd._internal.config import manager as manager_base
 from support.app_settings import Level, Server, Settings, record_calls
 from support.async_adapter import each_api
 from support.helpers import interrupt_points

@@ -37,7 +37,11 @@ def test_invalid_arguments_are_refused_by_name(client):
 
 @each_api
 def test_permits_and_readers_share_a_lock_and_are_listed(client, other_client):
-    with client.lock("k", limit=2) as first, other_client.try_lock("k", limit=2), client.lock("k", shared=True, timeout=0):
+    with (
+        client.lock("k", limit=2) as first,
+        other_client.try_lock("k", limit=2),
+        client.lock("k", shared=True, timeout=0),
+    ):
         assert other_client.try_lock("k", limit=2) is other_client.try_lock("k") is None
         listed = other_client.contenders("k")
         assert [(each.kind, each.holds, each.limit) for each in listed] == [("lock", True, n) for n in (2, 2, None)]

@@ -9,7 +9,7 @@ import pytest
 
 from gocore_etcd import PermissionDeniedError, aio
 from gocore_etcd._internal.shared import call_async, dispatch
-from support.helpers import enable_auth, request_count, interrupt_points
+from support.helpers import enable_auth, interrupt_points, request_count
 
 WAIT_TIMEOUT = 60
 """How long something immediate may take while the machine is busy with other tests, in seconds."""

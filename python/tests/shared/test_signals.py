@@ -38,7 +38,8 @@ WAITS = {
 
 @pytest.mark.parametrize("wait", WAITS.values(), ids=WAITS)
 def test_a_wait_notices_ctrl_c_and_leaves_nothing_in_etcd(  # noqa: PLR0917
-    client, other_client, lock_queue, election_queue, until, wait):
+    client, other_client, lock_queue, election_queue, until, wait
+):
     latencies = []
     with other_client.lock("k", ttl=30), other_client.campaign("k", "other", ttl=30):
         for delay in (0.01, 0.1, 0.1):

@@ -31,7 +31,9 @@ def test_an_interrupt_between_any_two_bytecodes_leaves_no_lock(  # noqa: PLR0917
     monkeypatch.setattr(_call, "NATIVE_WAIT_NS", native_wait_ns)
     for step in interrupt_points():
         # The lock must be released although `kept` refers to the traceback, and so to the operation in flight.
-        lock, kept = call_with_interrupt(lambda: client.lock("k", ttl=30), step, lambda code: code.co_filename in TRACED_FILES)
+        lock, kept = call_with_interrupt(
+            lambda: client.lock("k", ttl=30), step, lambda code: code.co_filename in TRACED_FILES
+        )
         if lock is not None:
             lock.unlock()
             break

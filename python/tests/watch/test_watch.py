@@ -24,7 +24,7 @@ from gocore_etcd import (
 )
 from support.async_adapter import each_api
 from support.helpers import watcher_count
-from support.watches import WAIT_TIMEOUT, until_connected, data_updates
+from support.watches import WAIT_TIMEOUT, data_updates, until_connected
 
 
 @each_api

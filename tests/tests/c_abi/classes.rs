@@ -6,7 +6,7 @@ use std::fs;
 use gocore_etcd_tests::c::has;
 use gocore_etcd_tests::skip::is_omitted;
 
-use crate::fixtures::{compiler, has_cplusplus, root, check_unless_cached};
+use crate::fixtures::{check_unless_cached, compiler, has_cplusplus, root};
 use crate::header::{assert_compiles, declarations, header};
 
 /// The parts of `gocore_etcd.hpp`, by the names with which a program may include them.

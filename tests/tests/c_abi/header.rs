@@ -7,7 +7,7 @@ use gocore_etcd_tests::not_run;
 use gocore_etcd_tests::python::Python;
 use gocore_etcd_tests::skip::is_left_to_ci;
 
-use crate::fixtures::{compiler, has_cplusplus, library, root, run_successfully, check_unless_cached};
+use crate::fixtures::{check_unless_cached, compiler, has_cplusplus, library, root, run_successfully};
 
 const STANDARDS: [(&str, &str, &str); 6] = [
     ("gcc", "c99", "c"),

@@ -14,7 +14,7 @@ use gocore_etcd_tests::skip::is_omitted;
 use gocore_etcd_tests::{Server, not_run};
 
 use crate::fixtures::{
-    compiler, library, programs_dir, program_path, root, run, run_successfully, run_under_memcheck, write_source,
+    compiler, library, program_path, programs_dir, root, run, run_successfully, run_under_memcheck, write_source,
 };
 
 /// The inputs of an installation other than the libraries: the installed files, and the code that installs them.

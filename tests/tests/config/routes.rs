@@ -21,12 +21,13 @@ struct Program {
     items: Vec<BTreeMap<String, String>>,
     optional: Option<BTreeMap<String, String>>,
     any: Value,
+    sites: Vec<BTreeMap<String, Option<String>>>,
 }
 
 async fn read(source: impl Source + 'static) -> Program {
     let optional = Some([("a".to_owned(), "default".to_owned())].into());
-    let (one, list, map, items, any) = Default::default();
-    let manager = Manager::new("app", Program { one, list, map, items, optional, any }).source(source);
+    let (one, list, map, items, any, sites) = Default::default();
+    let manager = Manager::new("app", Program { one, list, map, items, optional, any, sites }).source(source);
     let program = manager.read().await.expect("the program reads it");
     drop(manager);
     std::sync::Arc::into_inner(program).expect("the only one")
@@ -45,7 +46,8 @@ fn any_file() -> impl Strategy<Value = String> {
     let list = || prop::collection::vec(any_scalar(), 0..3).prop_map(|items| items.join(", "));
     ([(); 4].map(|()| any_scalar()), list(), list(), "|null|~|\\{b: 1\\.0\\}").prop_map(|([a, b, c, d], list, any, optional)| {
         let map = format!("Key: {b}\n  k8s.io/app: *a");
-        format!("one: &a {a}\nlist: [{list}]\nmap:\n  {map}\nitems:\n- k: {c}\n  l: {d}\nOptional: {optional}\nany: [{any}]\n")
+        let sites = format!("sites:\n- zip: {c}\n- note: {}\n", if any.is_empty() { "x" } else { "" });
+        sites + &format!("one: &a {a}\nlist: [{list}]\nmap:\n  {map}\nitems:\n- k: {c}\n  l: {d}\nOptional: {optional}\nany: [{any}]\n")
     })
 }
 
@@ -122,4 +124,15 @@ async fn a_document_has_the_warnings_of_its_text_or_keys() {
     assert!(
         matches!(loaded.warnings(), [tag] if tag.starts_with("/go-core/config/app/a: ") && !tag.contains("secret"))
     );
+}
+
+#[tokio::test]
+async fn loaded_values_stay_as_written_also_if_somebody_else_has_saved_in_between() {
+    let (_server, client, etcd) = server_with_source().await;
+    etcd.save(&Document::from_yaml("{version: 1.10, zips: [01234]}").unwrap()).await.expect("save");
+    let mut values = etcd.load().await.expect("load").nested().clone();
+    values.insert("port".to_owned(), 2.into());
+    client.kv().put(client.key(["config", etcd.name(), "other"]), "1").await.expect("put");
+    let saved = save_and_load(&etcd, &Document::new(values)).await;
+    assert_eq!(saved.to_yaml(), Document::from_yaml("{port: 2, version: 1.10, zips: [01234]}").unwrap().to_yaml());
 }

@@ -53,7 +53,11 @@ fn check(events: &[Event]) {
     assert!(!actions.iter().any(|action| matches!(action, Action::Finish(_))), "processes are left: {events:?}");
     let status = ExitStatus::from_raw(3 << 8);
     for (lost, outcome) in [(false, Outcome::Exited(status)), (true, Outcome::Lost { is_stopping })] {
-        assert_eq!(replay(events).0.on(Event::Ended(CommandEnd { status, lost })), [Action::Finish(outcome)], "{events:?}");
+        assert_eq!(
+            replay(events).0.on(Event::Ended(CommandEnd { status, lost })),
+            [Action::Finish(outcome)],
+            "{events:?}"
+        );
     }
 }
 

@@ -116,3 +116,16 @@ fn keys_that_look_like_null_or_are_aliases_keep_their_names() {
     let document = Document::from_yaml("v: &v 1.10\nm: {NULL: a, ~: b, *v : c}").unwrap();
     assert_eq!(document.to_json(), r#"{"m":{"1.10":"c","NULL":"a","~":"b"},"v":1.1}"#);
 }
+
+#[test]
+fn json_keeps_the_digits_of_a_long_integer() {
+    let document = Document::from_json(r#"{"id": 18446744073709551617, "v": 1.1000000000000001}"#).unwrap();
+    assert_eq!(document.to_yaml(), "id: 18446744073709551617\nv: 1.1\n");
+}
+
+#[test]
+fn equal_items_that_move_keep_one_text_each() {
+    let mut moved = (*Document::from_json(r#"{"l": [1.2, 1.1, 1.1]}"#).unwrap().raw()).clone();
+    moved.keep_texts_of(&Document::from_yaml("l: [1.1, 1.10, 1.20]").unwrap().raw());
+    assert_eq!(Document::from_raw(moved).to_yaml(), Document::from_yaml("l: [1.20, 1.1, 1.10]").unwrap().to_yaml());
+}

@@ -186,7 +186,9 @@ fn nodes(item: &Value) -> Vec<(String, &Value)> {
     let (mut found, mut next) = (vec![(String::new(), item)], 0);
     while let Some((path, value)) = found.get(next).cloned() {
         match value {
-            Value::Map(map) => found.extend(map.iter().map(|(key, value)| (format!("{path}.{}", normalize_name(key)), value))),
+            Value::Map(map) => {
+                found.extend(map.iter().map(|(key, value)| (format!("{path}.{}", normalize_name(key)), value)))
+            }
             Value::List(items) => found.extend(items.iter().map(|item| (format!("{path}[]"), item))),
             _ => {}
         }
@@ -216,7 +218,9 @@ pub(super) fn hide_unknown_fields(before: &mut [Value], defaults: &[Value], item
         match (value, default) {
             (Value::Map(map), Value::Map(defaults)) if !defaults.is_empty() => map.retain(|key, value| {
                 let path = format!("{path}.{}", normalize_name(key));
-                if let Some((_, default)) = defaults.iter().find(|(name, _)| normalize_name(name) == normalize_name(key)) {
+                if let Some((_, default)) =
+                    defaults.iter().find(|(name, _)| normalize_name(name) == normalize_name(key))
+                {
                     hide(value, default, &path, known);
                 }
                 known.contains(&path)

@@ -119,14 +119,16 @@ impl Editor<'_> {
         const OP: &str = "config.set";
         let change = |stored: &StoredState| {
             let is_below = |(key, _): &(&Vec<u8>, _)| is_inside(&path_of(key), &lower(path));
-            if let Some((key, error)) = stored.malformed_leaves().find(is_below).filter(|_| !matches!(value, RawValue::Map(_)))
+            if let Some((key, error)) =
+                stored.malformed_leaves().find(is_below).filter(|_| !matches!(value, RawValue::Map(_)))
             {
                 return Err(malformed(OP, &self.0.prefix, key, error));
             }
             let insert =
                 |root: &mut RawMap| root.insert(path, value.clone()).map_err(|why| Error::invalid(OP, "path", why));
             let (leaves, before) = self.apply_change(OP, stored, path, insert)?;
-            let missing = if stored.leaves.is_empty() { PreviousValue::NoConfiguration } else { PreviousValue::NoValue };
+            let missing =
+                if stored.leaves.is_empty() { PreviousValue::NoConfiguration } else { PreviousValue::NoValue };
             Ok((leaves, before.map_or(missing, PreviousValue::Value)))
         };
         self.0.modify(&self.0.kv(OP), &format!("set {path}"), change).await.map(|(_, replaced)| replaced)

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use super::leaves::StoredState;
-use crate::cache::{CachedRange, ResponseStamp, LazySnapshot};
+use crate::cache::{CachedRange, LazySnapshot, ResponseStamp};
 use crate::sync::locked;
 use crate::time::SuspendAwareInstant;
 

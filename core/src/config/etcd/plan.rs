@@ -64,8 +64,8 @@ impl SavePlan {
     /// Replaces `known` by the document, on condition that `known` is still what is stored. Writes only the differences
     /// if they are few.
     ///
-    /// Deletions are noticed only among the first [`MAX_COMPARED_VALUES`] values. If more are stored, the transaction puts the
-    /// whole document, so that it is complete even if some values were deleted.
+    /// Deletions are noticed only among the first [`MAX_COMPARED_VALUES`] values. If more are stored, the transaction
+    /// puts the whole document, so that it is complete even if some values were deleted.
     pub(super) fn replacing(prefix: &str, known: &StoredState, document: &flatten::Leaves) -> Self {
         Self::storing(prefix, known, leaves(document, &known.leaves), Vec::new(), Vec::new())
     }

@@ -40,8 +40,16 @@ impl EtcdSource {
     /// If the future is dropped, the document is saved completely or not at all.
     pub async fn save(&self, document: &Document) -> Result<i64> {
         let kv = self.kv(OP);
-        let flat = document.leaves(OP)?;
+        let mut flat = document.leaves(OP)?;
         self.recorder.check_message(OP)?;
+        // Values that the program has loaded stay as they were written, even if the known state proves outdated below.
+        if let Some(known) = self.known.get() {
+            for (path, leaf) in &mut flat {
+                if let Some(Ok(before)) = known.leaves.get(path.as_bytes()).map(|known| &known.value) {
+                    leaf.value.keep_texts_of(before);
+                }
+            }
+        }
         if self.recorder.is_enabled() {
             match Box::pin(self.save_recorded(&kv, &flat)).await {
                 // A user who may only write can still save without conditions.

@@ -20,7 +20,9 @@ use super::sources_watch::Watch;
 use super::storage::MissingBase;
 use crate::config::change::{Change, difference};
 use crate::config::document::Document;
-use crate::config::edit::{Edit, find, leaf_edits, without_upper_layer_values, unconditional_leaf_edits, without_defaults};
+use crate::config::edit::{
+    Edit, find, leaf_edits, unconditional_leaf_edits, without_defaults, without_upper_layer_values,
+};
 use crate::config::flatten::check_depth;
 use crate::config::raw_value::RawMap;
 use crate::config::value::{Map, Value};
@@ -234,7 +236,9 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
         match &settings.saved_defaults {
             SavedDefaults::All => {}
             SavedDefaults::Only(_) => whole_document = without_defaults(&whole_document, &settings.unsaved_defaults()),
-            SavedDefaults::None | SavedDefaults::NoneWithPublic(_) => whole_document = without_defaults(&whole_document, settings.defaults.nested()),
+            SavedDefaults::None | SavedDefaults::NoneWithPublic(_) => {
+                whole_document = without_defaults(&whole_document, settings.defaults.nested())
+            }
         }
         let known = snapshot.base.as_ref().map(|base| Arc::new(base.values()));
         let mut changed = if known.is_some() {
@@ -254,8 +258,10 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
             changed.iter_mut().for_each(|leaf| leaf.hide_unknown_fields(settings.defaults.nested()));
         }
         let from_other_layers = settings.values_of_other_layers(&snapshot.merged, snapshot.base.as_deref());
-        let candidate =
-            Candidate::merge(&self.0, Some(Edit { leaves: changed, known, whole_document, upper, from_other_layers, is_strict }))?;
+        let candidate = Candidate::merge(
+            &self.0,
+            Some(Edit { leaves: changed, known, whole_document, upper, from_other_layers, is_strict }),
+        )?;
         // After the checks of lists, whose errors say more.
         secrets?;
         // A higher layer may hide a wrong value from the candidate.

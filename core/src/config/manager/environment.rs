@@ -36,7 +36,8 @@ impl Environment {
     /// The variables whose values an error message refers to. It starts with the path of a value, and may name others
     /// after a semicolon: `server.port: expected u16, found a string; mode: …`.
     pub(super) fn variables_named_in(&self, why: &str) -> Vec<&str> {
-        let paths: Vec<String> = why.split("; ").filter_map(|part| Some(normalize_name(part.split_once(": ")?.0))).collect();
+        let paths: Vec<String> =
+            why.split("; ").filter_map(|part| Some(normalize_name(part.split_once(": ")?.0))).collect();
         let below = |path: &str, above: &str| {
             path.strip_prefix(above).is_some_and(|rest| rest.is_empty() || rest.starts_with(['.', '[']))
         };

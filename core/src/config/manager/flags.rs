@@ -3,7 +3,7 @@
 use std::ffi::OsStr;
 use std::fmt::Write;
 
-use super::environment::{split_camel_case, parse};
+use super::environment::{parse, split_camel_case};
 use crate::config::duration::parse_duration;
 use crate::config::json;
 use crate::config::letter_case::normalize_name;
@@ -72,7 +72,8 @@ pub struct Flag {
 
 /// The name of the flag of the value at a path.
 pub(super) fn name_of(path: &[String]) -> String {
-    let words: Vec<_> = path.iter().map(|key| key.split('.').map(split_camel_case).collect::<Vec<_>>().join(".")).collect();
+    let words: Vec<_> =
+        path.iter().map(|key| key.split('.').map(split_camel_case).collect::<Vec<_>>().join(".")).collect();
     format!("--{}", words.join(".").replace('_', "-").to_lowercase())
 }
 
@@ -83,7 +84,9 @@ pub(super) fn name_of(path: &[String]) -> String {
 pub(super) fn all(fields: &Map, required: &[Vec<String>], options: &FlagOptions) -> Result<Vec<Flag>> {
     let mut flags = Vec::new();
     collect(fields, &mut Vec::new(), &mut flags);
-    let is_below = |flag: &Flag, path: &str| (normalize_name(&flag.path.join(".")) + ".").starts_with(&(normalize_name(path) + "."));
+    let is_below = |flag: &Flag, path: &str| {
+        (normalize_name(&flag.path.join(".")) + ".").starts_with(&(normalize_name(path) + "."))
+    };
     for path in options.descriptions.iter().map(|(path, _)| path).chain(&options.secrets) {
         if !flags.iter().any(|flag| is_below(flag, path)) {
             return Err(Error::invalid(OP, "path", format!("the defaults have no value {path:?}")));
@@ -210,7 +213,8 @@ pub(super) fn split<A: AsRef<OsStr>>(
     while let Some(arg) = args.next() {
         let text = arg.as_ref().to_string_lossy().into_owned();
         let (name, attached) = text.split_once('=').map_or((text.as_str(), None), |(name, value)| (name, Some(value)));
-        let similar = || flags.iter().find(|flag| name.starts_with("--") && normalize_name(&flag.name) == normalize_name(name));
+        let similar =
+            || flags.iter().find(|flag| name.starts_with("--") && normalize_name(&flag.name) == normalize_name(name));
         let Some(flag) = flags.iter().find(|flag| flag.name == name).or_else(similar) else {
             rest.push(arg);
             if text == "--" {

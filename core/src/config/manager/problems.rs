@@ -21,8 +21,11 @@ pub(super) enum Problem {
 
 impl Problems {
     pub(super) fn add(&mut self, problem: Problem, error: Error) {
-        let since =
-            self.0.iter().find(|(other, ..)| *other == problem).map_or_else(SuspendAwareInstant::now, |(.., since)| *since);
+        let since = self
+            .0
+            .iter()
+            .find(|(other, ..)| *other == problem)
+            .map_or_else(SuspendAwareInstant::now, |(.., since)| *since);
         self.remove(problem);
         self.0.push((problem, error, since));
     }

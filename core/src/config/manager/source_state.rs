@@ -68,7 +68,8 @@ impl SourceState {
         if self.is_cached() {
             return Some(since_read + self.age_then.unwrap_or_default());
         }
-        let of_watch = self.staleness.as_ref().map(Staleness::age).or_else(|| self.load_overdue_for()).unwrap_or_default();
+        let of_watch =
+            self.staleness.as_ref().map(Staleness::age).or_else(|| self.load_overdue_for()).unwrap_or_default();
         Some(if self.is_watched() { of_watch.min(since_read) } else { since_read })
     }
 

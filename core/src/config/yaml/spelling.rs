@@ -42,6 +42,14 @@ fn has_own_spelling(value: &RawValue) -> bool {
 /// Changes the scalars in a text that has the values of `wanted` to the text that they have there. None if that is
 /// impossible, for example because two of them share an anchor.
 pub(crate) fn restore_written_form(text: &str, wanted: &RawValue) -> Option<String> {
+    // A value cannot be left out in `{a: null}`. Then empty values stay `null`, and the others still get their text.
+    let mut without_empty = wanted.clone();
+    forget_empty_texts(&mut without_empty);
+    with_texts(text, wanted, &without_empty).or_else(|| with_texts(text, &without_empty, &without_empty))
+}
+
+/// Gives the scalars in `text` the texts of `wanted`. None unless the result reads as `required`.
+fn with_texts(text: &str, wanted: &RawValue, required: &RawValue) -> Option<String> {
     let tree = Tree::read(text, MAX_NODES).ok()?;
     let mut changes = Vec::new();
     add_changes(&tree, 0, wanted, false, &mut changes)?;
@@ -51,13 +59,12 @@ pub(crate) fn restore_written_form(text: &str, wanted: &RawValue) -> Option<Stri
         edited.push_str(new);
         at = range.end;
     }
-    let edited = if changes.is_empty() { text.to_owned() } else { tree.separators.unmask(edited + tree.text.get(at..)?) };
-    let mut wanted = wanted.clone();
-    forget_empty_texts(&mut wanted);
+    let edited =
+        if changes.is_empty() { text.to_owned() } else { tree.separators.unmask(edited + tree.text.get(at..)?) };
     let found = decode::read(&edited).ok()?.value;
     // A text without a document is an empty map.
     let is_empty = found.value().is_null() && wanted.value().as_map().is_some_and(|map| map.is_empty());
-    (is_empty || wanted.is_stored_as(&found)).then_some(edited)
+    (is_empty || required.is_stored_as(&found)).then_some(edited)
 }
 
 /// A null without any text cannot be written everywhere, so `null` is accepted in its place.

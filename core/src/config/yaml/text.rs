@@ -40,7 +40,10 @@ pub(super) fn literal(text: &str, step: usize) -> Option<BlockScalar> {
     // An indentation indicator is needed if the first line with content starts with whitespace.
     let indent =
         if content.trim_start_matches('\n').starts_with([' ', '\t']) { step.to_string() } else { String::new() };
-    Some(BlockScalar { header: format!("|{indent}{chomping}"), lines: content.split('\n').map(str::to_owned).collect() })
+    Some(BlockScalar {
+        header: format!("|{indent}{chomping}"),
+        lines: content.split('\n').map(str::to_owned).collect(),
+    })
 }
 
 /// The string without its last line break, and the chomping indicator for its trailing line breaks.

@@ -42,8 +42,7 @@ fn a_failed_instance_is_skipped_and_the_others_share_its_calls() {
     assert_eq!(shares(400, |_| picker.pick_next(&all)).into_values().collect::<Vec<_>>(), [100; 4], "all are left");
     assert_eq!(shares(400, |_| picker.pick_with(&all, &PickOptions::new())).into_values().min(), Some(100));
     assert!(
-        picker.pick_next(&[]).is_none()
-            && picker.pick_with(&List::default(), &PickOptions::new().key("k")).is_none()
+        picker.pick_next(&[]).is_none() && picker.pick_with(&List::default(), &PickOptions::new().key("k")).is_none()
     );
 }
 

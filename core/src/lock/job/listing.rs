@@ -2,7 +2,7 @@
 
 use std::time::{Duration, SystemTime};
 
-use super::record::{RunResult, Record, from_unix_millis};
+use super::record::{Record, RunResult, from_unix_millis};
 use super::store::JobStore;
 use crate::client::Client;
 use crate::error::Result;
@@ -95,9 +95,9 @@ impl Client {
                     let queue = self.keyspace().lock_key(&name) + "/";
                     let range = Range::prefix(queue.as_str()).at_revision(records.revision).created_until(token);
                     let keys = kv_client.list(range.keys_only()).await?.kvs;
-                    let holds = keys
-                        .iter()
-                        .any(|kv| kv.create_revision == token && direct_child_name(queue.as_bytes(), &kv.key).is_some());
+                    let holds = keys.iter().any(|kv| {
+                        kv.create_revision == token && direct_child_name(queue.as_bytes(), &kv.key).is_some()
+                    });
                     (if holds { JobState::Running } else { JobState::Interrupted }, String::new())
                 }
             };

@@ -5,7 +5,7 @@ use std::ops::Deref;
 use std::sync::Arc;
 use std::time::SystemTime;
 
-use super::record::{RunResult, Record, from_unix_millis};
+use super::record::{Record, RunResult, from_unix_millis};
 use super::store::{JobStore, ReplaceOutcome};
 use crate::error::Result;
 use crate::lock::Lock;

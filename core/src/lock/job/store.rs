@@ -4,7 +4,7 @@ use super::record::Record;
 use crate::client::Client;
 use crate::error::{Error, ErrorKind, Result};
 use crate::keyspace::DEFAULT_PREFIX;
-use crate::kv_client::{Cmp, Compare, KeyValue, Op, OpResult, Txn, FIRST_WRITE_TIMEOUT};
+use crate::kv_client::{Cmp, Compare, FIRST_WRITE_TIMEOUT, KeyValue, Op, OpResult, Txn};
 use crate::lock_queue::Owner;
 use crate::time::Deadline;
 use crate::transport::CallKind;
@@ -39,14 +39,16 @@ impl JobStore {
 
     /// Reads the record with 1 request.
     pub(super) async fn read(&self, op: &'static str, deadline: Deadline) -> Result<StoredRecord> {
-        let found = self.client.kv_client().clone().with_op(op).with_deadline(deadline).get(self.key.as_str().into()).await?;
+        let found =
+            self.client.kv_client().clone().with_op(op).with_deadline(deadline).get(self.key.as_str().into()).await?;
         self.parse(op, found)
     }
 
     pub(super) fn parse(&self, op: &'static str, found: Option<KeyValue>) -> Result<StoredRecord> {
         let Some(found) = found else { return Ok(StoredRecord { record: None, revision: 0 }) };
-        let record = serde_json::from_slice(&found.value)
-            .map_err(|error| self.unusable_record_error(op, &format!("the record cannot be read at column {}", error.column())))?;
+        let record = serde_json::from_slice(&found.value).map_err(|error| {
+            self.unusable_record_error(op, &format!("the record cannot be read at column {}", error.column()))
+        })?;
         Ok(StoredRecord { record: Some(record), revision: found.mod_revision })
     }
 

@@ -6,7 +6,14 @@ const QUEUE: &str = "/q/";
 
 fn contender(place: usize, mode: LockMode) -> KeyValue {
     let (key, revision) = (format!("{}{place:x}", mode.key_prefix(QUEUE)).into_bytes(), place as i64 + 2);
-    KeyValue { key, value: mode.contender_value(), create_revision: revision, mod_revision: revision, version: 1, lease: 1 }
+    KeyValue {
+        key,
+        value: mode.contender_value(),
+        create_revision: revision,
+        mod_revision: revision,
+        version: 1,
+        lease: 1,
+    }
 }
 
 proptest! {

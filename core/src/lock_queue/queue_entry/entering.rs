@@ -5,7 +5,7 @@
 
 use super::{EnterResult, QueueEntry};
 use crate::error::{Error, ErrorKind, Result};
-use crate::kv_client::{Cmp, Compare, KeyValue, Op, OpResult, Txn, FIRST_WRITE_TIMEOUT};
+use crate::kv_client::{Cmp, Compare, FIRST_WRITE_TIMEOUT, KeyValue, Op, OpResult, Txn};
 use crate::lease_client::LEASE_NOT_FOUND;
 use crate::lock_queue::AcquireRequest;
 use crate::lock_queue::withdrawal::Presence;
@@ -21,7 +21,8 @@ impl QueueEntry {
     pub(crate) async fn enter(&mut self, request: AcquireRequest<'_>) -> Result<EnterResult> {
         let tasks = self.contenders.tasks.clone();
         let kv_client = self.contenders.kv_client.clone().with_op(request.op).with_deadline(request.deadline);
-        let (_slot, deadline) = kv_client.acquire_slot(tasks.queue_entry_limit()).await.map_err(|error| error.with_key(request.key))?;
+        let (_slot, deadline) =
+            kv_client.acquire_slot(tasks.queue_entry_limit()).await.map_err(|error| error.with_key(request.key))?;
         // Only the first attempt has the short timeout, so that a slow cluster gets the full time afterwards.
         let mut attempt = kv_client.clone().with_deadline(deadline.min(Deadline::after(FIRST_WRITE_TIMEOUT)));
         let mut lost_responses = 0;
@@ -95,7 +96,8 @@ impl QueueEntry {
     /// mod revision `fence` and our key is absent.
     fn enter_txn(&self, session: &Session, fence: i64, request: AcquireRequest<'_>) -> Txn {
         // These reads must come before the put, otherwise they would return our own key.
-        let reading = request.mode.predecessor_ranges(&self.queue, 0).into_iter().map(Op::Get).fold(Txn::new(), Txn::then);
+        let reading =
+            request.mode.predecessor_ranges(&self.queue, 0).into_iter().map(Op::Get).fold(Txn::new(), Txn::then);
         reading
             .when(Compare::mod_revision(session.record_key(), Cmp::Equal, fence))
             .when(Compare::absent(self.key.as_str()))

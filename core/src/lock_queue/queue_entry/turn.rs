@@ -19,7 +19,8 @@ const NOW: i64 = 0;
 struct QueueRead {
     /// Whether our key still exists, with the same create revision.
     exists: bool,
-    /// The result of `LockMode::predecessor_ranges`: contenders before us, or keys of nested names (`jobs/1` below `jobs`).
+    /// The result of `LockMode::predecessor_ranges`: contenders before us, or keys of nested names (`jobs/1` below
+    /// `jobs`).
     before: Vec<KeyValue>,
     revision: i64,
 }

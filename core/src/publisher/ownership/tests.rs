@@ -97,7 +97,11 @@ fn after_a_restored_backup_an_older_owner_is_replaced() {
     assert_eq!(refused.on_failed_compare(Some(key("new", 12, THEIRS)), b"a", OURS), taken("new"));
     assert_eq!(refused.on_failed_compare(Some(key("old", 4, THEIRS)), b"a", OURS), KeyState::Outdated);
     assert_eq!(refused.precondition(), Precondition::ModRevision(4));
-    assert_eq!(refused.on_failed_compare(Some(key("new", 6, THEIRS)), b"a", OURS), taken("new"), "registered after the restore");
+    assert_eq!(
+        refused.on_failed_compare(Some(key("new", 6, THEIRS)), b"a", OURS),
+        taken("new"),
+        "registered after the restore"
+    );
     assert_eq!(registered().on_update(snapshot(20, key("a", 10, OURS))), KeyState::Ours(10));
     assert_eq!(registered().on_update(Update::Resync(Snapshot { revision: 20, kvs: vec![] })), KeyState::Outdated);
 }
@@ -118,7 +122,11 @@ fn a_key_that_was_overwritten_without_a_lease_is_restored() {
 fn a_paused_registration_deletes_only_what_is_its_own() {
     let mut ownership = registered();
     ownership.record_withdrawal(Some(&key("late", 12, OURS)), 13);
-    assert_eq!((ownership.precondition(), ownership.may_exist()), (Precondition::ModRevision(12), true), "it is deleted again");
+    assert_eq!(
+        (ownership.precondition(), ownership.may_exist()),
+        (Precondition::ModRevision(12), true),
+        "it is deleted again"
+    );
     ownership.record_withdrawal(None, 14);
     assert_eq!((ownership.precondition(), ownership.may_exist()), (Precondition::Absent, false));
     ownership.on_update(events(Change::delete(b"k".to_vec(), 14)));

@@ -5,7 +5,8 @@ use tonic::{Code, Status};
 use tower::BoxError;
 
 use super::{
-    ErrorClass, MESSAGES, RetryAction, SendOutcome, classify, into_error, is_from_serving_etcd, is_leader_error, is_stale_token,
+    ErrorClass, MESSAGES, RetryAction, SendOutcome, classify, into_error, is_from_serving_etcd, is_leader_error,
+    is_stale_token,
 };
 use crate::error::ErrorKind as K;
 use crate::transport::endpoint::EndpointId;

@@ -22,7 +22,7 @@ use super::dialer::{DialResult, Http2, dial};
 use super::failure::{self, ConnectError};
 use super::grpc;
 use super::liveness::Liveness;
-use super::message_body::{Incoming, Outgoing, Upload, remove_status_details, poll_capacity};
+use super::message_body::{Incoming, Outgoing, Upload, poll_capacity, remove_status_details};
 use super::target::Target;
 use super::unsent_message::UnsentMessage;
 use crate::sync::locked;

@@ -61,7 +61,10 @@ fn a_failed_read_waits_for_the_attempts_in_flight() {
     let mut policy = policy_with_one_attempt(CallKind::Read);
     policy.on_attempt_started();
     assert_eq!(policy.on_attempt_failed(class(SendOutcome::Unknown, RetryAction::Retry)), RetryDecision::Wait);
-    assert!(matches!(policy.on_attempt_failed(class(SendOutcome::Unknown, RetryAction::Retry)), RetryDecision::Pause(_)));
+    assert!(matches!(
+        policy.on_attempt_failed(class(SendOutcome::Unknown, RetryAction::Retry)),
+        RetryDecision::Pause(_)
+    ));
 }
 
 #[test]
@@ -70,7 +73,8 @@ fn pauses_grow_and_stay_short() {
     let mut before = std::time::Duration::ZERO;
     for _ in 0..50 {
         policy.on_attempt_started();
-        let RetryDecision::Pause(pause) = policy.on_attempt_failed(class(SendOutcome::NeverSent, RetryAction::Retry)) else {
+        let RetryDecision::Pause(pause) = policy.on_attempt_failed(class(SendOutcome::NeverSent, RetryAction::Retry))
+        else {
             unreachable!("nothing is in flight")
         };
         assert!(pause >= before && pause <= super::MAX_PAUSE);

@@ -12,7 +12,7 @@ use super::{AuthOutcome, Refusal, Tokens};
 use crate::client_config::{Credentials, Password};
 use crate::error::{Error, ErrorKind};
 use crate::tasks::Tasks;
-use crate::time::{SuspendAwareInstant, Deadline};
+use crate::time::{Deadline, SuspendAwareInstant};
 
 fn tokens() -> (Arc<Tokens>, Tasks) {
     let password = Password::Literal(Zeroizing::new("secret".to_string()));

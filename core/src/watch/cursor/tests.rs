@@ -110,7 +110,11 @@ fn compaction_and_a_restored_cluster_require_a_snapshot() {
     let other = Message { cluster: 2, revision: 20, created: true, ..Message::default() };
     assert_eq!(cursor.clone().step(other), Step::Invalidated(ResyncCause::OtherCluster), "another cluster");
     let behind = Message { cluster: 1, revision: 3, created: true, ..Message::default() };
-    assert_eq!(cursor.clone().step(behind), Step::Invalidated(ResyncCause::StoreBehind), "a store behind what was seen");
+    assert_eq!(
+        cursor.clone().step(behind),
+        Step::Invalidated(ResyncCause::StoreBehind),
+        "a store behind what was seen"
+    );
 
     cursor.step(Message { term: 4, ..events(&[10]) });
     let resumed = |term| Message { cluster: 1, term, revision: 99, created: true, ..Message::default() };

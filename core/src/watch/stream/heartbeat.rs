@@ -12,7 +12,7 @@
 
 use std::time::Duration;
 
-use crate::time::{SuspendAwareInstant, MAX_TIMER_DELAY};
+use crate::time::{MAX_TIMER_DELAY, SuspendAwareInstant};
 
 /// The silence after which the stream is checked, and the timeout of the check.
 const INTERVAL: Duration = Duration::from_secs(3);

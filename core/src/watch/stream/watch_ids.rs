@@ -45,7 +45,8 @@ impl WatchIds {
     }
 
     /// The watch that a response belongs to. If no watch has the returned id, the creation was abandoned or cancelled
-    /// before, so the server's watch must be cancelled. After each response, call [`next_refusal`](Self::next_refusal), too.
+    /// before, so the server's watch must be cancelled. After each response, call [`next_refusal`](Self::next_refusal),
+    /// too.
     pub(super) fn id_of_response(&mut self, response: &WatchResponse) -> Option<i64> {
         match (response.created, response.canceled) {
             (true, false) => self.creation_answered(response.watch_id),

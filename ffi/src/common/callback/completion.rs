@@ -72,7 +72,14 @@ pub(crate) struct AsyncCall<O, W, M> {
 /// Implements a function that does not block. `prepare` checks the arguments and prepares the work; `callback` runs
 /// exactly once with the result. If anything fails before the work starts, `callback` never runs, and `user_free` has
 /// run before this returns.
-pub(crate) fn ffi_call_async<C: Callback<H>, O: AsRef<Background> + Send + Sync + 'static, T: Send + 'static, H: 'static, W, M>(
+pub(crate) fn ffi_call_async<
+    C: Callback<H>,
+    O: AsRef<Background> + Send + Sync + 'static,
+    T: Send + 'static,
+    H: 'static,
+    W,
+    M,
+>(
     op: &'static str,
     callback: Option<C>,
     (user_data, user_free): (*mut c_void, gocore_etcd_user_free),

@@ -7,7 +7,7 @@ use gocore_etcd_core::bridge::{CancelToken, Operation, Timeout, allow_signals};
 
 use super::user_data::UserData;
 use crate::common::background::{Background, PendingCallback};
-use crate::common::executor::subscriber::{Subscriber, Handler, NextStep};
+use crate::common::executor::subscriber::{Handler, NextStep, Subscriber};
 use crate::common::out::Out;
 use crate::common::subscription::gocore_etcd_subscription;
 

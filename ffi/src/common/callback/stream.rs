@@ -17,7 +17,7 @@ use super::user_data::UserData;
 use crate::common::background::{Background, PendingCallback};
 use crate::common::entry_point::{OK, ffi_call};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::common::executor::subscriber::{Subscriber, Handler, NextStep};
+use crate::common::executor::subscriber::{Handler, NextStep, Subscriber};
 use crate::common::out::Out;
 use crate::common::subscription::{gocore_etcd_subscription, gocore_etcd_user_free};
 

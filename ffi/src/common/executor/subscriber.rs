@@ -8,7 +8,7 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use gocore_etcd_core::bridge::{
-    CancelToken, ForkGeneration, Timeout, allow_signals, new_error, catch_panic, happens_after, happens_before,
+    CancelToken, ForkGeneration, Timeout, allow_signals, catch_panic, happens_after, happens_before, new_error,
 };
 use gocore_etcd_core::{ErrorKind, Result};
 
@@ -119,7 +119,11 @@ impl Subscriber {
     /// WrongContext where it could wait for itself, or for a callback that waits for it. DeadlineExceeded.
     pub(crate) fn cancel_wait(self: &Arc<Self>, op: &'static str, timeout: Timeout) -> Result<()> {
         if !self.executor.may_be_waited_for() {
-            return Err(new_error(ErrorKind::WrongContext, op, "inside a callback it would wait for itself: use _cancel"));
+            return Err(new_error(
+                ErrorKind::WrongContext,
+                op,
+                "inside a callback it would wait for itself: use _cancel",
+            ));
         }
         self.cancel();
         // If no thread runs the handler, the subscription ends here, without waiting for a thread or for the

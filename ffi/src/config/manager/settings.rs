@@ -9,7 +9,7 @@ use gocore_etcd_core::config::engine::{SavedDefaults, Setup};
 use gocore_etcd_core::{Document, Result, Source};
 
 use super::gocore_etcd_config_manager_settings;
-use crate::common::args::{array, flag, handle, versioned_struct, must_be_zero, optional_handle, optional_string};
+use crate::common::args::{array, flag, handle, must_be_zero, optional_handle, optional_string, versioned_struct};
 use crate::common::background::Background;
 use crate::config::source::{SourceShared, document};
 
@@ -18,7 +18,8 @@ pub(super) fn read(
     op: &'static str,
     settings: *const gocore_etcd_config_manager_settings,
 ) -> Result<(Setup, Option<Arc<Background>>)> {
-    let given = versioned_struct(op, "settings", settings)?.ok_or_else(|| invalid(op, "settings", "must not be NULL"))?;
+    let given =
+        versioned_struct(op, "settings", settings)?.ok_or_else(|| invalid(op, "settings", "must not be NULL"))?;
     let base = optional_handle(op, given.source)?;
     let overlays = array(op, "settings.overlays", given.overlays, given.overlays_len)?;
     let overlays: Result<Vec<_>> = overlays.iter().map(|one| handle(op, "settings.overlays", *one)).collect();

@@ -10,7 +10,7 @@
 use std::ffi::{CString, c_char};
 use std::ptr;
 
-use gocore_etcd_core::bridge::{new_error, invalid};
+use gocore_etcd_core::bridge::{invalid, new_error};
 use gocore_etcd_core::config::Value;
 use gocore_etcd_core::config::engine::{parse_duration, typed_at, value_at};
 use gocore_etcd_core::{Document, Error, ErrorKind, Result};

@@ -34,10 +34,17 @@ pub extern "C" fn gocore_etcd_registration_on_state(
     subscription: *mut *mut gocore_etcd_subscription,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    ffi_subscribe("registration.on_state", callback, (user_data, user_free), subscription, err, |op, callback, user, out| {
-        let registration = handle(op, "registration", registration)?;
-        on_state(op, &registration.client, registration.held.changes(), callback, user, out)
-    })
+    ffi_subscribe(
+        "registration.on_state",
+        callback,
+        (user_data, user_free),
+        subscription,
+        err,
+        |op, callback, user, out| {
+            let registration = handle(op, "registration", registration)?;
+            on_state(op, &registration.client, registration.held.changes(), callback, user, out)
+        },
+    )
 }
 
 /// As gocore_etcd_registration_update, without waiting: `callback` runs exactly once with the result, possibly before

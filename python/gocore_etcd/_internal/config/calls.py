@@ -13,9 +13,9 @@ from typing import TYPE_CHECKING, Any, Final, Generic, TypeAlias, TypeVar
 
 from gocore_etcd import _native
 from gocore_etcd._errors import ConflictError, WrongContextError, invalid
-from gocore_etcd._internal.config.settings import SettingsConverter, message_has_values, error_reason
+from gocore_etcd._internal.config.settings import SettingsConverter, error_reason, message_has_values
 from gocore_etcd._internal.shared.call import Call, discard_result, keep_result
-from gocore_etcd._internal.shared.handlers import is_async, check_predicate_result
+from gocore_etcd._internal.shared.handlers import check_predicate_result, is_async
 from gocore_etcd._native import Document
 from gocore_etcd._time import USE_DEFAULT_TIMEOUT, RemainingTimeout, request_timeout_ns
 

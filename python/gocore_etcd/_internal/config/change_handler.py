@@ -18,7 +18,9 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 
-def call_and_report_errors(handler: Callable[[T, T], object], manager: weakref.ref[ConfigManager], old: T, new: T) -> object:
+def call_and_report_errors(
+    handler: Callable[[T, T], object], manager: weakref.ref[ConfigManager], old: T, new: T
+) -> object:
     """Call a change handler. An exception, SystemExit included, is reported to the manager and raised again."""
 
     @contextmanager

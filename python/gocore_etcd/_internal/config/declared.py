@@ -36,7 +36,9 @@ def fields(kind: Any) -> Iterator[Field]:
         return
     if hasattr(kind, "model_fields"):
         for name, info in kind.model_fields.items():
-            yield Field(name, field_key(name, info), info.annotation, info.is_required(), info.description, not info.repr)
+            yield Field(
+                name, field_key(name, info), info.annotation, info.is_required(), info.description, not info.repr
+            )
         return
     hints = typing.get_type_hints(kind)
     for each in dataclasses.fields(kind):

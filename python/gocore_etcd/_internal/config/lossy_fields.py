@@ -69,7 +69,9 @@ def value_at(values: Any, path: Path) -> Any:
     """Return a value of a nested document, whose names may have another spelling; None if there is none."""
     for part in path:
         if isinstance(values, dict):
-            values = next((value for key, value in values.items() if normalize_name(key) == normalize_name(str(part))), None)
+            values = next(
+                (value for key, value in values.items() if normalize_name(key) == normalize_name(str(part))), None
+            )
         else:
             values = values[part] if isinstance(values, list) and isinstance(part, int) and part < len(values) else None
     return values

@@ -10,11 +10,11 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 from gocore_etcd import _native
 from gocore_etcd._errors import EtcdError
+from gocore_etcd._internal.config.calls import ActiveSettings, CallGenerator, ManagerCalls
 from gocore_etcd._internal.config.change_handler import call_and_report_errors
 from gocore_etcd._internal.config.custom_source import SourceRunner, is_custom
 from gocore_etcd._internal.config.declared import secret_keys
 from gocore_etcd._internal.config.settings import SettingsConverter
-from gocore_etcd._internal.config.calls import ActiveSettings, ManagerCalls, CallGenerator
 from gocore_etcd._internal.config.union_variants import UnionVariant, union_variants
 from gocore_etcd._internal.shared import lifetime
 from gocore_etcd._internal.shared.arguments import check_str
@@ -123,7 +123,9 @@ class ManagerBase(ManagerCalls[T]):
             variants=union_variants(self._converter.default_settings),
         )
         is_complete = not self._converter.required
-        settings = self._converter.to_settings(self._converter.defaults) if is_complete else self._converter.default_settings
+        settings = (
+            self._converter.to_settings(self._converter.defaults) if is_complete else self._converter.default_settings
+        )
         active = ActiveSettings(self._converter.defaults, settings, is_complete)
         lifetime.start_threads(_OP)
         self._native = _native.ConfigManager(setup, active)

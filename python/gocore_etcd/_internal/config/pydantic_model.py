@@ -11,7 +11,7 @@ from collections.abc import Mapping
 from datetime import timedelta
 from typing import Any, Final
 
-from gocore_etcd._internal.config.names import normalize_name, match_fields
+from gocore_etcd._internal.config.names import match_fields, normalize_name
 from gocore_etcd._internal.config.notation import parse_value
 from gocore_etcd._internal.config.plain import dump_model, field_key
 from gocore_etcd._internal.config.raw_value import RawMap, RawScalar, Variable, unwrap
@@ -68,7 +68,9 @@ def add_excluded_fields(raw: Any, template: Any) -> None:
         for key, entry in template.items():
             add_excluded_fields(raw.get(key), entry)
     elif dataclasses.is_dataclass(template):
-        add_excluded_fields(raw, {field.name: getattr(template, field.name, None) for field in dataclasses.fields(template)})
+        add_excluded_fields(
+            raw, {field.name: getattr(template, field.name, None) for field in dataclasses.fields(template)}
+        )
     elif isinstance(raw, RawMap):
         for name, info in getattr(type(template), "model_fields", {}).items():
             key = field_key(name, info)

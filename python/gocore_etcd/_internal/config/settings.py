@@ -8,8 +8,20 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
 from gocore_etcd._errors import invalid
-from gocore_etcd._internal.config.declared import all_fields, defaults_of, has_fields, values_from_own_sources, without_paths
-from gocore_etcd._internal.config.lossy_fields import ShadowedValue, changed_by_serializer, dotted_path, shadowed_by_alias, value_at
+from gocore_etcd._internal.config.declared import (
+    all_fields,
+    defaults_of,
+    has_fields,
+    values_from_own_sources,
+    without_paths,
+)
+from gocore_etcd._internal.config.lossy_fields import (
+    ShadowedValue,
+    changed_by_serializer,
+    dotted_path,
+    shadowed_by_alias,
+    value_at,
+)
 from gocore_etcd._internal.config.plain import dump_model, walk_values, without_secrets_and_env
 from gocore_etcd._internal.config.pydantic_model import add_excluded_fields, validate_model
 from gocore_etcd._internal.config.raw_value import unwrap_deep
@@ -94,7 +106,9 @@ class SettingsConverter(Generic[T]):
         for path, alias in self._shadowed(settings, merged):
             new, *others = (value_at(each.nested(), path) for each in (written, before, Document(settings)))
             if new not in others:
-                raise ValueError(f"{dotted_path(path)}: would have no effect, because the field is also set as {alias!r}")
+                raise ValueError(
+                    f"{dotted_path(path)}: would have no effect, because the field is also set as {alias!r}"
+                )
 
     def warn_of_aliases(self, merged: Document, settings: T) -> None:
         """Log the values, other than defaults, that the model has ignored in favour of another alias."""

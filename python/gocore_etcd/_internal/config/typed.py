@@ -16,7 +16,7 @@ from contextlib import suppress
 from pathlib import PurePath
 from typing import Any, Final, Literal, Optional, TypeAlias, Union
 
-from gocore_etcd._internal.config.names import FieldNames, normalize_name, join_path, join_dotted_keys
+from gocore_etcd._internal.config.names import FieldNames, join_dotted_keys, join_path, normalize_name
 from gocore_etcd._internal.config.notation import NOTATIONS, parse_value
 from gocore_etcd._internal.config.pydantic_model import validate_model
 from gocore_etcd._internal.config.raw_value import RawMap, RawScalar, as_collection, unwrap, unwrap_deep

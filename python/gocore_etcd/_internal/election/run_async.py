@@ -22,7 +22,9 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 
-async def lead_until_done(campaign: Callable[[], Awaitable[Leadership]], work: Callable[[Leadership], Awaitable[T | Again]]) -> T:
+async def lead_until_done(
+    campaign: Callable[[], Awaitable[Leadership]], work: Callable[[Leadership], Awaitable[T | Again]]
+) -> T:
     """Campaign, run the work while leading, and resign. Repeat this until the work returns a result."""
     backoff = Backoff()
     while True:

@@ -18,10 +18,10 @@ from gocore_etcd._txn import (
     Range,
     TxnResult,
     as_range,
+    check_revision,
     convert_listing,
     convert_put_result,
     convert_txn_result,
-    check_revision,
 )
 
 if TYPE_CHECKING:
@@ -75,7 +75,9 @@ class KvBase:
         op, native = "kv.put_with_prev", self._native
         wanted, content, nanos = key_bytes(op, "key", key), value_bytes("value", value), request_timeout_ns(op, timeout)
         lease_number = lease_id(op, lease)
-        return Call(op, lambda: _native.kv_put_with_prev(native, nanos, wanted, content, lease_number), convert_put_result)
+        return Call(
+            op, lambda: _native.kv_put_with_prev(native, nanos, wanted, content, lease_number), convert_put_result
+        )
 
     def _put_if_absent(self, key: Key, value: Value, lease: LeaseBase | int, timeout: Timeout) -> Call[int | None]:
         op, native = "kv.put_if_absent", self._native

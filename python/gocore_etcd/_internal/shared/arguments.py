@@ -51,7 +51,9 @@ def check_str_map(op: str, argument: str, values: Mapping[str, str]) -> dict[str
     """Check that a mapping has only string keys and values."""
     if not isinstance(values, Mapping):
         raise TypeError(f"{argument} must be a mapping of str to str, not {type(values).__name__}")
-    return {check_str(op, f"a key of {argument}", key): check_str(op, f"{argument}[{key!r}]", values[key]) for key in values}
+    return {
+        check_str(op, f"a key of {argument}", key): check_str(op, f"{argument}[{key!r}]", values[key]) for key in values
+    }
 
 
 class LeaseArgument:

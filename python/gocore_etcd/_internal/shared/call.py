@@ -21,7 +21,7 @@ T = TypeVar("T")
 class Call(Generic[T]):
     """A native operation and the conversion of its result, shared by the blocking and the asyncio API."""
 
-    __slots__ = ("cancellable", "finish", "op", "start", "batchable")
+    __slots__ = ("batchable", "cancellable", "finish", "op", "start")
 
     def __init__(
         self,

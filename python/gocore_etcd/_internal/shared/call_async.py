@@ -27,7 +27,7 @@ T = TypeVar("T")
 class _Mailbox:
     """The calls of one event loop that wait for their answers."""
 
-    __slots__ = ("__weakref__", "_arrived", "_inbox", "_numbers", "_tasks", "_batchable", "_waiting", "loop")
+    __slots__ = ("__weakref__", "_arrived", "_batchable", "_inbox", "_numbers", "_tasks", "_waiting", "loop")
 
     def __init__(self, loop: AbstractEventLoop) -> None:
         self.loop = loop

@@ -15,7 +15,7 @@ from gocore_etcd._errors import DeadlineExceededError, LostError
 from gocore_etcd._internal.shared.arguments import Key, LeaseArgument, Value, key_bytes, lease_id, value_bytes
 from gocore_etcd._internal.shared.block_exit import BlockExit
 from gocore_etcd._internal.shared.call import Call, discard_result, keep_result
-from gocore_etcd._internal.shared.handlers import SingleEvent, HandlerRunner, Subscription
+from gocore_etcd._internal.shared.handlers import HandlerRunner, SingleEvent, Subscription
 from gocore_etcd._loss import LossReason, convert_loss_reason
 from gocore_etcd._time import Timeout, request_timeout_ns, wait_timeout_ns
 
@@ -104,7 +104,9 @@ class LosableBase(ReleasableBase):
         runner = self._handler_runner()
         runner.check(handler)
         # The subscription must not keep this object alive, because deleting it releases the lock, leadership or lease.
-        return Subscription(SingleEvent(self._wait_lost(None)), lambda lost: handler() if lost else None, runner).begin()
+        return Subscription(
+            SingleEvent(self._wait_lost(None)), lambda lost: handler() if lost else None, runner
+        ).begin()
 
     def _is_held(self) -> bool:
         return self._native.is_held()

@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeAlias
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-__all__ = ["Empty", "RLock", "OneShotEvent", "SimpleQueue", "Thread", "uses_greenlets", "sleep", "start"]
+__all__ = ["Empty", "OneShotEvent", "RLock", "SimpleQueue", "Thread", "sleep", "start", "uses_greenlets"]
 
 MIN_PAUSE: Final = 0.001
 MAX_PAUSE: Final = 0.05

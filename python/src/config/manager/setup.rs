@@ -51,7 +51,11 @@ impl SetupArgument<'_> {
             } else {
                 SavedDefaults::NoneWithPublic(public)
             },
-            union_variants: self.variants.into_iter().map(|(path, key, values)| (path, Variant::new(key, values))).collect(),
+            union_variants: self
+                .variants
+                .into_iter()
+                .map(|(path, key, values)| (path, Variant::new(key, values)))
+                .collect(),
             required: self.required,
             secret_keys: self.secret_keys,
             untagged: Vec::new(),

@@ -30,7 +30,8 @@ pub(crate) fn config_watch_candidates(py: Python<'_>, manager: &ConfigManager) -
                 }
             }
         });
-        let convert = move |py: Python<'_>, candidate| ConfigCandidate::new_py_object(py, candidate, owner.clone(), true);
+        let convert =
+            move |py: Python<'_>, candidate| ConfigCandidate::new_py_object(py, candidate, owner.clone(), true);
         Ok(EventStream::new(&shared.runtime, op, candidates, convert))
     })
 }

@@ -39,7 +39,9 @@ impl Editor<'_> {
                 }
                 EntryEdit::Insert(name, value) => {
                     let lines = match name {
-                        Some(name) => self.layout.format_entries(&Map::from([((*name).to_owned(), (*value).clone())]), column),
+                        Some(name) => {
+                            self.layout.format_entries(&Map::from([((*name).to_owned(), (*value).clone())]), column)
+                        }
                         None => self.layout.format_item(value, column),
                     };
                     match above {

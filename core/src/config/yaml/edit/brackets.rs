@@ -7,15 +7,21 @@ use crate::config::yaml::read::{Node, skip_whitespace};
 use crate::config::yaml::write::{write_key, write_leaf};
 
 impl Editor<'_> {
-    pub(super) fn edit_in_brackets(&mut self, collection: &Node, slots: &[Slot<'_>], parts: &[EntryEdit<'_>]) -> Option<()> {
+    pub(super) fn edit_in_brackets(
+        &mut self,
+        collection: &Node,
+        slots: &[Slot<'_>],
+        parts: &[EntryEdit<'_>],
+    ) -> Option<()> {
         let (first, last) = (slots.first()?, slots.last()?);
         let closing = collection.end.checked_sub(1)?;
         let ends_in_comma = self.comma(last).is_some();
         // Whether each new entry gets its own line.
         let in_lines = self.begins_line(last.start) && self.text.get(last.end..closing)?.contains('\n');
-        let indent = if in_lines { self.text[self.line_start(last.start)..last.start].to_owned() } else { String::new() };
+        let indent =
+            if in_lines { self.text[self.line_start(last.start)..last.start].to_owned() } else { String::new() };
         let entry = |editor: &Self, name: &Option<&str>, value| {
-            editor.entry_in_brackets(*name, value, &editor.text[last.content..last.end])
+            editor.entry_in_brackets(*name, value, &editor.text[last.content_start..last.end])
         };
         if !parts.iter().any(|part| matches!(part, EntryEdit::Change(..))) {
             let all = parts.iter().filter_map(|part| match part {

@@ -160,7 +160,9 @@ impl<'a> Editor<'a> {
 
     fn parts(&mut self, collection: &Node, slots: &[Slot<'_>], parts: &[EntryEdit<'_>]) -> Option<()> {
         match collection.is_flow {
-            true if self.text[collection.start..].starts_with(['{', '[']) => self.edit_in_brackets(collection, slots, parts),
+            true if self.text[collection.start..].starts_with(['{', '[']) => {
+                self.edit_in_brackets(collection, slots, parts)
+            }
             // In `[a: 1]` the map has no brackets.
             true => None,
             false => self.edit_block(slots, parts),

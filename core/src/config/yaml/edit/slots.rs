@@ -49,7 +49,8 @@ pub(super) fn slots<'a>(tree: &'a Tree<'_>, collection: &'a Node, start: usize) 
             _ => (None, start + 1),
         };
         let end = node.end.max(after_indicator);
-        let value_start = Some(skip_whitespace(text, after_indicator)).filter(|value| *value < end).unwrap_or(after_indicator);
+        let value_start =
+            Some(skip_whitespace(text, after_indicator)).filter(|value| *value < end).unwrap_or(after_indicator);
         let content_start = content_start(text, value_start, if is_block(node) { node.start } else { end });
         found.push(Slot { name, start, after_indicator, node, value_start, content_start, end });
         at = end;

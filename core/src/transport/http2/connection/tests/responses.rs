@@ -46,7 +46,8 @@ async fn answered_under(head: &[u8], pieces: &[&[u8]], end: &[(&str, &str)]) -> 
         }
         peer
     };
-    let response = async { read_unary_response(send(&connection).await.unwrap(), MAX, || chunks.set(chunks.get() + 1)).await };
+    let response =
+        async { read_unary_response(send(&connection).await.unwrap(), MAX, || chunks.set(chunks.get() + 1)).await };
     (tokio::join!(response, peer).0, chunks.get())
 }
 
