@@ -102,7 +102,7 @@ impl ClientConfig {
         }
     }
 
-    /// The prefix of all keys of the client. Default: `/go-core`, as in the Go package.
+    /// The prefix of all keys of the client. Default: `/go-core`, as in the Go package go-core/etcd.
     pub fn prefix(mut self, prefix: impl Into<String>) -> Self {
         self.prefix = prefix.into();
         self

@@ -86,7 +86,7 @@ impl Descriptor {
         }
     }
 
-    /// The value that is stored in etcd, byte for byte as the Go package writes it.
+    /// The value that is stored in etcd, byte for byte as the Go package go-core/etcd writes it.
     pub(crate) fn to_value(&self) -> Vec<u8> {
         json::encode(self).into_bytes()
     }

@@ -1,6 +1,6 @@
 //! The layout of keys in etcd: the prefix and the parts of a key, the rules for names, and the ends of ranges.
 //!
-//! The layout is shared with the Go package byte for byte. Keys are built here and nowhere else.
+//! The layout is shared with the Go package go-core/etcd byte for byte. Keys are built here and nowhere else.
 
 use std::sync::Arc;
 

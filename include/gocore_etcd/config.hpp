@@ -55,7 +55,7 @@ inline const char *optional_c_string(const std::string &given, const char *messa
 }
 
 /// A Config as a C struct. It borrows the strings, and sets `error` if one of them contains NUL.
-class GOCORE_ETCD_CHANGED CConfig {
+class GOCORE_ETCD_ABI_TAG CConfig {
 public:
     CConfig(const Config &config, const ConnectOptions &options, Error &error)
     {

@@ -20,7 +20,7 @@
 GOCORE_ETCD_BEGIN
 
 /// The settings of a manager. Empty fields select the default.
-struct GOCORE_ETCD_CHANGED ConfigManagerSettings {
+struct GOCORE_ETCD_ABI_TAG ConfigManagerSettings {
     /// The name of the file, which is also the start of the names of environment variables. Default: "config".
     std::string name;
     /// The directory of the file. Default: the current directory.
@@ -56,7 +56,7 @@ namespace detail {
 
 /// The settings as a C struct. It borrows the strings, and sets `error` if one of them contains NUL or the source is
 /// empty.
-class GOCORE_ETCD_CHANGED CSettings {
+class GOCORE_ETCD_ABI_TAG CSettings {
 public:
     CSettings(const ConfigManagerSettings &settings, const std::string &environment_prefix, Error &error)
     {

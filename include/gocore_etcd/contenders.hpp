@@ -28,7 +28,7 @@ struct Contender {
     /// The fencing token that it has, or will have once it holds.
     int64_t token = 0;
     int64_t lease = 0;
-    /// Its process, and when its session started. Empty or 0 if unknown, as for programs that use the Go package.
+    /// Its process, and when its session started. Empty or 0 if unknown, as for programs that use the Go package go-core/etcd.
     std::string host, program;
     int64_t pid = 0;
     WallTime since = {};

@@ -12,7 +12,7 @@ GOCORE_ETCD_BEGIN
 /// server grants counts. `timeout`: 0 is no timeout.
 struct ElectionOptions {
     Milliseconds ttl{0};
-    /// How long campaign waits, and a token that ends the waiting early. try_campaign ignores the token, because it
+    /// How long campaign waits, and a cancel token that ends the wait early. try_campaign ignores it, because it
     /// does not wait for others. Candidacies and runs ignore both.
     Timeout timeout = {};
     const CancelToken *cancel = nullptr;
@@ -26,7 +26,7 @@ enum class Run : int32_t {
 
 namespace detail {
 
-GOCORE_ETCD_CHANGED inline gocore_etcd_election_options to_c(const ElectionOptions &options) noexcept
+GOCORE_ETCD_ABI_TAG inline gocore_etcd_election_options to_c(const ElectionOptions &options) noexcept
 {
     gocore_etcd_election_options c_value = GOCORE_ETCD_ELECTION_OPTIONS_INIT;
     c_value.ttl_ms = options.ttl.count();
@@ -153,7 +153,7 @@ public:
     }
     /// Campaigns in the background, and calls `start(const Leadership &)`, which does the work, whenever it leads, on a
     /// thread of its own. `start` returns whether to campaign again. When the leadership is lost or the run is to end,
-    /// `stop(int64_t token)` is called on another thread, with the token of the leadership, so that the work returns.
+    /// `stop(int64_t token)` is called on another thread, with the fencing token, so that the work returns.
     /// `stop` may run while the work returns, so it must not use anything that is local to the work. If the work
     /// throws, the run campaigns again. If the work ends within 2 s, there is a pause of at most 2 s before that. A
     /// run that has ended leaves the election in the background, so try_campaign right afterwards may still find it.

@@ -31,7 +31,9 @@
 // A program may contain object files that were compiled with the header of an earlier version. So public classes keep
 // their size, and inline functions in `detail` whose own classes or results have grown get a new name. So does
 // ConfigManagerSettings, which has grown.
-#define GOCORE_ETCD_CHANGED [[gnu::abi_tag("v4")]]
+#define GOCORE_ETCD_ABI_TAG [[gnu::abi_tag("v4")]]
+// Its name in 0.2.0.
+#define GOCORE_ETCD_CHANGED GOCORE_ETCD_ABI_TAG
 
 GOCORE_ETCD_BEGIN
 

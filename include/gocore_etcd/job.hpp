@@ -36,7 +36,7 @@ public:
     WallTime due() const noexcept { return WallTime(std::chrono::milliseconds(gocore_etcd_run_due_ms(handle_.get()))); }
     /// 1 for the first run of this due time, and more for retries.
     int64_t attempt() const noexcept { return gocore_etcd_run_attempt(handle_.get()); }
-    /// The run's lock, for its token, guarded writes and its loss.
+    /// The run's lock, for its fencing token, guarded writes and its loss.
     const Lock &lock() const noexcept { return lock_; }
 
     /// Records that the run has succeeded, and releases the lock. False on an error.

@@ -43,7 +43,7 @@ public:
             return std::string(detail::view(text));
         });
     }
-    /// Changes the identity that others see. The leadership and its token stay the same. False on an error.
+    /// Changes the identity that others see. The leadership and its fencing token stay the same. False on an error.
     bool proclaim(const std::string &identity, Timeout timeout, Error &error) const noexcept
     {
         const char *text = detail::c_string(identity, "invalid argument: identity: must not contain NUL", error);

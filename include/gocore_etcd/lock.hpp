@@ -96,7 +96,7 @@ public:
 
 namespace detail {
 
-GOCORE_ETCD_CHANGED inline gocore_etcd_lock_options to_c(const LockOptions &options) noexcept
+GOCORE_ETCD_ABI_TAG inline gocore_etcd_lock_options to_c(const LockOptions &options) noexcept
 {
     gocore_etcd_lock_options c_value = GOCORE_ETCD_LOCK_OPTIONS_INIT;
     c_value.ttl_ms = options.ttl.count();

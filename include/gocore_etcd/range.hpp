@@ -151,7 +151,7 @@ struct Range {
 namespace detail {
 
 /// The range without its key, as a C struct. It borrows the strings.
-GOCORE_ETCD_CHANGED inline gocore_etcd_range_options to_c(const Range &range) noexcept
+GOCORE_ETCD_ABI_TAG inline gocore_etcd_range_options to_c(const Range &range) noexcept
 {
     gocore_etcd_range_options c_value = GOCORE_ETCD_RANGE_OPTIONS_INIT;
     c_value.scope = static_cast<int32_t>(range.scope);

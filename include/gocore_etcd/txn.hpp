@@ -140,7 +140,7 @@ inline Op Op::txn(Txn inner)
 namespace detail {
 
 /// A Txn as a C struct. It borrows the strings, and sets `error` if a guard is empty.
-class GOCORE_ETCD_CHANGED CTxn {
+class GOCORE_ETCD_ABI_TAG CTxn {
 public:
     CTxn(const Txn &txn, Error &error) : error_(error)
     {

@@ -26,7 +26,7 @@ class Contender:
     lease: int
     """The id of its lease."""
     host: str
-    """The host name of its process. Empty if it is unknown, as for programs that use the Go package."""
+    """The host name of its process. Empty if it is unknown, as for programs that use the Go package go-core/etcd."""
     program: str
     """The name of its program. Empty if it is unknown."""
     pid: int

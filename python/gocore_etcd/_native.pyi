@@ -4,7 +4,7 @@ from typing import Any, ClassVar, Final, Protocol, Self, TypeAlias, final
 
 from typing_extensions import disjoint_base
 
-from ._internal.config.plain import Settings
+from ._internal.config.serialize import Settings
 from ._registry import Descriptor
 from ._status import ClientStatus
 

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from ._internal.config.calls import CallGenerator
-    from ._internal.config.plain import Settings
+    from ._internal.config.serialize import Settings
     from ._internal.shared.handlers import HandlerRunner
     from ._native import ConfigCandidate
 

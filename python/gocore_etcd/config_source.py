@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from ._config_source import ConfigChange, ConfigVersion
-    from ._internal.config.plain import Settings
+    from ._internal.config.serialize import Settings
     from ._internal.shared.handlers import Subscription
     from ._native import Document
 

@@ -24,7 +24,7 @@
 //! - [`tls`]: valid and invalid certificates
 //! - [`process`]: agents in their own processes, which report JSON events
 //! - [`agents`]: the agent programs, one per language
-//! - [`go`]: builds the program for the Go package
+//! - [`go`]: builds the program for the Go package go-core/etcd
 //! - [`c`]: compiles C and C++ programs with the headers and the built library
 //! - [`documents`]: the programs in the documents
 //! - [`fixtures`]: helpers that many tests share; [`history`]: the actual history of an election in etcd

@@ -51,7 +51,7 @@ fn macos() -> Result<()> {
     run_command(clippy)
 }
 
-/// Checks the test program for the Go package, if Go is installed.
+/// Checks the test program for the Go package go-core/etcd, if Go is installed.
 fn go() -> Result<()> {
     let go = |program: &str, args: &[&str]| {
         let mut go = Command::new(program);

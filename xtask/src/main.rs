@@ -40,6 +40,7 @@ enum Command {
     /// Build a release: the C library and gocore-etcd as archives, .deb and .rpm, wheels, the sdist and the crate
     Dist(dist::Options),
     /// Measure how long operations take, also with plain etcd-client, other Python packages and the Go package
+    /// go-core/etcd
     Bench(ForwardedArgs),
 }
 

@@ -250,7 +250,7 @@ async fn import_deletes_a_nested_configuration_only_if_asked_to() {
     let file = folder.path().join("app.yaml").display().to_string();
     fs::write(&file, "labels: {a: 1}\n").unwrap();
     assert_success(&run(&["set", "app/eu", "port", "1", "--allow-nested-name"]).await);
-    // The key `labels.k8s.io/app` without a comment, as the Go package writes it. It is a value of `app`.
+    // The key `labels.k8s.io/app` without a comment, as the Go package go-core/etcd writes it. It is a value of `app`.
     assert_success(&run(&["set", "app/labels.k8s.io", "app", "web", "--allow-nested-name"]).await);
 
     let dry_run = run(&["import", "app", &file, "--dry-run"]).await;

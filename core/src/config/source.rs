@@ -171,7 +171,8 @@ pub struct ConfigChange {
     pub changed: Vec<String>,
 }
 
-/// The name of a configuration without slashes around it, or `config` if it is empty, as in the Go package.
+/// The name of a configuration without slashes around it, or `config` if it is empty, as in the Go package
+/// go-core/etcd.
 pub(super) fn name_or_default(name: &str) -> &str {
     match name.trim_matches('/') {
         "" => "config",

@@ -43,7 +43,7 @@ pub struct Contender {
     pub token: i64,
     /// The id of its lease.
     pub lease: i64,
-    /// The host name of its process. Empty if it is unknown, as for programs that use the Go package.
+    /// The host name of its process. Empty if it is unknown, as for programs that use the Go package go-core/etcd.
     pub host: String,
     /// The name of its program. Empty if it is unknown.
     pub program: String,

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from gocore_etcd._internal.config.calls import CallGenerator
-    from gocore_etcd._internal.config.plain import Settings
+    from gocore_etcd._internal.config.serialize import Settings
     from gocore_etcd._internal.shared.handlers import HandlerRunner
     from gocore_etcd._native import ConfigCandidate
 

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from gocore_etcd._config_source import ConfigChange, ConfigVersion
-    from gocore_etcd._internal.config.plain import Settings
+    from gocore_etcd._internal.config.serialize import Settings
     from gocore_etcd._internal.shared.handlers import Subscription
     from gocore_etcd._native import Document
 

@@ -136,7 +136,7 @@ def test_an_interrupt_between_any_two_bytecodes_loses_no_other_answer(endpoint, 
         failed = [error for each in gets if (error := each.exception()) is not None]
         assert failed in ([], [interrupt])
         mailbox = dispatch._state.mailboxes[id(loop)]()
-        assert (mailbox._waiting, mailbox._together) == ({}, set())
+        assert (mailbox._waiting, mailbox._batchable) == ({}, set())
         del gets, all_of_them, failed
         if interrupt is None:
             break

@@ -26,7 +26,7 @@ def leave(monkeypatch):
 
 
 def test_blocks_of_a_client_that_are_left_one_after_another_share_a_timeout(leave):
-    outage = block_exit.Outage()
+    outage = block_exit.OutageWaitTime()
     waited = [leave(outage) for _ in range(5)]
     assert waited == pytest.approx([block_exit.TIMEOUT] * 5, abs=0.1)
 
@@ -48,17 +48,17 @@ def test_an_exception_that_leaves_blocks_of_several_clients_has_one_timeout(leav
     error = ValueError("the first")
     for _ in range(5):
         with pytest.raises(type(error)) as caught:
-            leave(block_exit.Outage(), error)
+            leave(block_exit.OutageWaitTime(), error)
         assert caught.value is error
         error = replaced(error)
-    assert leave(block_exit.Outage(), None) - block_exit.TIMEOUT == pytest.approx(block_exit.TIMEOUT, abs=0.1)
+    assert leave(block_exit.OutageWaitTime(), None) - block_exit.TIMEOUT == pytest.approx(block_exit.TIMEOUT, abs=0.1)
 
 
 @pytest.mark.parametrize(("body", "is_kept"), [(ValueError, False), (LostError, True), (KeyboardInterrupt, True)])
 def test_a_loss_replaces_the_exception_of_the_body_but_no_interrupt_and_no_loss(leave, body, is_kept):
     error = body("of the body")
     with pytest.raises(body if is_kept else LostError) as caught:
-        leave(block_exit.Outage(), error, LostError)
+        leave(block_exit.OutageWaitTime(), error, LostError)
     assert (caught.value is error) == is_kept
 
 

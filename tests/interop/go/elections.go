@@ -5,7 +5,7 @@ import (
 	"errors"
 )
 
-// With the Go package, only a candidate that has won can query or observe an election.
+// With the Go package go-core/etcd, only a candidate that has won can query or observe an election.
 var errNoElection = errors.New("no leadership")
 
 func (a *agent) elections(ctx context.Context, c command) error {

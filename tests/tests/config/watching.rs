@@ -36,7 +36,7 @@ async fn assert_no_change(watch: &mut ConfigWatch) {
     assert!(reported.is_err(), "{reported:?}");
 }
 
-/// Saves as the Go package does: deletes everything, then writes in another request.
+/// Saves as the Go package go-core/etcd does: deletes everything, then writes in another request.
 pub(crate) struct GoSaver(etcd_client::Client);
 
 impl GoSaver {

@@ -24,7 +24,7 @@ async fn stored(client: &Client) -> BTreeMap<String, String> {
     listing.kvs.iter().map(|kv| (text(&kv.key[PREFIX.len()..]), text(&kv.value))).collect()
 }
 
-/// Saves as the Go package does: one request deletes everything, and another one writes the new values.
+/// Saves as the Go package go-core/etcd does: one request deletes everything, and another one writes the new values.
 async fn save_as_go(client: &Client, between: Duration, leaves: &[(&str, &str)]) {
     client.kv().delete(Range::prefix(PREFIX)).await.expect("delete");
     tokio::time::sleep(between).await;

@@ -21,7 +21,7 @@ pub(crate) fn instance(name: &str, id: &str, address: &str) -> Descriptor {
     Descriptor::new(name, id, address).with_metadata("zone", "<a>")
 }
 
-/// Writes an instance to the key that the Go package uses.
+/// Writes an instance to the key that the Go package go-core/etcd uses.
 pub(crate) async fn put(client: &Client, instance: &Descriptor) -> i64 {
     put_raw(client, &format!("{}/{}", instance.name, instance.id), value(instance)).await
 }

@@ -35,7 +35,8 @@ const VALUES: &str = r##"{
     "lost": {"last_lines": "a\n\n", "float": 1000.0, "minus_zero": -0.0, "map": {}}
 }"##;
 
-/// Values that the Go package changes when it saves them: newlines at the end of a string, floats without a fraction,
+/// Values that the Go package go-core/etcd changes when it saves them: newlines at the end of a string, floats without
+/// a fraction,
 /// -0.0, and empty maps.
 const CHANGED_BY_GO: [&str; 4] = ["lost.last_lines", "lost.float", "lost.minus_zero", "lost.map"];
 

@@ -77,8 +77,8 @@ async fn leader_killed(pair: Pair) {
     assert_eq!(leader(&mut second).await, "second");
 }
 
-/// The next candidate leads, and the former leader observes that. A program that uses the Go package can observe others
-/// only in this way, because it must have led itself.
+/// The next candidate leads, and the former leader observes that. A program that uses the Go package go-core/etcd can
+/// observe others only in this way, because it must have led itself.
 async fn key_deleted(pair: Pair) {
     let (mut first, mut second) = (pair.start(pair.first).await, pair.start(pair.second).await);
     campaign(&mut first, "first", LONG_TTL);

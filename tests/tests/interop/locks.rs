@@ -83,8 +83,8 @@ async fn in_turn(pair: Pair) {
     assert_eq!(sum.kvs()[0].value(), (4 * turns).to_string().as_bytes(), "updates were lost");
 }
 
-/// A `try_lock` fails at once, and the waiter is still the next to acquire the lock. Only the Go package writes a key
-/// to the queue for such a try.
+/// A `try_lock` fails at once, and the waiter is still the next to acquire the lock. Only the Go package go-core/etcd
+/// writes a key to the queue for such a try.
 async fn try_lock_while_held(pair: Pair) {
     let mut holder = pair.start(pair.first).await;
     let mut waiter = holder_and_waiter(&pair, &mut holder, LONG_TTL).await;

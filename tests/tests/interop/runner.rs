@@ -77,7 +77,7 @@ impl Pair {
     }
 }
 
-/// Whether the program uses the Go package.
+/// Whether the program uses the Go package go-core/etcd.
 pub(crate) fn is_go(program: &Program) -> bool {
     program.language == Language::Go
 }

@@ -80,7 +80,7 @@ async fn expiry(pair: Pair) {
     assert_eq!(discover(&mut second).await, "");
 }
 
-/// The Go package lists the instances of `shop/eu` among those of `shop`.
+/// The Go package go-core/etcd lists the instances of `shop/eu` among those of `shop`.
 async fn longer_name(pair: Pair) {
     let (mut first, mut second) = (pair.start(pair.first).await, pair.start(pair.second).await);
     register(&mut first, "shop/eu", LONG_TTL, json!({})).await;

@@ -1,4 +1,4 @@
-//! Readers in every language share a lock, and exclude a writer that uses the Go package.
+//! Readers in every language share a lock, and exclude a writer that uses the Go package go-core/etcd.
 
 use std::time::Duration;
 

@@ -11,7 +11,7 @@ use gocore_etcd_tests::fixtures::granted_ttl;
 use tokio::time::timeout;
 
 use crate::fixtures::{WAIT_TIMEOUT, client_of};
-use crate::kinds::{KINDS, Kind, for_both};
+use crate::lock_or_election::{KINDS, Kind, for_both};
 
 const TTL: Duration = Duration::from_secs(10);
 

@@ -7,7 +7,7 @@ use gocore_etcd_tests::Server;
 use gocore_etcd_tests::fixtures::{dropped_at_every_await, poll_at_most};
 
 use crate::fixtures::{SHORT_WAIT, client_of};
-use crate::kinds::for_both;
+use crate::lock_or_election::for_both;
 
 const TTL: Duration = Duration::from_secs(20);
 

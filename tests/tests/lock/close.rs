@@ -6,7 +6,7 @@ use gocore_etcd_core::{Error, ErrorKind, LossReason};
 use gocore_etcd_tests::Server;
 
 use crate::fixtures::client_of;
-use crate::kinds::{Ownership, for_both, outcome};
+use crate::lock_or_election::{Ownership, for_both, outcome};
 
 const TTL: Duration = Duration::from_secs(20);
 

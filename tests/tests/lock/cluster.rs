@@ -8,7 +8,7 @@ use gocore_etcd_tests::{Cluster, eventually};
 use tokio::time::{Instant, sleep_until};
 
 use crate::fixtures::{WAIT_TIMEOUT, client, still_owns};
-use crate::kinds::{KINDS, Kind, outcome};
+use crate::lock_or_election::{KINDS, Kind, outcome};
 
 const TTL: Duration = Duration::from_secs(10);
 

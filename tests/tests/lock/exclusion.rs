@@ -7,7 +7,7 @@ use gocore_etcd_tests::Server;
 use tokio::time::timeout;
 
 use crate::fixtures::{SHORT_WAIT, client_of};
-use crate::kinds::{for_both, outcome};
+use crate::lock_or_election::{for_both, outcome};
 
 const TTL: Duration = Duration::from_secs(20);
 

@@ -7,7 +7,7 @@ use gocore_etcd_core::{Client, ClientConfig};
 use gocore_etcd_tests::{Proxy, Server, eventually};
 use tokio::time::timeout;
 
-use crate::kinds::Ownership;
+use crate::lock_or_election::Ownership;
 
 pub(crate) use gocore_etcd_tests::fixtures::{SHORT_WAIT, WAIT_TIMEOUT, client, client_of};
 
@@ -44,10 +44,10 @@ pub(crate) async fn compact(etcd: &etcd_client::Client, revision: i64) {
 }
 
 /// Checks that the same owner still holds the lock or leadership, both locally and in etcd.
-pub(crate) async fn still_owns(owned: &Ownership, token: i64) {
+pub(crate) async fn still_owns(owned: &Ownership, fencing_token: i64) {
     assert!(owned.is_held(), "it was lost: {:?}", owned.loss_reason());
     assert!(timeout(Duration::ZERO, owned.loss()).await.is_err(), "no loss was reported");
-    assert_eq!(owned.token(), token);
+    assert_eq!(owned.token(), fencing_token);
     loop {
         match owned.put("/data", "mine").await {
             Ok(_) => return,

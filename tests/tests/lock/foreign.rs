@@ -1,5 +1,5 @@
 //! Other keys in a queue: contenders of other programs count, and all other keys are ignored. `tests/interop` has the
-//! programs of the Go package.
+//! programs of the Go package go-core/etcd.
 
 use std::time::Duration;
 
@@ -8,7 +8,7 @@ use gocore_etcd_tests::Server;
 use tokio::time::timeout;
 
 use crate::fixtures::{WAIT_TIMEOUT, client_of, lease_of, put};
-use crate::kinds::{for_both, outcome};
+use crate::lock_or_election::{for_both, outcome};
 
 const TTL: Duration = Duration::from_secs(30);
 

@@ -8,7 +8,7 @@ use tokio::task::JoinSet;
 use tokio::time::timeout;
 
 use crate::fixtures::{WAIT_TIMEOUT, client, client_of};
-use crate::kinds::Kind;
+use crate::lock_or_election::Kind;
 
 const RECORD: &str = "/go-core/.gocore/jobs/job";
 

@@ -8,7 +8,7 @@ use gocore_etcd_tests::{Proxy, Server, eventually};
 use tokio::time::{sleep, timeout};
 
 use crate::fixtures::{WAIT_TIMEOUT, client, client_of, with_short_timeout};
-use crate::kinds::{Kind, for_both, outcome};
+use crate::lock_or_election::{Kind, for_both, outcome};
 
 const TTL: Duration = Duration::from_secs(20);
 /// How long responses are held back: longer than the client waits for the response to a write before it finds out in

@@ -1,5 +1,5 @@
 //! The guarantees that locks and elections share, because they have one implementation (`core/src/contender`). Most
-//! tests run for both, see `kinds.rs`. What only elections have is tested in `tests/tests/election`.
+//! tests run for both, see `lock_or_election.rs`. What only elections have is tested in `tests/tests/election`.
 //!
 //! A contender is a key in the queue of a lock or election. A session is the lease that a client's contenders share. A
 //! call is "warm" if its session already exists, and "cold" if it must create one.
@@ -12,7 +12,7 @@ mod exclusion;
 mod fixtures;
 mod foreign;
 mod jobs;
-mod kinds;
+mod lock_or_election;
 mod lost_response;
 mod no_space;
 mod operators;

@@ -9,7 +9,7 @@ use tokio::task::JoinSet;
 use tokio::time::timeout;
 
 use crate::fixtures::{WAIT_TIMEOUT, client_of, compact};
-use crate::kinds::{KINDS, outcome};
+use crate::lock_or_election::{KINDS, outcome};
 
 const TTL: Duration = Duration::from_secs(20);
 

@@ -13,7 +13,7 @@ use tokio::time::timeout;
 use tracing::subscriber::set_default;
 
 use crate::fixtures::{WAIT_TIMEOUT, client, client_of, lease_of, until_watched};
-use crate::kinds::{KINDS, Kind, Ownership, for_both, outcome};
+use crate::lock_or_election::{KINDS, Kind, Ownership, for_both, outcome};
 
 /// Much longer than every timeout here, so that no loss is detected by a failed renewal.
 const TTL: Duration = Duration::from_secs(60);

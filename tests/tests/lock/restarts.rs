@@ -6,7 +6,7 @@ use gocore_etcd_tests::{Proxy, Server};
 use tokio::time::{sleep, timeout};
 
 use crate::fixtures::{SHORT_WAIT, WAIT_TIMEOUT, client, client_of, compact, still_owns, until_watched};
-use crate::kinds::{KINDS, outcome};
+use crate::lock_or_election::{KINDS, outcome};
 
 const TTL: Duration = Duration::from_secs(10);
 

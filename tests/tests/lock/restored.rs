@@ -8,7 +8,7 @@ use gocore_etcd_tests::{Server, eventually};
 use tokio::time::timeout;
 
 use crate::fixtures::{WAIT_TIMEOUT, client_of, until_watched};
-use crate::kinds::{KINDS, Kind, Ownership, outcome};
+use crate::lock_or_election::{KINDS, Kind, Ownership, outcome};
 
 /// Much longer than every timeout here, so that no loss is detected by an expired lease.
 const TTL: Duration = Duration::from_secs(60);

@@ -11,7 +11,7 @@ use tokio::task::{JoinHandle, JoinSet};
 use tokio::time::{sleep, timeout};
 
 use crate::fixtures::{SHORT_WAIT, WAIT_TIMEOUT, client, client_of, put};
-use crate::kinds::Kind;
+use crate::lock_or_election::Kind;
 
 const TTL: Duration = Duration::from_secs(30);
 

@@ -8,7 +8,7 @@ use gocore_etcd_tests::{Proxy, Server};
 use tokio::time::timeout;
 
 use crate::fixtures::{client_of, with_short_timeout};
-use crate::kinds::{KINDS, outcome};
+use crate::lock_or_election::{KINDS, outcome};
 
 /// Much longer than every timeout here, so that nothing ends because a lease expires.
 const TTL: Duration = Duration::from_secs(60);

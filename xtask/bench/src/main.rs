@@ -7,7 +7,7 @@
 //! - [`scaling`]: operations whose time must not grow with the amount of data
 //! - [`surfaces`]: the same operations through the C and Python interfaces, and through other Python packages
 //! - [`worker`], [`build`]: the processes that run these operations
-//! - [`go`]: the comparison with the Go package, for `--go`
+//! - [`go`]: the comparison with the Go package go-core/etcd, for `--go`
 //! - [`report`]: the tables with their targets, and the JSON output
 
 mod build;

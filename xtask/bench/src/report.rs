@@ -9,7 +9,7 @@ use super::Samples;
 use super::scaling::Scaling;
 use super::surfaces::Table;
 
-/// How long a put took when the Go package was measured. Its times are scaled by the duration of our put.
+/// How long a put took when the Go package go-core/etcd was measured. Its times are scaled by the duration of our put.
 const GO_PUT: Duration = Duration::from_micros(600);
 
 /// A target: the upper limit for our median.

@@ -2,8 +2,8 @@
 
 use crate::config::value::Value;
 
-/// Accepts the words of Go's `strconv.ParseBool`, which the Go package uses for environment variables, and those of
-/// YAML.
+/// Accepts the words of Go's `strconv.ParseBool`, which the Go package go-core/etcd uses for environment variables, and
+/// those of YAML.
 pub(super) fn parse_boolean(text: &str) -> Option<bool> {
     match text.to_ascii_lowercase().as_str() {
         "1" | "t" | "true" | "y" | "yes" | "on" => Some(true),

@@ -79,9 +79,9 @@ impl ConfigWatch {
     /// Waits without a timeout, also while etcd is unavailable. A caller that is slow, or that was disconnected, may
     /// get the newest document without those in between.
     ///
-    /// A deletion is reported after nothing was stored for 1 second, because the Go package deletes the old document
-    /// before it writes the new one. If the same values are saved again, [`ConfigChange::changed`] is empty; the change
-    /// has a new revision for [`EtcdSource::save_if`].
+    /// A deletion is reported after nothing was stored for 1 second, because the Go package go-core/etcd deletes the
+    /// old document before it writes the new one. If the same values are saved again, [`ConfigChange::changed`] is
+    /// empty; the change has a new revision for [`EtcdSource::save_if`].
     ///
     /// # Errors
     /// Closed after the client was closed; the watch has ended. Any other error is returned once. The last document

@@ -1,7 +1,7 @@
 //! A YAML comment after a stored value that lists the map keys leading to it, if its etcd key does not show them.
 //!
-//! `web # ["labels","k8s.io/app"]` under `labels.k8s.io/app` is the string `web`. The Go package ignores the comment. A
-//! plain put by an operator removes it.
+//! `web # ["labels","k8s.io/app"]` under `labels.k8s.io/app` is the string `web`. The Go package go-core/etcd ignores
+//! the comment. A plain put by an operator removes it.
 
 use std::fmt::Write;
 

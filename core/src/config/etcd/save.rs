@@ -122,7 +122,7 @@ impl EtcdSource {
     ///
     /// Sends one request, and reads first if this source does not know what was stored at `revision`. If more than 100
     /// values are stored, deletions of single keys beyond the first 100 are not noticed. Saves are always noticed,
-    /// including those of the Go package.
+    /// including those of the Go package go-core/etcd.
     ///
     /// # Errors
     /// Conflict if the document has changed: load it and try again. Nothing was written. The other errors are those of

@@ -12,8 +12,8 @@ use crate::error::{Error, Result};
 use crate::time::Deadline;
 use crate::watch::{Change, Update};
 
-/// How long the configuration must stay empty before a deletion is reported. The Go package saves by deleting all keys
-/// in one request and writing the new ones in the next.
+/// How long the configuration must stay empty before a deletion is reported. The Go package go-core/etcd saves by
+/// deleting all keys in one request and writing the new ones in the next.
 pub(super) const DELETION_DELAY: Duration = Duration::from_secs(1);
 
 /// The state of one watch on a configuration.

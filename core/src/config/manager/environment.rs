@@ -1,4 +1,4 @@
-//! Reads values from environment variables named `{PREFIX}_{PATH}`, as in the Go package.
+//! Reads values from environment variables named `{PREFIX}_{PATH}`, as in the Go package go-core/etcd.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;

@@ -1,4 +1,5 @@
-//! Command-line flags for the values of a configuration, as the manager of the Go package makes them. No I/O.
+//! Command-line flags for the values of a configuration, as the manager of the Go package go-core/etcd makes them. No
+//! I/O.
 
 use std::ffi::OsStr;
 use std::fmt::Write;

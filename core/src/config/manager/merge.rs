@@ -41,8 +41,8 @@ pub(super) fn merge_into(lower: &mut RawMap, upper: RawMap) {
 /// Returns the document with the spelling of `known`, for keys that match without regard to case, `_` and `-`. If the
 /// document itself contains a key in the spelling of `known`, no other key is changed to it.
 ///
-/// `{server.port: 1}` and `{server: {port: 1}}` are equivalent, as in the Go package, and get the form that `known`
-/// has.
+/// `{server.port: 1}` and `{server: {port: 1}}` are equivalent, as in the Go package go-core/etcd, and get the form
+/// that `known` has.
 pub(super) fn with_key_spelling_of(document: &RawMap, known: &RawMap) -> RawMap {
     // If the document selects another enum variant, only the tag keeps the known spelling.
     let tag = known.variant.as_ref().filter(|_| known.is_replaced_by(document)).map(|variant| &variant.key);

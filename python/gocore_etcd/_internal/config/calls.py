@@ -20,7 +20,7 @@ from gocore_etcd._native import Document
 from gocore_etcd._time import USE_DEFAULT_TIMEOUT, RemainingTimeout, request_timeout_ns
 
 if TYPE_CHECKING:
-    from gocore_etcd._internal.config.plain import Settings
+    from gocore_etcd._internal.config.serialize import Settings
     from gocore_etcd._native import ConfigCandidate, ConfigSnapshot
     from gocore_etcd._time import Timeout
 

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     import asyncio
     from collections.abc import Awaitable
 
-    from gocore_etcd._internal.config.plain import Settings
+    from gocore_etcd._internal.config.serialize import Settings
     from gocore_etcd._time import Seconds
 
 _OP: Final = "config.custom_source"

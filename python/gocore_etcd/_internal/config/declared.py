@@ -7,7 +7,7 @@ import typing
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, NamedTuple, Optional
 
-from gocore_etcd._internal.config.plain import dump_model, field_key
+from gocore_etcd._internal.config.serialize import dump_model, field_key
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

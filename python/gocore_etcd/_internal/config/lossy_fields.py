@@ -8,7 +8,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias
 
 from gocore_etcd._internal.config.names import aliases, normalize_name
-from gocore_etcd._internal.config.plain import entries_of, field_key
+from gocore_etcd._internal.config.serialize import entries_of, field_key
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

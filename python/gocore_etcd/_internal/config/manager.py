@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
 
     from gocore_etcd._internal.config.custom_source import CustomSource
-    from gocore_etcd._internal.config.plain import Settings
+    from gocore_etcd._internal.config.serialize import Settings
     from gocore_etcd._internal.config.source import SourceBase
     from gocore_etcd._internal.shared.handlers import HandlerRunner
     from gocore_etcd._time import Timeout

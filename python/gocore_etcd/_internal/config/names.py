@@ -76,7 +76,8 @@ def _item_kinds(kinds: Kinds, index: int) -> Kinds:
 
 def _is_string(kinds: Kinds) -> bool:
     """Return whether a value that is not null must be a string, or is split into strings by a validator."""
-    lists = [kind for kind in kinds if typing.get_origin(kind) in {list, set, frozenset, tuple}]
+    collections: set[Any] = {list, set, frozenset, tuple}
+    lists = [kind for kind in kinds if typing.get_origin(kind) in collections]
     items = _members(item for kind in lists for item in typing.get_args(kind) if item is not Ellipsis)
     scalars = [*(kind for kind in kinds if kind not in lists), *items]
     return str in scalars and all(kind in (str, types.NoneType) for kind in scalars)

@@ -13,8 +13,8 @@ from typing import Any, Final
 
 from gocore_etcd._internal.config.names import match_fields, normalize_name
 from gocore_etcd._internal.config.notation import parse_value
-from gocore_etcd._internal.config.plain import dump_model, field_key
 from gocore_etcd._internal.config.raw_value import RawMap, RawScalar, Variable, unwrap
+from gocore_etcd._internal.config.serialize import dump_model, field_key
 from gocore_etcd._native import Document
 
 _NEEDS_STRING: Final = ("string_", "literal_", "enum", "path_", "bytes_", "url_", "uuid_", "ip_")

@@ -22,9 +22,9 @@ from gocore_etcd._internal.config.lossy_fields import (
     shadowed_by_alias,
     value_at,
 )
-from gocore_etcd._internal.config.plain import dump_model, walk_values, without_secrets_and_env
 from gocore_etcd._internal.config.pydantic_model import add_excluded_fields, validate_model
 from gocore_etcd._internal.config.raw_value import unwrap_deep
+from gocore_etcd._internal.config.serialize import dump_model, walk_values, without_secrets_and_env
 from gocore_etcd._internal.config.typed import Annotation
 from gocore_etcd._internal.shared.log import emit
 from gocore_etcd._native import Document
@@ -32,7 +32,7 @@ from gocore_etcd._native import Document
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
 
-    from gocore_etcd._internal.config.plain import Settings
+    from gocore_etcd._internal.config.serialize import Settings
 
 T = TypeVar("T", bound="Settings")
 

@@ -16,7 +16,7 @@ from gocore_etcd._time import Timeout, request_timeout_ns
 if TYPE_CHECKING:
     from gocore_etcd._config_source import ConfigChange, ConfigVersion
     from gocore_etcd._internal.client import ClientBase
-    from gocore_etcd._internal.config.plain import Settings
+    from gocore_etcd._internal.config.serialize import Settings
 
 Limits: TypeAlias = tuple[int | None, int | None]
 

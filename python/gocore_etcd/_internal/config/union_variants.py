@@ -13,7 +13,7 @@ import typing
 from collections.abc import Iterator, Mapping
 from typing import Any, Literal, TypeAlias, Union
 
-from gocore_etcd._internal.config.plain import field_key
+from gocore_etcd._internal.config.serialize import field_key
 
 UnionVariant: TypeAlias = tuple[list[str], str, list[str]]
 """The path of a variant in the document, the key of its discriminator field, and the values that select it."""

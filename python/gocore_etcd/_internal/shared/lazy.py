@@ -72,7 +72,7 @@ def import_all() -> None:
     """
     for name in ("_config", "_config_source", "_discovery", "_election", "_registry", "_txn", "kv", "leases"):
         import_module(f"gocore_etcd.{name}")
-    for name in ("config.plain", "discovery.service_call", "registry.health_check"):
+    for name in ("config.serialize", "discovery.service_call", "registry.health_check"):
         import_module(f"gocore_etcd._internal.{name}")
     for name in ("copy", "inspect", "random"):
         import_module(name)

@@ -95,7 +95,7 @@ fn value(object: &Bound<'_, PyAny>, position: &Position<'_>, depth: usize) -> Py
     if let Ok(entries) = object.cast::<PyMapping>() {
         return map(&entries.items()?, position, depth + 1);
     }
-    value(&plain(object, position)?, position, depth + 1)
+    value(&to_document_value(object, position)?, position, depth + 1)
 }
 
 fn map(entries: &Bound<'_, PyList>, position: &Position<'_>, depth: usize) -> PyResult<Value> {
@@ -112,14 +112,15 @@ fn map(entries: &Bound<'_, PyList>, position: &Position<'_>, depth: usize) -> Py
     Ok(Value::Map(map))
 }
 
-/// Converts other objects, such as dataclasses, with the Python function `gocore_etcd._internal.config.plain.plain`.
-fn plain<'py>(object: &Bound<'py, PyAny>, position: &Position<'_>) -> PyResult<Bound<'py, PyAny>> {
-    static PLAIN: PyOnceLock<Py<PyAny>> = PyOnceLock::new();
+/// Converts other objects, such as dataclasses, with the Python function
+/// `gocore_etcd._internal.config.serialize.to_document_value`.
+fn to_document_value<'py>(object: &Bound<'py, PyAny>, position: &Position<'_>) -> PyResult<Bound<'py, PyAny>> {
+    static FUNCTION: PyOnceLock<Py<PyAny>> = PyOnceLock::new();
     let py = object.py();
-    let plain = PLAIN.get_or_try_init(py, || -> PyResult<Py<PyAny>> {
-        Ok(py.import("gocore_etcd._internal.config.plain")?.getattr("plain")?.unbind())
+    let to_document_value = FUNCTION.get_or_try_init(py, || -> PyResult<Py<PyAny>> {
+        Ok(py.import("gocore_etcd._internal.config.serialize")?.getattr("to_document_value")?.unbind())
     });
-    plain?.bind(py).call1((object, position.path()))
+    to_document_value?.bind(py).call1((object, position.path()))
 }
 
 /// Converts a map to a dict.

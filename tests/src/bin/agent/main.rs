@@ -34,8 +34,8 @@
 //!
 //! If the variable `GOCORE_ETCD_AGENT_CACHE` names a directory, the client is lazy and has it as its `cache_dir`.
 //!
-//! The program for the Go package, in `tests/interop/go`, supports the commands that this package can execute. Only
-//! these two programs need `try_lock`, `leader`, `load_config`, `watch_config` and the field `document`.
+//! The program for the Go package go-core/etcd, in `tests/interop/go`, supports the commands that this package can
+//! execute. Only these two programs need `try_lock`, `leader`, `load_config`, `watch_config` and the field `document`.
 //!
 //! Each failure is reported as `failed` (`do`, `kind`, `message`). Times are in nanoseconds of CLOCK_BOOTTIME.
 

@@ -1,4 +1,5 @@
-//! The process that uses this library. It runs the same operations as `tests/interop/go/bench.go` with the Go package.
+//! The process that uses this library. It runs the same operations as `tests/interop/go/bench.go` with the Go package
+//! go-core/etcd.
 
 use std::collections::{BTreeMap, HashMap};
 use std::time::{Duration, Instant};

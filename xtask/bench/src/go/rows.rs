@@ -1,4 +1,4 @@
-//! The operations that are measured with this library and with the Go package.
+//! The operations that are measured with this library and with the Go package go-core/etcd.
 
 /// An operation, with its lines in the table.
 pub(super) struct Row {

@@ -67,7 +67,7 @@ impl EtcdSource {
     }
 
     /// The most recent earlier document that differs from `current`, in etcd's revisions. Skips empty states, because
-    /// the Go package deletes before it saves.
+    /// the Go package go-core/etcd deletes before it saves.
     async fn in_revisions(&self, kv: &KvClient, current: &StoredState) -> Result<Option<StoredState>> {
         let (bytes, mut state) = (copy::encode(&current.leaves), current.clone());
         for _ in 0..MAX_SKIPPED {

@@ -30,7 +30,7 @@ Settings: TypeAlias = Mapping[str, Any] | Dataclass | Model
 """The types from which a document can be made."""
 
 
-def plain(value: object, path: str) -> object:
+def to_document_value(value: object, path: str) -> object:
     """Convert an object to a plain value. Called by native code, which then converts the content of the result.
 
     ``path`` is the position of the object in the document, for error messages.
@@ -56,7 +56,7 @@ def without_secrets_and_env(value: Any) -> Any:
     That leaves out secrets, such as pydantic's ``SecretStr``, and what pydantic-settings has read from its sources.
     """
     if dataclasses.is_dataclass(value) and not isinstance(value, type):
-        return _without_secrets(plain(value, ""))
+        return _without_secrets(to_document_value(value, ""))
     if hasattr(type(value), "model_dump"):
         return dump_model(value, secrets=False, exclude=_environment_fields(value) or None)
     return _without_secrets(value) if isinstance(value, Mapping) else value
