@@ -157,7 +157,7 @@ impl Error {
     }
 
     /// Sets the key if there is none yet. A key that an inner layer has set is more specific.
-    pub(crate) fn or_key(self, key: impl AsRef<[u8]>) -> Self {
+    pub(crate) fn with_key_if_missing(self, key: impl AsRef<[u8]>) -> Self {
         if self.0.key.is_some() { self } else { self.with_key(key) }
     }
 

@@ -130,7 +130,7 @@ impl ContenderQueue {
             match queue::first_contender(&kv_client, &format!("{key}/")).await {
                 // The revision of the first read was compacted before the second.
                 Err(error) if error.kind() == ErrorKind::Compacted => {}
-                found => return found.map_err(|error| error.or_key(key)),
+                found => return found.map_err(|error| error.with_key_if_missing(key)),
             }
         }
     }
@@ -143,7 +143,10 @@ impl ContenderQueue {
             let error = Error::new(ErrorKind::DeadlineExceeded, request.op).with_key(request.key);
             kv_client.transport().with_endpoint_failures(error.with_detail("this client is still releasing it"))
         })?;
-        if queue::would_wait(&kv_client, &queue, request.mode).await.map_err(|error| error.or_key(request.key))? {
+        if queue::would_wait(&kv_client, &queue, request.mode)
+            .await
+            .map_err(|error| error.with_key_if_missing(request.key))?
+        {
             return Ok(None);
         }
         let (mut entry, entered) = self.enter(request).await?;
@@ -153,7 +156,7 @@ impl ContenderQueue {
         }
         // Another contender was faster. Wait for the delete, so that no key is left behind when this returns "not
         // acquired". If the delete is sent twice, a late copy cannot delete a later key of the same name.
-        entry.leave(&kv_client, CallKind::Repeatable).await.map_err(|error| error.or_key(request.key))?;
+        entry.leave(&kv_client, CallKind::Repeatable).await.map_err(|error| error.with_key_if_missing(request.key))?;
         Ok(None)
     }
 
@@ -175,7 +178,7 @@ impl ContenderQueue {
 
     async fn enter_once(&self, request: AcquireRequest<'_>) -> Result<(QueueEntry, EnterResult)> {
         let session = self.sessions.join(request.ttl, request.op, request.deadline).await;
-        let session = session.map_err(|error| error.or_key(request.key))?;
+        let session = session.map_err(|error| error.with_key_if_missing(request.key))?;
         let mut entry = QueueEntry::new(self.clone(), request, session);
         let entered = entry.enter(request).await?;
         Ok((entry, entered))

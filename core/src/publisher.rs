@@ -178,7 +178,7 @@ pub(crate) type WriteFuture = futures_util::future::BoxFuture<'static, Result<()
 /// Waits until this version, or a newer one, is in etcd.
 async fn stored(shared: &PublisherState, op: &'static str, version: u64, deadline: Deadline) -> Result<()> {
     if let Ok(outcome) = deadline.limit(shared.until(|status| status.outcome(shared.key_kind, version))).await {
-        return outcome.map_err(|error| error.with_op(op).or_key(&shared.key));
+        return outcome.map_err(|error| error.with_op(op).with_key_if_missing(&shared.key));
     }
     let error = Error::new(ErrorKind::DeadlineExceeded, op).with_key(&shared.key).with_maybe_applied(true);
     let cause = shared.status().last_error().cloned();

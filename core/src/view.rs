@@ -32,7 +32,7 @@ impl Progress {
                 self.refusal = Some(error.clone());
                 return false;
             }
-            Ok(Update::Connected(_) | Update::Events { settled: false, .. }) => return false,
+            Ok(Update::Connected(_) | Update::Events { is_consistent: false, .. }) => return false,
             Ok(Update::Events { revision, .. }) => *revision,
             Ok(Update::Resync(snapshot)) => {
                 self.refusal = None;

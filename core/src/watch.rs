@@ -88,8 +88,8 @@ impl Change {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Update {
     /// All changes of one revision. If the consumer was slow, only the newest change of each key is kept, and
-    /// `coalesced` is true. Coalesced changes add up to a state that really existed only once `settled` is true.
-    Events { revision: i64, changes: Vec<Change>, coalesced: bool, settled: bool },
+    /// `coalesced` is true. Coalesced changes add up to a state that really existed only once `is_consistent` is true.
+    Events { revision: i64, changes: Vec<Change>, coalesced: bool, is_consistent: bool },
     /// The events since the last update are lost. This is the current state.
     Resync(Snapshot),
     /// Whether the watch is connected. While it is not, events are delayed.

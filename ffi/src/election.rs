@@ -26,7 +26,7 @@ pub mod run;
 use std::ffi::c_char;
 use std::time::Duration;
 
-use gocore_etcd_core::bridge::{Timeout, checked_campaign, or_key};
+use gocore_etcd_core::bridge::{Timeout, checked_campaign, with_key_if_missing};
 use gocore_etcd_core::{ErrorKind, Leadership, Result};
 
 use crate::client::gocore_etcd_client;
@@ -130,7 +130,7 @@ pub extern "C" fn gocore_etcd_election_campaign(
         let candidate = Candidate::read(op, key, identity, options)?;
         let (timeout, cancel) = (parse_timeout(op, timeout_ms)?, cancel_token(op, cancel)?);
         let won = wait(&client.runtime(op)?, op, timeout, cancel, candidate.campaign(op, &client)?);
-        out.give(gocore_etcd_leadership::new(won.map_err(|error| or_key(error, candidate.key))?, client));
+        out.give(gocore_etcd_leadership::new(won.map_err(|error| with_key_if_missing(error, candidate.key))?, client));
         Ok(OK)
     })
 }
@@ -159,7 +159,7 @@ pub extern "C" fn gocore_etcd_election_try_campaign(
         let client = handle(op, "client", client)?;
         let candidate = Candidate::read(op, key, identity, options)?;
         let won = client.wait(op, parse_timeout(op, timeout_ms)?, candidate.try_campaign(&client));
-        match won.map_err(|error| or_key(error, candidate.key))? {
+        match won.map_err(|error| with_key_if_missing(error, candidate.key))? {
             Some(won) => out.give(gocore_etcd_leadership::new(won, client)),
             None => return Ok(ErrorKind::NotAcquired.into()),
         }
@@ -191,7 +191,7 @@ pub extern "C" fn gocore_etcd_election_leader(
         let timeout: Timeout = parse_timeout(op, timeout_ms)?;
         let (caller, name) = (client.client.clone(), key.clone());
         let found = client.wait(op, timeout, async move { caller.leader(&name).await });
-        if let Some(found) = found.map_err(|error| or_key(error, key))? {
+        if let Some(found) = found.map_err(|error| with_key_if_missing(error, key))? {
             out.give(found.into());
         }
         Ok(OK)

@@ -22,7 +22,7 @@ pub mod job;
 use std::ffi::{c_char, c_void};
 use std::time::Duration;
 
-use gocore_etcd_core::bridge::{checked_lock, invalid, or_key};
+use gocore_etcd_core::bridge::{checked_lock, invalid, with_key_if_missing};
 use gocore_etcd_core::{ErrorKind, Lock, LockOptions, Result};
 
 use crate::client::gocore_etcd_client;
@@ -133,7 +133,7 @@ pub extern "C" fn gocore_etcd_lock_acquire(
         let request = LockRequest::read(op, key, options)?;
         let (timeout, cancel) = (parse_timeout(op, timeout_ms)?, cancel_token(op, cancel)?);
         let lock = wait(&client.runtime(op)?, op, timeout, cancel, request.acquire(op, &client)?);
-        out.give(gocore_etcd_lock::new(lock.map_err(|error| or_key(error, request.key))?, client));
+        out.give(gocore_etcd_lock::new(lock.map_err(|error| with_key_if_missing(error, request.key))?, client));
         Ok(OK)
     })
 }
@@ -160,7 +160,7 @@ pub extern "C" fn gocore_etcd_lock_try_acquire(
         let client = handle(op, "client", client)?;
         let request = LockRequest::read(op, key, options)?;
         let lock = client.wait(op, parse_timeout(op, timeout_ms)?, request.try_acquire(&client));
-        match lock.map_err(|error| or_key(error, request.key))? {
+        match lock.map_err(|error| with_key_if_missing(error, request.key))? {
             Some(lock) => out.give(gocore_etcd_lock::new(lock, client)),
             None => return Ok(ErrorKind::NotAcquired.into()),
         }

@@ -175,7 +175,7 @@ impl Proxy {
         self.set(Mode::Cut);
     }
 
-    /// Sets [`Mode::HoldAnswers`].
+    /// Sets [`Mode::HoldResponses`].
     pub fn hold_responses(&self) {
         self.set(Mode::HoldResponses);
     }

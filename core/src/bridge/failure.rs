@@ -6,8 +6,8 @@ use crate::error::{Error, ErrorKind};
 
 /// Adds the key to the error, unless the error already has one or the key is empty. An operation that was cancelled or
 /// timed out in the bridge does not know its key.
-pub fn or_key(error: Error, key: impl AsRef<[u8]>) -> Error {
-    if key.as_ref().is_empty() { error } else { error.or_key(key) }
+pub fn with_key_if_missing(error: Error, key: impl AsRef<[u8]>) -> Error {
+    if key.as_ref().is_empty() { error } else { error.with_key_if_missing(key) }
 }
 
 /// InvalidArgument for an argument that was refused before anything started. `argument` is its name as the caller

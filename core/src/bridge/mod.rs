@@ -42,7 +42,9 @@ pub use argument_checks::{
 };
 pub use argument_checks::{checked_publication_update, checked_publish, start_publication_pause};
 pub use event_stream::{EventBatch, EventStream};
-pub use failure::{error_reason, invalid, mark_maybe_applied, new_error, or_key, unparsable_argument, with_op_name};
+pub use failure::{
+    error_reason, invalid, mark_maybe_applied, new_error, unparsable_argument, with_key_if_missing, with_op_name,
+};
 pub use fork::{ForkGeneration, ForkGuarded};
 pub use health_check::{CheckRequest, health_check};
 pub use lock::{checked_contenders, checked_jobs, checked_lock, checked_once, lock_of_run, unix_millis};

@@ -28,7 +28,7 @@ fn a_key_of_any_bytes_stays_one_short_line() {
 
 #[test]
 fn the_innermost_key_is_kept() {
-    let error = Error::new(ErrorKind::Lost, "lock.put").with_key("inner").or_key("outer");
+    let error = Error::new(ErrorKind::Lost, "lock.put").with_key("inner").with_key_if_missing("outer");
     assert_eq!(error.key(), Some("inner"));
 }
 

@@ -62,7 +62,7 @@ impl Kv {
                 None => error.with_detail("the key has not appeared"),
             })
         };
-        found.unwrap_or_else(late).map_err(|error| error.with_op(WAIT_FOR).or_key(&key))
+        found.unwrap_or_else(late).map_err(|error| error.with_op(WAIT_FOR).with_key_if_missing(&key))
     }
 
     async fn first_value(&self, key: &[u8]) -> Result<KeyValue> {

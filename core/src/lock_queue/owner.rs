@@ -280,7 +280,7 @@ impl Owner {
                     self.state.key_gone.store(true, Ordering::Release);
                     return release.result.insert(Err(self.lost_error(op))).clone();
                 }
-                Err(error) => error.or_key(&self.key),
+                Err(error) => error.with_key_if_missing(&self.key),
             };
             uncertain |= error.maybe_applied();
             if !error.is_retryable() || deadline.has_passed() || self.contenders.tasks.is_closing() {

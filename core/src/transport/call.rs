@@ -83,7 +83,7 @@ impl Transport {
                 return Err(call.server_error(&status, policy.maybe_applied(0)));
             }
             let renewed = self.renew_token(call.op, seen, call.deadline).await;
-            renewed.map_err(|error| error.or_key(call.key).with_maybe_applied(policy.maybe_applied(0)))?;
+            renewed.map_err(|error| error.with_key_if_missing(call.key).with_maybe_applied(policy.maybe_applied(0)))?;
             if renewals > 0 {
                 // The pause comes after the renewal, because it gives all members time to learn the new token.
                 let pause = sleep(jittered(RENEWAL_PAUSE * (1 << renewals)));

@@ -27,7 +27,7 @@ pub(super) enum Outcome {
     /// Count again at this time, or after the next report.
     Wait(SuspendAwareInstant),
     /// None of these clusters has a majority.
-    Tie(Vec<u64>),
+    NoMajority(Vec<u64>),
     /// This is our cluster.
     Chosen(u64),
     /// Our cluster is `new` from now on. Returned once.
@@ -152,7 +152,7 @@ impl ClusterVote {
             None => {
                 votes.sort_unstable();
                 votes.dedup();
-                return Outcome::Tie(votes);
+                return Outcome::NoMajority(votes);
             }
         };
         self.chosen = Some(id);

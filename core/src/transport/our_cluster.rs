@@ -22,7 +22,7 @@ pub(super) enum WrongCluster {
     #[error("another cluster answers there: its id is {found:x}, ours is {ours:x}")]
     Other { found: u64, ours: u64 },
     #[error("its cluster id is {found:x}; the endpoints belong to {clusters} clusters, and none has a majority")]
-    Tie { found: u64, clusters: usize },
+    NoMajority { found: u64, clusters: usize },
 }
 
 /// Represents the period during which a client uses one cluster. The next cluster is not used while this value exists,
@@ -112,7 +112,7 @@ impl OurCluster {
                     () = reported => {}
                     () = sleep_until(end) => {}
                 },
-                Outcome::Tie(ids) => return Err(WrongCluster::Tie { found, clusters: ids.len() }),
+                Outcome::NoMajority(ids) => return Err(WrongCluster::NoMajority { found, clusters: ids.len() }),
                 Outcome::Replaced { old, new } => tracing::warn!(
                     old = format_args!("{old:x}"),
                     new = format_args!("{new:x}"),

@@ -61,7 +61,7 @@ impl ProbeResult {
     }
 
     fn wrong_cluster(wrong: &WrongCluster) -> Self {
-        let is_permanent = matches!(wrong, WrongCluster::Tie { .. });
+        let is_permanent = matches!(wrong, WrongCluster::NoMajority { .. });
         Self { is_permanent, ..Self::misdirected(Verdict::OtherCluster, wrong.to_string()) }
     }
 }

@@ -28,7 +28,7 @@ pub(super) enum BufferItem {
         coalesced: bool,
         /// Whether the changes received so far add up to the state at this revision. Between coalesced changes, they do
         /// not.
-        settled: bool,
+        is_consistent: bool,
     },
     Connected(bool),
     /// A snapshot must be read once. The events after it follow.
@@ -222,8 +222,8 @@ impl Queue {
         self.is_behind &= !self.changes.is_empty();
         self.oldest_at = self.oldest_at.filter(|_| !self.changes.is_empty());
         // The last change is always kept.
-        let settled = revision >= self.coalesced_until;
-        Some(BufferItem::Events { revision, changes, coalesced, settled })
+        let is_consistent = revision >= self.coalesced_until;
+        Some(BufferItem::Events { revision, changes, coalesced, is_consistent })
     }
 }
 

@@ -176,8 +176,8 @@ impl Watch {
                 return Ok(Update::Resync(snapshot));
             };
             match feed.buffer.take().await {
-                BufferItem::Events { revision, changes, coalesced, settled } if revision > self.seen => {
-                    return Ok(Update::Events { revision, changes, coalesced, settled });
+                BufferItem::Events { revision, changes, coalesced, is_consistent } if revision > self.seen => {
+                    return Ok(Update::Events { revision, changes, coalesced, is_consistent });
                 }
                 BufferItem::Events { .. } => {}
                 BufferItem::Connected(connected) => {

@@ -10,7 +10,7 @@ use std::future::Future;
 pub(crate) use gocore_etcd_core::bridge::{BlockedSignals, panic_for_a_test};
 use gocore_etcd_core::bridge::{
     CancelToken, Operation, Runtime, Timeout, catch_panic, happens_after, happens_before, mark_maybe_applied,
-    new_error, or_key,
+    new_error, with_key_if_missing,
 };
 use gocore_etcd_core::{Error, ErrorKind, Result};
 
@@ -84,5 +84,5 @@ pub(crate) fn wait<T: Send + 'static>(
 /// Marks the error of a write as "maybe applied" if the caller's timeout ended it. Adds `key` if it names none.
 pub(crate) fn mark_timed_out_write(error: Error, timeout: Timeout, key: &str) -> Error {
     let timed_out = error.kind() == ErrorKind::DeadlineExceeded && matches!(timeout, Timeout::After(_));
-    or_key(if timed_out { mark_maybe_applied(error) } else { error }, key)
+    with_key_if_missing(if timed_out { mark_maybe_applied(error) } else { error }, key)
 }

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::stream;
-use gocore_etcd_core::bridge::{ForkGuarded, or_key, service_key};
+use gocore_etcd_core::bridge::{ForkGuarded, service_key, with_key_if_missing};
 use gocore_etcd_core::{Descriptor, Result, ServiceView, ViewOptions};
 
 use crate::client::gocore_etcd_client;
@@ -195,7 +195,7 @@ pub extern "C" fn gocore_etcd_service_view_wait_synced(
         let view = shared.view.clone();
         let synced = async move { view.wait_synced(min_instances).await };
         wait(&shared.client.runtime(op)?, op, timeout, cancel, synced)
-            .map_err(|error| or_key(error, service_key(&shared.view)))?;
+            .map_err(|error| with_key_if_missing(error, service_key(&shared.view)))?;
         Ok(OK)
     })
 }

@@ -4,7 +4,7 @@
 
 use std::ffi::{CString, c_char, c_void};
 
-use gocore_etcd_core::bridge::or_key;
+use gocore_etcd_core::bridge::with_key_if_missing;
 
 use crate::common::args::{getter, handle, parse_timeout, string};
 use crate::common::cancel::gocore_etcd_cancel_token;
@@ -179,7 +179,7 @@ pub extern "C" fn gocore_etcd_leadership_leader(
         let timeout = parse_timeout(op, timeout_ms)?;
         let requester = leadership.held.clone();
         let found = leadership.client.wait(op, timeout, async move { requester.leader().await });
-        if let Some(found) = found.map_err(|error| or_key(error, leadership.held.key()))? {
+        if let Some(found) = found.map_err(|error| with_key_if_missing(error, leadership.held.key()))? {
             out.give(found.into());
         }
         Ok(OK)

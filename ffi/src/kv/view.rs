@@ -8,7 +8,7 @@ use std::ptr;
 use std::sync::Arc;
 
 use futures_util::stream;
-use gocore_etcd_core::bridge::{ForkGuarded, or_key};
+use gocore_etcd_core::bridge::{ForkGuarded, with_key_if_missing};
 use gocore_etcd_core::{KvView, Result, WatchOptions};
 
 use crate::client::gocore_etcd_client;
@@ -161,7 +161,9 @@ pub extern "C" fn gocore_etcd_kv_view_wait_synced(
         let KvViewShared { view, key, client } = &*handle(op, "view", view)?;
         let (view, timeout, cancel) = (view.clone(), parse_timeout(op, timeout_ms)?, cancel_token(op, cancel)?);
         let synced = async move { view.wait_synced(min_keys).await };
-        wait(&client.runtime(op)?, op, timeout, cancel, synced).map(|()| OK).map_err(|error| or_key(error, key))
+        wait(&client.runtime(op)?, op, timeout, cancel, synced)
+            .map(|()| OK)
+            .map_err(|error| with_key_if_missing(error, key))
     })
 }
 

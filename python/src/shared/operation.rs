@@ -136,5 +136,5 @@ impl BlockingWait {
 }
 
 fn with_key(error: Error, key: &[u8]) -> Error {
-    if key.is_empty() { error } else { bridge::or_key(error, key) }
+    if key.is_empty() { error } else { bridge::with_key_if_missing(error, key) }
 }

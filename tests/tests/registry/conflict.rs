@@ -5,7 +5,8 @@ use gocore_etcd_tests::Server;
 use tokio::time::timeout;
 
 use crate::fixtures::{
-    KEY, LONG_TTL, WAIT_TIMEOUT, billing, client_of, register_elsewhere, stored, until_back, until_state,
+    KEY, LONG_TTL, WAIT_TIMEOUT, billing, client_of, register_elsewhere, stored, until_registered_with_other_lease,
+    until_state,
 };
 
 #[tokio::test]
@@ -39,7 +40,7 @@ async fn a_key_that_an_operator_has_overwritten_is_restored() {
     for value in ["", "{}", r#"{"id":"b-1","name":"billing","address":"by-hand:7"}"#] {
         // `etcdctl put` replaces the key without a lease, or writes it after a delete.
         etcd.kv_client().put(KEY, value, None).await.expect("put");
-        let lease = until_back(&etcd, "a:1", 0).await;
+        let lease = until_registered_with_other_lease(&etcd, "a:1", 0).await;
         until_state(&registration, RegistrationState::Registered).await;
         assert_eq!(registration.lease_id(), lease);
     }

@@ -24,7 +24,7 @@ pub(crate) async fn stored(etcd: &etcd_client::Client) -> Option<(String, i64)> 
 }
 
 /// Waits until the instance is registered with this address and a lease other than `before`. Returns that lease.
-pub(crate) async fn until_back(etcd: &etcd_client::Client, address: &str, before: i64) -> i64 {
+pub(crate) async fn until_registered_with_other_lease(etcd: &etcd_client::Client, address: &str, before: i64) -> i64 {
     let back = async || {
         let (value, lease) = stored(etcd).await?;
         (value.contains(address) && lease != before).then_some(lease)

@@ -8,7 +8,8 @@ use gocore_etcd_tests::Server;
 use tokio::sync::{mpsc, oneshot};
 
 use crate::fixtures::{
-    LONG_TTL, WAIT_TIMEOUT, billing, client_of, register_elsewhere, stored, until_back, until_state,
+    LONG_TTL, WAIT_TIMEOUT, billing, client_of, register_elsewhere, stored, until_registered_with_other_lease,
+    until_state,
 };
 
 const INTERVAL: Duration = Duration::from_millis(1);
@@ -52,7 +53,7 @@ async fn an_instance_is_listed_from_its_first_passing_check_until_enough_have_fa
     first.send(Err("starting")).expect("in time");
     until_state(&registration, RegistrationState::Paused).await;
     next().await.send(Ok(())).expect("in time");
-    until_back(&etcd, "a:1", 0).await;
+    until_registered_with_other_lease(&etcd, "a:1", 0).await;
 
     next().await.send(Err("busy")).expect("in time");
     let second = next().await;

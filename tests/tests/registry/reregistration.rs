@@ -7,7 +7,9 @@ use gocore_etcd_core::{Client, ClientConfig, DescriptorUpdate, ErrorKind, Regist
 use gocore_etcd_tests::{Proxy, Server, eventually};
 use tokio::time::timeout;
 
-use crate::fixtures::{KEY, LONG_TTL, WAIT_TIMEOUT, billing, client, client_of, stored, until_back, until_state};
+use crate::fixtures::{
+    KEY, LONG_TTL, WAIT_TIMEOUT, billing, client, client_of, stored, until_registered_with_other_lease, until_state,
+};
 
 #[tokio::test]
 async fn an_instance_whose_key_is_deleted_or_whose_lease_is_revoked_is_back_under_a_new_lease() {
@@ -29,7 +31,7 @@ async fn an_instance_whose_key_is_deleted_or_whose_lease_is_revoked_is_back_unde
                 proxy.pass();
             }
         }
-        let new = until_back(&etcd, "a:1", lease).await;
+        let new = until_registered_with_other_lease(&etcd, "a:1", lease).await;
         eventually(WAIT_TIMEOUT, "its owner knows", async || (registration.lease_id() == new).then_some(())).await;
         until_state(&registration, RegistrationState::Registered).await;
         lease = new;
@@ -67,7 +69,7 @@ async fn an_instance_that_expired_during_an_outage_is_back_with_its_newest_descr
     assert_eq!(registration.info().address, "b:2", "kept for later");
     eventually(WAIT_TIMEOUT, "it has expired", async || stored(&etcd).await.is_none().then_some(())).await;
     proxy.pass();
-    until_back(&etcd, "b:2", lease).await;
+    until_registered_with_other_lease(&etcd, "b:2", lease).await;
     assert_eq!(next().await, Some(RegistrationState::Registered));
 }
 

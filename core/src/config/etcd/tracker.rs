@@ -72,7 +72,7 @@ impl Tracker {
                 self.stored = stored;
                 self.consistent = true;
             }
-            Update::Events { revision, changes, settled, .. } => {
+            Update::Events { revision, changes, is_consistent, .. } => {
                 let leaves = Arc::make_mut(&mut self.stored.leaves);
                 for change in changes {
                     let Some(key) = without_prefix(&self.prefix, change.key()).map(<[u8]>::to_vec) else { continue };
@@ -86,7 +86,7 @@ impl Tracker {
                 }
                 self.stored.revision = revision;
                 self.changed = true;
-                self.consistent = settled;
+                self.consistent = is_consistent;
             }
         }
         let is_reported = self.reported == Some(None) && !self.was_refused;

@@ -19,7 +19,7 @@ fn put(key: &str, value: impl Into<Vec<u8>>, revision: i64) -> Update {
 
 fn events(changes: Vec<Change>) -> Update {
     let revision = changes.last().map_or(0, Change::revision);
-    Update::Events { revision, changes, coalesced: false, settled: true }
+    Update::Events { revision, changes, coalesced: false, is_consistent: true }
 }
 
 fn event(kind: ServiceEventKind, info: &Descriptor, revision: i64) -> ServiceEvent {

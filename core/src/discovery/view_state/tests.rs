@@ -18,8 +18,8 @@ fn instance(id: &str, revision: i64) -> KeyValue {
     KeyValue { key, value, create_revision: revision, mod_revision: revision, version: 1, lease: 0 }
 }
 
-fn events(change: Change, settled: bool) -> Result<Update> {
-    Ok(Update::Events { revision: change.revision(), changes: vec![change], coalesced: !settled, settled })
+fn events(change: Change, is_consistent: bool) -> Result<Update> {
+    Ok(Update::Events { revision: change.revision(), changes: vec![change], coalesced: !is_consistent, is_consistent })
 }
 
 fn ids(updater: &ViewUpdater) -> Vec<String> {

@@ -27,7 +27,7 @@ impl CandidateQueue {
     /// Applies an update of the watch. Returns a changed leader, a changed value of the leader's key, or `Some(None)`
     /// when there is no leader any more.
     pub(super) fn update(&mut self, update: Update) -> Option<Option<KeyValue>> {
-        let settled = match update {
+        let is_consistent = match update {
             Update::Connected(_) => false,
             Update::Resync(snapshot) => {
                 self.candidates.clear();
@@ -35,18 +35,18 @@ impl CandidateQueue {
                 snapshot.kvs.into_iter().for_each(|kv| self.put(kv));
                 true
             }
-            Update::Events { changes, settled, .. } => {
+            Update::Events { changes, is_consistent, .. } => {
                 for change in changes {
                     match change {
                         Change::Put { kv, .. } => self.put(kv),
                         Change::Delete { key, .. } => self.delete(&key),
                     }
                 }
-                settled
+                is_consistent
             }
         };
         // Between coalesced changes, a candidate that never led may appear as the leader.
-        settled.then(|| self.changed_leader()).flatten()
+        is_consistent.then(|| self.changed_leader()).flatten()
     }
 
     fn put(&mut self, kv: KeyValue) {

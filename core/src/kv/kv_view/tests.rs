@@ -12,8 +12,8 @@ fn kv(key: &str, revision: i64) -> KeyValue {
     }
 }
 
-fn event(change: Change, settled: bool) -> Update {
-    Update::Events { revision: change.revision(), changes: vec![change], coalesced: !settled, settled }
+fn event(change: Change, is_consistent: bool) -> Update {
+    Update::Events { revision: change.revision(), changes: vec![change], coalesced: !is_consistent, is_consistent }
 }
 
 #[test]

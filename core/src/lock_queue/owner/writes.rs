@@ -19,7 +19,7 @@ impl Owner {
         let txn = Txn::new().guarded_by(self.guard()).then(Op::put_under(key.clone(), value, options.lease));
         let kv_client = self.contenders.kv_client.clone().with_op(op).with_request_timeout(options.timeout);
         let committed = self.while_held(op, kv_client.commit(txn, CallKind::Write)).await;
-        let result = committed.map_err(|error| error.or_key(&key))?;
+        let result = committed.map_err(|error| error.with_key_if_missing(&key))?;
         if !result.succeeded {
             self.mark_key_gone();
             let error = Error::new(ErrorKind::Lost, op).with_key(key);
@@ -94,6 +94,6 @@ impl Owner {
             self.lease.mark_lost(LEASE_NOT_FOUND);
             return self.lost_error(op);
         }
-        error.or_key(&self.key)
+        error.with_key_if_missing(&self.key)
     }
 }

@@ -43,7 +43,7 @@ impl QueueEntry {
                         attempt = kv_client.clone().with_deadline(deadline);
                         continue;
                     }
-                    return Err(error.or_key(request.key));
+                    return Err(error.with_key_if_missing(request.key));
                 }
                 // The server has answered, so nothing can be applied later. But a full store reports this error also
                 // for a write that it has applied.
@@ -59,12 +59,14 @@ impl QueueEntry {
                         // Dropping the entry withdraws the key.
                         Err(why) => tracing::debug!(%why, key = self.key, "it is unknown whether the key exists"),
                     }
-                    return Err(error.or_key(request.key).with_maybe_applied(self.presence == Presence::Unknown));
+                    return Err(error
+                        .with_key_if_missing(request.key)
+                        .with_maybe_applied(self.presence == Presence::Unknown));
                 }
                 Err(error) => {
                     lost_responses += 1;
                     if lost_responses > MAX_LOST_RESPONSES {
-                        return Err(error.or_key(request.key));
+                        return Err(error.with_key_if_missing(request.key));
                     }
                     attempt = kv_client.clone();
                     tracing::debug!(%error, key = self.key, "the response was lost: raising the fence");

@@ -54,7 +54,7 @@ impl QueueEntry {
                     tracing::debug!(%error, key = self.key, "checking the queue failed; trying again");
                     self.wait_for(backoff.pause(), request).await?;
                 }
-                Err(error) => return Err(error.or_key(request.key)),
+                Err(error) => return Err(error.with_key_if_missing(request.key)),
             }
         }
     }
@@ -110,7 +110,7 @@ impl QueueEntry {
         entered: EnterResult,
     ) -> Result<bool> {
         let before = self.blockers(kv_client, request, entered.revision, entered.before, false).await;
-        before.map(|(blockers, _)| blockers.is_empty()).map_err(|error| error.or_key(request.key))
+        before.map(|(blockers, _)| blockers.is_empty()).map_err(|error| error.with_key_if_missing(request.key))
     }
 
     /// The contenders that we must wait for, and the revision of the store at which they were read. Uses what was

@@ -11,7 +11,7 @@ fn key(value: &str, mod_revision: i64, lease: i64) -> KeyValue {
 }
 
 fn events(change: Change) -> Update {
-    Update::Events { revision: change.revision(), changes: vec![change], coalesced: false, settled: true }
+    Update::Events { revision: change.revision(), changes: vec![change], coalesced: false, is_consistent: true }
 }
 
 fn taken(value: &str) -> KeyState {

@@ -59,7 +59,7 @@ fn a_tie_lasts_until_another_address_answers() {
     let mut vote = vote(3);
     vote.record_answer(0, OTHER, at(0));
     vote.record_answer(1, OURS, at(0));
-    assert_eq!((vote.count_votes(at(500)), vote.chosen()), (Outcome::Tie(vec![OURS, OTHER]), None));
+    assert_eq!((vote.count_votes(at(500)), vote.chosen()), (Outcome::NoMajority(vec![OURS, OTHER]), None));
     vote.record_answer(2, OURS, at(3000));
     assert_eq!(vote.count_votes(at(3000)), Outcome::Chosen(OURS));
 }

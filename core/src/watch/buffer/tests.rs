@@ -15,12 +15,16 @@ fn change(key: u8, revision: i64) -> Change {
 fn changes_come_out_a_revision_at_a_time() {
     let mut queue = Queue::default();
     queue.push(vec![change(1, 5), change(2, 5), change(1, 6)], 10, 10_000);
-    let first =
-        BufferItem::Events { revision: 5, changes: vec![change(1, 5), change(2, 5)], coalesced: false, settled: true };
+    let first = BufferItem::Events {
+        revision: 5,
+        changes: vec![change(1, 5), change(2, 5)],
+        coalesced: false,
+        is_consistent: true,
+    };
     assert_eq!(queue.take(), Some(first));
     assert_eq!(
         queue.take(),
-        Some(BufferItem::Events { revision: 6, changes: vec![change(1, 6)], coalesced: false, settled: true })
+        Some(BufferItem::Events { revision: 6, changes: vec![change(1, 6)], coalesced: false, is_consistent: true })
     );
     assert_eq!(queue.take(), None);
     assert_eq!(queue.bytes, 0);
@@ -34,16 +38,16 @@ fn a_slow_consumer_gets_the_newest_state_of_each_key_marked_as_coalesced() {
     }
     assert_eq!(
         queue.take(),
-        Some(BufferItem::Events { revision: 10, changes: vec![change(0, 10)], coalesced: true, settled: false })
+        Some(BufferItem::Events { revision: 10, changes: vec![change(0, 10)], coalesced: true, is_consistent: false })
     );
     assert_eq!(
         queue.take(),
-        Some(BufferItem::Events { revision: 11, changes: vec![change(1, 11)], coalesced: true, settled: true })
+        Some(BufferItem::Events { revision: 11, changes: vec![change(1, 11)], coalesced: true, is_consistent: true })
     );
     queue.push(vec![change(1, 12)], 10, 1_000_000);
     assert_eq!(
         queue.take(),
-        Some(BufferItem::Events { revision: 12, changes: vec![change(1, 12)], coalesced: false, settled: true })
+        Some(BufferItem::Events { revision: 12, changes: vec![change(1, 12)], coalesced: false, is_consistent: true })
     );
 }
 
@@ -98,12 +102,12 @@ proptest! {
             prop_assert!(queue.changes.len() <= 8);
             while takes && !invalidated {
                 match queue.take() {
-                    Some(BufferItem::Events { revision, changes, settled, .. }) => {
+                    Some(BufferItem::Events { revision, changes, is_consistent, .. }) => {
                         prop_assert!(revision > last);
                         last = revision;
                         seen.extend(changes.into_iter().map(|change| (change.key().to_vec(), change.revision())));
                         // The state is then the same as if each change had been received separately.
-                        prop_assert!(!settled || seen == history[revision as usize]);
+                        prop_assert!(!is_consistent || seen == history[revision as usize]);
                     }
                     Some(_) => invalidated = true,
                     None => break,

@@ -5,7 +5,9 @@ use std::ptr;
 use std::sync::Arc;
 
 use gocore_etcd_core::Result;
-use gocore_etcd_core::bridge::{CancelToken, Operation, Timeout, allow_signals, catch_panic, invalid, or_key};
+use gocore_etcd_core::bridge::{
+    CancelToken, Operation, Timeout, allow_signals, catch_panic, invalid, with_key_if_missing,
+};
 
 use super::user_data::UserData;
 use crate::common::background::{Background, PendingCallback};
@@ -105,8 +107,13 @@ where
                     panic_for_a_test(op, "callback");
                     Ok(convert(result?, owner))
                 });
-                let described =
-                    |failure| if writes { mark_timed_out_write(failure, timeout, &key) } else { or_key(failure, key) };
+                let described = |failure| {
+                    if writes {
+                        mark_timed_out_write(failure, timeout, &key)
+                    } else {
+                        with_key_if_missing(failure, key)
+                    }
+                };
                 match output {
                     Ok(output) => allow_signals(|| callback.call(user.data(), OK, Some(output), ptr::null_mut())),
                     Err(failure) => {

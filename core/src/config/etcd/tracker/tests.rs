@@ -15,12 +15,12 @@ fn snapshot(revision: i64, leaves: &[(&str, &str)]) -> Update {
 }
 
 /// Creates an update from paths and values. An empty value deletes the key.
-fn events(revision: i64, settled: bool, changes: &[(&str, &str)]) -> Update {
+fn events(revision: i64, is_consistent: bool, changes: &[(&str, &str)]) -> Update {
     let change = |(path, value): &(&str, &str)| match *value {
         "" => Change::delete(format!("{PREFIX}{path}").into_bytes(), revision),
         value => Change::put(kv(path, value, revision)),
     };
-    Update::Events { revision, changes: changes.iter().map(change).collect(), coalesced: !settled, settled }
+    Update::Events { revision, changes: changes.iter().map(change).collect(), coalesced: !is_consistent, is_consistent }
 }
 
 fn tracker(first: Update) -> Tracker {

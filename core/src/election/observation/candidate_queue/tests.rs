@@ -24,7 +24,7 @@ fn delete(name: &str, revision: i64) -> Change {
 
 fn events(changes: Vec<Change>) -> Update {
     let revision = changes.first().expect("a change").revision();
-    Update::Events { revision, changes, coalesced: false, settled: true }
+    Update::Events { revision, changes, coalesced: false, is_consistent: true }
 }
 
 fn snapshot(revision: i64, kvs: Vec<KeyValue>) -> Update {
@@ -90,7 +90,7 @@ fn an_unchanged_resync_is_not_reported_and_one_of_a_restored_cluster_is() {
 #[test]
 fn no_leader_is_reported_between_coalesced_changes() {
     let mut candidates = candidates(vec![kv("a", 1, 1)]);
-    let coalesced = |changes, settled| Update::Events { revision: 110, changes, coalesced: true, settled };
+    let coalesced = |changes, is_consistent| Update::Events { revision: 110, changes, coalesced: true, is_consistent };
     // c led from revision 105 and resigned at 107; coalescing has hidden its put. d did not lead before 107.
     assert_eq!(candidates.update(coalesced(vec![delete("a", 105)], false)), None, "there was always a leader");
     assert_eq!(candidates.update(coalesced(vec![put("d", 106, 106)], false)), None);
@@ -158,8 +158,8 @@ proptest! {
                 _ => {
                     let last = unread.len() - 1;
                     for (n, change) in unread.drain(..).enumerate() {
-                        let (revision, settled) = (change.revision(), n == last);
-                        let update = Update::Events { revision, changes: vec![change], coalesced: last > 0, settled };
+                        let (revision, is_consistent) = (change.revision(), n == last);
+                        let update = Update::Events { revision, changes: vec![change], coalesced: last > 0, is_consistent };
                         shown.extend(candidates.update(update));
                     }
                     prop_assert_eq!(shown.last(), Some(&store.leader()));
