@@ -57,7 +57,10 @@ pub(crate) struct Options {
 }
 
 /// A watchdog that was forked, before there is a runtime.
-pub(crate) struct ForkedWatchdog(UnixStream);
+pub(crate) struct ForkedWatchdog {
+    socket: UnixStream,
+    pid: i32,
+}
 
 /// How a command ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -83,22 +86,23 @@ impl ForkedWatchdog {
             let (ours, theirs) = UnixStream::pair()?;
             let (witness, queries) = Witness::pair()?;
             tree::adopt_orphans()?;
-            if is_child_of_fork()? {
+            let pid = fork()?;
+            if pid == 0 {
                 serve::serve(theirs, witness, options);
             }
-            if is_child_of_fork()? {
+            if fork()? == 0 {
                 witness::serve(queries);
             }
-            Ok(Self(ours))
+            Ok(Self { socket: ours, pid })
         })();
         forked.map_err(|error: io::Error| watchdog_failure(&error))
     }
 
     /// Connects to the watchdog. Must be called within the runtime.
     pub(crate) fn connect(self) -> CliResult<Watchdog> {
-        let connected = self.0.set_nonblocking(true).and_then(|()| tokio::net::UnixStream::from_std(self.0));
+        let connected = self.socket.set_nonblocking(true).and_then(|()| tokio::net::UnixStream::from_std(self.socket));
         let (reports, requests) = connected.map_err(|error| watchdog_failure(&error))?.into_split();
-        Ok(Watchdog { reports: BufReader::new(reports).lines(), requests })
+        Ok(Watchdog { reports: BufReader::new(reports).lines(), requests, pid: self.pid })
     }
 }
 
@@ -106,6 +110,7 @@ impl ForkedWatchdog {
 pub(crate) struct Watchdog {
     reports: Lines<BufReader<OwnedReadHalf>>,
     requests: OwnedWriteHalf,
+    pid: i32,
 }
 
 impl Watchdog {
@@ -167,15 +172,18 @@ impl Watchdog {
     async fn request(&mut self, request: &Request) -> CliResult<()> {
         let mut line = serde_json::to_vec(request).map_err(|error| Failure::new(failure::OTHER, error.to_string()))?;
         line.push(b'\n');
+        // Somebody may have stopped the watchdog, which would then terminate nothing.
+        tree::send(self.pid, libc::SIGCONT);
         self.requests.write_all(&line).await.map_err(|_| handle_watchdog_death())
     }
 }
 
-fn is_child_of_fork() -> io::Result<bool> {
+/// Returns the id of the child, and 0 in the child.
+fn fork() -> io::Result<i32> {
     // SAFETY: there is only one thread, so the child may do everything that this process may.
     match unsafe { libc::fork() } {
         -1 => Err(io::Error::last_os_error()),
-        pid => Ok(pid == 0),
+        pid => Ok(pid),
     }
 }
 
@@ -211,7 +219,7 @@ mod tests {
         let _children = tree::CHILD_PROCESS_TEST_LOCK.lock().await;
         for has_requests in [false, true] {
             let (ours, theirs) = UnixStream::pair().unwrap();
-            let mut watchdog = ForkedWatchdog(ours).connect().unwrap();
+            let mut watchdog = ForkedWatchdog { socket: ours, pid: std::process::id() as i32 }.connect().unwrap();
             if has_requests {
                 watchdog.kill().await.unwrap();
             }

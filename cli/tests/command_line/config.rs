@@ -324,3 +324,20 @@ async fn a_watch_prints_a_value_that_is_written_in_another_way() {
     assert_success(&shell.run(&["config", "set", "app", "version", "1.1"]).await);
     assert!(watch.line().await.ends_with("  version = 1.1"));
 }
+
+#[tokio::test]
+async fn keys_with_capitals_stay_where_they_are() {
+    let shell = Shell::open().await.set("EDITOR", "sed -i s/port:.2/port:\\ 3/");
+    let (kv, key) = (shell.client.kv(), |name| shell.client.key(["config", "app", name]));
+    for name in ["EU/host", "US/host", "us/host", "PROXY"] {
+        kv.put(key(name), name).await.unwrap();
+    }
+    assert_success(&shell.run(&["config", "set", "app", "port", "2"]).await);
+    assert!(kv.get(key("PROXY")).await.unwrap().is_some());
+    assert_success(&shell.run(&["config", "edit", "app"]).await);
+    assert_eq!(shell.run(&["config", "get", "app", "port"]).await.out, "3\n");
+    for name in ["EU/host", "US/host"] {
+        assert_eq!(kv.get(key(name)).await.unwrap().expect(name).value, name.as_bytes());
+    }
+    assert_eq!(kv.get(key("eu/host")).await.unwrap(), None);
+}

@@ -99,6 +99,17 @@ async fn a_lost_lock_kills_all_processes_without_a_usable_proc() {
 }
 
 #[tokio::test]
+async fn a_lost_lock_kills_the_command_also_if_the_watchdog_was_stopped() {
+    let shell = Shell::open().await;
+    let mut job = shell.start(&["lock", "a", "--", "sh", "-c", SLEEP]);
+    assert_eq!(job.line().await, "ready");
+    Job::signal(children(job.pid())[0], libc::SIGSTOP);
+    shell.client.kv().delete(shell.client.below(["locks"])).await.unwrap();
+    job.remaining_output().await;
+    assert_eq!(job.exited().await.code(), Some(76));
+}
+
+#[tokio::test]
 async fn as_process_1_it_exits_at_signals() {
     if !can_run(&CONTAINER) {
         return;

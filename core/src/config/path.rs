@@ -126,6 +126,9 @@ impl RawMap {
             let whole = format!(".{path}");
             let (steps, rest) = follow(root, &whole);
             let existing = whole.get(1..whole.len() - rest.len()).unwrap_or_default();
+            if rest.starts_with('.') && rest.contains(['[', ']']) {
+                return Err(format!("{} does not exist, and a new name cannot contain brackets", &rest[1..]));
+            }
             let Some(place) = walk(root, &steps) else { return Ok(None) };
             if let (RawValue::Map(old), RawValue::Map(new), "") = (&*place, &value, rest)
                 && let Some(lost) = lost_value(old, new)
@@ -155,7 +158,13 @@ impl RawMap {
                     {
                         return Err(format!("{key} exists, and programs read {first} as the same name: set {key}"));
                     }
-                    match map.entries.keys().any(|key| lower(key) == lower(first)) {
+                    // Beside `org.app: INFO`, `org.web` is another such name.
+                    let start = lower(first) + ".";
+                    let is_sibling = |(key, value): (&String, &RawValue)| {
+                        lower(key) == lower(first)
+                            || (lower(key).starts_with(&start) && !matches!(value, RawValue::Map(_)))
+                    };
+                    match map.entries.iter().any(is_sibling) {
                         true => drop(map.entries.insert(rest[1..].to_owned(), value)),
                         false => {
                             drop(map.entries.insert(first.to_owned(), wrap_in_maps(&rest[1 + first.len()..], value)))

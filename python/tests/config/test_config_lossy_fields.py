@@ -71,3 +71,24 @@ def test_a_value_that_a_serializer_changes_is_named(make_manager, caplog):
     assert caplog.text.count("key: the serializer of the field changes its value") == 2
     assert "name:" not in caplog.text
     assert "hush" not in caplog.text
+
+
+def test_a_default_that_each_read_changes_again_is_named(make_manager, caplog):
+    class Model(pydantic.BaseModel):
+        millis: Annotated[int, pydantic.AfterValidator(lambda seconds: seconds * 1000)] = 5
+        name: Annotated[str, pydantic.AfterValidator(str.lower)] = "A"
+
+    make_manager(Model())
+    assert "millis: the type changes this value again" in caplog.text
+    assert "name:" not in caplog.text
+
+
+def test_a_required_field_with_a_serializer_is_read(make_manager, config_dir):
+    class Model(pydantic.BaseModel):
+        size: pydantic.ByteSize
+        hosts: pydantic.RootModel[list[str]]
+        url: pydantic.PostgresDsn
+
+    config_dir.write("{size: 1KiB, hosts: [a], url: 'postgres://h/d'}")
+    settings = make_manager(Model).read()
+    assert (settings.size, settings.hosts.root, str(settings.url)) == (1024, ["a"], "postgres://h/d")

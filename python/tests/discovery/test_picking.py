@@ -92,6 +92,11 @@ def test_preferred_instances_are_picked_until_they_are_avoided(view, three_insta
         view.pick(prefer="b")
 
 
+def with_cause(error, cause):
+    error.__cause__ = cause
+    return error
+
+
 @pytest.mark.parametrize(
     ("rule", "error", "is_avoided"),
     [
@@ -101,6 +106,7 @@ def test_preferred_instances_are_picked_until_they_are_avoided(view, three_insta
         (lambda error: error.status == 503, ValueError(503), False),
         (LookupError, KeyError(), True),
         (LookupError, ExceptionGroup("tasks", [KeyError()]), True),
+        (LookupError, with_cause(RuntimeError(), KeyError()), True),
         ((LookupError, OSError), ValueError(), False),
     ],
 )
@@ -127,11 +133,6 @@ def test_blocks_that_share_one_call_each_report_their_own_instance(view, three_i
     picked = shares(6, view.pick)
     assert (failed.id in picked, healthy.id in picked) == (False, True)
     assert len(picked) == len(three_instances) - 1
-
-
-def with_cause(error, cause):
-    error.__cause__ = cause
-    return error
 
 
 @pytest.mark.parametrize(

@@ -6,6 +6,7 @@ import subprocess
 import sys
 import threading
 import time
+import types
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -123,6 +124,7 @@ FAILED = subprocess.CalledProcessError(3, ["ping", "-a", "s3cret"])
         (FileNotFoundError(2, "No such file", "ping -a s3cret"), "No such file: 'ping ***'"),
         (ExceptionGroup("tasks", [ConnectionError("refused")]), "ConnectionError: refused"),
         (subprocess.CompletedProcess(["ping", "s3cret"], 3), "its command exited with 3"),
+        (types.SimpleNamespace(status_code=503), "it got the HTTP status 503"),
         ((healthy for healthy in [False]), "has returned a generator"),
     ],
 )

@@ -195,19 +195,20 @@ impl Editor<'_> {
                 kept_as_stored.extend(stored.leaves.get(key).map(|leaf| (key.clone(), leaf.clone())));
             }
         }
-        // So do keys that readers ignore, because another one has the same path.
-        let is_shadowed = |key: &[u8], other: String| {
-            other.as_bytes() != key
-                && stored.leaves.contains_key(other.as_bytes())
-                && !is_inside(&other, &path)
-                && other != path
-        };
-        let shadowed = stored.leaves.iter().filter(|(key, _)| is_shadowed(key, path_of(key)));
-        kept_as_stored.extend(shadowed.map(|(key, leaf)| (key.clone(), leaf.clone())));
         let stored = with_null_for_malformed(stored);
         let mut root = (*stored.readable_document(&self.0.prefix).raw()).clone();
         let result = change(&mut root)?;
         let mut leaves = plan::leaves(&Document::from_raw(root).leaves(op)?, &stored.leaves);
+        // Keys with capitals, which others have written, are not renamed or deleted either.
+        for (key, leaf) in stored.leaves.iter() {
+            let other = path_of(key);
+            if other.as_bytes() != key && other != path && !is_inside(&other, &path) && !is_inside(&path, &other) {
+                if !stored.leaves.contains_key(other.as_bytes()) {
+                    leaves.remove(other.as_bytes());
+                }
+                leaves.insert(key.clone(), leaf.clone());
+            }
+        }
         leaves.extend(kept_as_stored);
         // The rest of a list is written again, without what the reader has ignored.
         let is_rewritten = |key: &[u8], old: &Leaf| {

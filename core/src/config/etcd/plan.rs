@@ -3,7 +3,7 @@
 //! Every save puts at least one key. Other clients detect a save by comparing mod revisions, which do not change
 //! when a key is only deleted.
 
-use super::leaves::{Leaf, Leaves, StoredState};
+use super::leaves::{Leaf, Leaves, StoredState, may_be_nested, path_of};
 use super::name;
 use crate::config::flatten;
 use crate::config::yaml::write_leaf_as_written;
@@ -127,7 +127,17 @@ pub(super) fn leaves(document: &flatten::Leaves, known: &Leaves) -> Leaves {
         let leaf = Leaf::new(&key, text.as_bytes(), PUT);
         (key, leaf)
     };
-    document.iter().map(leaf).collect()
+    let mut leaves: Leaves = document.iter().map(leaf).collect();
+    // The case of a nested configuration's name matters: `EU/host` must not move to `eu/host`. Of several keys with one
+    // path, readers use the last, so that one gets the value.
+    for (key, old) in known.iter().rev().filter(|(key, old)| may_be_nested(key, old)) {
+        let path = path_of(key);
+        if path.as_bytes() != key && document.contains_key(&path) {
+            let new = if known.contains_key(path.as_bytes()) { None } else { leaves.remove(path.as_bytes()) };
+            leaves.insert(key.clone(), new.filter(|new| new.value != old.value).unwrap_or_else(|| old.clone()));
+        }
+    }
+    leaves
 }
 
 /// Adds the operations to a transaction that has `compares` compares. Nests them if there are too many for one level.

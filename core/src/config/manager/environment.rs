@@ -169,14 +169,20 @@ pub(super) fn parse(text: &str, default: &Value) -> Result<RawValue, &'static st
         Value::Float(_) => f64::deserialize(node).map(Value::from).map_err(|_| "must be a number")?,
         Value::Text(_) => text.into(),
         Value::Null => {
-            let parsed = yaml::read(text).ok().filter(|_| text.trim_start().starts_with(['[', '{']));
+            let parsed = yaml::read(text)
+                .ok()
+                .filter(|parsed| parsed.warnings.is_empty() && text.trim_start().starts_with(['[', '{']));
             match parsed.map(|parsed| Box::new(parsed.value)) {
                 Some(parsed) => return Ok(RawValue::Variable { text: text.to_owned(), parsed }),
                 None => text.into(),
             }
         }
         Value::List(_) | Value::Map(_) => {
-            return match (default, yaml::read(text).map(|parsed| parsed.value)) {
+            let parsed = yaml::read(text);
+            if parsed.as_ref().is_ok_and(|parsed| !parsed.warnings.is_empty()) {
+                return Err("would lose a part: it must be one list or map, without tags and repeated keys");
+            }
+            return match (default, parsed.map(|parsed| parsed.value)) {
                 (Value::List(_), Ok(list @ RawValue::List(_))) | (Value::Map(_), Ok(list @ RawValue::Map(_))) => {
                     Ok(list)
                 }

@@ -18,6 +18,7 @@ fn a_value_is_replaced_where_it_is_or_added() {
         ("{org: 1, org.a: 2}", "org.a", "{org: 1, org.a: 07}"),
         ("{org: 1, org.a: 2}", "org.b", "{org: 1, org.a: 2, org.b: 07}"),
         ("a: 1.10", "b.c.d", "{a: 1.10, b: {c: {d: 07}}}"),
+        ("l: {org.app: 1}", "l.org.web", "l: {org.app: 1, org.web: 07}"),
         ("a:", "a.b", "a: {b: 07}"),
         ("a: [{p: 1}, {p: 02}]", "a.0.p", "a: [{p: 07}, {p: 02}]"),
         ("a: [[1, 2]]", "a[0][1]", "a: [[1, 07]]"),
@@ -34,7 +35,19 @@ fn a_value_is_replaced_where_it_is_or_added() {
 #[test]
 fn what_would_destroy_other_values_is_refused() {
     let before = document("{map: {a: 1}, list: [1], flat: 2}");
-    for path in ["map", "map[0]", "list", "list.2", "list.a", "list.-1", "list.0.a", "flat.below", "flat[0]"] {
+    for path in [
+        "map",
+        "map[0]",
+        "list",
+        "list.2",
+        "list.a",
+        "list.-1",
+        "list.0.a",
+        "flat.below",
+        "flat[0]",
+        "list[-1].a",
+        "map[\"b.c\"]",
+    ] {
         let mut root = before.clone();
         assert!(root.insert(path, seven()).is_err(), "{path}");
         assert_eq!(root, before);

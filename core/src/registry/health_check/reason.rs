@@ -32,6 +32,10 @@ fn is_secret_name(name: &str) -> bool {
 /// Hides the user information and the query, if the word contains a URL.
 fn without_url_secrets(word: &str) -> String {
     let Some((scheme, rest)) = word.split_once("://") else {
+        // Python's requests names only the path and the query.
+        if let Some((path, _)) = word.split_once('?').filter(|(path, _)| path.starts_with('/')) {
+            return format!("{path}?{HIDDEN}");
+        }
         // MySQL's `user:password@tcp(db:3306)/name` and Oracle's `user/password@db` have no scheme.
         let place = word.rsplit_once('@').filter(|(user, _)| user.contains([':', '/']));
         return place.map_or_else(|| word.to_owned(), |(_, place)| format!("{HIDDEN}@{place}"));

@@ -35,6 +35,7 @@ fn a_reason_has_no_credentials() {
         ("GET http://h:80/health answered 404", "GET http://h:80/health answered 404"),
         ("no postgres://app:s3/c@r?et@db:5432/x\n today", "no postgres://*** today"),
         ("no postgres://app:s3@cret@db:5432/x", "no postgres://***@db:5432/x"),
+        ("with url: /health?sig=s3cret (Caused", "with url: /health?*** (Caused"),
         ("http://h/?mail=a@b&sig=s3cret failed", "http://*** failed"),
         ("https://h/health?sig=s3cret&a=b failed", "https://h/health?*** failed"),
         ("no app:s3cret@tcp(db:3306)/x for me@example.org", "no ***@tcp(db:3306)/x for me@example.org"),

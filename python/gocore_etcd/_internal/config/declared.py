@@ -52,7 +52,7 @@ def all_fields(settings: object, above: str = "") -> Iterator[tuple[str, Field]]
     """Yield the fields of settings and of their parts, with their dotted paths."""
     for field in fields(type(settings)):
         yield above + field.key, field
-        yield from all_fields(getattr(settings, field.name), f"{above}{field.key}.")
+        yield from all_fields(getattr(settings, field.name, None), f"{above}{field.key}.")
 
 
 def secret_keys(kind: Any, seen: set[type]) -> set[str]:
@@ -69,8 +69,13 @@ def secret_keys(kind: Any, seen: set[type]) -> set[str]:
     return keys
 
 
+def _is_section(kind: Any) -> bool:
+    """Return whether the values of a type are maps with fields. Those of a root model are single values."""
+    return has_fields(kind) and not getattr(kind, "__pydantic_root_model__", False)
+
+
 def defaults_of(kind: Any) -> tuple[Any, list[list[str]]]:
-    """Return an instance with the defaults of a class, and the paths of its required values, which are None in it."""
+    """Return an instance with the defaults of a class, and the paths of its required values, which it lacks."""
     required = [field for field in fields(kind) if field.is_required]
     if not required:
         return kind(), []
@@ -79,12 +84,13 @@ def defaults_of(kind: Any) -> tuple[Any, list[list[str]]]:
     paths: list[list[str]] = []
     for field in required:
         if getattr(given, field.name, None) is None:
-            values[field.name], below = defaults_of(field.kind) if has_fields(field.kind) else (None, [[]])
+            values[field.name], below = defaults_of(field.kind) if _is_section(field.kind) else (None, [[]])
             paths += [[field.key, *path] for path in below]
-    if given is not None:
-        instance = kind.model_construct(given.model_fields_set, **(dict(given) | values))
-    elif hasattr(kind, "model_construct"):
-        instance = kind.model_construct(set(), **values)
+    if hasattr(kind, "model_construct"):
+        # A missing value is left out, because the serializer of its field may not accept None.
+        missing = {name for name, value in values.items() if value is None}
+        known = {name: value for name, value in (dict(given or ()) | values).items() if name not in missing}
+        instance = kind.model_construct(set() if given is None else given.model_fields_set, **known)
     else:
         # Without __init__, because __post_init__ would see the missing values.
         instance = object.__new__(kind)

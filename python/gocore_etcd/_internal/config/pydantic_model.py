@@ -75,9 +75,9 @@ def add_excluded_fields(raw: Any, template: Any) -> None:
         for name, info in getattr(type(template), "model_fields", {}).items():
             key = field_key(name, info)
             if not info.exclude and not getattr(info, "exclude_if", None):
-                add_excluded_fields(raw.get(key), getattr(template, name))
+                add_excluded_fields(raw.get(key), getattr(template, name, None))
             elif not {normalize_name(key), normalize_name(name)} & set(map(normalize_name, raw)):
-                raw[key] = getattr(template, name)
+                raw[key] = getattr(template, name, None)
 
 
 def _plain(raw: Any) -> Any:

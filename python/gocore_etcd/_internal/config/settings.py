@@ -5,6 +5,7 @@ from __future__ import annotations
 import inspect
 import logging
 from collections.abc import Mapping
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
 from gocore_etcd._errors import invalid
@@ -45,7 +46,7 @@ class SettingsConverter(Generic[T]):
             raise TypeError(f"defaults: the class {declared.__name__} is neither a dataclass nor a pydantic model")
         defaults, required = defaults_of(declared) if isinstance(declared, type) else (declared, [])
         self.default_settings: T = defaults
-        """The defaults as settings. Their required values are None."""
+        """The defaults as settings. Their required values are missing or None."""
         self.required: list[list[str]] = required
         """The paths of the values without a default."""
         self.defaults = self._without_required(defaults)
@@ -146,6 +147,15 @@ class SettingsConverter(Generic[T]):
         document = Document(settings)
         return Document(without_paths(document.nested(), self.required)) if self.required else document
 
+    def _warn_of_repeated_conversions(self, once: Document) -> None:
+        """Log the defaults that change each time that they are read, as with a validator that multiplies them."""
+        with suppress(ValueError):
+            twice = Document(self.to_settings(once)).flat()
+            for path in (path for path, value in once.flat().items() if repr(twice.get(path)) != repr(value)):
+                emit(
+                    logging.WARNING, "%s: the type changes this value again each time that it is written and read", path
+                )
+
     def _problem_of_defaults(self) -> str:
         """Return why the stored defaults could not be read again; empty if they can."""
         try:
@@ -153,6 +163,7 @@ class SettingsConverter(Generic[T]):
         except ValueError as error:
             return error_reason(error)
         self.warn_of_serializers(self.default_settings, settings)
+        self._warn_of_repeated_conversions(Document(settings))
         if hasattr(settings, "model_dump"):
             unread = self.defaults.flat().keys() - Document(dump_model(settings, exclude_unset=True)).flat().keys()
             if unread:

@@ -61,7 +61,7 @@ def _fields(settings: Any) -> Iterator[tuple[str, Any, Any]]:
                 yield field.name, hints[field.name], getattr(settings, field.name)
     elif hasattr(kind, "model_fields"):
         for name, info in kind.model_fields.items():
-            yield field_key(name, info), info.annotation, getattr(settings, name)
+            yield field_key(name, info), info.annotation, getattr(settings, name, None)
 
 
 def _plain(choice: Any) -> Any:

@@ -30,7 +30,7 @@ UNREACHABLE: Final = {errno.EHOSTDOWN, errno.EHOSTUNREACH, errno.ENETDOWN, errno
 FAILURES: Final = {
     "socket": ("gaierror",),
     "ssl": ("SSLEOFError", "SSLZeroReturnError"),
-    "http.client": ("IncompleteRead",),
+    "http.client": ("IncompleteRead", "BadStatusLine"),
     "urllib3.exceptions": ("ProtocolError",),
     "aiohttp": ("ClientConnectionError", "ClientPayloadError"),
     "httpx": ("NetworkError", "RemoteProtocolError", "TimeoutException"),
@@ -47,6 +47,7 @@ class ServiceCall:
         self._view = view
         self._begin = begin
         self._rule = None if failure_if is None else as_function(failure_if)
+        self._is_rule_of_classes = isinstance(failure_if, type | tuple)
         self._blocks: list[tuple[int, _native.ServiceCall, BaseException | None]] = []
         """The blocks that use this object now, in several tasks or threads: the id of the frame with the ``with``
         statement, its call, and the exception that was being handled before it."""
@@ -78,7 +79,11 @@ class ServiceCall:
             self._blocks.remove(block)
         if error is None:
             call.report(succeeded=True)
-        elif any(map(is_failure, causes(error, earlier))) or any(map(self._breaks_rule, members(error))):
+            return
+        chain = list(causes(error, earlier))
+        # A function gets no causes, because it may expect the attributes of the exceptions that the block raises.
+        for_rule = [*members(error), *(chain if self._is_rule_of_classes else ())]
+        if any(map(is_failure, chain)) or any(map(self._breaks_rule, for_rule)):
             call.report(succeeded=False)
 
     def _breaks_rule(self, error: BaseException) -> bool:

@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from gocore_etcd._internal.shared.handlers import HandlerRunner
 
 OP: Final = "registry.register"
+_MIN_ERROR_STATUS: Final = 400
 _COMMAND: Final = re.compile(
     r"(?s)(Command '|CalledProcessError\(|TimeoutExpired\(|CompletedProcess\(args=).*?(' (?:returned|died|timed) |\Z)"
 )
@@ -71,15 +72,16 @@ class HealthCheck:
 def failure_of(result: object) -> str | None:
     """Return why this result is a failure; None if it is not."""
     # These are true values, but mean a failure.
-    if isinstance(result, Exception):
-        return f"it returned {_describe_error(result)}"
-    if isinstance(result, type) and issubclass(result, Exception):
-        return f"it returned {result.__name__}"
+    if isinstance(result, Exception) or (isinstance(result, type) and issubclass(result, Exception)):
+        return f"it returned {_describe_error(result) if isinstance(result, Exception) else result.__name__}"
     if isinstance(result, tuple) and result and result[0] is False:
         return "it returned a tuple that starts with False"
     # A process or the result of `subprocess.run`, which is always a true value.
     if isinstance(code := getattr(result, "returncode", 0), int) and code:
         return f"its command exited with {code}"
+    # The same for a response of httpx. One of requests is false in this case.
+    if isinstance(status := getattr(result, "status_code", 0), int) and status >= _MIN_ERROR_STATUS:
+        return f"it got the HTTP status {status}"
     if check_predicate_result(result):
         return None
     return f"it returned {result if result is None or result is False else 'a false value'}"

@@ -115,3 +115,14 @@ fn the_variable_is_named_whose_value_is_refused() {
     assert_eq!(found.variables_named_in("other: is missing"), [""; 0]);
     assert_eq!(found.variables_named_in("limit"), [""; 0]);
 }
+
+#[test]
+fn a_list_or_map_that_would_lose_a_part_is_refused() {
+    for (name, text) in [
+        ("MY_APP_HOSTS", "[fd00::1]:2379,[fd00::2]:2379"),
+        ("MY_APP_HOSTS", "[!secret b, c]"),
+        ("MY_APP_LABELS", "{a: 1, a: 2}"),
+    ] {
+        assert!(read_with(&[(name, text)]).unwrap_err().to_string().contains(name), "{text}");
+    }
+}
