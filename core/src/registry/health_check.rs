@@ -3,6 +3,7 @@
 use std::fmt::{self, Display};
 use std::time::Duration;
 
+use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use tokio_util::task::AbortOnDropHandle;
 
@@ -131,27 +132,22 @@ impl HealthCheck {
 
     /// None if the client closes.
     async fn check_once(&mut self, tasks: &Tasks) -> Option<Outcome> {
-        let panicked = || Some(Err("the check panicked".to_owned()));
+        fn panicked() -> Outcome {
+            Err("the check panicked".to_owned())
+        }
         let timeout = self.timeout.unwrap_or(self.interval);
         let Ok(check) = std::panic::catch_unwind(std::panic::AssertUnwindSafe(&mut self.check)) else {
-            return panicked();
+            return Some(panicked());
         };
-        // In a separate task, so that a panic affects nothing else, and the timeout fires even if the check blocks its
-        // thread.
-        let mut running = AbortOnDropHandle::new(tasks.spawn_with_result(check));
-        let mut result = Deadline::after(timeout).limit(&mut running).await;
-        if result.is_err() {
-            // On a busy runtime, the task may have its result already, and only wait for its turn.
-            tokio::task::yield_now().await;
-            if running.is_finished() {
-                result = Ok(running.await);
-            }
-        }
-        match result {
-            Ok(Ok(outcome)) => outcome,
-            Ok(Err(ended)) if ended.is_panic() => panicked(),
-            Ok(Err(_)) => None,
-            Err(_) => Some(Err(format!("no result within {timeout:?}"))),
+        let check = std::panic::AssertUnwindSafe(check).catch_unwind();
+        let check = async move { check.await.unwrap_or_else(|_| panicked()) }.boxed().shared();
+        // In a separate task, so that the timeout fires even if the check blocks its thread.
+        let running = AbortOnDropHandle::new(tasks.spawn_with_result(check.clone()));
+        match Deadline::after(timeout).limit(running).await {
+            Ok(joined) => joined.ok().flatten(),
+            // A task that another thread has woken waits behind all tasks that other threads have spawned. So after a
+            // burst of calls, the result may be there although the task has not seen it.
+            Err(_) => Some(check.now_or_never().unwrap_or_else(|| Err(format!("no result within {timeout:?}")))),
         }
     }
 }

@@ -52,3 +52,21 @@ fn a_reason_has_no_credentials() {
     }
     assert_eq!(reason::for_log(&"é".repeat(1_000)).chars().count(), 401);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_result_from_another_thread_counts_although_a_burst_of_tasks_is_ahead_of_it() {
+    let (reply, result) = tokio::sync::oneshot::channel();
+    let result = result.map(|outcome: std::result::Result<Outcome, _>| outcome.expect("a reply")).shared();
+    let (mut check, tasks) = (HealthCheck::new(move || result.clone()).timeout(Duration::from_secs(1)), Tasks::new());
+    let burst_and_reply = async {
+        tokio::time::sleep(Duration::from_millis(1)).await;
+        let runtime = tokio::runtime::Handle::current();
+        let application = std::thread::spawn(move || {
+            (0..10_000).for_each(|_| drop(runtime.spawn(async {})));
+            reply.send(Ok(())).expect("the check waits");
+        });
+        application.join().expect("no panic");
+        tokio::time::advance(Duration::from_secs(2)).await;
+    };
+    assert_eq!(tokio::join!(check.check_once(&tasks), burst_and_reply).0, Some(Ok(())));
+}
