@@ -29,7 +29,7 @@ enum Command {
     Header(ForwardedArgs),
     /// Run the tests against a real etcd. --all: also those that take long. Other arguments are those of `cargo test`
     Test(ForwardedArgs),
-    /// Run the library in simulated time, with faults: many schedules, or one seed
+    /// Run the library in simulated time, with faults: many random sequences of faults, or that of one seed
     Simulate(ForwardedArgs),
     /// Repeat the random scenarios with new seeds
     Soak(soak::Options),

@@ -8,7 +8,7 @@ use serde::Serialize;
 use crate::failure::CliResult;
 use crate::output::Output;
 
-const PAGE: u32 = 1000;
+const PAGE_SIZE: u32 = 1000;
 
 #[derive(Default, Serialize)]
 struct Configuration {
@@ -22,7 +22,7 @@ struct Configuration {
 pub(super) async fn run(client: &Client, output: Output) -> CliResult<()> {
     let prefix = client.key(["config"]) + "/";
     let mut found = BTreeMap::<String, Configuration>::new();
-    let mut next = Some(Range::prefix(prefix.as_str()).keys_only().limit(PAGE));
+    let mut next = Some(Range::prefix(prefix.as_str()).keys_only().limit(PAGE_SIZE));
     while let Some(range) = next {
         let page = client.kv().list(range.clone()).await?;
         for kv in &page.kvs {

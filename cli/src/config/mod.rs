@@ -335,8 +335,10 @@ async fn diff(
     let (stored, stored_malformed, nested) = Editor(source).load_readable((!recursive).then_some(new)).await?;
     warn_of_kept_keys(nested);
     let stored = print_warnings(stored);
-    let (old_text, new_text) =
-        (format!("{stored_malformed}{}", stored.to_yaml()), format!("{malformed}{}", new.to_yaml()));
+    let (old_text, new_text) = (
+        format!("{stored_malformed}{}", value::comparable_yaml(&stored)),
+        format!("{malformed}{}", value::comparable_yaml(new)),
+    );
     let diff = similar::TextDiff::from_lines(&old_text, &new_text);
     print_text(&diff.unified_diff().header(&format!("{name} in etcd"), label).to_string())?;
     // The lines do not show the tags that the warnings name.

@@ -59,6 +59,22 @@ fn format_inline(value: &RawValue) -> String {
     }
 }
 
+/// A document as YAML for a diff. A list is stored on one line, where an empty value must become `null`, so it is
+/// written like that here too.
+pub(super) fn comparable_yaml(document: &Document) -> String {
+    fn fill_in(value: &mut RawValue, is_in_list: bool) {
+        match value {
+            RawValue::Scalar { text, .. } => drop(text.take_if(|text| is_in_list && text.is_empty())),
+            RawValue::List(items) => items.iter_mut().for_each(|item| fill_in(item, true)),
+            RawValue::Map(map) => map.entries.values_mut().for_each(|entry| fill_in(entry, is_in_list)),
+            RawValue::Variable { .. } => {}
+        }
+    }
+    let mut root = (*document.raw()).clone();
+    root.entries.values_mut().for_each(|entry| fill_in(entry, false));
+    Document::from_raw(root).to_yaml()
+}
+
 pub(super) fn to_json(value: &Value) -> String {
     let json = Document::new(Map::from([("v".to_owned(), value.clone())])).to_json();
     // `{"v":…}`

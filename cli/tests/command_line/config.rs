@@ -341,3 +341,14 @@ async fn keys_with_capitals_stay_where_they_are() {
     }
     assert_eq!(kv.get(key("eu/host")).await.unwrap(), None);
 }
+
+#[tokio::test]
+async fn an_imported_list_with_an_empty_field_does_not_differ_from_its_file() {
+    let shell = Shell::open().await;
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("app.yaml").display().to_string();
+    fs::write(&file, "sites:\n- note:\n  zip: 01234\n").unwrap();
+    assert_success(&shell.run(&["config", "import", "app", &file]).await);
+    assert_success(&shell.run(&["config", "diff", "app", &file]).await);
+    assert_eq!(shell.run(&["config", "get", "app", "sites.0.zip"]).await.out, "01234\n");
+}

@@ -126,9 +126,6 @@ impl RawMap {
             let whole = format!(".{path}");
             let (steps, rest) = follow(root, &whole);
             let existing = whole.get(1..whole.len() - rest.len()).unwrap_or_default();
-            if rest.starts_with('.') && rest.contains(['[', ']']) {
-                return Err(format!("{} does not exist, and a new name cannot contain brackets", &rest[1..]));
-            }
             let Some(place) = walk(root, &steps) else { return Ok(None) };
             if let (RawValue::Map(old), RawValue::Map(new), "") = (&*place, &value, rest)
                 && let Some(lost) = lost_value(old, new)
@@ -157,6 +154,12 @@ impl RawMap {
                         .find(|key| normalize_name(key) == normalize_name(first) && lower(key) != lower(first))
                     {
                         return Err(format!("{key} exists, and programs read {first} as the same name: set {key}"));
+                    }
+                    // `servers[-1]` is a mistyped index, not a new name.
+                    if let Some((name, _)) = first.split_once('[')
+                        && map.entries.keys().any(|key| lower(key) == lower(name))
+                    {
+                        return Err(format!("{first}: the brackets after {name} must contain an index from 0"));
                     }
                     // Beside `org.app: INFO`, `org.web` is another such name.
                     let start = lower(first) + ".";

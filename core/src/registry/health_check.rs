@@ -146,7 +146,8 @@ impl HealthCheck {
         match Deadline::after(timeout).limit(running).await {
             Ok(joined) => joined.ok().flatten(),
             // A task that another thread has woken waits behind all tasks that other threads have spawned. So after a
-            // burst of calls, the result may be there although the task has not seen it.
+            // burst of calls, the result may be there although the task has not seen it. Only in this case can a check
+            // that blocks its thread delay the timeout.
             Err(_) => Some(check.now_or_never().unwrap_or_else(|| Err(format!("no result within {timeout:?}")))),
         }
     }

@@ -18,7 +18,7 @@ from gocore_etcd import (
     config,
 )
 
-# Its native module may be that of another interpreter, whose packages are on the path.
+# The native module of the next import may belong to another interpreter, whose packages are on the path.
 pytest.importorskip("pydantic")
 import pydantic
 

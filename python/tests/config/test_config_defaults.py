@@ -9,7 +9,7 @@ import pytest
 from gocore_etcd import FileSource, InvalidArgumentError, MalformedError, config
 from support.app_settings import Settings
 
-# Its native module may be that of another interpreter, whose packages are on the path.
+# The native module of the next import may belong to another interpreter, whose packages are on the path.
 pytest.importorskip("pydantic")
 import pydantic
 from pydantic_settings import BaseSettings
@@ -298,6 +298,20 @@ def test_a_new_or_copied_settings_object_does_not_store_the_environment(make_man
     settings.update(lambda newest: setattr(newest.db, "host", "here"))
     settings.write(Service(_env_file=file))
     assert FileSource(config_dir.path, "app").load().flat() == {"port": 82, "db.host": "here"}
+
+
+def test_a_new_settings_object_does_not_store_a_rotated_password(make_manager, config_dir, monkeypatch):
+    class Login(BaseSettings, env_prefix="LOGIN_"):
+        password: str = ""
+        port: int = 1
+
+    monkeypatch.setenv("LOGIN_PASSWORD", "first")
+    settings = make_manager(Login)
+    settings.read()
+    monkeypatch.setenv("LOGIN_PASSWORD", "second")
+    with pytest.raises(InvalidArgumentError, match="password has its value from the environment"):
+        settings.write(Login(port=2))
+    assert "second" not in config_dir.file.read_text()
 
 
 class Tenant(pydantic.BaseModel):

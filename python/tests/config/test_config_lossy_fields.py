@@ -88,6 +88,10 @@ def test_a_required_field_with_a_serializer_is_read(make_manager, config_dir):
         size: pydantic.ByteSize
         hosts: pydantic.RootModel[list[str]]
         url: pydantic.PostgresDsn
+        _label: str
+
+        def model_post_init(self, _):
+            self._label = f"at {self.url}"
 
     config_dir.write("{size: 1KiB, hosts: [a], url: 'postgres://h/d'}")
     settings = make_manager(Model).read()

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-# Its native module may be that of another interpreter, whose packages are on the path.
+# The native module of the next import may belong to another interpreter, whose packages are on the path.
 pytest.importorskip("grpc", exc_type=ImportError)
 EXAMPLES = Path(__file__).parents[3] / "examples" / "python"
 

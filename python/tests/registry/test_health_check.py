@@ -125,6 +125,7 @@ FAILED = subprocess.CalledProcessError(3, ["ping", "-a", "s3cret"])
         (ExceptionGroup("tasks", [ConnectionError("refused")]), "ConnectionError: refused"),
         (subprocess.CompletedProcess(["ping", "s3cret"], 3), "its command exited with 3"),
         (types.SimpleNamespace(status_code=503), "it got the HTTP status 503"),
+        (types.SimpleNamespace(status=404), "it got the HTTP status 404"),
         ((healthy for healthy in [False]), "has returned a generator"),
     ],
 )

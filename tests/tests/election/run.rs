@@ -33,7 +33,7 @@ async fn work_that_breaks_resigns_and_returns_its_value_and_work_that_continues_
     let server = Server::plain().await;
     let (ours, other, etcd) = (client_of(&server).await, client_of(&server).await, server.client().await);
     let mut turns = Vec::new();
-    let between = spawn_campaign(&other, "warm", "other", TTL);
+    let between = spawn_campaign(&other, "warm-up", "other", TTL);
     outcome(between).await.expect("campaign").resign().await.expect("resign");
     let run = ours.run_as_leader("k", "me", TTL, |leadership: Arc<Leadership>| {
         turns.push(leadership.token());

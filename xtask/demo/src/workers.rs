@@ -1,4 +1,5 @@
-//! The workers: agent programs in their own OS processes, each in another language.
+//! The workers: one process for each language. Each runs an "agent" of the tests, a program that takes commands as
+//! JSON.
 
 use std::collections::VecDeque;
 use std::path::Path;
@@ -150,7 +151,7 @@ impl Worker {
         Ok(event)
     }
 
-    /// Waits for the result of a guarded write. A failure is a valid result.
+    /// Waits for the result of a write that needs the lock or leadership. A failure is a valid result.
     pub(crate) async fn outcome_of_write(&mut self) -> Result<Event> {
         self.first(&["written", "failed"]).await
     }

@@ -134,7 +134,8 @@ pub(super) fn leaves(document: &flatten::Leaves, known: &Leaves) -> Leaves {
         let path = path_of(key);
         if path.as_bytes() != key && document.contains_key(&path) {
             let new = if known.contains_key(path.as_bytes()) { None } else { leaves.remove(path.as_bytes()) };
-            leaves.insert(key.clone(), new.filter(|new| new.value != old.value).unwrap_or_else(|| old.clone()));
+            let is_changed = !old.value.as_ref().is_ok_and(|old| document[&path].value.is_stored_as(old));
+            leaves.insert(key.clone(), new.filter(|_| is_changed).unwrap_or_else(|| old.clone()));
         }
     }
     leaves

@@ -19,6 +19,7 @@ fn a_value_is_replaced_where_it_is_or_added() {
         ("{org: 1, org.a: 2}", "org.b", "{org: 1, org.a: 2, org.b: 07}"),
         ("a: 1.10", "b.c.d", "{a: 1.10, b: {c: {d: 07}}}"),
         ("l: {org.app: 1}", "l.org.web", "l: {org.app: 1, org.web: 07}"),
+        ("hosts: {a: 1}", "hosts.[::1]", "hosts: {a: 1, '[::1]': 07}"),
         ("a:", "a.b", "a: {b: 07}"),
         ("a: [{p: 1}, {p: 02}]", "a.0.p", "a: [{p: 07}, {p: 02}]"),
         ("a: [[1, 2]]", "a[0][1]", "a: [[1, 07]]"),

@@ -75,7 +75,7 @@ def _is_section(kind: Any) -> bool:
 
 
 def defaults_of(kind: Any) -> tuple[Any, list[list[str]]]:
-    """Return an instance with the defaults of a class, and the paths of its required values, which it lacks."""
+    """Return an instance with the defaults of a class, and the paths of its required values, which have no value."""
     required = [field for field in fields(kind) if field.is_required]
     if not required:
         return kind(), []
@@ -87,10 +87,13 @@ def defaults_of(kind: Any) -> tuple[Any, list[list[str]]]:
             values[field.name], below = defaults_of(field.kind) if _is_section(field.kind) else (None, [[]])
             paths += [[field.key, *path] for path in below]
     if hasattr(kind, "model_construct"):
-        # A missing value is left out, because the serializer of its field may not accept None.
-        missing = {name for name, value in values.items() if value is None}
-        known = {name: value for name, value in (dict(given or ()) | values).items() if name not in missing}
-        instance = kind.model_construct(set() if given is None else given.model_fields_set, **known)
+        instance = kind.model_construct(
+            set() if given is None else given.model_fields_set, **(dict(given or ()) | values)
+        )
+        # The serializer of a field may not accept None. That of a whole model may need the attribute.
+        if not kind.__pydantic_decorators__.model_serializers:
+            for name in (name for name, value in values.items() if value is None):
+                del vars(instance)[name]
     else:
         # Without __init__, because __post_init__ would see the missing values.
         instance = object.__new__(kind)

@@ -79,8 +79,9 @@ def failure_of(result: object) -> str | None:
     # A process or the result of `subprocess.run`, which is always a true value.
     if isinstance(code := getattr(result, "returncode", 0), int) and code:
         return f"its command exited with {code}"
-    # The same for a response of httpx. One of requests is false in this case.
-    if isinstance(status := getattr(result, "status_code", 0), int) and status >= _MIN_ERROR_STATUS:
+    # The same for a response of httpx, urllib3 or aiohttp.
+    status = getattr(result, "status_code", None) or getattr(result, "status", None)
+    if isinstance(status, int) and status >= _MIN_ERROR_STATUS:
         return f"it got the HTTP status {status}"
     if check_predicate_result(result):
         return None

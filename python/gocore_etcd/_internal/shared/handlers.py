@@ -166,7 +166,7 @@ class Subscription:
         return not self._cancelled
 
     def _next_event(self) -> Any:
-        """Return the next event. When there is none, wait for the next in the background, and return NOTHING."""
+        """Return the next event. When there is none, wait for the next in the background, and return NO_EVENT."""
         while not self._cancelled:
             try:
                 event = self._source.pop()
