@@ -132,7 +132,7 @@ async fn loaded_values_stay_as_written_also_if_somebody_else_has_saved_in_betwee
     etcd.save(&Document::from_yaml("{version: 1.10, zips: [01234]}").unwrap()).await.expect("save");
     let mut values = etcd.load().await.expect("load").nested().clone();
     values.insert("port".to_owned(), 2.into());
-    client.kv().put(client.key(["config", etcd.name(), "other"]), "1").await.expect("put");
+    client.kv().put(format!("{}/other", etcd.name()), "1").await.expect("put");
     let saved = save_and_load(&etcd, &Document::new(values)).await;
     assert_eq!(saved.to_yaml(), Document::from_yaml("{port: 2, version: 1.10, zips: [01234]}").unwrap().to_yaml());
 }
