@@ -131,7 +131,8 @@ class WithRegistry(ClientBase):
             background: return at once, without waiting for etcd. The instance is registered as soon as etcd answers.
                 Its state is RECOVERING until then, and ``timeout`` is ignored.
             check: a health check, called on a daemon thread. It fails if it returns a false value, raises, or does not
-                return in time. The instance is listed only while it passes, and each change is logged with its reason.
+                return in time. It also fails if it returns an exception, a failed process or an HTTP error response.
+                The instance is listed only while it passes, and each change is logged with its reason.
                 This call waits for the first check, for at most half of ``timeout``. Unless that has passed, the state
                 is PAUSED.
             check_interval: how many seconds pass between two calls of ``check``.

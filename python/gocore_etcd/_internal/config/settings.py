@@ -136,7 +136,7 @@ class SettingsConverter(Generic[T]):
     def _replaced_by_environment(self, settings: Any, current: Any, before: Document, after: Document) -> list[str]:
         """Return the paths of the strings and lists that have changed to a value from the class's own sources."""
         # All fields are set in a copy of the current settings. There, such a value is the program's choice, unless it
-        # is a secret. A new object may have all fields set too, so a value that has appeared since the start never is.
+        # is a secret. A new object may have all fields set too, so this applies only to values that the defaults had.
         is_copy = settings.model_fields_set >= current.model_fields_set
         chosen = Document(dump_model(settings, secrets=False)).flat() if is_copy else {}
         own = [*self._local.items(), *Document(values_from_own_sources(type(settings))).flat().items()]
