@@ -2,8 +2,11 @@
 //!
 //! The layout is shared with the Go package go-core/etcd byte for byte. Keys are built here and nowhere else.
 
+mod lock_keys;
+
 use std::sync::Arc;
 
+pub(crate) use self::lock_keys::SHARED_LOCK_MARKER;
 use crate::error::{Error, Result};
 
 /// The default prefix of a client.
@@ -11,10 +14,6 @@ pub(crate) const DEFAULT_PREFIX: &str = "/go-core";
 
 /// The maximum length of a name (of a lock, an election, a service) in bytes.
 pub(crate) const MAX_NAME: usize = 1024;
-
-/// The prefix of the last key segment of a contender that shares its lock. Other clients start that segment with a hex
-/// digit.
-pub(crate) const SHARED_LOCK_MARKER: &str = "~";
 
 /// The prefix of all keys of a client. Clones share it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -47,16 +46,6 @@ impl Keyspace {
         key
     }
 
-    /// `{prefix}/locks/{name}`, without the contender's part.
-    pub(crate) fn lock_key(&self, name: &str) -> String {
-        self.key(["locks", name])
-    }
-
-    /// `{prefix}/elections/{name}`, without the candidate's part.
-    pub(crate) fn election_key(&self, name: &str) -> String {
-        self.key(["elections", name])
-    }
-
     /// `{prefix}/services/{name}/{id}`, the key of an instance. With an empty `id`, the key below which all instances
     /// of the service are stored. With an empty `name` too, the one below which all services are stored. Neither has a
     /// trailing slash.
@@ -67,17 +56,6 @@ impl Keyspace {
     /// The prefix of the keys of a configuration's values.
     pub(crate) fn config_prefix(&self, name: &str) -> String {
         self.key(["config", name]) + "/"
-    }
-
-    /// The key of a session's record, which is put under the session's lease and serves as the fence of its
-    /// transactions.
-    pub(crate) fn session_key(&self, lease: i64) -> String {
-        self.key([".gocore", "sessions", &format!("{lease:x}")])
-    }
-
-    /// The key of the record of a job's last run.
-    pub(crate) fn job_key(&self, name: &str) -> String {
-        self.key([".gocore", "jobs", name])
     }
 
     /// A key that is never written. It is below the client's prefix, so that the user may read it. Reading it tests the

@@ -8,7 +8,9 @@
 //! - `background`: the runtime behind a handle, where its callbacks run, and what closing waits for
 //! - `callback`: completions and subscriptions
 //! - `client_shared`, `request`: the client behind a handle, and a request with it
-//! - [`lock_like`]: locks, leaderships, leases and other objects that are held until they are released or lost
+//! - `releasable`: objects that are held until they are released
+//! - [`lock_like`]: what locks and leaderships have in common
+//! - [`registration_state`]: the state of registrations and published keys
 
 pub(crate) mod args;
 pub(crate) mod background;
@@ -21,6 +23,8 @@ pub(crate) mod executor;
 pub mod lock_like;
 pub mod log;
 pub(crate) mod out;
+pub mod registration_state;
+pub(crate) mod releasable;
 pub(crate) mod request;
 pub mod subscription;
 pub mod version;

@@ -35,7 +35,7 @@ use crate::common::cancel::{cancel_token, gocore_etcd_cancel_token};
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, ffi_call, wait};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::common::lock_like::handles::{self, gocore_etcd_leadership, read_once_option};
+use crate::common::lock_like::{self, gocore_etcd_leadership, read_once_option};
 use crate::common::out::Out;
 use crate::common::request::Request;
 use crate::election::leader::gocore_etcd_leader;
@@ -88,7 +88,7 @@ impl Candidate {
     /// Checks the name and the identity, and prepares the requests.
     pub(crate) fn campaign(&self, op: &'static str, client: &ClientShared) -> Result<Request<Leadership>> {
         let waiting = checked_campaign(&client.client, &self.key, &self.identity, self.ttl)?;
-        Ok(handles::acquisition(op, self.once, waiting, self.try_campaign(client)))
+        Ok(lock_like::acquisition(op, self.once, waiting, self.try_campaign(client)))
     }
 
     fn try_campaign(

@@ -28,8 +28,8 @@ use crate::common::args::{VersionedStruct, bytes, flag, handle, must_be_zero, pa
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, ffi_call};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::common::lock_like::HeldShared;
 use crate::common::out::{Out, OutValue};
+use crate::common::releasable::HeldShared;
 use crate::common::request::Request;
 use crate::kv::entry::{gocore_etcd_kv_entry, gocore_etcd_kv_listing};
 use crate::kv::range::{RangeUsage, gocore_etcd_range_options};

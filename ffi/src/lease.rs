@@ -19,8 +19,8 @@ use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, ffi_call};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::lock_like::loss;
-use crate::common::lock_like::{self, HeldShared};
 use crate::common::out::{self, Out};
+use crate::common::releasable::{self, HeldShared};
 use crate::common::request::Request;
 
 /// A lease that is kept alive. It ends when it is released, freed or lost, or when its client is closed.
@@ -150,7 +150,7 @@ pub extern "C" fn gocore_etcd_lease_release(
     ffi_call(op, err, || {
         let lease = handle(op, "lease", lease)?;
         let released = lease.held.clone();
-        lock_like::blocking_write(op, &lease.client, "", timeout_ms, async move { released.release().await })
+        releasable::blocking_write(op, &lease.client, "", timeout_ms, async move { released.release().await })
     })
 }
 

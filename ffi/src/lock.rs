@@ -33,10 +33,10 @@ use crate::common::cancel::{cancel_token, gocore_etcd_cancel_token};
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, ffi_call, wait};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::common::lock_like::handles::{self, gocore_etcd_lock, read_once_option};
 use crate::common::lock_like::loss;
-use crate::common::lock_like::{self};
+use crate::common::lock_like::{self, gocore_etcd_lock, read_once_option};
 use crate::common::out::{self, Out, OutValue};
+use crate::common::releasable;
 use crate::common::request::Request;
 use crate::kv::{Put, gocore_etcd_put_options};
 
@@ -95,7 +95,7 @@ impl LockRequest {
     /// Checks the name and prepares the requests.
     pub(crate) fn acquire(&self, op: &'static str, client: &ClientShared) -> Result<Request<Lock>> {
         let waiting = checked_lock(&client.client, &self.key, self.ttl, self.sharing)?;
-        Ok(handles::acquisition(op, self.once, waiting, self.try_acquire(client)))
+        Ok(lock_like::acquisition(op, self.once, waiting, self.try_acquire(client)))
     }
 
     fn try_acquire(
@@ -253,7 +253,13 @@ pub extern "C" fn gocore_etcd_lock_unlock(
     ffi_call(op, err, || {
         let lock = handle(op, "lock", lock)?;
         let released = lock.held.clone();
-        lock_like::blocking_write(op, &lock.client, lock.held.key(), timeout_ms, async move { released.unlock().await })
+        releasable::blocking_write(
+            op,
+            &lock.client,
+            lock.held.key(),
+            timeout_ms,
+            async move { released.unlock().await },
+        )
     })
 }
 

@@ -8,10 +8,10 @@
 #include "discovery.hpp"
 #include "election.hpp"
 #include "error.hpp"
-#include "job.hpp"
 #include "kv.hpp"
 #include "lease.hpp"
 #include "lock.hpp"
+#include "lock_job.hpp"
 #include "raw_call.hpp"
 #include "registry.hpp"
 

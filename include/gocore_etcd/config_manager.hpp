@@ -326,7 +326,7 @@ public:
     }
     /// Changes the newest configuration: `change(std::string_view json)` returns the whole new one as a string, or an
     /// empty string to change nothing. It runs again if another client has changed one of the same values meanwhile.
-    /// False on an error. If `change` throws, nothing is stored: the error is INVALID_ARGUMENT with the exception's
+    /// False on an error. If `change` throws, nothing is changed: the error is INVALID_ARGUMENT with the exception's
     /// message, and the overload without an Error rethrows the exception.
     template <typename Change> bool update(Change &&change, Timeout timeout, Error &error) const noexcept
     {

@@ -192,17 +192,14 @@ template <typename T, typename CType> std::optional<T> adopt(CType *handle) noex
     return handle == nullptr ? std::nullopt : std::optional<T>(std::in_place, handle);
 }
 
-/// The error output for a C call. It clears the Error at first, and sets it when the call has returned an error.
+/// The error output for a C call. It clears the Error at first, and sets it to the call's result when that has returned,
+/// because a function that the call runs may use the same Error.
 class ErrorOut {
 public:
     explicit ErrorOut(Error &error) noexcept : error_(error) { error_ = Error(); }
     ErrorOut(const ErrorOut &) = delete;
     ErrorOut &operator=(const ErrorOut &) = delete;
-    ~ErrorOut()
-    {
-        if (raw_ != nullptr)
-            error_ = Error(raw_);
-    }
+    ~ErrorOut() { error_ = raw_ == nullptr ? Error() : Error(raw_); }
     operator gocore_etcd_error **() noexcept { return &raw_; }
 
 private:

@@ -9,7 +9,7 @@ from ._internal.client import ClientBase
 from ._internal.election.candidacy import CandidacyBase, start_candidacy
 from ._internal.shared.call import run_sync
 from ._internal.shared.handlers import Subscription
-from ._internal.shared.lock_like_sync import Releasable
+from ._internal.shared.releasable_sync import Releasable
 from ._time import DEFAULT, Seconds, Timeout
 from .election import Leadership
 from .watch import Watch

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from ._internal.kv.publication import PublicationBase
 from ._internal.shared.call import run_sync
-from ._internal.shared.lock_like_sync import Releasable
+from ._internal.shared.releasable_sync import Releasable
 from ._time import DEFAULT, Timeout
 
 if TYPE_CHECKING:

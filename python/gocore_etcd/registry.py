@@ -11,7 +11,7 @@ from ._internal.registry import calls
 from ._internal.shared import lazy
 from ._internal.shared.call import run_sync
 from ._internal.shared.handlers import IN_THREAD, is_async
-from ._internal.shared.lock_like_sync import Releasable
+from ._internal.shared.releasable_sync import Releasable
 from ._time import DEFAULT, Seconds, Timeout
 
 if TYPE_CHECKING:

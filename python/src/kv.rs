@@ -16,7 +16,7 @@ use pyo3::pybacked::{PyBackedBytes, PyBackedStr};
 use pyo3::types::PyList;
 
 use crate::client::Client;
-use crate::lock_like::methods::Guard;
+use crate::lock_like::Guard;
 use crate::shared::call::{Call, catch_errors};
 use crate::shared::operation::Operation;
 

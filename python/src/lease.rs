@@ -10,8 +10,8 @@ use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
 
 use crate::client::Client;
-use crate::lock_like::Releasable;
-use crate::lock_like::methods::losable_methods;
+use crate::lock_like::losable_methods;
+use crate::releasable::Releasable;
 use crate::shared::call::{Call, catch_errors};
 use crate::shared::operation::Operation;
 

@@ -10,7 +10,8 @@
 //! # Layout
 //! - [`shared`]: calls, operations, event streams, errors and the log
 //! - [`client`]: connecting and closing
-//! - [`lock_like`]: what a client holds until it is released; [`closable`]: the handle of a view
+//! - [`releasable`]: what a client holds until it is released; [`closable`]: the handle of a view
+//! - [`lock_like`]: the methods that locks, leaderships and leases share
 //! - [`kv`], [`watch`], [`lease`], [`lock`], [`election`], [`registry`], [`discovery`], [`config`], [`cluster`]: the
 //!   capabilities, named as in the core
 
@@ -27,6 +28,7 @@ mod lease;
 mod lock;
 mod lock_like;
 mod registry;
+mod releasable;
 mod shared;
 mod watch;
 
@@ -78,7 +80,7 @@ mod _native {
     #[pymodule_export]
     use crate::lock::{Lock, contenders_list, lock_acquire, lock_try_acquire};
     #[pymodule_export]
-    use crate::lock_like::methods::Guard;
+    use crate::lock_like::Guard;
     #[pymodule_export]
     use crate::registry::descriptor::descriptor_validate;
     #[pymodule_export]

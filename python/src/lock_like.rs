@@ -1,79 +1,114 @@
-//! What a client holds in etcd until it is released or lost: a lock, a leadership, a lease, a candidacy or a
-//! registration.
+//! The methods that the classes of locks, leaderships and leases share. They are macros because a class can have only
+//! one `#[pymethods]` block, which must also contain the methods specific to that class.
 
-pub(crate) mod methods;
-
-use std::sync::Arc;
-
+use gocore_etcd_core::LossReason;
 use gocore_etcd_core::Result;
-use gocore_etcd_core::bridge::ForkGuarded;
 use pyo3::prelude::*;
 
-use crate::client::Connection;
-use crate::shared::call::{Call, catch_errors};
-use crate::shared::operation::Operation;
+use crate::shared::error::unknown_variant;
 
-/// A held object with its client. The Python object and the operations in flight share it. When the last of them is
-/// dropped, it is released in the background.
-pub(crate) struct Releasable<T>(ForkGuarded<Shared<T>>);
+/// Defines the methods of a class that can be lost. `$op` is the prefix of the names of its operations. `$is_held` and
+/// `$release` are methods of the core's type.
+macro_rules! losable_methods {
+    ($class:ident, $op:literal, $is_held:ident, $release:ident as $release_op:literal, { $($own:tt)* }) => {
+        #[pymethods]
+        impl $class {
+            /// Whether it is held. Always false in a forked child, where it belongs to the parent.
+            fn is_held(&self) -> bool {
+                self.0.get(concat!($op, ".is_held")).is_ok_and(|held| held.$is_held())
+            }
 
-struct Shared<T> {
-    held: Arc<T>,
-    key: String,
-    connection: Arc<Connection>,
+            /// Why it was lost; None if it was not.
+            #[getter]
+            fn loss_reason(&self, py: Python<'_>) -> PyResult<Option<&'static str>> {
+                let op = concat!($op, ".loss_reason");
+                crate::shared::call::catch_errors(py, op, || crate::lock_like::reason_name(op, self.0.get(op)?.loss_reason()))
+            }
+
+            /// Starts waiting until it is no longer held; the result is true if it was lost, false if it was released.
+            /// The wait does not keep it held.
+            fn wait_lost(&self, py: Python<'_>, timeout_ns: Option<i64>) -> PyResult<Operation> {
+                let call = crate::shared::call::Call::read(concat!($op, ".wait_lost"), timeout_ns);
+                crate::shared::call::catch_errors(py, call.op, || {
+                    let loss = self.0.get(call.op)?.loss();
+                    self.0.prepare(call, |_| async move { Ok(loss.await) }, |py, lost| lost.into_py_any(py))
+                })
+            }
+
+            /// Starts releasing it; the result is None.
+            fn release(&self, py: Python<'_>, timeout_ns: Option<i64>) -> PyResult<Operation> {
+                let call = crate::shared::call::Call::write($release_op, timeout_ns);
+                self.0.release(py, call, |held| async move { held.$release().await })
+            }
+
+            $($own)*
+        }
+    };
 }
 
-impl<T> Releasable<T> {
-    /// `key` is the full key in etcd.
-    pub(crate) fn new(connection: Arc<Connection>, key: impl Into<String>, held: Arc<T>) -> Self {
-        Self(ForkGuarded::new(Shared { held, key: key.into(), connection }))
-    }
+/// Defines the methods of a class that has one owner at a time: those of [`losable_methods`], and guarded writes.
+macro_rules! lock_like_methods {
+    ($class:ident, $op:literal, $is_held:ident, $release:ident as $release_op:literal, { $($own:tt)* }) => {
+        crate::lock_like::losable_methods! { $class, $op, $is_held, $release as $release_op, {
+            #[getter]
+            fn key(&self) -> &str {
+                self.0.key()
+            }
 
-    pub(crate) fn key(&self) -> &str {
-        &self.0.get_ignoring_fork().key
-    }
+            #[getter]
+            fn token(&self) -> i64 {
+                self.0.get_ignoring_fork().token()
+            }
 
-    /// For methods that neither wait nor take a lock, so that they also work in a forked child.
-    pub(crate) fn get_ignoring_fork(&self) -> &T {
-        &self.0.get_ignoring_fork().held
-    }
+            /// In seconds. 0 in a forked child.
+            fn remaining(&self) -> f64 {
+                self.0.get(concat!($op, ".remaining")).map_or(0.0, |held| held.remaining().as_secs_f64())
+            }
 
-    /// # Errors
-    /// WrongContext in a forked child.
-    pub(crate) fn get(&self, op: &'static str) -> Result<&T> {
-        Ok(&self.0.get(op)?.held)
-    }
+            /// A condition for transactions: this owner still holds it.
+            fn guard(&self) -> crate::lock_like::Guard {
+                crate::lock_like::Guard(self.0.get_ignoring_fork().guard())
+            }
 
-    /// # Errors
-    /// WrongContext in a forked child.
-    pub(crate) fn connection(&self, op: &'static str) -> Result<&Arc<Connection>> {
-        Ok(&self.0.get(op)?.connection)
-    }
+            /// Starts a put that etcd applies only if it is still held; the result is its revision.
+            fn put(
+                &self,
+                py: Python<'_>,
+                timeout_ns: Option<i64>,
+                key: &[u8],
+                value: &[u8],
+                lease: i64,
+            ) -> PyResult<Operation> {
+                let call = crate::shared::call::Call::write(concat!($op, ".put"), timeout_ns);
+                let (key, value) = (key.to_vec(), value.to_vec());
+                let options = gocore_etcd_core::PutOptions { lease, ..gocore_etcd_core::PutOptions::default() };
+                crate::shared::call::catch_errors(py, call.op, || {
+                    self.0.prepare(
+                        call,
+                        |held| async move { held.put_with(key, value, options).await },
+                        |py, revision| revision.into_py_any(py),
+                    )
+                })
+            }
 
-    /// Starts an operation on the held object. By default, only the timeouts of its requests apply. Errors without a
-    /// key get the object's key.
-    pub(crate) fn prepare<R, F>(
-        &self,
-        call: Call<'_>,
-        work: impl FnOnce(Arc<T>) -> F,
-        convert: impl FnOnce(Python<'_>, R) -> PyResult<Py<PyAny>> + Send + 'static,
-    ) -> Result<Operation>
-    where
-        R: Send + 'static,
-        F: Future<Output = Result<R>> + Send + 'static,
-    {
-        let Shared { held, key, connection } = self.0.get(call.op)?;
-        let call = Call { key: key.as_bytes(), ..call };
-        Ok(Operation::prepare(&connection.runtime, call, work(held.clone()), convert))
-    }
+            $($own)*
+        } }
+    };
+}
 
-    /// Starts releasing it; the result is None.
-    pub(crate) fn release<F: Future<Output = Result<()>> + Send + 'static>(
-        &self,
-        py: Python<'_>,
-        call: Call<'_>,
-        release: impl FnOnce(Arc<T>) -> F,
-    ) -> PyResult<Operation> {
-        catch_errors(py, call.op, || Ok(self.prepare(call, release, |py, ()| Ok(py.None()))?.detached()))
+pub(crate) use {lock_like_methods, losable_methods};
+
+/// The name of a loss reason in Python.
+pub(crate) fn reason_name(op: &'static str, reason: Option<LossReason>) -> Result<Option<&'static str>> {
+    match reason {
+        None => Ok(None),
+        Some(LossReason::Expired) => Ok(Some("expired")),
+        Some(LossReason::Deleted) => Ok(Some("deleted")),
+        Some(LossReason::Closed) => Ok(Some("closed")),
+        Some(other) => Err(unknown_variant(op, other)),
     }
 }
+
+/// A condition for transactions: the owner still holds its lock or leadership.
+#[pyclass(frozen, module = "gocore_etcd._native")]
+pub(crate) struct Guard(pub(crate) gocore_etcd_core::Guard);

@@ -13,9 +13,9 @@ use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
 
 use crate::client::{Client, Connection};
-use crate::lock_like::Releasable;
 use crate::registry::descriptor::{DescriptorArgument, descriptor_to_py};
 use crate::registry::health_check::HealthCheck;
+use crate::releasable::Releasable;
 use crate::shared::call::{Call, catch_errors, timeout_from_ns};
 use crate::shared::error::{to_py_err, unknown_variant};
 use crate::shared::event_stream::EventStream;

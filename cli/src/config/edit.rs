@@ -13,7 +13,7 @@ use tokio::sync::oneshot;
 
 use super::{file, load};
 use crate::failure::{self, CliResult, Failure, print_message};
-use crate::signals::{Signals, terminated_by};
+use crate::signals::{Signals, set_command_running, terminated_by};
 
 pub(super) async fn run(source: &EtcdSource, name: &str) -> CliResult<()> {
     let stored = match load(source).await {
@@ -50,7 +50,10 @@ fn write(yaml: &str) -> io::Result<TempPath> {
 /// Runs the editor until the file is a valid document. None if nothing was changed.
 async fn edit_until_valid(path: &Path, before: &str, signals: &mut Signals) -> CliResult<Option<Document>> {
     loop {
-        open_editor(path, signals).await?;
+        set_command_running(true);
+        let edited = open_editor(path, signals).await;
+        set_command_running(false);
+        edited?;
         let text = fs::read(path).map_err(|error| Failure::new(failure::OTHER, format!("the edited file: {error}")))?;
         if text == before.as_bytes() {
             return Ok(None);
@@ -84,6 +87,9 @@ async fn open_editor(file: &Path, signals: &mut Signals) -> CliResult<()> {
         tokio::select! {
             status = running.wait() => return match status {
                 Ok(status) if status.success() => Ok(()),
+                Ok(status) if i32::from(failure::exit_code_of(status)) == 128 + libc::SIGINT => {
+                    Err(terminated_by(libc::SIGINT))
+                }
                 Ok(status) => Err(failed(status.to_string())),
                 Err(error) => Err(failed(error.to_string())),
             },

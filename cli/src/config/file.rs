@@ -5,6 +5,7 @@ use std::io::{self, Read, Write};
 use std::path::Path;
 
 use gocore_etcd_core::Document;
+use gocore_etcd_core::config::engine::link_target;
 
 use crate::failure::{self, CliResult, Failure, print_message};
 use crate::output::print;
@@ -66,7 +67,7 @@ fn is_open_or_device(path: &Path) -> bool {
 /// Replaces a file by a new one, because others may be able to read the old one, or have opened it.
 fn replace(path: &Path, yaml: &str) -> io::Result<()> {
     // A symbolic link stays, and what it points to is replaced.
-    let path = fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
+    let path = link_target(path)?;
     let folder = path.parent().unwrap_or(Path::new(""));
     let mut file = tempfile::Builder::new().prefix(".gocore-etcd-").tempfile_in(folder)?;
     file.write_all(yaml.as_bytes())?;

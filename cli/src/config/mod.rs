@@ -272,7 +272,9 @@ fn warn_of_json(paths: &[String]) {
 
 async fn set(source: &EtcdSource, name: &str, path: &str, given: &str, is_string: bool) -> CliResult<()> {
     let value = if is_string { value::string(given) } else { value::parse(given) };
-    match Editor(source).set(path, &value).await? {
+    let previous = Editor(source).set(path, &value).await?;
+    let is_new = !matches!(previous, PreviousValue::Value(_));
+    match previous {
         PreviousValue::NoConfiguration => print_message(&format!("{name} did not exist and was created")),
         PreviousValue::Value(before) if !is_string => match (before.kind(), value.kind()) {
             // A program that expects a string gets a number or a boolean as it was typed.
@@ -282,7 +284,20 @@ async fn set(source: &EtcdSource, name: &str, path: &str, given: &str, is_string
         },
         PreviousValue::Value(_) | PreviousValue::NoValue => {}
     }
+    if is_new {
+        warn_of_index_in_map(source, path).await;
+    }
     Ok(())
+}
+
+/// Warns if a new path such as `servers.0.port` has created a map, where a list was probably meant.
+async fn warn_of_index_in_map(source: &EtcdSource, path: &str) {
+    let path = format!("{path}.");
+    let Some((above, _)) = path.rsplit_once(".0.") else { return };
+    // The value is set, so a failed read is no error of the command.
+    if source.load().await.is_ok_and(|stored| stored.get(above).is_some_and(|value| value.as_map().is_some())) {
+        print_message(&format!("warning: {above} is a map with the key 0; for a list, unset it and set it to []"));
+    }
 }
 
 async fn delete(source: &EtcdSource, name: &str, nested: NestedPolicy) -> CliResult<()> {

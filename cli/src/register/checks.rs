@@ -7,7 +7,7 @@ use std::process::Stdio;
 use std::sync::Arc;
 use std::time::Duration;
 
-use clap::Args;
+use clap::{ArgGroup, Args};
 use gocore_etcd_core::{Error, ErrorKind, HealthCheck, https};
 use http::Uri;
 use tokio::io::AsyncReadExt;
@@ -17,11 +17,16 @@ use tokio_rustls::TlsConnector;
 use tracing_subscriber::field::MakeExt;
 use tracing_subscriber::fmt::format::debug_fn;
 
-use crate::failure::CliResult;
+use crate::failure::{CliResult, print_message};
 use crate::http as web;
 use crate::settings::parse_duration;
 use crate::stderr::Stderr;
 use crate::watchdog::descendants_of;
+
+const DEFAULT_INTERVAL: Duration = Duration::from_secs(5);
+
+/// The least time between two checks, also for `--check-interval 0`.
+const MIN_INTERVAL: Duration = Duration::from_millis(10);
 
 /// How soon a failed check is repeated, so that a service is found soon after its start.
 const RETRY_INTERVAL: Duration = Duration::from_millis(500);
@@ -30,6 +35,7 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(500);
 const MAX_MESSAGE: u64 = 1024;
 
 #[derive(Args, Clone)]
+#[command(group(ArgGroup::new("any_check").args(["check", "check_command"]).multiple(true)))]
 pub(super) struct Checks {
     /// Register only while this URL answers with a status of 200 to 299 (http://, https://), or accepts connections
     /// (tcp://HOST:PORT)
@@ -38,14 +44,15 @@ pub(super) struct Checks {
     /// Register only while this shell command exits with 0
     #[arg(long, value_name = "COMMAND", value_parser = script)]
     check_command: Option<String>,
-    /// The time between two checks
-    #[arg(long, value_name = "TIME", value_parser = parse_duration, default_value = "5s")]
-    check_interval: Duration,
+    /// The time between two checks [default: 5s]
+    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
+    check_interval: Option<Duration>,
     /// How long a check may take
-    #[arg(long, value_name = "TIME", value_parser = parse_duration, default_value = "2s")]
+    #[arg(long, value_name = "TIME", value_parser = parse_duration, default_value = "2s", requires = "any_check")]
     check_timeout: Duration,
     /// How many checks in a row must fail before the instance is deregistered
-    #[arg(long, value_name = "N", default_value = "2", value_parser = clap::value_parser!(u32).range(1..))]
+    #[arg(long, value_name = "N", default_value = "2", requires = "any_check")]
+    #[arg(value_parser = clap::value_parser!(u32).range(1..))]
     check_failures: u32,
     /// The CA certificates for an https check, instead of those of the system
     #[arg(long, value_name = "FILE", requires = "check")]
@@ -62,7 +69,8 @@ fn url(text: &str) -> Result<Uri, String> {
         return Err("the host or the port is invalid; in a password, write / ? # as %2F %3F %23".to_owned());
     }
     match (uri.scheme_str(), uri.host(), uri.port_u16()) {
-        (Some("http" | "https"), Some(_), _) | (Some("tcp"), Some(_), Some(_)) => Ok(uri),
+        (Some("http" | "https"), Some(_), _) => Ok(uri),
+        (Some("tcp"), Some(_), Some(_)) if uri.path_and_query().is_none_or(|rest| rest == "/") => Ok(uri),
         _ => Err("only http://host:port/path, https://host:port/path and tcp://host:port can be checked".to_owned()),
     }
 }
@@ -77,6 +85,9 @@ impl Checks {
     pub(super) fn health_check(self) -> CliResult<Option<HealthCheck>> {
         let Self { check: uri, check_command: command, .. } = self;
         if uri.is_none() && command.is_none() {
+            if self.check_interval.is_some() {
+                print_message("warning: --check-interval has no effect without --check or --check-command");
+            }
             return Ok(None);
         }
         let uses_tls = uri.as_ref().is_some_and(|uri| uri.scheme_str() == Some("https"));
@@ -102,7 +113,7 @@ impl Checks {
                 }
             }
         });
-        let interval = self.check_interval.max(Duration::from_millis(1));
+        let interval = self.check_interval.unwrap_or(DEFAULT_INTERVAL).max(MIN_INTERVAL);
         let check = check.interval(interval).retry_interval(interval.min(RETRY_INTERVAL));
         Ok(Some(check.timeout(self.check_timeout).failure_threshold(self.check_failures)))
     }

@@ -67,6 +67,9 @@ async fn an_exported_file_can_be_read_by_its_owner_only() {
     assert_eq!(fs::read_to_string(&file).unwrap(), "port: 1\n");
     assert_eq!(fs::metadata(&file).unwrap().permissions().mode() & 0o777, 0o600);
     assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 2);
+    fs::remove_file(&file).unwrap();
+    assert_success(&shell.run(&["config", "export", "app", link.to_str().unwrap()]).await);
+    assert!(link.is_symlink() && file.is_file(), "a link to a missing file stays too");
     for stream in ["-", "/dev/stdout", "/dev/fd/1"] {
         assert_eq!(shell.run(&["config", "export", "app", stream]).await.out, "port: 1\n", "{stream}");
     }
@@ -100,7 +103,8 @@ async fn an_edited_document_is_saved_unless_somebody_else_did_meanwhile() {
     let shell = Shell::open().await;
     assert_success(&shell.run(&["config", "set", "app", "port", "1"]).await);
     let edit = async |shell: &Shell| shell.run(&["config", "edit", "app"]).await;
-    let shell = shell.set("EDITOR", "sed -i s/1/2/").set("VISUAL", "");
+    // Ctrl-C is for the editor.
+    let shell = shell.set("EDITOR", "kill -INT $PPID; sed -i s/1/2/").set("VISUAL", "");
     assert_success(&edit(&shell).await);
     assert_eq!(shell.run(&["config", "get", "app", "port"]).await.out, "2\n");
 
@@ -161,6 +165,8 @@ async fn set_and_unset_change_one_value_and_destroy_nothing() {
     let get = run(&["get", "app", "--json"]).await;
     assert_eq!(get.out.trim(), r##"{"a":"#alerts","b":{"d":1},"servers":[{"port":81}],"tagged":"db"}"##);
     assert!(get.err.contains("tagged: line 1"), "{get:?}");
+    assert_eq!(run(&["set", "app", "servers.0.host", "a"]).await.err, "");
+    assert!(run(&["set", "app", "clients.0.port", "1"]).await.err.contains("clients is a map with the key 0"));
 }
 
 #[tokio::test]

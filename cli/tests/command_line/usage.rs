@@ -25,6 +25,8 @@ async fn wrong_usage_is_one_line_and_64() {
         (&["--user", "me", "locks"], "ETCDCTL_PASSWORD"),
         (&["--cacert", "/missing", "locks"], "tls.ca"),
         (&["leader", "//"], "key: "),
+        (&["register", "api", "a", "10.0.0.1:80", "--check-failures", "3", "--", "true"], "--check <URL>"),
+        (&["register", "api", "a", "10.0.0.1:80", "--check", "tcp://127.0.0.1:80/health", "--", "true"], "--check"),
         (&["register", "api", "a/b", "10.0.0.1:80", "--check", &passes, "--", "echo", "started"], "id"),
     ] {
         assert_refused(&shell, arguments, 64, why).await;

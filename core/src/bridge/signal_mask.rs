@@ -114,16 +114,9 @@ fn restore_app_mask() -> bool {
 
 /// Blocks the application's signals in this thread. Returns the previous mask.
 pub(super) fn block_signals() -> libc::sigset_t {
-    const OWN_FAULTS: [libc::c_int; 8] = [
-        libc::SIGSEGV,
-        libc::SIGBUS,
-        libc::SIGFPE,
-        libc::SIGILL,
-        libc::SIGTRAP,
-        libc::SIGSYS,
-        libc::SIGABRT,
-        libc::SIGPROF,
-    ];
+    // Blocking these is undefined if the thread causes them. SIGABRT is blocked, because `abort` unblocks it.
+    const OWN_FAULTS: [libc::c_int; 6] =
+        [libc::SIGSEGV, libc::SIGBUS, libc::SIGFPE, libc::SIGILL, libc::SIGTRAP, libc::SIGSYS];
     let mut blocked = MaybeUninit::<libc::sigset_t>::uninit();
     let mut before = MaybeUninit::<libc::sigset_t>::uninit();
     // SAFETY: `sigfillset` initialises `blocked`, the others read it; `pthread_sigmask` initialises `before`, and

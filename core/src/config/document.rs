@@ -173,7 +173,7 @@ impl Document {
     fn with_long_integers_of(self, json: &str) -> Self {
         fn forget_others(value: &mut RawValue) {
             match value {
-                RawValue::Scalar { value: Value::Float(_), text: Some(text) } if !text.contains(['.', 'e', 'E']) => {}
+                _ if value.is_long_integer() => {}
                 RawValue::Scalar { text, .. } => *text = None,
                 RawValue::List(items) => items.iter_mut().for_each(forget_others),
                 RawValue::Map(map) => map.entries.values_mut().for_each(forget_others),

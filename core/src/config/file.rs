@@ -22,6 +22,7 @@ use std::time::Duration;
 use futures_util::future::{BoxFuture, FutureExt, TryFutureExt};
 use tokio::task::{JoinError, JoinHandle};
 
+pub use self::links::link_target;
 use super::document::Document;
 use super::edit::Edit;
 use super::source::{Source, SourceWatch, name_or_default};

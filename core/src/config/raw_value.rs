@@ -165,6 +165,21 @@ impl RawValue {
         }
     }
 
+    /// Whether this was written as an integer of more than 64 bits, and so its value is a rounded float.
+    pub(super) fn is_long_integer(&self) -> bool {
+        matches!(self, Self::Scalar { value: Value::Float(_), text: Some(text) }
+            if json::has_long_integer(text) && !text.contains(['.', 'e', 'E']))
+    }
+
+    /// Whether this or a value inside it is such an integer.
+    pub(super) fn contains_long_integer(&self) -> bool {
+        match self {
+            Self::List(items) => items.iter().any(Self::contains_long_integer),
+            Self::Map(map) => map.entries.values().any(Self::contains_long_integer),
+            _ => self.is_long_integer(),
+        }
+    }
+
     /// The paths of the numbers and booleans that JSON writes in another way than they were written, such as `01234`,
     /// `1.10` and `NO`. A program that expects a string there would read another one from the JSON. `path` is that of
     /// this value.

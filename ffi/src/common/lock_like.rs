@@ -1,78 +1,104 @@
-//! What is held until it is released: locks, leaderships, leases, runs of jobs, candidacies, registrations and
-//! published keys.
-//!
-//! - `loss`: locks, leaderships and leases can be lost
-//! - `handles`: locks and leaderships have one owner at a time
-//! - `state`: registrations and published keys are restored instead, and report their state
+//! What locks and leaderships have in common: one owner at a time, a key and a fencing token. Their handles are defined
+//! here because a transaction takes them as guards.
 
-pub mod handles;
 pub mod loss;
-pub mod state;
 
+use std::ffi::CString;
 use std::sync::Arc;
 
-use gocore_etcd_core::Result;
-use gocore_etcd_core::bridge::{CancelToken, Runtime, Timeout};
+use gocore_etcd_core::bridge::{ForkGuarded, new_error};
+use gocore_etcd_core::lock_like::LockLike;
+use gocore_etcd_core::{ErrorKind, Leadership, Lock, Result};
 
-use crate::common::args::parse_timeout;
-use crate::common::callback::completion::AsyncCall;
+use crate::common::args::{Handle, flag, must_be_zero};
 use crate::common::client_shared::ClientShared;
-use crate::common::entry_point::OK;
-use crate::common::entry_point::mark_timed_out_write;
-use crate::common::error::gocore_etcd_status;
-use crate::common::request::{NoConversion, Request};
+use crate::common::releasable::HeldShared;
+use crate::common::request::Request;
 
-/// The state that a handle shares with the calls on it. Only short calls keep a reference, so that freeing the handle
-/// soon releases what is held.
-pub(crate) struct HeldShared<T> {
-    /// Shared because a candidacy keeps its leadership too.
-    pub(crate) held: Arc<T>,
-    pub(crate) client: Arc<ClientShared>,
+/// The content of the handle of a lock or a leadership. The key and the token are copies, so that they can be read in a
+/// forked child too.
+pub(crate) struct LockLikeHandle<T> {
+    pub(crate) shared: ForkGuarded<Arc<HeldShared<T>>>,
+    pub(crate) key: CString,
+    pub(crate) token: i64,
 }
 
-/// Runs `change`, which changes the owner's own `key` in etcd, such as a release or a proclamation.
-pub(crate) fn blocking_write(
-    op: &'static str,
-    client: &ClientShared,
-    key: &str,
-    timeout_ms: i64,
-    change: impl Future<Output = Result<()>> + Send + 'static,
-) -> Result<gocore_etcd_status> {
-    let timeout = parse_timeout(op, timeout_ms)?;
-    client.wait(op, timeout, change).map_err(|error| mark_timed_out_write(error, timeout, key))?;
-    Ok(OK)
-}
+impl<T: LockLike> LockLikeHandle<T> {
+    pub(crate) fn new(held: Arc<T>, client: Arc<ClientShared>) -> Self {
+        // Cannot fail: the core refuses names with NUL.
+        let key = CString::new(held.key()).unwrap_or_default();
+        let token = held.token();
+        Self { shared: ForkGuarded::new(Arc::new(HeldShared { held, client })), key, token }
+    }
 
-/// A request that is first polled during the call.
-pub(crate) struct EagerRequest {
-    /// None if the system provides no thread. The work then begins later.
-    runtime: Option<Runtime>,
-    work: Request<()>,
-}
+    /// False in a forked child.
+    pub(crate) fn is_held(&self, op: &'static str) -> bool {
+        self.shared.get(op).is_ok_and(|shared| shared.held.is_held())
+    }
 
-impl IntoFuture for EagerRequest {
-    type Output = Result<()>;
-    type IntoFuture = Request<()>;
-
-    fn into_future(self) -> Request<()> {
-        match self.runtime {
-            Some(runtime) => Box::pin(runtime.start_inline(self.work)),
-            None => self.work,
-        }
+    /// In milliseconds, rounded down. 0 in a forked child.
+    pub(crate) fn remaining(&self, op: &'static str) -> i64 {
+        self.shared.get(op).map_or(0, |shared| i64::try_from(shared.held.remaining().as_millis()).unwrap_or(i64::MAX))
     }
 }
 
-/// As [`blocking_write`], for a call that does not block. When the call returns, a release has already begun, so the
-/// object no longer reports that it is held.
-pub(crate) fn async_write(
+/// A held lock. It lives until it is unlocked, freed or lost; the timeout of the call that acquired it does not matter.
+///
+/// Ownership: freed with gocore_etcd_lock_free; it keeps its client alive. Threads: any number at once.
+pub struct gocore_etcd_lock(pub(crate) LockLikeHandle<Lock>);
+
+impl Handle for gocore_etcd_lock {
+    type Shared = HeldShared<Lock>;
+    fn shared(&self) -> &ForkGuarded<Arc<HeldShared<Lock>>> {
+        &self.0.shared
+    }
+}
+
+impl gocore_etcd_lock {
+    pub(crate) fn new(lock: Lock, client: Arc<ClientShared>) -> Self {
+        Self::from_shared(Arc::new(lock), client)
+    }
+
+    /// A handle of a lock that is shared with the run of a job.
+    pub(crate) fn from_shared(lock: Arc<Lock>, client: Arc<ClientShared>) -> Self {
+        Self(LockLikeHandle::new(lock, client))
+    }
+}
+
+/// A leadership. It lives until it is resigned, freed or lost; the timeout of the call that won it does not matter.
+///
+/// Ownership: freed with gocore_etcd_leadership_free; it keeps its client alive. Threads: any number at once.
+pub struct gocore_etcd_leadership(pub(crate) LockLikeHandle<Leadership>);
+
+impl Handle for gocore_etcd_leadership {
+    type Shared = HeldShared<Leadership>;
+    fn shared(&self) -> &ForkGuarded<Arc<HeldShared<Leadership>>> {
+        &self.0.shared
+    }
+}
+
+impl gocore_etcd_leadership {
+    pub(crate) fn new(leadership: impl Into<Arc<Leadership>>, client: Arc<ClientShared>) -> Self {
+        Self(LockLikeHandle::new(leadership.into(), client))
+    }
+}
+
+/// The future that acquires a lock or a leadership: it waits for other owners, or with `once` tries only once.
+pub(crate) fn acquisition<T: 'static>(
     op: &'static str,
-    client: &Arc<ClientShared>,
-    key: &str,
-    timeout: Timeout,
-    change: impl Future<Output = Result<()>> + Send + 'static,
-) -> AsyncCall<ClientShared, EagerRequest, NoConversion<()>> {
-    // A release continues while the client closes.
-    let work = EagerRequest { runtime: client.runtime(op).ok(), work: Box::pin(client.unless_abandoned(op, change)) };
-    let (owner, wait, key) = (client.clone(), (timeout, CancelToken::new()), key.to_owned());
-    AsyncCall { owner, wait, key, writes: true, work, convert: |(), _| () }
+    once: bool,
+    waiting: impl Future<Output = Result<T>> + Send + 'static,
+    trying: impl Future<Output = Result<Option<T>>> + Send + 'static,
+) -> Request<T> {
+    if !once {
+        return Box::pin(waiting);
+    }
+    let taken = move || new_error(ErrorKind::DeadlineExceeded, op, "it has another owner");
+    Box::pin(async move { trying.await?.ok_or_else(taken) })
+}
+
+/// Checks the fields `once` and `reserved`, which the options of locks and elections share. Returns `once`.
+pub(crate) fn read_once_option(op: &'static str, once: i32, reserved: i32) -> Result<bool> {
+    must_be_zero(op, "options.reserved", reserved)?;
+    flag(op, "options.once", once)
 }

@@ -17,10 +17,10 @@ use crate::common::callback::user_data::UserData;
 use crate::common::cancel::{cancel_token, gocore_etcd_cancel_token};
 use crate::common::client_shared::ClientShared;
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::common::lock_like;
-use crate::common::lock_like::handles::gocore_etcd_leadership;
+use crate::common::lock_like::gocore_etcd_leadership;
 use crate::common::lock_like::loss::{self, gocore_etcd_lost_callback};
 use crate::common::out::Out;
+use crate::common::releasable;
 use crate::common::subscription::{gocore_etcd_done_callback, gocore_etcd_subscription, gocore_etcd_user_free};
 use crate::election::leader::gocore_etcd_leader;
 use crate::election::{Candidate, gocore_etcd_election_options};
@@ -108,7 +108,7 @@ pub extern "C" fn gocore_etcd_leadership_resign_async(
         let leadership = handle(op, "leadership", leadership)?;
         let (resigned, timeout) = (leadership.held.clone(), parse_timeout(op, timeout_ms)?);
         let work = async move { resigned.resign().await };
-        Ok(lock_like::async_write(op, &leadership.client, leadership.held.key(), timeout, work))
+        Ok(releasable::async_write(op, &leadership.client, leadership.held.key(), timeout, work))
     })
 }
 

@@ -19,9 +19,9 @@ use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, ffi_call};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::executor::subscriber::Subscriber;
-use crate::common::lock_like;
-use crate::common::lock_like::handles::gocore_etcd_leadership;
+use crate::common::lock_like::gocore_etcd_leadership;
 use crate::common::out::{self, Out};
+use crate::common::releasable;
 use crate::common::subscription::{gocore_etcd_done_callback, gocore_etcd_user_free};
 use crate::election::{Candidate, gocore_etcd_election_options};
 
@@ -253,7 +253,7 @@ pub extern "C" fn gocore_etcd_candidacy_resign(
         let candidacy = handle(op, "candidacy", candidacy)?;
         let resigned = candidacy.clone();
         let resigned = async move { resigned.candidacy.resign().await };
-        lock_like::blocking_write(op, &candidacy.client, &candidacy.key, timeout_ms, resigned)
+        releasable::blocking_write(op, &candidacy.client, &candidacy.key, timeout_ms, resigned)
     })
 }
 
@@ -278,7 +278,7 @@ pub extern "C" fn gocore_etcd_candidacy_resign_async(
         let candidacy = handle(op, "candidacy", candidacy)?;
         let (resigned, timeout) = (candidacy.clone(), parse_timeout(op, timeout_ms)?);
         let work = async move { resigned.candidacy.resign().await };
-        Ok(lock_like::async_write(op, &candidacy.client, &candidacy.key, timeout, work))
+        Ok(releasable::async_write(op, &candidacy.client, &candidacy.key, timeout, work))
     })
 }
 

@@ -10,10 +10,10 @@ use crate::common::args::{getter, handle, parse_timeout, string};
 use crate::common::cancel::gocore_etcd_cancel_token;
 use crate::common::entry_point::{OK, ffi_call};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::common::lock_like::handles::gocore_etcd_leadership;
+use crate::common::lock_like::gocore_etcd_leadership;
 use crate::common::lock_like::loss;
-use crate::common::lock_like::{self};
 use crate::common::out::{self, Out, OutValue};
+use crate::common::releasable;
 use crate::election::leader::gocore_etcd_leader;
 use crate::kv::{Put, gocore_etcd_put_options};
 
@@ -129,7 +129,7 @@ pub extern "C" fn gocore_etcd_leadership_proclaim(
         let identity = string(op, "identity", identity)?.to_owned();
         let leader = leadership.held.clone();
         let proclaimed = async move { leader.proclaim(&identity).await };
-        lock_like::blocking_write(op, &leadership.client, leadership.held.key(), timeout_ms, proclaimed)
+        releasable::blocking_write(op, &leadership.client, leadership.held.key(), timeout_ms, proclaimed)
     })
 }
 
@@ -151,7 +151,7 @@ pub extern "C" fn gocore_etcd_leadership_resign(
     ffi_call(op, err, || {
         let leadership = handle(op, "leadership", leadership)?;
         let resigned = leadership.held.clone();
-        lock_like::blocking_write(op, &leadership.client, leadership.held.key(), timeout_ms, async move {
+        releasable::blocking_write(op, &leadership.client, leadership.held.key(), timeout_ms, async move {
             resigned.resign().await
         })
     })

@@ -19,7 +19,7 @@ use crate::common::entry_point::{OK, ffi_call};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::executor::subscriber::Subscriber;
 use crate::common::executor::{CallbackExecutor, DedicatedThread};
-use crate::common::lock_like::handles::gocore_etcd_leadership;
+use crate::common::lock_like::gocore_etcd_leadership;
 use crate::common::out::Out;
 use crate::common::subscription::{gocore_etcd_subscription, gocore_etcd_user_free};
 use crate::election::{Candidate, gocore_etcd_election_options};

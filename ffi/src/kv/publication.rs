@@ -15,9 +15,9 @@ use crate::common::callback::stream::ffi_subscribe;
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::ffi_call;
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::common::lock_like::state::{gocore_etcd_registration_state_callback, on_state};
-use crate::common::lock_like::{self, HeldShared};
 use crate::common::out::{self, OutValue, borrowed_bytes};
+use crate::common::registration_state::{gocore_etcd_registration_state_callback, on_state};
+use crate::common::releasable::{self, HeldShared};
 use crate::common::request::Request;
 use crate::common::subscription::{gocore_etcd_done_callback, gocore_etcd_subscription, gocore_etcd_user_free};
 
@@ -79,7 +79,7 @@ fn change(
         let HeldShared { held, client } = &*handle(op, "publication", publication)?;
         // Check the timeout first, so that an invalid one changes nothing.
         parse_timeout(op, timeout_ms)?;
-        lock_like::blocking_write(op, client, &String::from_utf8_lossy(held.key()), timeout_ms, change(op, held)?)
+        releasable::blocking_write(op, client, &String::from_utf8_lossy(held.key()), timeout_ms, change(op, held)?)
     })
 }
 
@@ -94,7 +94,7 @@ fn change_async(
     ffi_call_async(op, callback, (user_data, user_free), err, |op| {
         let HeldShared { held, client } = &*handle(op, "publication", publication)?;
         let timeout = parse_timeout(op, timeout_ms)?;
-        Ok(lock_like::async_write(op, client, &String::from_utf8_lossy(held.key()), timeout, change(op, held)?))
+        Ok(releasable::async_write(op, client, &String::from_utf8_lossy(held.key()), timeout, change(op, held)?))
     })
 }
 

@@ -17,7 +17,7 @@ use crate::common::args::{
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, ffi_call};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::common::lock_like::handles::{gocore_etcd_leadership, gocore_etcd_lock};
+use crate::common::lock_like::{gocore_etcd_leadership, gocore_etcd_lock};
 use crate::common::out::Out;
 use crate::common::request::Request;
 use crate::kv::range::{self, RangeUsage, gocore_etcd_range_options};

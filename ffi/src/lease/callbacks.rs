@@ -12,8 +12,8 @@ use crate::common::args::{handle, parse_timeout};
 use crate::common::callback::completion::{AsyncCall, ffi_call_async};
 use crate::common::callback::stream::ffi_subscribe;
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::common::lock_like;
 use crate::common::lock_like::loss::{self, gocore_etcd_lost_callback};
+use crate::common::releasable;
 use crate::common::subscription::{gocore_etcd_done_callback, gocore_etcd_subscription, gocore_etcd_user_free};
 use crate::lease::{self, gocore_etcd_lease};
 
@@ -79,7 +79,7 @@ pub extern "C" fn gocore_etcd_lease_release_async(
     ffi_call_async("lease.release_async", callback, (user_data, user_free), err, |op| {
         let lease = handle(op, "lease", lease)?;
         let (released, timeout) = (lease.held.clone(), parse_timeout(op, timeout_ms)?);
-        Ok(lock_like::async_write(op, &lease.client, "", timeout, async move { released.release().await }))
+        Ok(releasable::async_write(op, &lease.client, "", timeout, async move { released.release().await }))
     })
 }
 

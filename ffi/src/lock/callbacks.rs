@@ -10,9 +10,9 @@ use crate::common::callback::completion::{AsyncCall, ffi_call_async};
 use crate::common::callback::stream::ffi_subscribe;
 use crate::common::cancel::{cancel_token, gocore_etcd_cancel_token};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::common::lock_like;
-use crate::common::lock_like::handles::gocore_etcd_lock;
+use crate::common::lock_like::gocore_etcd_lock;
 use crate::common::lock_like::loss::{self, gocore_etcd_lost_callback};
+use crate::common::releasable;
 use crate::common::subscription::{gocore_etcd_done_callback, gocore_etcd_subscription, gocore_etcd_user_free};
 use crate::lock::{LockRequest, gocore_etcd_lock_options};
 
@@ -80,7 +80,7 @@ pub extern "C" fn gocore_etcd_lock_unlock_async(
     ffi_call_async("lock.unlock_async", callback, (user_data, user_free), err, |op| {
         let lock = handle(op, "lock", lock)?;
         let (released, timeout) = (lock.held.clone(), parse_timeout(op, timeout_ms)?);
-        Ok(lock_like::async_write(op, &lock.client, lock.held.key(), timeout, async move { released.unlock().await }))
+        Ok(releasable::async_write(op, &lock.client, lock.held.key(), timeout, async move { released.unlock().await }))
     })
 }
 

@@ -8,7 +8,7 @@ use std::ptr;
 use gocore_etcd_core::Guard;
 
 use crate::common::args::{Handle, getter};
-use crate::common::lock_like::handles::{gocore_etcd_leadership, gocore_etcd_lock};
+use crate::common::lock_like::{gocore_etcd_leadership, gocore_etcd_lock};
 
 /// The key for a condition with GOCORE_ETCD_TARGET_GUARD, which holds for as long as this lock is held. Its `number`
 /// is gocore_etcd_lock_token.

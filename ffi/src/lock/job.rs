@@ -25,9 +25,9 @@ use crate::common::callback::completion::{AsyncCall, Callback, ffi_call_async};
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, ffi_call, mark_timed_out_write};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::common::lock_like::handles::gocore_etcd_lock;
-use crate::common::lock_like::{self, HeldShared};
+use crate::common::lock_like::gocore_etcd_lock;
 use crate::common::out::{self, Out};
+use crate::common::releasable::{self, HeldShared};
 use crate::common::subscription::{gocore_etcd_done_callback, gocore_etcd_user_free};
 
 /// The last second of the year 9999, in milliseconds since 1970.
@@ -246,7 +246,7 @@ pub extern "C" fn gocore_etcd_run_finish(
     let op = "job.finish";
     ffi_call(op, err, || {
         let run = handle(op, "run", run)?;
-        lock_like::blocking_write(op, &run.client, run.held.key(), timeout_ms, finish(op, &run.held, failure)?)
+        releasable::blocking_write(op, &run.client, run.held.key(), timeout_ms, finish(op, &run.held, failure)?)
     })
 }
 
@@ -272,7 +272,7 @@ pub extern "C" fn gocore_etcd_run_finish_async(
     ffi_call_async("job.finish_async", callback, (user_data, user_free), err, |op| {
         let run = handle(op, "run", run)?;
         let (finish, timeout) = (finish(op, &run.held, failure)?, parse_timeout(op, timeout_ms)?);
-        Ok(lock_like::async_write(op, &run.client, run.held.key(), timeout, finish))
+        Ok(releasable::async_write(op, &run.client, run.held.key(), timeout, finish))
     })
 }
 

@@ -19,8 +19,8 @@ use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, ffi_call};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::executor::subscriber::Subscriber;
-use crate::common::lock_like::{self, HeldShared};
 use crate::common::out;
+use crate::common::releasable::{self, HeldShared};
 use crate::descriptor::{self, gocore_etcd_instance, gocore_etcd_metadata};
 
 /// The instance is in etcd, and its lease is renewed.
@@ -173,7 +173,7 @@ pub extern "C" fn gocore_etcd_registration_update(
         let update = read_update(op, update)?;
         let updated = registration.held.clone();
         let updated = async move { updated.update(update).await };
-        lock_like::blocking_write(op, &registration.client, registration.held.key(), timeout_ms, updated)
+        releasable::blocking_write(op, &registration.client, registration.held.key(), timeout_ms, updated)
     })
 }
 
@@ -225,7 +225,7 @@ fn pause(
         // Check the timeout first, so that an invalid one changes nothing.
         parse_timeout(op, timeout_ms)?;
         let paused = start_pause(&registration.held, is_paused);
-        lock_like::blocking_write(op, &registration.client, registration.held.key(), timeout_ms, paused)
+        releasable::blocking_write(op, &registration.client, registration.held.key(), timeout_ms, paused)
     })
 }
 
@@ -248,7 +248,7 @@ pub extern "C" fn gocore_etcd_registration_deregister(
         let registration = handle(op, "registration", registration)?;
         let ended = registration.held.clone();
         let ended = async move { ended.deregister().await };
-        lock_like::blocking_write(op, &registration.client, registration.held.key(), timeout_ms, ended)
+        releasable::blocking_write(op, &registration.client, registration.held.key(), timeout_ms, ended)
     })
 }
 

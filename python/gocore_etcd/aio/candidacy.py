@@ -9,7 +9,7 @@ from gocore_etcd._internal.client import ClientBase
 from gocore_etcd._internal.election.candidacy import CandidacyBase, start_candidacy
 from gocore_etcd._internal.shared.call_async import run_async
 from gocore_etcd._internal.shared.handlers import Subscription
-from gocore_etcd._internal.shared.lock_like_async import Releasable
+from gocore_etcd._internal.shared.releasable_async import Releasable
 from gocore_etcd._time import DEFAULT, Seconds, Timeout
 
 from .election import Leadership

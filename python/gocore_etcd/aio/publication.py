@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from gocore_etcd._internal.kv.publication import PublicationBase
 from gocore_etcd._internal.shared.call_async import run_async
-from gocore_etcd._internal.shared.lock_like_async import Releasable
+from gocore_etcd._internal.shared.releasable_async import Releasable
 from gocore_etcd._time import DEFAULT, Timeout
 
 if TYPE_CHECKING:

@@ -11,8 +11,8 @@ from gocore_etcd._internal.registry import calls
 from gocore_etcd._internal.registry.health_check_async import HealthCheck
 from gocore_etcd._internal.shared.call_async import run_async
 from gocore_etcd._internal.shared.handlers_async import IN_LOOP
-from gocore_etcd._internal.shared.lock_like_async import Releasable
 from gocore_etcd._internal.shared.pending import Pending
+from gocore_etcd._internal.shared.releasable_async import Releasable
 from gocore_etcd._time import DEFAULT, Seconds, Timeout
 
 if TYPE_CHECKING:

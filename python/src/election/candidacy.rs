@@ -9,7 +9,7 @@ use pyo3::prelude::*;
 
 use crate::client::Client;
 use crate::election::leadership::Leadership;
-use crate::lock_like::Releasable;
+use crate::releasable::Releasable;
 use crate::shared::call::{Call, catch_errors};
 use crate::shared::error::{to_py_err, unknown_variant};
 use crate::shared::event_stream::EventStream;

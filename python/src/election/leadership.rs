@@ -8,8 +8,8 @@ use pyo3::prelude::*;
 
 use crate::client::Connection;
 use crate::election::{leader_stream, leader_to_py};
-use crate::lock_like::Releasable;
-use crate::lock_like::methods::lock_like_methods;
+use crate::lock_like::lock_like_methods;
+use crate::releasable::Releasable;
 use crate::shared::call::{Call, catch_errors};
 use crate::shared::event_stream::EventStream;
 use crate::shared::operation::Operation;

@@ -10,8 +10,8 @@ use pyo3::prelude::*;
 
 use crate::client::Client;
 use crate::kv::prepare;
-use crate::lock_like::Releasable;
 use crate::registry::published_methods;
+use crate::releasable::Releasable;
 use crate::shared::call::{Call, catch_errors};
 use crate::shared::event_stream::EventStream;
 use crate::shared::operation::Operation;

@@ -87,6 +87,22 @@ def test_what_pydantic_settings_has_read_is_not_saved(make_manager, config_dir, 
     assert repr(settings.read()).count("hush") == 5
 
 
+@pytest.mark.parametrize("is_wrapped", [False, True])
+def test_what_pydantic_settings_has_read_into_a_section_is_not_saved(make_manager, config_dir, monkeypatch, is_wrapped):
+    monkeypatch.setenv("SHOP_DATABASE__PASSWORD", "hush")
+    database = Shop().database
+    assert "hush" in repr(make_manager({"db": database} if is_wrapped else database).read())
+    assert FileSource(config_dir.path, "app").load().flat() == {"db.host" if is_wrapped else "host": "localhost"}
+
+
+def test_a_section_with_the_default_of_its_settings_class_is_saved(make_manager, config_dir):
+    class App(BaseSettings):
+        database: Database = Database(host="db")
+
+    make_manager(App()).read()
+    assert FileSource(config_dir.path, "app").load().flat() == {"database.host": "db", "database.password": ""}
+
+
 class Account(pydantic.BaseModel):
     name: str = "a"
     token: str = pydantic.Field("", exclude=True)

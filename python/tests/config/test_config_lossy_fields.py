@@ -1,8 +1,9 @@
 """Aliases, validators and serializers of pydantic lose no value without a warning or an error."""
 
-from typing import Annotated
+from typing import Annotated, NamedTuple, NotRequired
 
 import pytest
+from typing_extensions import TypedDict
 
 from gocore_etcd import EtcdError
 
@@ -58,6 +59,26 @@ def test_a_string_field_that_converts_numbers_gets_what_was_written(make_manager
 
     config_dir.write("{versions: [1.10], zip: 01234, country: no, pins: 007}")
     expected = {"versions": ["1.10"], "zip": "01234", "country": "NO", "pins": ["007"]}
+    assert make_manager(Model()).read().model_dump() == expected
+
+
+class Address(TypedDict):
+    zip: NotRequired[str]
+
+
+class Release(NamedTuple):
+    build: int
+    version: str
+
+
+def test_strings_in_typed_dicts_named_tuples_and_unions_get_what_was_written(make_manager, config_dir):
+    class Model(pydantic.BaseModel, coerce_numbers_to_str=True):
+        address: Address = {}
+        release: Release = Release(0, "")
+        flags: dict[str, str | bool | dict[str, str]] = {}
+
+    config_dir.write("{address: {zip: 01234}, release: [010, 1.10], flags: {a: 1.10, b: yes}}")
+    expected = {"address": {"zip": "01234"}, "release": (8, "1.10"), "flags": {"a": "1.10", "b": True}}
     assert make_manager(Model()).read().model_dump() == expected
 
 

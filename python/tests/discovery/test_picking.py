@@ -2,10 +2,12 @@
 
 import asyncio
 import errno
+import http.client
 import socket
 import ssl
 from collections import Counter
 
+import httpx
 import pytest
 
 from gocore_etcd import ClosedError, Descriptor, UnavailableError
@@ -107,6 +109,7 @@ def with_cause(error, cause):
         (LookupError, KeyError(), True),
         (LookupError, ExceptionGroup("tasks", [KeyError()]), True),
         (LookupError, with_cause(RuntimeError(), KeyError()), True),
+        (LookupError | OSError, with_cause(RuntimeError(), KeyError()), True),
         ((LookupError, OSError), ValueError(), False),
     ],
 )
@@ -114,8 +117,9 @@ def test_the_caller_adds_a_rule_for_failures(view, three_instances, rule, error,
     with pytest.raises(type(error)), view.call(where={"zone": "b"}, failure_if=rule):
         raise error
     assert (three_instances[2].id not in shares(6, view.pick)) == is_avoided
-    with pytest.raises(TypeError, match="failure_if"):
-        view.call(failure_if=503)
+    for wrong in (503, asyncio.sleep):
+        with pytest.raises(TypeError, match="failure_if"):
+            view.call(failure_if=wrong)
 
 
 def test_blocks_that_share_one_call_each_report_their_own_instance(view, three_instances):
@@ -148,6 +152,9 @@ def test_blocks_that_share_one_call_each_report_their_own_instance(view, three_i
         (with_cause(RuntimeError("a library's own"), ConnectionResetError()), True),
         (ExceptionGroup("tasks", [KeyError(), ExceptionGroup("inner", [ConnectionRefusedError()])]), True),
         (ExceptionGroup("tasks", [KeyError()]), False),
+        (http.client.BadStatusLine(""), True),
+        (httpx.ReadTimeout("no response"), True),
+        (with_cause(httpx.PoolTimeout("all connections are in use"), TimeoutError()), False),
         (FileNotFoundError(), False),
         (asyncio.CancelledError(), False),
         (UnavailableError("etcd is unavailable"), False),

@@ -12,12 +12,14 @@ import gocore_etcd
 from gocore_etcd import _native
 from gocore_etcd._internal.lock import calls as lock
 from gocore_etcd._internal.shared import call as _call
-from gocore_etcd._internal.shared import dispatch, lock_like
+from gocore_etcd._internal.shared import dispatch, lock_like, releasable
 from support.helpers import RUN_ALL, interrupt_points
 
 WAIT_TIMEOUT = 60
 """How long something immediate may take while the machine is busy with other tests, in seconds."""
-TRACED_FILES = {each.__file__ for each in (_call, dispatch, gocore_etcd.client, gocore_etcd.lock, lock, lock_like)}
+TRACED_FILES = {
+    each.__file__ for each in (_call, dispatch, gocore_etcd.client, gocore_etcd.lock, lock, lock_like, releasable)
+}
 TTL = 30 * 10**9
 """In nanoseconds."""
 HANDOVERS = 1000 if RUN_ALL else 200

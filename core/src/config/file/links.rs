@@ -1,12 +1,28 @@
-//! Finds the names that a path depends on: the file itself, and every symbolic link on the path.
+//! Follows the symbolic links of a path, to save the file behind them and to watch each of them.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::ffi::OsString;
-use std::fs;
 use std::path::{Component, Path, PathBuf};
+use std::{fs, io};
 
 /// The maximum number of links, as in Linux.
-pub(super) const MAX_LINKS: usize = 40;
+const MAX_LINKS: usize = 40;
+
+/// Follows symbolic links to the file they refer to, which may not exist.
+///
+/// # Errors
+/// If the links form a loop.
+pub fn link_target(file: &Path) -> io::Result<PathBuf> {
+    let mut target = file.to_path_buf();
+    for _ in 0..MAX_LINKS {
+        match fs::read_link(&target) {
+            // A relative link is relative to its own directory. Joining an absolute one replaces the whole path.
+            Ok(link) => target = target.parent().unwrap_or(Path::new("")).join(link),
+            Err(_) => return Ok(target),
+        }
+    }
+    Err(io::Error::other("too many symbolic links"))
+}
 
 /// Returns the names whose creation, replacement or removal may change which file `file` refers to: each symbolic link
 /// on the path, and the file itself or the first missing part of its path. The directories of all these names exist.

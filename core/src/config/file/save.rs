@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use tempfile::NamedTempFile;
 
-use super::links::MAX_LINKS;
+use super::links::link_target;
 
 /// The new content of a file, in a temporary file in the same directory. Dropping this removes the temporary file.
 pub(super) struct NewFile {
@@ -18,7 +18,7 @@ pub(super) struct NewFile {
 
 impl NewFile {
     pub(super) fn write(file: &Path, content: &[u8]) -> io::Result<Self> {
-        let target = target(file)?;
+        let target = link_target(file)?;
         let directory = directory(&target);
         DirBuilder::new().recursive(true).mode(0o750).create(directory)?;
         // The temporary file is hidden and has another extension, so that programs which read all files of a directory
@@ -63,19 +63,6 @@ fn sync(directory: &Path) {
     if let Err(error) = File::open(directory).and_then(|directory| directory.sync_all()) {
         tracing::debug!(%error, directory = %directory.display(), "the directory could not be synced");
     }
-}
-
-/// Follows symbolic links to the file they refer to, which may not exist.
-fn target(file: &Path) -> io::Result<PathBuf> {
-    let mut target = file.to_path_buf();
-    for _ in 0..MAX_LINKS {
-        match fs::read_link(&target) {
-            // A relative link is relative to its own directory. Joining an absolute one replaces the whole path.
-            Ok(link) => target = target.parent().unwrap_or(Path::new("")).join(link),
-            Err(_) => return Ok(target),
-        }
-    }
-    Err(io::Error::other("too many symbolic links"))
 }
 
 /// Gives a new file the mode, owner and group of the previous one. Only root may change the owner, so for other users

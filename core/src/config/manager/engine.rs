@@ -222,6 +222,7 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
             }
         }
         let (changes, stored) = (difference(&snapshot.document, wanted), self.0.layers().base().values());
+        check_no_long_integers(&document.raw(), &changes)?;
         let secrets = self.0.former_values().check_secrets(settings, &snapshot.document, &changes, &upper, &stored);
         let is_empty = |value: &Value| *value == Value::Null || value.as_map().is_some_and(Map::is_empty);
         let removes = |change: &Change| change.value.as_ref().is_none_or(is_empty);
@@ -326,5 +327,17 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
     /// Returns to the initial state: the defaults apply, and watches and listeners end. Does not change what is stored.
     pub fn reset(&self) {
         self.0.reset();
+    }
+}
+
+/// Refuses changes to integers of more than 64 bits. Changes have only values, so these would be stored rounded.
+fn check_no_long_integers(written: &RawMap, changes: &[Change]) -> Result<()> {
+    let is_long = |path: &String| written.find(path).is_some_and(|value| value.contains_long_integer());
+    match changes.iter().map(|change| change.path.join(".")).find(is_long) {
+        Some(path) => {
+            let why = format!("{path:?} has an integer of more than 64 bits: write it as a string");
+            Err(Error::invalid(WRITE, "document", why))
+        }
+        None => Ok(()),
     }
 }

@@ -2,6 +2,7 @@
 
 use serde::Deserialize;
 
+use super::merge::with_key_spelling_of;
 use crate::config::de::Node;
 use crate::config::raw_value::{RawMap, RawValue, typical_item};
 use crate::config::value::{Map, Value};
@@ -116,6 +117,14 @@ pub(super) fn paths_without_field(values: &RawMap, fields: &Map) -> Vec<String> 
             (_, None) => paths.push(key.clone()),
             (RawValue::Map(below), Some(Value::Map(fields))) => {
                 paths.extend(paths_without_field(below, fields).into_iter().map(|path| format!("{key}.{path}")));
+            }
+            (RawValue::List(items), Some(Value::List(converted))) if items.len() == converted.len() => {
+                for (at, pair) in items.iter().zip(converted).enumerate() {
+                    if let (RawValue::Map(item), Value::Map(fields)) = pair {
+                        let unknown = paths_without_field(&with_key_spelling_of(item, &fields.into()), fields);
+                        paths.extend(unknown.into_iter().map(|path| format!("{key}.{at}.{path}")));
+                    }
+                }
             }
             _ => {}
         }

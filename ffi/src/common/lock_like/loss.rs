@@ -10,7 +10,6 @@ use gocore_etcd_core::bridge::ForkGuarded;
 use gocore_etcd_core::lock_like::Losable;
 use gocore_etcd_core::{ErrorKind, LossReason, Result};
 
-use super::HeldShared;
 use crate::common::args::parse_timeout;
 use crate::common::callback::loss;
 use crate::common::callback::user_data::UserData;
@@ -18,6 +17,7 @@ use crate::common::cancel::{cancel_token, gocore_etcd_cancel_token};
 use crate::common::entry_point::{OK, wait};
 use crate::common::error::gocore_etcd_status;
 use crate::common::out::Out;
+use crate::common::releasable::HeldShared;
 use crate::common::subscription::gocore_etcd_subscription;
 
 /// etcd did not confirm a renewal within the TTL: it could not be reached, or this process was suspended.

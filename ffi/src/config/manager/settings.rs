@@ -38,7 +38,8 @@ pub(super) fn read(
         defaults: values("settings.defaults", given.defaults)?,
         source: base.as_ref().map(as_source),
         overlays: overlays.iter().map(as_source).collect(),
-        overrides: values("settings.overrides", given.overrides)?,
+        overrides: values("settings.overrides", given.overrides)?
+            .with_texts_of_json(text("settings.overrides", given.overrides)?),
         environment: flag(op, "settings.environment", given.environment)?,
         environment_prefix: optional_string(op, "settings.environment_prefix", given.environment_prefix)?
             .map(str::to_owned),

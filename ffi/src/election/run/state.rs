@@ -12,7 +12,7 @@ use crate::common::background::PendingCallback;
 use crate::common::callback::user_data::UserData;
 use crate::common::executor::CallbackExecutor;
 use crate::common::executor::subscriber::{Handler, NextStep};
-use crate::common::lock_like::handles::gocore_etcd_leadership;
+use crate::common::lock_like::gocore_etcd_leadership;
 use crate::election::leadership::gocore_etcd_leadership_token;
 
 pub(super) type Start = extern "C" fn(user_data: *mut c_void, leadership: *mut gocore_etcd_leadership) -> i32;

@@ -10,8 +10,8 @@ use crate::common::args::{handle, parse_timeout};
 use crate::common::callback::completion::ffi_call_async;
 use crate::common::callback::stream::ffi_subscribe;
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::common::lock_like;
-use crate::common::lock_like::state::{gocore_etcd_registration_state_callback, on_state};
+use crate::common::registration_state::{gocore_etcd_registration_state_callback, on_state};
+use crate::common::releasable;
 use crate::common::subscription::{gocore_etcd_done_callback, gocore_etcd_subscription, gocore_etcd_user_free};
 use crate::registry::registration::{gocore_etcd_descriptor_update, gocore_etcd_registration, read_update};
 
@@ -78,7 +78,7 @@ pub extern "C" fn gocore_etcd_registration_update_async(
             drop(kept);
             updated
         };
-        Ok(lock_like::async_write(op, &registration.client, registration.held.key(), timeout, work))
+        Ok(releasable::async_write(op, &registration.client, registration.held.key(), timeout, work))
     })
 }
 
@@ -104,7 +104,7 @@ pub extern "C" fn gocore_etcd_registration_pause_async(
     ffi_call_async("registration.pause_async", callback, (user_data, user_free), err, |op| {
         let (registration, timeout) = (handle(op, "registration", registration)?, parse_timeout(op, timeout_ms)?);
         let work = start_pause(&registration.held, true);
-        Ok(lock_like::async_write(op, &registration.client, registration.held.key(), timeout, work))
+        Ok(releasable::async_write(op, &registration.client, registration.held.key(), timeout, work))
     })
 }
 
@@ -128,7 +128,7 @@ pub extern "C" fn gocore_etcd_registration_resume_async(
     ffi_call_async("registration.resume_async", callback, (user_data, user_free), err, |op| {
         let (registration, timeout) = (handle(op, "registration", registration)?, parse_timeout(op, timeout_ms)?);
         let work = start_pause(&registration.held, false);
-        Ok(lock_like::async_write(op, &registration.client, registration.held.key(), timeout, work))
+        Ok(releasable::async_write(op, &registration.client, registration.held.key(), timeout, work))
     })
 }
 
@@ -154,6 +154,6 @@ pub extern "C" fn gocore_etcd_registration_deregister_async(
         let registration = handle(op, "registration", registration)?;
         let (ended, timeout) = (registration.held.clone(), parse_timeout(op, timeout_ms)?);
         let work = async move { ended.deregister().await };
-        Ok(lock_like::async_write(op, &registration.client, registration.held.key(), timeout, work))
+        Ok(releasable::async_write(op, &registration.client, registration.held.key(), timeout, work))
     })
 }

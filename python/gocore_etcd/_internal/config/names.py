@@ -14,6 +14,7 @@ import logging
 import types
 import typing
 from collections.abc import Iterable, Iterator, Mapping
+from contextlib import suppress
 from decimal import Decimal
 from pathlib import PurePath
 from typing import Annotated, Any, Final, Literal, TypeAlias, Union
@@ -42,7 +43,7 @@ def match_fields(kinds: Kinds, value: Any, path: str = "") -> Any:
         # pydantic would convert the float, which has lost digits.
         exact = parse_value(Decimal, value.text)
         return value if exact is None else exact
-    if isinstance(value, RawScalar) and value.value is not None and _is_string(kinds):
+    if isinstance(value, RawScalar) and value.value is not None and _is_string(kinds, value.value):
         # A validator, or `coerce_numbers_to_str`, would convert the number, and no error would ask for the source text.
         return value.text
     if not isinstance(value, RawMap):
@@ -70,17 +71,20 @@ def _item_kinds(kinds: Kinds, index: int) -> Kinds:
         args = () if _is_map(kind) else typing.get_args(kind)
         origin: Any = typing.get_origin(kind)
         is_fixed = origin is tuple and Ellipsis not in args
+        if hasattr(kind, "_fields"):
+            args, is_fixed = tuple(field for _, field in _fields_of(kind)), True
         found += args[index : index + 1] if is_fixed else args
     return found
 
 
-def _is_string(kinds: Kinds) -> bool:
+def _is_string(kinds: Kinds, value: object) -> bool:
     """Return whether a value that is not null must be a string, or is split into strings by a validator."""
     collections: set[Any] = {list, set, frozenset, tuple}
     lists = [kind for kind in kinds if typing.get_origin(kind) in collections]
     items = _members(item for kind in lists for item in typing.get_args(kind) if item is not Ellipsis)
     scalars = [*(kind for kind in kinds if kind not in lists), *items]
-    return str in scalars and all(kind in (str, types.NoneType) for kind in scalars)
+    refusing = (types.NoneType,) if value in {0, 1} else (types.NoneType, bool)
+    return str in scalars and all(kind in (str, *refusing) or _is_map(kind) or _fields([kind]) for kind in scalars)
 
 
 def _is_decimal(kinds: Kinds, value: object) -> bool:
@@ -175,6 +179,10 @@ def _fields(kinds: Iterable[Any]) -> dict[str, Kinds]:
 def _fields_of(kind: Any) -> list[tuple[str, Any]]:
     if hasattr(kind, "model_fields"):
         return [(name, info.annotation) for key, info in kind.model_fields.items() for name in aliases(key, info)]
+    if hasattr(kind, "__required_keys__") or hasattr(kind, "_fields"):
+        # A TypedDict or a NamedTuple. pydantic can resolve annotations that `typing` cannot.
+        with suppress(NameError):
+            return list(typing.get_type_hints(kind).items())
     if not isinstance(kind, type) or not dataclasses.is_dataclass(kind):
         return []
     hints = typing.get_type_hints(kind)
@@ -196,7 +204,7 @@ def _members(kinds: Iterable[Any]) -> Iterator[Any]:
             yield from _members([inner])
         elif origin in {Union, types.UnionType}:
             yield from _members(typing.get_args(kind))
-        elif origin is Annotated:
+        elif origin is Annotated or getattr(origin, "_name", "") in {"Required", "NotRequired", "ReadOnly"}:
             yield from _members(typing.get_args(kind)[:1])
         elif getattr(kind, "__pydantic_root_model__", False):
             yield from _members([kind.model_fields["root"].annotation])

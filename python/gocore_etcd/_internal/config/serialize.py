@@ -5,6 +5,8 @@ from __future__ import annotations
 import dataclasses
 import enum
 import os
+import sys
+import typing
 from collections.abc import Iterator, Mapping
 from collections.abc import Set as AbstractSet
 from datetime import timedelta
@@ -68,17 +70,38 @@ def field_key(name: str, info: Any) -> str:
     return key
 
 
-def _environment_fields(value: Any) -> Any:
+def _environment_fields(value: Any, *, is_in_settings: bool = False) -> Any:
     """Return what may come from the environment of this process, in the form of ``exclude`` of ``model_dump``."""
     if isinstance(value, list | tuple | set | frozenset):
         # A list is one value.
-        return any(map(_environment_fields, value))
-    fields = entries_of(value)
-    local = {key: below for key, entry in fields.items() if (below := _environment_fields(entry))}
-    if hasattr(type(value), "settings_customise_sources") and value.model_fields_set:
+        return any(_environment_fields(item, is_in_settings=is_in_settings) for item in value)
+    fields, kind = entries_of(value), type(value)
+    has_sources = hasattr(kind, "settings_customise_sources") or (not is_in_settings and _is_settings_section(kind))
+    inside = is_in_settings or has_sources
+    local = {
+        key: below for key, entry in fields.items() if (below := _environment_fields(entry, is_in_settings=inside))
+    }
+    if has_sources and value.model_fields_set:
         # The model does not remember which source has set a field, and validators may compute others from it.
         local |= {name: True for name, entry in fields.items() if not _has_class_default(value, name, entry)}
     return local
+
+
+def _is_settings_section(kind: type) -> bool:
+    """Return whether a class of pydantic-settings contains this model, so that an instance may come from it."""
+    if not hasattr(kind, "model_fields") or "pydantic_settings" not in sys.modules:
+        return False
+    base = sys.modules["pydantic_settings"].BaseSettings
+    pending: list[Any] = [base]
+    seen: set[type] = set()
+    while pending:
+        each = pending.pop()
+        pending += typing.get_args(each)
+        if isinstance(each, type) and each not in seen:
+            seen.add(each)
+            pending += [info.annotation for info in getattr(each, "model_fields", {}).values()]
+            pending += each.__subclasses__() if base in each.__mro__ else []
+    return kind in seen
 
 
 def _has_class_default(model: Any, name: str, value: object) -> bool:

@@ -5,12 +5,14 @@ from __future__ import annotations
 import errno
 import logging
 import sys
+import typing
 from collections.abc import Callable
 from contextlib import suppress
+from types import UnionType
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 from gocore_etcd._errors import EtcdError, UnavailableError
-from gocore_etcd._internal.shared.handlers import check_predicate_result
+from gocore_etcd._internal.shared.handlers import check_predicate_result, is_async
 from gocore_etcd._internal.shared.log import emit
 
 if TYPE_CHECKING:
@@ -21,7 +23,7 @@ if TYPE_CHECKING:
     from gocore_etcd._internal.discovery.calls import ServiceViewBase
     from gocore_etcd._registry import Descriptor
 
-FailureRule: TypeAlias = type[Exception] | tuple[type[Exception], ...] | Callable[[Any], object]
+FailureRule: TypeAlias = type[Exception] | tuple[type[Exception], ...] | UnionType | Callable[[Any], object]
 """Which exceptions are failures of an instance, besides connection errors and timeouts."""
 
 UNREACHABLE: Final = {errno.EHOSTDOWN, errno.EHOSTUNREACH, errno.ENETDOWN, errno.ENETUNREACH}
@@ -47,7 +49,7 @@ class ServiceCall:
         self._view = view
         self._begin = begin
         self._rule = None if failure_if is None else as_function(failure_if)
-        self._is_rule_of_classes = isinstance(failure_if, type | tuple)
+        self._is_rule_of_classes = isinstance(failure_if, type | tuple | UnionType)
         self._blocks: list[tuple[int, _native.ServiceCall, BaseException | None]] = []
         """The blocks that use this object now, in several tasks or threads: the id of the frame with the ``with``
         statement, its call, and the exception that was being handled before it."""
@@ -112,8 +114,10 @@ def calling_frame() -> int:
 def as_function(rule: FailureRule) -> Callable[[Exception], object]:
     """Check a rule, and return it as a function."""
     if callable(rule) and not isinstance(rule, type):
+        if is_async(rule):
+            raise TypeError("failure_if must be a plain function")
         return rule
-    classes = rule if isinstance(rule, tuple) else (rule,)
+    classes = rule if isinstance(rule, tuple) else typing.get_args(rule) or (rule,)
     if not all(isinstance(each, type) and issubclass(each, Exception) for each in classes):
         raise TypeError(f"failure_if must be a function, a class of exceptions or a tuple of them, not {rule!r}")
     return lambda error: isinstance(error, classes)
@@ -129,12 +133,14 @@ def members(error: BaseException) -> Iterator[BaseException]:
 
 
 def causes(error: BaseException, earlier: BaseException | None) -> Iterator[BaseException]:
-    """Yield the exception, its causes and the members of groups, except ``earlier`` and any ``EtcdError``."""
+    """Yield the exception, its causes and the members of groups, except ``earlier`` and errors of the caller's side."""
+    # httpx raises PoolTimeout if its own connections are all in use.
+    own_errors = (EtcdError, getattr(sys.modules.get("httpx"), "PoolTimeout", EtcdError))
     seen: set[int] = set()
     pending: list[BaseException | None] = [error]
     while pending:
         each = pending.pop()
-        if each is None or each is earlier or isinstance(each, EtcdError) or id(each) in seen:
+        if each is None or each is earlier or isinstance(each, own_errors) or id(each) in seen:
             continue
         yield each
         seen.add(id(each))

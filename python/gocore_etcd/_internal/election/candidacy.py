@@ -8,7 +8,7 @@ from gocore_etcd import _native
 from gocore_etcd._internal.shared import lazy
 from gocore_etcd._internal.shared.arguments import check_str
 from gocore_etcd._internal.shared.events import Events
-from gocore_etcd._internal.shared.lock_like import ReleasableBase
+from gocore_etcd._internal.shared.releasable import ReleasableBase
 from gocore_etcd._time import Seconds, nanoseconds
 
 if TYPE_CHECKING:

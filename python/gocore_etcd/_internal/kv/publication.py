@@ -10,7 +10,7 @@ from gocore_etcd._internal.shared.arguments import Value, value_bytes
 from gocore_etcd._internal.shared.call import Call, discard_result
 from gocore_etcd._internal.shared.events import Events
 from gocore_etcd._internal.shared.handlers import Subscription
-from gocore_etcd._internal.shared.lock_like import ReleasableBase
+from gocore_etcd._internal.shared.releasable import ReleasableBase
 from gocore_etcd._time import Timeout, request_timeout_ns
 
 if TYPE_CHECKING:

@@ -1,39 +1,18 @@
-"""The asyncio base classes of what a client holds until it is released, such as locks and leaderships."""
+"""The asyncio base classes of locks, leaderships and leases."""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Self
+from typing import TYPE_CHECKING
 
 from gocore_etcd._errors import DeadlineExceededError
 from gocore_etcd._internal.shared.call_async import run_async
-from gocore_etcd._internal.shared.handlers_async import IN_LOOP
-from gocore_etcd._internal.shared.lock_like import LockLikeBase, LosableBase, ReleasableBase
+from gocore_etcd._internal.shared.lock_like import LockLikeBase, LosableBase
+from gocore_etcd._internal.shared.releasable_async import Releasable
 from gocore_etcd._time import DEFAULT, Timeout
 
 if TYPE_CHECKING:
-    from types import TracebackType
-
     from gocore_etcd._internal.shared.arguments import Key, Value
-    from gocore_etcd._internal.shared.handlers import HandlerRunner
     from gocore_etcd.aio.lease import Lease
-
-
-class Releasable(ReleasableBase):
-    """An asynchronous context manager that releases the object at the end."""
-
-    def _handler_runner(self) -> HandlerRunner:
-        return IN_LOOP
-
-    async def __aenter__(self) -> Self:
-        self._enter()
-        return self
-
-    async def __aexit__(
-        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
-    ) -> None:
-        if not self._is_from_parent_process():
-            with self._block_exit(error) as timeout:
-                await run_async(self._release_at_block_end(error, timeout))
 
 
 class Losable(LosableBase, Releasable):

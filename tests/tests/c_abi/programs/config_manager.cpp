@@ -168,6 +168,24 @@ static void an_update_fails_with_its_function()
     CHECK(is_update_error(results.nth(0)));
     const auto with_nul = [](std::string_view) { return R"({"host": "b", "port": 80})" + std::string(1, '\0'); };
     CHECK(!manager.update(with_nul, error) && manager.get() == R"({"host":"a","port":80})");
+    const auto with_failed_call = [&](std::string_view) {
+        CHECK(!manager.write(R"({"host": "a", "port": 123456789012345678901234567891})", error));
+        CHECK(error.status() == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
+        return std::string(R"({"host": "b", "port": 80})");
+    };
+    CHECK(manager.update(with_failed_call, error) && !error && manager.get() == R"({"host":"b","port":80})");
+}
+
+static void an_override_for_a_string_stays_as_it_was_written()
+{
+    etcd::ConfigManagerSettings settings;
+    settings.name = "overridden";
+    settings.save_defaults = false;
+    settings.defaults = R"({"version": "", "ratio": 0.5})";
+    settings.overrides = R"({"version": 1.10, "ratio": 1.10})";
+    const auto manager = etcd::ConfigManager::create(settings);
+    manager.read();
+    CHECK(manager.get() == R"({"ratio":1.1,"version":"1.10"})");
 }
 
 static void without_blocking()
@@ -249,6 +267,7 @@ int main(int argc, char **argv)
     started_with_the_last_accepted(argv);
     test_update();
     an_update_fails_with_its_function();
+    an_override_for_a_string_stays_as_it_was_written();
     without_blocking();
     destroyed_while_it_validates();
     destroyed_before_it_validates(argv);

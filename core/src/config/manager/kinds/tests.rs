@@ -42,3 +42,10 @@ fn a_map_for_a_string_or_number_is_always_refused_and_other_kinds_only_if_strict
     }
     assert_eq!(mismatches("port: 1.5", true).0, ["port: expected an integer, found a number"]);
 }
+
+#[test]
+fn values_without_a_field_are_found_in_list_items_too() {
+    let values = Document::from_yaml("{prot: 1, tls: {key: a}, hosts: [{ZIP: a, zpi: b}]}").unwrap();
+    let paths = paths_without_field(&values.raw(), Document::from_yaml(DEFAULTS).unwrap().nested());
+    assert_eq!(paths, ["hosts.0.zpi", "prot", "tls.key"]);
+}

@@ -1,6 +1,6 @@
 // Who holds a lock or leads an election, and who waits.
-#ifndef GOCORE_ETCD_CONTENDERS_HPP
-#define GOCORE_ETCD_CONTENDERS_HPP
+#ifndef GOCORE_ETCD_LOCK_CONTENDERS_HPP
+#define GOCORE_ETCD_LOCK_CONTENDERS_HPP
 
 #include "cancel.hpp"
 #include "subscription.hpp"
@@ -130,4 +130,4 @@ private:
 GOCORE_ETCD_END
 #endif
 
-#endif // GOCORE_ETCD_CONTENDERS_HPP
+#endif // GOCORE_ETCD_LOCK_CONTENDERS_HPP

@@ -1,10 +1,10 @@
 // Jobs that start once in a period, on whichever host asks first. What is guaranteed under which conditions: see the
 // section "Jobs" of gocore_etcd.h.
-#ifndef GOCORE_ETCD_JOB_HPP
-#define GOCORE_ETCD_JOB_HPP
+#ifndef GOCORE_ETCD_LOCK_JOB_HPP
+#define GOCORE_ETCD_LOCK_JOB_HPP
 
-#include "contenders.hpp"
 #include "lock.hpp"
+#include "lock_contenders.hpp"
 
 #include <optional>
 #include <vector>
@@ -251,4 +251,4 @@ private:
 GOCORE_ETCD_END
 #endif
 
-#endif // GOCORE_ETCD_JOB_HPP
+#endif // GOCORE_ETCD_LOCK_JOB_HPP

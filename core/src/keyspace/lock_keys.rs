@@ -1,0 +1,30 @@
+//! The keys of locks, of the elections and jobs that are built like them, and of their sessions.
+
+use super::Keyspace;
+
+/// The prefix of the last key segment of a contender that shares its lock. Other clients start that segment with a hex
+/// digit.
+pub(crate) const SHARED_LOCK_MARKER: &str = "~";
+
+impl Keyspace {
+    /// `{prefix}/locks/{name}`, without the contender's part.
+    pub(crate) fn lock_key(&self, name: &str) -> String {
+        self.key(["locks", name])
+    }
+
+    /// `{prefix}/elections/{name}`, without the candidate's part.
+    pub(crate) fn election_key(&self, name: &str) -> String {
+        self.key(["elections", name])
+    }
+
+    /// The key of a session's record, which is put under the session's lease and serves as the fence of its
+    /// transactions.
+    pub(crate) fn session_key(&self, lease: i64) -> String {
+        self.key([".gocore", "sessions", &format!("{lease:x}")])
+    }
+
+    /// The key of the record of a job's last run.
+    pub(crate) fn job_key(&self, name: &str) -> String {
+        self.key([".gocore", "jobs", name])
+    }
+}

@@ -1,0 +1,70 @@
+//! What is held until it is released: locks, leaderships, leases, runs of jobs, candidacies, registrations and
+//! published keys.
+
+use std::sync::Arc;
+
+use gocore_etcd_core::Result;
+use gocore_etcd_core::bridge::{CancelToken, Runtime, Timeout};
+
+use crate::common::args::parse_timeout;
+use crate::common::callback::completion::AsyncCall;
+use crate::common::client_shared::ClientShared;
+use crate::common::entry_point::OK;
+use crate::common::entry_point::mark_timed_out_write;
+use crate::common::error::gocore_etcd_status;
+use crate::common::request::{NoConversion, Request};
+
+/// The state that a handle shares with the calls on it. Only short calls keep a reference, so that freeing the handle
+/// soon releases what is held.
+pub(crate) struct HeldShared<T> {
+    /// Shared because a candidacy keeps its leadership too.
+    pub(crate) held: Arc<T>,
+    pub(crate) client: Arc<ClientShared>,
+}
+
+/// Runs `change`, which changes the owner's own `key` in etcd, such as a release or a proclamation.
+pub(crate) fn blocking_write(
+    op: &'static str,
+    client: &ClientShared,
+    key: &str,
+    timeout_ms: i64,
+    change: impl Future<Output = Result<()>> + Send + 'static,
+) -> Result<gocore_etcd_status> {
+    let timeout = parse_timeout(op, timeout_ms)?;
+    client.wait(op, timeout, change).map_err(|error| mark_timed_out_write(error, timeout, key))?;
+    Ok(OK)
+}
+
+/// A request that is first polled during the call.
+pub(crate) struct EagerRequest {
+    /// None if the system provides no thread. The work then begins later.
+    runtime: Option<Runtime>,
+    work: Request<()>,
+}
+
+impl IntoFuture for EagerRequest {
+    type Output = Result<()>;
+    type IntoFuture = Request<()>;
+
+    fn into_future(self) -> Request<()> {
+        match self.runtime {
+            Some(runtime) => Box::pin(runtime.start_inline(self.work)),
+            None => self.work,
+        }
+    }
+}
+
+/// As [`blocking_write`], for a call that does not block. When the call returns, a release has already begun, so the
+/// object no longer reports that it is held.
+pub(crate) fn async_write(
+    op: &'static str,
+    client: &Arc<ClientShared>,
+    key: &str,
+    timeout: Timeout,
+    change: impl Future<Output = Result<()>> + Send + 'static,
+) -> AsyncCall<ClientShared, EagerRequest, NoConversion<()>> {
+    // A release continues while the client closes.
+    let work = EagerRequest { runtime: client.runtime(op).ok(), work: Box::pin(client.unless_abandoned(op, change)) };
+    let (owner, wait, key) = (client.clone(), (timeout, CancelToken::new()), key.to_owned());
+    AsyncCall { owner, wait, key, writes: true, work, convert: |(), _| () }
+}

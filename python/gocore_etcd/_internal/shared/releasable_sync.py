@@ -1,0 +1,32 @@
+"""The blocking base class of what a client holds until it is released."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Self
+
+from gocore_etcd._internal.shared.call import run_sync
+from gocore_etcd._internal.shared.handlers import IN_THREAD
+from gocore_etcd._internal.shared.releasable import ReleasableBase
+
+if TYPE_CHECKING:
+    from types import TracebackType
+
+    from gocore_etcd._internal.shared.handlers import HandlerRunner
+
+
+class Releasable(ReleasableBase):
+    """A context manager that releases the object at the end."""
+
+    def _handler_runner(self) -> HandlerRunner:
+        return IN_THREAD
+
+    def __enter__(self) -> Self:
+        self._enter()
+        return self
+
+    def __exit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
+    ) -> None:
+        if not self._is_from_parent_process():
+            with self._block_exit(error) as timeout:
+                run_sync(self._release_at_block_end(error, timeout))
