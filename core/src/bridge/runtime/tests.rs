@@ -190,8 +190,8 @@ fn all_library_threads_block_the_signals_of_the_application() {
     for mask in [blocking, driver_thread] {
         let is_blocked = |signal: libc::c_int| mask & (1 << (signal - 1)) != 0;
         assert_eq!(
-            [libc::SIGINT, libc::SIGPIPE, libc::SIGTERM, libc::SIGSEGV].map(is_blocked),
-            [true, true, true, false]
+            [libc::SIGINT, libc::SIGPIPE, libc::SIGTERM, libc::SIGPROF, libc::SIGABRT, libc::SIGSEGV].map(is_blocked),
+            [true, true, true, true, true, false]
         );
     }
 }
