@@ -77,6 +77,8 @@
 #include "gocore_etcd/service_view.hpp"
 #include "gocore_etcd/subscription.hpp"
 #include "gocore_etcd/txn.hpp"
+#include "gocore_etcd/txn_compare.hpp"
+#include "gocore_etcd/txn_lock_guard.hpp"
 #include "gocore_etcd/txn_result.hpp"
 #include "gocore_etcd/version.hpp"
 #include "gocore_etcd/watch.hpp"

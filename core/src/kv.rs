@@ -140,8 +140,7 @@ impl Kv {
     /// A put under a lease also needs the permission for all other keys of that lease.
     pub async fn commit(&self, txn: Txn) -> Result<TxnResult> {
         let kind = if txn.has_writes() { CallKind::Write } else { CallKind::Read };
-        let has_only_guard_conditions = txn.has_only_guard_conditions();
-        let key = txn.first_key().to_vec();
+        let lost = txn.lost_guard_error("kv.commit");
         let mut keys = Vec::new();
         txn.collect_keys(&mut keys, MAX_NAMED_KEYS + 1);
         let result = self.kv_client.clone().with_op("kv.commit").commit(txn, kind).await;
@@ -149,11 +148,7 @@ impl Kv {
             ErrorKind::PermissionDenied if keys.len() > 1 => denied_for_one_of(&keys),
             _ => keys.iter().fold(error, |error, (key, end)| with_denied_range(error, key, end)),
         })?;
-        if has_only_guard_conditions && !result.succeeded {
-            let error = Error::new(ErrorKind::Lost, "kv.commit").with_key(key);
-            return Err(error.with_detail("the lock or leadership of the guard is no longer held; nothing was written"));
-        }
-        Ok(result)
+        lost.filter(|_| !result.succeeded).map_or(Ok(result), Err)
     }
 }
 

@@ -7,6 +7,7 @@
 
 pub mod callbacks;
 pub mod entry;
+mod lock_guard;
 pub mod pages;
 pub mod presence;
 pub mod previous;
@@ -17,11 +18,9 @@ pub mod txn;
 pub mod view;
 
 use std::ffi::c_void;
-use std::sync::Arc;
 
 use gocore_etcd_core::bridge::{Timeout, check_key, check_lease, checked_range, with_op_name};
-use gocore_etcd_core::lock_like::LockLike;
-use gocore_etcd_core::{Kv, PutOptions, Range, Result};
+use gocore_etcd_core::{Kv, Range, Result};
 
 use crate::client::gocore_etcd_client;
 use crate::common::args::{VersionedStruct, bytes, flag, handle, must_be_zero, parse_timeout, versioned_struct};
@@ -29,7 +28,6 @@ use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, ffi_call};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::out::{Out, OutValue};
-use crate::common::releasable::HeldShared;
 use crate::common::request::Request;
 use crate::kv::entry::{gocore_etcd_kv_entry, gocore_etcd_kv_listing};
 use crate::kv::range::{RangeUsage, gocore_etcd_range_options};
@@ -94,21 +92,6 @@ impl Put {
             lease,
             timeout: parse_timeout(op, timeout_ms)?,
         })
-    }
-
-    /// Writes a key if the lock or leadership is still held when etcd applies the write.
-    pub(crate) fn write_guarded<T: LockLike>(
-        self,
-        op: &'static str,
-        shared: &Arc<HeldShared<T>>,
-        revision: &OutValue<i64>,
-    ) -> Result<gocore_etcd_status> {
-        let (writer, options) = (shared.clone(), PutOptions { lease: self.lease, timeout: self.timeout.for_request() });
-        let write = async move { writer.held.put(self.key, self.value, options).await };
-        // No timeout here: the core enforces the timeout, so that its error can report whether the write may have been
-        // applied.
-        revision.put(shared.client.wait(op, Timeout::Never, write)?);
-        Ok(OK)
     }
 }
 

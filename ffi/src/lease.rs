@@ -20,21 +20,21 @@ use crate::common::entry_point::{OK, ffi_call};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::lock_like::loss;
 use crate::common::out::{self, Out};
-use crate::common::releasable::{self, HeldShared};
+use crate::common::releasable::{self, HandleState};
 use crate::common::request::Request;
 
 /// A lease that is kept alive. It ends when it is released, freed or lost, or when its client is closed.
 ///
 /// Ownership: freed with gocore_etcd_lease_free; it keeps its client alive. Threads: any number at once.
 pub struct gocore_etcd_lease {
-    shared: ForkGuarded<Arc<HeldShared<Lease>>>,
+    shared: ForkGuarded<Arc<HandleState<Lease>>>,
     /// A copy, so that it can be read in a forked child too.
     id: i64,
 }
 
 impl Handle for gocore_etcd_lease {
-    type Shared = HeldShared<Lease>;
-    fn shared(&self) -> &ForkGuarded<Arc<HeldShared<Lease>>> {
+    type Shared = HandleState<Lease>;
+    fn shared(&self) -> &ForkGuarded<Arc<HandleState<Lease>>> {
         &self.shared
     }
 }
@@ -42,7 +42,7 @@ impl Handle for gocore_etcd_lease {
 impl gocore_etcd_lease {
     pub(crate) fn new(lease: Lease, client: Arc<ClientShared>) -> Self {
         let id = lease.id();
-        Self { shared: ForkGuarded::new(Arc::new(HeldShared { held: Arc::new(lease), client })), id }
+        Self { shared: ForkGuarded::new(Arc::new(HandleState { held: Arc::new(lease), client })), id }
     }
 }
 

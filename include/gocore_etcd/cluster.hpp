@@ -34,7 +34,7 @@ public:
             return gocore_etcd_cluster_members_async(client_, timeout.for_request(), callback...,
                                                      detail::ErrorOut(error));
         };
-        return detail::copy_async<std::vector<Member>, gocore_etcd_member_listing, gocore_etcd_member_listing_free,
+        return detail::call_async_copying_result<std::vector<Member>, gocore_etcd_member_listing, gocore_etcd_member_listing_free,
                                  detail::copy_members>(std::forward<Handler>(handler), error, start);
     }
     /// The status of each member, sorted by name. Works without a quorum. The members are asked at the client's
@@ -56,7 +56,7 @@ public:
             return gocore_etcd_cluster_status_async(client_, timeout.for_request(), callback...,
                                                     detail::ErrorOut(error));
         };
-        return detail::copy_async<std::vector<MemberStatus>, gocore_etcd_member_listing,
+        return detail::call_async_copying_result<std::vector<MemberStatus>, gocore_etcd_member_listing,
                                  gocore_etcd_member_listing_free, detail::copy_status>(
             std::forward<Handler>(handler), error, start);
     }

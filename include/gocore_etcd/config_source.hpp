@@ -299,7 +299,7 @@ public:
             return gocore_etcd_config_source_history_async(handle_.get(), timeout.for_request(), args...,
                                                            detail::ErrorOut(error));
         };
-        return detail::copy_async<std::vector<ConfigVersion>, gocore_etcd_config_history,
+        return detail::call_async_copying_result<std::vector<ConfigVersion>, gocore_etcd_config_history,
                                  gocore_etcd_config_history_free, detail::copy_versions>(
             std::forward<Handler>(handler), error, start);
     }

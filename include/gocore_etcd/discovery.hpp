@@ -45,7 +45,7 @@ public:
                                                         detail::ErrorOut(error));
         };
         return text != nullptr &&
-               detail::copy_async<Instances, gocore_etcd_instance_listing, gocore_etcd_instance_listing_free,
+               detail::call_async_copying_result<Instances, gocore_etcd_instance_listing, gocore_etcd_instance_listing_free,
                                  detail::copy_of>(std::forward<Handler>(handler), error, start);
     }
     /// Returns the names of all services, sorted. This reads the entries of all services, so it is meant for operators
@@ -66,7 +66,7 @@ public:
             return gocore_etcd_discovery_services_async(client(), timeout.for_request(), callback...,
                                                         detail::ErrorOut(error));
         };
-        return detail::copy_async<std::vector<std::string>, gocore_etcd_service_listing,
+        return detail::call_async_copying_result<std::vector<std::string>, gocore_etcd_service_listing,
                                  gocore_etcd_service_listing_free, detail::copy_of>(std::forward<Handler>(handler),
                                                                                     error, start);
     }

@@ -76,7 +76,7 @@ public:
             return gocore_etcd_kv_get_async(client_, key.data(), key.size(), &given, options.timeout.for_request(),
                                             callback..., detail::ErrorOut(error));
         };
-        return detail::copy_async<std::optional<Entry>, gocore_etcd_kv_entry, gocore_etcd_kv_entry_free,
+        return detail::call_async_copying_result<std::optional<Entry>, gocore_etcd_kv_entry, gocore_etcd_kv_entry_free,
                                   detail::copy_of>(
             std::forward<Handler>(handler), error, start);
     }
@@ -101,7 +101,7 @@ public:
             return gocore_etcd_kv_list_async(client_, range.key.data(), range.key.size(), &options,
                                              timeout.for_request(), callback..., detail::ErrorOut(error));
         };
-        return detail::copy_async<Listing, gocore_etcd_kv_listing, gocore_etcd_kv_listing_free, detail::copy_of>(
+        return detail::call_async_copying_result<Listing, gocore_etcd_kv_listing, gocore_etcd_kv_listing_free, detail::copy_of>(
             std::forward<Handler>(handler), error, start);
     }
     /// Writes a key. Returns the revision.
@@ -171,7 +171,7 @@ public:
                 return gocore_etcd_kv_txn_async(client_, c_value.get(), timeout.for_request(), callback...,
                                                 detail::ErrorOut(error));
             };
-            return detail::copy_async<TxnResult, gocore_etcd_txn_result, gocore_etcd_txn_result_free, detail::copy_of,
+            return detail::call_async_copying_result<TxnResult, gocore_etcd_txn_result, gocore_etcd_txn_result_free, detail::copy_of,
                                      true>(std::forward<Handler>(handler), error, start);
         });
     }

@@ -123,7 +123,7 @@ public:
             return gocore_etcd_leases_time_to_live_async(client_, id, &options, timeout.for_request(), callback...,
                                                          detail::ErrorOut(error));
         };
-        return detail::copy_async<std::optional<LeaseInfo>, gocore_etcd_lease_info, gocore_etcd_lease_info_free,
+        return detail::call_async_copying_result<std::optional<LeaseInfo>, gocore_etcd_lease_info, gocore_etcd_lease_info_free,
                                  detail::copy_lease>(std::forward<Handler>(handler), error, start);
     }
     /// Revokes a lease, which deletes its keys. False on an error. It is not an error if the lease does not exist (any
@@ -159,7 +159,7 @@ public:
         const auto start = [&](auto... callback) {
             return gocore_etcd_leases_list_async(client_, timeout.for_request(), callback..., detail::ErrorOut(error));
         };
-        return detail::copy_async<std::vector<int64_t>, gocore_etcd_lease_listing, gocore_etcd_lease_listing_free,
+        return detail::call_async_copying_result<std::vector<int64_t>, gocore_etcd_lease_listing, gocore_etcd_lease_listing_free,
                                  detail::copy_ids>(std::forward<Handler>(handler), error, start);
     }
 

@@ -97,7 +97,7 @@ public:
         const char *text = detail::c_name(name, error);
         if (text == nullptr)
             return false;
-        return detail::copy_async<std::vector<Contender>, gocore_etcd_contender_listing,
+        return detail::call_async_copying_result<std::vector<Contender>, gocore_etcd_contender_listing,
                                  gocore_etcd_contender_listing_free, detail::contenders_of>(
             std::forward<Handler>(handler), error, [&](auto... callback) {
                 return gocore_etcd_contenders_list_async(client(), text, timeout.for_request(), callback...,

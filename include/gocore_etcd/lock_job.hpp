@@ -214,7 +214,7 @@ public:
     /// this returns. False on an error; then the handler never runs.
     template <typename Handler> bool jobs_async(Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
-        return detail::copy_async<std::vector<Job>, gocore_etcd_job_listing, gocore_etcd_job_listing_free,
+        return detail::call_async_copying_result<std::vector<Job>, gocore_etcd_job_listing, gocore_etcd_job_listing_free,
                                  detail::jobs_of>(std::forward<Handler>(handler), error, [&](auto... callback) {
             return gocore_etcd_jobs_list_async(client(), timeout.for_request(), callback..., detail::ErrorOut(error));
         });

@@ -56,7 +56,7 @@ public:
             return gocore_etcd_kv_wait_for_async(client(), key.data(), key.size(), timeout.for_wait(),
                                                  detail::handle_of(cancel), callback..., detail::ErrorOut(error));
         };
-        return detail::copy_async<std::optional<Entry>, gocore_etcd_kv_entry, gocore_etcd_kv_entry_free,
+        return detail::call_async_copying_result<std::optional<Entry>, gocore_etcd_kv_entry, gocore_etcd_kv_entry_free,
                                   detail::copy_of>(
             std::forward<Handler>(handler), error, start);
     }

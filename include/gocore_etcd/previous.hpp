@@ -87,7 +87,7 @@ public:
             return gocore_etcd_kv_delete_with_prev_async(client(), range.key.data(), range.key.size(), &options,
                                                          timeout.for_request(), callback..., detail::ErrorOut(error));
         };
-        return detail::copy_async<Listing, gocore_etcd_kv_listing, gocore_etcd_kv_listing_free, copy_of, true>(
+        return detail::call_async_copying_result<Listing, gocore_etcd_kv_listing, gocore_etcd_kv_listing_free, copy_of, true>(
             std::forward<Handler>(handler), error, start);
     }
 

@@ -51,7 +51,7 @@ public:
             return gocore_etcd_client_raw_call_async(client(), method.c_str(), request.data(), request.size(),
                                                      timeout.for_request(), callback..., detail::ErrorOut(error));
         };
-        return detail::copy_async<std::string, gocore_etcd_raw_response, gocore_etcd_raw_response_free,
+        return detail::call_async_copying_result<std::string, gocore_etcd_raw_response, gocore_etcd_raw_response_free,
                                  detail::copy_response, true>(std::forward<Handler>(handler), error, start);
     }
 

@@ -161,7 +161,7 @@ bool number_async(Handler &&handler, Error &error, Start &&start) noexcept
 /// that the write may have been applied.
 template <typename Copy, typename CType, void (*Free)(CType *), Copy (*MakeCopy)(const CType *), bool writes = false,
           typename Handler, typename Start>
-bool copy_async(Handler &&handler, Error &error, Start &&start) noexcept
+bool call_async_copying_result(Handler &&handler, Error &error, Start &&start) noexcept
 {
     using Data = UserData<Handler>;
     using Callback = void (*)(void *, gocore_etcd_status, CType *, gocore_etcd_error *);

@@ -2,9 +2,8 @@
 #ifndef GOCORE_ETCD_TXN_HPP
 #define GOCORE_ETCD_TXN_HPP
 
-#include "leadership.hpp"
-#include "lock.hpp"
 #include "range.hpp"
+#include "txn_lock_guard.hpp"
 
 #include <list>
 #include <memory>
@@ -14,55 +13,7 @@
 #if __cplusplus >= 201703L
 GOCORE_ETCD_BEGIN
 
-enum class Cmp : int32_t {
-    equal = GOCORE_ETCD_COMPARE_EQUAL,
-    not_equal = GOCORE_ETCD_COMPARE_NOT_EQUAL,
-    greater = GOCORE_ETCD_COMPARE_GREATER,
-    less = GOCORE_ETCD_COMPARE_LESS,
-};
-
-/// One condition of a transaction. For a key that does not exist, revisions, version and lease are 0, and it has no
-/// value.
-struct Compare {
-    int32_t target = GOCORE_ETCD_TARGET_CREATE_REVISION;
-    std::string key;
-    Cmp cmp = Cmp::equal;
-    int64_t number = 0;
-    std::string bytes;
-    /// If not empty, the condition applies to every key from `key` up to but not including `end`.
-    std::string end;
-
-    static Compare absent(std::string_view key) { return create_revision(key, Cmp::equal, 0); }
-    static Compare create_revision(std::string_view key, Cmp cmp, int64_t revision)
-    {
-        return {GOCORE_ETCD_TARGET_CREATE_REVISION, std::string(key), cmp, revision, {}, {}};
-    }
-    static Compare mod_revision(std::string_view key, Cmp cmp, int64_t revision)
-    {
-        return {GOCORE_ETCD_TARGET_MOD_REVISION, std::string(key), cmp, revision, {}, {}};
-    }
-    static Compare version(std::string_view key, Cmp cmp, int64_t version)
-    {
-        return {GOCORE_ETCD_TARGET_VERSION, std::string(key), cmp, version, {}, {}};
-    }
-    static Compare lease(std::string_view key, Cmp cmp, int64_t lease)
-    {
-        return {GOCORE_ETCD_TARGET_LEASE, std::string(key), cmp, lease, {}, {}};
-    }
-    static Compare value(std::string_view key, Cmp cmp, std::string_view value)
-    {
-        return {GOCORE_ETCD_TARGET_VALUE, std::string(key), cmp, 0, std::string(value), {}};
-    }
-};
-
 class Txn;
-
-namespace detail {
-
-/// The target of the condition for an empty guard. No target of C has this number.
-inline constexpr int32_t empty_guard = -1;
-
-} // namespace detail
 
 /// One operation of a transaction.
 struct Op {
@@ -97,13 +48,13 @@ public:
     Txn &guarded_by(const Lock &lock)
     {
         guard_ = lock.get();
-        return add_guard(gocore_etcd_lock_guard_key(guard_), lock.token());
+        return when(detail::guard_condition(lock));
     }
     /// As above, for a leadership.
     Txn &guarded_by(const Leadership &leadership)
     {
         leadership_ = leadership.get();
-        return add_guard(gocore_etcd_leadership_guard_key(leadership_), leadership.token());
+        return when(detail::guard_condition(leadership));
     }
     /// Adds an operation to run if all conditions hold.
     Txn &then(Op op) { return then_.push_back(std::move(op)), *this; }
@@ -118,14 +69,6 @@ public:
     const gocore_etcd_leadership *leadership() const noexcept { return leadership_; }
 
 private:
-    /// Frees `key`. It is NULL for an empty guard, which becomes a condition that is refused.
-    Txn &add_guard(char *key, int64_t token)
-    {
-        const detail::Handle<char, gocore_etcd_string_free> held(key);
-        const int32_t target = key == nullptr ? detail::empty_guard : GOCORE_ETCD_TARGET_GUARD;
-        return when({target, std::string(detail::view(key)), Cmp::equal, token, {}, {}});
-    }
-
     std::vector<Compare> compares_;
     std::vector<Op> then_, else_;
     const gocore_etcd_lock *guard_ = nullptr;
@@ -145,9 +88,7 @@ public:
     CTxn(const Txn &txn, Error &error) : error_(error)
     {
         for (const Compare &compare : txn.compares()) {
-            if (compare.target == empty_guard)
-                error = Error(GOCORE_ETCD_STATUS_INVALID_ARGUMENT,
-                              "invalid argument: txn.guarded_by: the lock or leadership is empty");
+            refuse_empty_guard(compare, error);
             compares_.push_back(to_c(compare));
         }
         for (const Op &op : txn.then_ops())

@@ -1,6 +1,6 @@
 //! `cargo xtask check`: all checks that need no test run. For every commit.
 
-mod cycles;
+mod module_cycles;
 
 use std::process::Command;
 
@@ -18,7 +18,7 @@ const ACTIONLINT: &str = "github.com/rhysd/actionlint/cmd/actionlint@v1.7.12";
 
 pub(crate) fn run() -> Result<()> {
     run_command(cargo(&["fmt", "--all", "--check"]))?;
-    cycles::check()?;
+    module_cycles::check()?;
     run_command(cargo(&["clippy", "--workspace", "--all-targets", "--locked", "--", "-D", "warnings"]))?;
     // The core must also build without TLS.
     let bare = ["clippy", "--package", "gocore-etcd-core", "--no-default-features", "--locked", "--", "-D", "warnings"];

@@ -72,7 +72,7 @@ impl OnceArguments {
         let Some(run) = supervisor.interruptible(starting).await? else { return Ok(ExitCode::SUCCESS) };
 
         let variables = vec![token_variable(&run), ("GOCORE_ETCD_JOB_DUE".to_owned(), Some(date(run.due())))];
-        let outcome = supervisor.run_exclusive(Program { command, variables, log: None }, &*run).await;
+        let outcome = supervisor.run_under_lock(Program { command, variables, log: None }, &*run).await;
         let recorded = match &outcome {
             Ok(Outcome::Lost { .. }) => return Err(lock_lost(client, &name, &run)),
             Ok(Outcome::Exited(status)) if status.success() => run.finish().await,

@@ -119,7 +119,7 @@ impl LockArguments {
         let lock = supervisor.interruptible(self.acquire(client)).await?;
         let Self { name, command, .. } = self;
         let program = Program { command, variables: vec![token_variable(&lock)], log: None };
-        match supervisor.run_exclusive(program, &lock).await? {
+        match supervisor.run_under_lock(program, &lock).await? {
             Outcome::Lost { .. } => Err(lock_lost(client, &name, &lock)),
             outcome => Ok(outcome.exit_code()),
         }
@@ -207,7 +207,7 @@ impl LeadArguments {
             };
             let variable = ("GOCORE_ETCD_LEADER_TOKEN".to_owned(), Some(leadership.token().to_string()));
             let program = Program { command: command.clone(), variables: vec![variable], log: None };
-            let outcome = supervisor.run_exclusive(program, &leadership).await?;
+            let outcome = supervisor.run_under_lock(program, &leadership).await?;
             let Outcome::Lost { is_stopping } = outcome else { return Ok(outcome.exit_code()) };
             let why = format!(
                 "the leadership of {name} was lost, so the command was terminated: {}",

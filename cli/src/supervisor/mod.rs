@@ -3,12 +3,12 @@
 //! `state` decides, this file reports the events to it, and the [watchdog](crate::watchdog) signals the processes.
 
 mod state;
+mod under_lock;
 
 use std::future::pending;
 use std::pin::pin;
 use std::time::Duration;
 
-use gocore_etcd_core::lock_like::LockLike;
 use tokio::time::{sleep, timeout};
 
 pub(crate) use self::state::Outcome;
@@ -39,11 +39,6 @@ impl Supervisor {
     /// Waits for `work` while no command runs. A signal cancels it and returns a failure with the signal's exit code.
     pub(crate) async fn interruptible<T>(&mut self, work: impl Future<Output = CliResult<T>>) -> CliResult<T> {
         self.signals.interruptible(work).await
-    }
-
-    /// Runs a command under a lock or leadership, and kills it when that is lost. Otherwise like [`Supervisor::run`].
-    pub(crate) async fn run_exclusive(&mut self, program: Program, owned: &impl LockLike) -> CliResult<Outcome> {
-        self.supervise(program, || Some(owned.remaining()), owned.loss(), async {}).await
     }
 
     /// Runs a command and returns when none of its processes is left, also in case of an error.

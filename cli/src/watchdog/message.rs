@@ -17,7 +17,7 @@ pub(crate) struct Program {
     pub(crate) log: Option<PathBuf>,
 }
 
-/// A request to the watchdog. Times are those of [`plan::now`](super::plan::now).
+/// A request to the watchdog. Times are those of [`lock_expiry::now`](super::lock_expiry::now).
 #[derive(Debug, Deserialize, Serialize)]
 pub(super) enum Request {
     Start { program: Program, held_until: Option<u64> },

@@ -19,8 +19,8 @@
 //! Ctrl-Z reach it. The watchdog leaves this group. So a signal that reaches the witness and not the watchdog was sent
 //! to the group, and a command that is still in the group must not get it again.
 
+mod lock_expiry;
 mod message;
-mod plan;
 mod relay;
 mod serve;
 mod spawn;
@@ -116,12 +116,12 @@ pub(crate) struct Watchdog {
 impl Watchdog {
     /// Starts a command. There must be none that still runs.
     pub(crate) async fn start(&mut self, program: Program, held_for: Option<Duration>) -> CliResult<()> {
-        self.request(&Request::Start { program, held_until: held_for.map(plan::now_plus) }).await
+        self.request(&Request::Start { program, held_until: held_for.map(lock_expiry::now_plus) }).await
     }
 
     /// Tells the watchdog how long the lock remains held without another renewal.
     pub(crate) async fn set_remaining_hold(&mut self, remaining: Duration) -> CliResult<()> {
-        self.request(&Request::HeldUntil(plan::now_plus(remaining))).await
+        self.request(&Request::HeldUntil(lock_expiry::now_plus(remaining))).await
     }
 
     /// Passes a signal on to the command, unless it has received it already.

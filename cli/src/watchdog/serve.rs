@@ -11,8 +11,8 @@ use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};
 use std::thread;
 use std::time::Duration;
 
+use super::lock_expiry::{self, KillSchedule, Step};
 use super::message::{Report, Request};
-use super::plan::{self, Plan, Step};
 use super::relay::{Group, Relay, SAME_SIGNAL_WINDOW, Target};
 use super::spawn::Spawner;
 use super::witness::Witness;
@@ -39,7 +39,7 @@ enum Event {
 /// The command that runs.
 struct RunningCommand {
     pid: i32,
-    plan: Plan,
+    schedule: KillSchedule,
     status: i32,
     /// The processes that were killed last.
     killed: Vec<i32>,
@@ -82,7 +82,7 @@ fn receive_signals(events: &Sender<Event>) {
     let mut signal = 0;
     // SAFETY: the pointers are valid.
     while unsafe { libc::sigwait(&signal_set(FORWARDED_SIGNALS), &raw mut signal) } == 0 {
-        let received_at = plan::now();
+        let received_at = lock_expiry::now();
         let _ = events.send(Event::Signal(signal));
         thread::sleep(SAME_SIGNAL_WINDOW);
         let _ = events.send(Event::SignalSettled(signal, received_at));
@@ -123,10 +123,10 @@ fn handle_requests(
         match (event, running.as_mut()) {
             (Event::Request(Request::Start { program, held_until }), _) => match spawner.start(&program) {
                 Ok(pid) => {
-                    let plan = Plan::new(options.grace, held_until);
+                    let schedule = KillSchedule::new(options.grace, held_until);
                     running = Some(RunningCommand {
                         pid,
-                        plan,
+                        schedule,
                         status: 0,
                         killed: Vec::new(),
                         kill_again: tree::FIRST_BACKOFF,
@@ -139,21 +139,21 @@ fn handle_requests(
             (Event::Closed, running) => {
                 is_closed = true;
                 if let Some(running) = running {
-                    running.plan.kill(plan::now());
+                    running.schedule.kill(lock_expiry::now());
                 }
             }
             (Event::NoneLeft, Some(ended)) => {
-                report(&Report::Ended { status: ended.status, lost: ended.plan.lost });
+                report(&Report::Ended { status: ended.status, lost: ended.schedule.lost });
                 running = None;
             }
             (Event::Ended(pid, status), Some(running)) if pid == running.pid => {
                 running.status = status;
                 running.pid = 0;
-                running.plan.command_exited(plan::now());
+                running.schedule.command_exited(lock_expiry::now());
                 report(&Report::Exited);
             }
-            (Event::Request(Request::HeldUntil(until)), Some(running)) => running.plan.hold_until(until),
-            (Event::Request(Request::Kill), Some(running)) => running.plan.kill(plan::now()),
+            (Event::Request(Request::HeldUntil(until)), Some(running)) => running.schedule.hold_until(until),
+            (Event::Request(Request::Kill), Some(running)) => running.schedule.kill(lock_expiry::now()),
             (Event::Request(Request::Signal(signal)), Some(running)) if running.pid != 0 => {
                 pass_on(signal, running.pid, spawner, &mut relay);
             }
@@ -170,7 +170,7 @@ fn handle_requests(
 /// Does what is due, and returns how long to wait for the next step.
 fn act(running: &mut RunningCommand) -> Duration {
     loop {
-        match running.plan.next(plan::now()) {
+        match running.schedule.next(lock_expiry::now()) {
             Step::Terminate => {
                 tree::signal_all(libc::SIGTERM);
                 // A stopped process cannot handle SIGTERM.
@@ -185,7 +185,7 @@ fn act(running: &mut RunningCommand) -> Duration {
                 return running.kill_again;
             }
             Step::Wait(until) => {
-                return Duration::from_nanos(until.saturating_sub(plan::now())).min(MAX_WAIT);
+                return Duration::from_nanos(until.saturating_sub(lock_expiry::now())).min(MAX_WAIT);
             }
         }
     }
@@ -216,7 +216,7 @@ fn pass_on(signal: i32, command: i32, spawner: &Spawner, relay: &mut Relay) {
         group if Some(group) == spawner.group => Group::Inherited,
         _ => Group::Other,
     };
-    let target = match relay.pass_on(signal, spawner.witness.take_signal(signal), group, plan::now()) {
+    let target = match relay.pass_on(signal, spawner.witness.take_signal(signal), group, lock_expiry::now()) {
         Target::Nobody => return,
         Target::Command => command,
         Target::Group => -command,

@@ -201,15 +201,6 @@ impl Txn {
         self
     }
 
-    /// Adds the condition that the owner of `guard` still holds its lock or leadership. If guards are the only
-    /// conditions and there are no [`otherwise`](Txn::otherwise) operations, a guard that does not hold is reported as
-    /// an error: [`crate::ErrorKind::Lost`].
-    pub fn guarded_by(mut self, guard: impl Into<Guard>) -> Self {
-        self.compares.push(guard.into().0);
-        self.guards += 1;
-        self
-    }
-
     /// Adds an operation to run if all conditions hold.
     pub fn then(mut self, op: Op) -> Self {
         self.then.push(op);
@@ -220,11 +211,6 @@ impl Txn {
     pub fn otherwise(mut self, op: Op) -> Self {
         self.otherwise.push(op);
         self
-    }
-
-    /// Whether a failed condition of this transaction means that the owner of its guard no longer holds.
-    pub(crate) fn has_only_guard_conditions(&self) -> bool {
-        self.guards > 0 && self.guards == self.compares.len() && self.otherwise.is_empty()
     }
 
     /// The number of operations if all conditions hold, and if not.

@@ -12,13 +12,13 @@ use gocore_etcd_core::{ErrorKind, Leadership, Lock, Result};
 
 use crate::common::args::{Handle, flag, must_be_zero};
 use crate::common::client_shared::ClientShared;
-use crate::common::releasable::HeldShared;
+use crate::common::releasable::HandleState;
 use crate::common::request::Request;
 
 /// The content of the handle of a lock or a leadership. The key and the token are copies, so that they can be read in a
 /// forked child too.
 pub(crate) struct LockLikeHandle<T> {
-    pub(crate) shared: ForkGuarded<Arc<HeldShared<T>>>,
+    pub(crate) shared: ForkGuarded<Arc<HandleState<T>>>,
     pub(crate) key: CString,
     pub(crate) token: i64,
 }
@@ -28,7 +28,7 @@ impl<T: LockLike> LockLikeHandle<T> {
         // Cannot fail: the core refuses names with NUL.
         let key = CString::new(held.key()).unwrap_or_default();
         let token = held.token();
-        Self { shared: ForkGuarded::new(Arc::new(HeldShared { held, client })), key, token }
+        Self { shared: ForkGuarded::new(Arc::new(HandleState { held, client })), key, token }
     }
 
     /// False in a forked child.
@@ -48,8 +48,8 @@ impl<T: LockLike> LockLikeHandle<T> {
 pub struct gocore_etcd_lock(pub(crate) LockLikeHandle<Lock>);
 
 impl Handle for gocore_etcd_lock {
-    type Shared = HeldShared<Lock>;
-    fn shared(&self) -> &ForkGuarded<Arc<HeldShared<Lock>>> {
+    type Shared = HandleState<Lock>;
+    fn shared(&self) -> &ForkGuarded<Arc<HandleState<Lock>>> {
         &self.0.shared
     }
 }
@@ -71,8 +71,8 @@ impl gocore_etcd_lock {
 pub struct gocore_etcd_leadership(pub(crate) LockLikeHandle<Leadership>);
 
 impl Handle for gocore_etcd_leadership {
-    type Shared = HeldShared<Leadership>;
-    fn shared(&self) -> &ForkGuarded<Arc<HeldShared<Leadership>>> {
+    type Shared = HandleState<Leadership>;
+    fn shared(&self) -> &ForkGuarded<Arc<HandleState<Leadership>>> {
         &self.0.shared
     }
 }

@@ -16,7 +16,7 @@ use crate::common::request::{NoConversion, Request};
 
 /// The state that a handle shares with the calls on it. Only short calls keep a reference, so that freeing the handle
 /// soon releases what is held.
-pub(crate) struct HeldShared<T> {
+pub(crate) struct HandleState<T> {
     /// Shared because a candidacy keeps its leadership too.
     pub(crate) held: Arc<T>,
     pub(crate) client: Arc<ClientShared>,

@@ -17,25 +17,25 @@ use crate::common::entry_point::ffi_call;
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::out::{self, OutValue, borrowed_bytes};
 use crate::common::registration_state::{gocore_etcd_registration_state_callback, on_state};
-use crate::common::releasable::{self, HeldShared};
+use crate::common::releasable::{self, HandleState};
 use crate::common::request::Request;
 use crate::common::subscription::{gocore_etcd_done_callback, gocore_etcd_subscription, gocore_etcd_user_free};
 
 /// A published key. It stays in etcd until it is unpublished or freed, or its client is closed.
 ///
 /// Ownership: freed with gocore_etcd_publication_free; it keeps its client alive. Threads: any number at once.
-pub struct gocore_etcd_publication(ForkGuarded<Arc<HeldShared<Publication>>>);
+pub struct gocore_etcd_publication(ForkGuarded<Arc<HandleState<Publication>>>);
 
 impl Handle for gocore_etcd_publication {
-    type Shared = HeldShared<Publication>;
-    fn shared(&self) -> &ForkGuarded<Arc<HeldShared<Publication>>> {
+    type Shared = HandleState<Publication>;
+    fn shared(&self) -> &ForkGuarded<Arc<HandleState<Publication>>> {
         &self.0
     }
 }
 
 impl gocore_etcd_publication {
     pub(crate) fn new(publication: Publication, client: Arc<ClientShared>) -> Self {
-        Self(ForkGuarded::new(Arc::new(HeldShared { held: Arc::new(publication), client })))
+        Self(ForkGuarded::new(Arc::new(HandleState { held: Arc::new(publication), client })))
     }
 }
 
@@ -76,7 +76,7 @@ fn change(
     change: impl Change,
 ) -> gocore_etcd_status {
     ffi_call(op, err, || {
-        let HeldShared { held, client } = &*handle(op, "publication", publication)?;
+        let HandleState { held, client } = &*handle(op, "publication", publication)?;
         // Check the timeout first, so that an invalid one changes nothing.
         parse_timeout(op, timeout_ms)?;
         releasable::blocking_write(op, client, &String::from_utf8_lossy(held.key()), timeout_ms, change(op, held)?)
@@ -92,7 +92,7 @@ fn change_async(
     change: impl Change,
 ) -> gocore_etcd_status {
     ffi_call_async(op, callback, (user_data, user_free), err, |op| {
-        let HeldShared { held, client } = &*handle(op, "publication", publication)?;
+        let HandleState { held, client } = &*handle(op, "publication", publication)?;
         let timeout = parse_timeout(op, timeout_ms)?;
         Ok(releasable::async_write(op, client, &String::from_utf8_lossy(held.key()), timeout, change(op, held)?))
     })

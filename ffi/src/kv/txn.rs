@@ -21,8 +21,8 @@ use crate::common::lock_like::{gocore_etcd_leadership, gocore_etcd_lock};
 use crate::common::out::Out;
 use crate::common::request::Request;
 use crate::kv::range::{self, RangeUsage, gocore_etcd_range_options};
-use crate::kv::request;
 use crate::kv::txn::result::gocore_etcd_txn_result;
+use crate::kv::{lock_guard, request};
 
 /// Compares the revision at which the key was created with `number`. For a key that does not exist it is 0. This is the
 /// default, so a compare in which only the key is set means that the key does not exist.
@@ -187,13 +187,7 @@ fn to_txn(op: &'static str, txn: *const gocore_etcd_txn, depth: usize) -> Result
     let mut to_txn = Txn::new();
     for one in array(op, "txn.compares", given.compares, given.compares_len)? {
         to_txn = match one.target {
-            // With 0, the condition would hold as soon as the lock is lost.
-            GOCORE_ETCD_TARGET_GUARD if one.number <= 0 => {
-                return Err(invalid(op, "txn.compares.number", "must be the fencing token of the guard"));
-            }
-            GOCORE_ETCD_TARGET_GUARD => {
-                to_txn.guarded_by((bytes(op, "txn.compares.key", one.key, one.key_len)?, one.number))
-            }
+            GOCORE_ETCD_TARGET_GUARD => to_txn.guarded_by(lock_guard::read(op, one.key, one.key_len, one.number)?),
             _ => to_txn.when(condition(op, one)?),
         };
     }

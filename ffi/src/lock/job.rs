@@ -27,7 +27,7 @@ use crate::common::entry_point::{OK, ffi_call, mark_timed_out_write};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::lock_like::gocore_etcd_lock;
 use crate::common::out::{self, Out};
-use crate::common::releasable::{self, HeldShared};
+use crate::common::releasable::{self, HandleState};
 use crate::common::subscription::{gocore_etcd_done_callback, gocore_etcd_user_free};
 
 /// The last second of the year 9999, in milliseconds since 1970.
@@ -80,18 +80,18 @@ fn read_options(op: &'static str, options: *const gocore_etcd_once_options) -> R
 /// interrupted.
 ///
 /// Ownership: freed with gocore_etcd_run_free; it keeps its client alive. Threads: any number at once.
-pub struct gocore_etcd_run(ForkGuarded<Arc<HeldShared<Run>>>);
+pub struct gocore_etcd_run(ForkGuarded<Arc<HandleState<Run>>>);
 
 impl Handle for gocore_etcd_run {
-    type Shared = HeldShared<Run>;
-    fn shared(&self) -> &ForkGuarded<Arc<HeldShared<Run>>> {
+    type Shared = HandleState<Run>;
+    fn shared(&self) -> &ForkGuarded<Arc<HandleState<Run>>> {
         &self.0
     }
 }
 
 impl gocore_etcd_run {
     fn new(run: Run, client: Arc<ClientShared>) -> Self {
-        Self(ForkGuarded::new(Arc::new(HeldShared { held: Arc::new(run), client })))
+        Self(ForkGuarded::new(Arc::new(HandleState { held: Arc::new(run), client })))
     }
 }
 

@@ -20,7 +20,7 @@ use crate::common::entry_point::{OK, ffi_call};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::executor::subscriber::Subscriber;
 use crate::common::out;
-use crate::common::releasable::{self, HeldShared};
+use crate::common::releasable::{self, HandleState};
 use crate::descriptor::{self, gocore_etcd_instance, gocore_etcd_metadata};
 
 /// The instance is in etcd, and its lease is renewed.
@@ -70,7 +70,7 @@ pub(crate) fn read_update(op: &'static str, update: *const gocore_etcd_descripto
 ///
 /// Ownership: freed with gocore_etcd_registration_free; it keeps its client alive. Threads: any number at once.
 pub struct gocore_etcd_registration {
-    shared: ForkGuarded<Arc<HeldShared<Registration>>>,
+    shared: ForkGuarded<Arc<HandleState<Registration>>>,
     key: CString,
     check: ForkGuarded<Option<HealthCheckCallbacks>>,
 }
@@ -85,8 +85,8 @@ impl Drop for HealthCheckCallbacks {
 }
 
 impl Handle for gocore_etcd_registration {
-    type Shared = HeldShared<Registration>;
-    fn shared(&self) -> &ForkGuarded<Arc<HeldShared<Registration>>> {
+    type Shared = HandleState<Registration>;
+    fn shared(&self) -> &ForkGuarded<Arc<HandleState<Registration>>> {
         &self.shared
     }
 }
@@ -99,7 +99,7 @@ impl gocore_etcd_registration {
     ) -> Self {
         // Cannot fail: the core refuses names with NUL.
         let key = CString::new(registration.key()).unwrap_or_default();
-        let shared = ForkGuarded::new(Arc::new(HeldShared { held: Arc::new(registration), client }));
+        let shared = ForkGuarded::new(Arc::new(HandleState { held: Arc::new(registration), client }));
         Self { shared, key, check: ForkGuarded::new(check) }
     }
 }

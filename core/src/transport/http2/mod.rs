@@ -1,6 +1,6 @@
 //! The HTTP/2 connections to an endpoint, and gRPC's message framing. Uses nothing else of the transport.
 //!
-//! - `target`, `socket`, `late_alert`: the address of an endpoint; TCP and TLS streams to it
+//! - `target`, `socket`, `tls_alert_stream`: the address of an endpoint; TCP and TLS streams to it
 //! - `dialer`: establishes a connection and runs it
 //! - `liveness`, `check`: detection of dead connections, by pings or by requests
 //! - `ping_ack_delay`: delays acknowledgements of pings, so that they share a write with the next request
@@ -14,10 +14,10 @@ pub(super) mod connection;
 mod dialer;
 pub(super) mod failure;
 pub(super) mod grpc;
-mod late_alert;
 mod liveness;
 pub(super) mod message_body;
 mod ping_ack_delay;
 pub(crate) mod socket;
 pub(super) mod target;
+mod tls_alert_stream;
 pub(super) mod unsent_message;

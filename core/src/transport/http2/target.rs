@@ -13,8 +13,8 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tower::BoxError;
 
-use super::late_alert::LateAlert;
 use super::socket::Socket;
+use super::tls_alert_stream::TlsAlertStream;
 use crate::client_config::{Address, ClientConfig, Tls, TlsMaterial};
 use crate::tasks::Handle;
 
@@ -198,7 +198,7 @@ impl Target {
         let socket = socket.map_err(|_| "the attempt to connect timed out")??;
         let Some(tls) = &self.tls else { return Ok(Box::new(socket)) };
         let handshake = tokio::time::timeout(self.common.connect_timeout, tls.handshake(socket));
-        Ok(Box::new(LateAlert::new(handshake.await.map_err(|_| "the TLS handshake was not answered")??)))
+        Ok(Box::new(TlsAlertStream::new(handshake.await.map_err(|_| "the TLS handshake was not answered")??)))
     }
 
     #[cfg(not(simulation))]

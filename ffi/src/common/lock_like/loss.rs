@@ -17,7 +17,7 @@ use crate::common::cancel::{cancel_token, gocore_etcd_cancel_token};
 use crate::common::entry_point::{OK, wait};
 use crate::common::error::gocore_etcd_status;
 use crate::common::out::Out;
-use crate::common::releasable::HeldShared;
+use crate::common::releasable::HandleState;
 use crate::common::subscription::gocore_etcd_subscription;
 
 /// etcd did not confirm a renewal within the TTL: it could not be reached, or this process was suspended.
@@ -44,7 +44,7 @@ fn number(reason: Option<LossReason>) -> i32 {
 /// Waits until it is no longer held. If it is still held at the timeout, that is a status, not an error.
 pub(crate) fn wait_lost<T: Losable>(
     op: &'static str,
-    shared: Arc<HeldShared<T>>,
+    shared: Arc<HandleState<T>>,
     timeout_ms: i64,
     cancel: *const gocore_etcd_cancel_token,
 ) -> Result<gocore_etcd_status> {
@@ -64,14 +64,14 @@ pub(crate) fn wait_lost<T: Losable>(
 }
 
 /// The number of the reason for the loss. 0 if there is none, and in a forked child.
-pub(crate) fn loss_reason<T: Losable>(op: &'static str, shared: &ForkGuarded<Arc<HeldShared<T>>>) -> i32 {
+pub(crate) fn loss_reason<T: Losable>(op: &'static str, shared: &ForkGuarded<Arc<HandleState<T>>>) -> i32 {
     shared.get(op).map_or(0, |shared| number(shared.held.loss_reason()))
 }
 
 /// Subscribes `callback` to the loss.
 pub(crate) fn on_lost<T: Losable>(
     op: &'static str,
-    shared: &HeldShared<T>,
+    shared: &HandleState<T>,
     callback: extern "C" fn(*mut c_void),
     user: UserData,
     out: Out<gocore_etcd_subscription>,

@@ -4,7 +4,7 @@ use std::task::{Context, Poll};
 
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt, ReadBuf};
 
-use super::LateAlert;
+use super::TlsAlertStream;
 
 /// A closed stream: writes fail, and each read returns the next of these results.
 struct Closed(Vec<Poll<io::Result<&'static [u8]>>>);
@@ -30,7 +30,7 @@ impl AsyncRead for Closed {
 }
 
 async fn write_error(reads: Vec<Poll<io::Result<&'static [u8]>>>) -> String {
-    LateAlert::new(Closed(reads)).write_all(b"request").await.expect_err("closed").to_string()
+    TlsAlertStream::new(Closed(reads)).write_all(b"request").await.expect_err("closed").to_string()
 }
 
 #[tokio::test]

@@ -1,4 +1,5 @@
-//! Decides when the processes of a command get which signal. It does no I/O; the time is a parameter.
+//! Decides when the processes of a command get SIGTERM and SIGKILL: before its lock expires, or after it has exited and
+//! left some behind. It does no I/O; the time is a parameter.
 
 use std::mem::MaybeUninit;
 use std::time::Duration;
@@ -18,9 +19,9 @@ pub(super) enum Step {
     Kill,
 }
 
-/// The plan for one command.
+/// The schedule for one command.
 #[derive(Debug)]
-pub(super) struct Plan {
+pub(super) struct KillSchedule {
     grace: u64,
     /// When the lock expires. Without a lock, never.
     held_until: u64,
@@ -32,9 +33,9 @@ pub(super) struct Plan {
     pub(super) lost: bool,
 }
 
-impl Plan {
+impl KillSchedule {
     pub(super) fn new(grace: Duration, held_until: Option<u64>) -> Self {
-        let mut plan = Self {
+        let mut schedule = Self {
             grace: nanos(grace),
             held_until: u64::MAX,
             terminate_at: u64::MAX,
@@ -44,9 +45,9 @@ impl Plan {
             lost: false,
         };
         if let Some(until) = held_until {
-            plan.hold_until(until);
+            schedule.hold_until(until);
         }
-        plan
+        schedule
     }
 
     /// The lock was renewed. This has no effect once the processes have got SIGTERM.

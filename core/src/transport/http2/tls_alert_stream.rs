@@ -13,9 +13,9 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 /// connection is lost anyway.
 const MAX_READS: usize = 64;
 
-pub(super) struct LateAlert<S>(S);
+pub(super) struct TlsAlertStream<S>(S);
 
-impl<S: AsyncRead + AsyncWrite + Unpin> LateAlert<S> {
+impl<S: AsyncRead + AsyncWrite + Unpin> TlsAlertStream<S> {
     pub(super) fn new(stream: S) -> Self {
         Self(stream)
     }
@@ -45,7 +45,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> LateAlert<S> {
     }
 }
 
-impl<S: AsyncRead + AsyncWrite + Unpin> AsyncWrite for LateAlert<S> {
+impl<S: AsyncRead + AsyncWrite + Unpin> AsyncWrite for TlsAlertStream<S> {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
         let written = Pin::new(&mut self.0).poll_write(cx, bytes);
         self.or_alert(cx, written)
@@ -74,7 +74,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> AsyncWrite for LateAlert<S> {
     }
 }
 
-impl<S: AsyncRead + Unpin> AsyncRead for LateAlert<S> {
+impl<S: AsyncRead + Unpin> AsyncRead for TlsAlertStream<S> {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         Pin::new(&mut self.0).poll_read(cx, buf)
     }

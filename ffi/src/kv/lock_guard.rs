@@ -1,0 +1,41 @@
+//! Writes that take effect only while a lock or leadership is held.
+
+use std::ffi::c_void;
+use std::sync::Arc;
+
+use gocore_etcd_core::bridge::{Timeout, invalid};
+use gocore_etcd_core::lock_like::LockLike;
+use gocore_etcd_core::{Guard, PutOptions, Result};
+
+use super::Put;
+use crate::common::args::bytes;
+use crate::common::entry_point::OK;
+use crate::common::error::gocore_etcd_status;
+use crate::common::out::OutValue;
+use crate::common::releasable::HeldShared;
+
+/// Reads the guard in a condition of a transaction: the owner's key and its fencing token.
+pub(super) fn read(op: &'static str, key: *const c_void, key_len: usize, token: i64) -> Result<Guard> {
+    // With 0, the condition would hold as soon as the lock is lost.
+    if token <= 0 {
+        return Err(invalid(op, "txn.compares.number", "must be the fencing token of the guard"));
+    }
+    Ok((bytes(op, "txn.compares.key", key, key_len)?, token).into())
+}
+
+impl Put {
+    /// Writes a key if the lock or leadership is still held when etcd applies the write.
+    pub(crate) fn write_guarded<T: LockLike>(
+        self,
+        op: &'static str,
+        shared: &Arc<HeldShared<T>>,
+        revision: &OutValue<i64>,
+    ) -> Result<gocore_etcd_status> {
+        let (writer, options) = (shared.clone(), PutOptions { lease: self.lease, timeout: self.timeout.for_request() });
+        let write = async move { writer.held.put(self.key, self.value, options).await };
+        // No timeout here: the core enforces the timeout, so that its error can report whether the write may have been
+        // applied.
+        revision.put(shared.client.wait(op, Timeout::Never, write)?);
+        Ok(OK)
+    }
+}

@@ -1,0 +1,54 @@
+// The conditions of a transaction.
+#ifndef GOCORE_ETCD_TXN_COMPARE_HPP
+#define GOCORE_ETCD_TXN_COMPARE_HPP
+
+#include "error.hpp"
+
+#if __cplusplus >= 201703L
+GOCORE_ETCD_BEGIN
+
+enum class Cmp : int32_t {
+    equal = GOCORE_ETCD_COMPARE_EQUAL,
+    not_equal = GOCORE_ETCD_COMPARE_NOT_EQUAL,
+    greater = GOCORE_ETCD_COMPARE_GREATER,
+    less = GOCORE_ETCD_COMPARE_LESS,
+};
+
+/// One condition of a transaction. For a key that does not exist, revisions, version and lease are 0, and it has no
+/// value.
+struct Compare {
+    int32_t target = GOCORE_ETCD_TARGET_CREATE_REVISION;
+    std::string key;
+    Cmp cmp = Cmp::equal;
+    int64_t number = 0;
+    std::string bytes;
+    /// If not empty, the condition applies to every key from `key` up to but not including `end`.
+    std::string end;
+
+    static Compare absent(std::string_view key) { return create_revision(key, Cmp::equal, 0); }
+    static Compare create_revision(std::string_view key, Cmp cmp, int64_t revision)
+    {
+        return {GOCORE_ETCD_TARGET_CREATE_REVISION, std::string(key), cmp, revision, {}, {}};
+    }
+    static Compare mod_revision(std::string_view key, Cmp cmp, int64_t revision)
+    {
+        return {GOCORE_ETCD_TARGET_MOD_REVISION, std::string(key), cmp, revision, {}, {}};
+    }
+    static Compare version(std::string_view key, Cmp cmp, int64_t version)
+    {
+        return {GOCORE_ETCD_TARGET_VERSION, std::string(key), cmp, version, {}, {}};
+    }
+    static Compare lease(std::string_view key, Cmp cmp, int64_t lease)
+    {
+        return {GOCORE_ETCD_TARGET_LEASE, std::string(key), cmp, lease, {}, {}};
+    }
+    static Compare value(std::string_view key, Cmp cmp, std::string_view value)
+    {
+        return {GOCORE_ETCD_TARGET_VALUE, std::string(key), cmp, 0, std::string(value), {}};
+    }
+};
+
+GOCORE_ETCD_END
+#endif
+
+#endif // GOCORE_ETCD_TXN_COMPARE_HPP
