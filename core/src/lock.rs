@@ -8,6 +8,8 @@
 //! they do not hold, etcd refuses writes under a [`Guard`] once there is another owner. Other systems can check
 //! [`Lock::token`].
 //!
+//! A session is the lease that a client's locks and leaderships of the same TTL share.
+//!
 //! Programs that use the Go package `go-core/etcd` contend for the same locks. Do not take a lock with a shorter name
 //! (`jobs`) while holding one with a longer name (`jobs/1`): a Go program may wait on `jobs` for every key below it.
 
@@ -28,7 +30,7 @@ mod contenders;
 pub mod job;
 
 /// The TTL of a lock if the caller gives none: long enough to survive a short network failure, and short enough for
-/// others to wait.
+/// other contenders to wait.
 pub const DEFAULT_LOCK_TTL: Duration = Duration::from_secs(30);
 
 /// How a lock is shared, for [`Client::lock_with`]. The default is the plain, exclusive lock.
@@ -51,8 +53,8 @@ impl LockOptions {
         self
     }
 
-    /// Holds the lock once fewer than `limit` others are ahead, with or without [`shared`](Self::shared). If all use
-    /// the same limit, there are never more holders than that. 1 is the exclusive lock, and 0 is refused.
+    /// Holds the lock once fewer than `limit` contenders are ahead, with or without [`shared`](Self::shared). If all
+    /// use the same limit, there are never more holders than that. 1 is the exclusive lock, and 0 is refused.
     pub fn limit(mut self, limit: impl Into<Option<u32>>) -> Self {
         self.limit = limit.into();
         self
@@ -70,7 +72,7 @@ struct LockRequest {
 
 impl LockRequest {
     /// The request for the contender queue, with this deadline.
-    fn until(&self, deadline: Deadline) -> AcquireRequest<'_> {
+    fn with_deadline(&self, deadline: Deadline) -> AcquireRequest<'_> {
         let Self { op, key, ttl, mode, value } = self;
         AcquireRequest { op, kind: HoldingKind::Lock, mode: *mode, key, value, ttl: *ttl, deadline, on_position: None }
     }
@@ -158,7 +160,7 @@ impl Client {
         let client = self.clone();
         // Boxed because the future is large, and callers move it.
         Ok(Box::pin(async move {
-            let owner = client.contender_queue().acquire(request.until(Deadline::of_caller())).await?;
+            let owner = client.contender_queue().acquire(request.with_deadline(Deadline::of_caller())).await?;
             Ok(Lock::new(owner, client))
         }))
     }
@@ -197,7 +199,7 @@ impl Client {
     pub async fn try_lock_with(&self, key: &str, ttl: Duration, options: LockOptions) -> Result<Option<Lock>> {
         let request = self.lock_request("lock.try_acquire", key, ttl, options)?;
         let deadline = Deadline::after(self.kv_client().request_timeout());
-        let owner = self.contender_queue().try_acquire(request.until(deadline)).await?;
+        let owner = self.contender_queue().try_acquire(request.with_deadline(deadline)).await?;
         Ok(owner.map(|owner| Lock::new(owner, self.clone())))
     }
 

@@ -24,7 +24,7 @@ struct LockOptions {
 struct SharedLockOptions : LockOptions {
     /// Whether to hold the lock as a reader, together with other readers. The plain lock is the writer.
     bool shared = false;
-    /// Hold the lock once fewer than this many others are ahead. If all use the same limit, there are never more
+    /// Hold the lock once fewer than this many contenders are ahead. If all use the same limit, there are never more
     /// holders than that. 1 is the exclusive lock. 0: no limit with `shared`, otherwise 1.
     int64_t limit = 0;
 };
@@ -128,12 +128,12 @@ public:
     [[nodiscard]] std::optional<Lock> lock(const std::string &key, const Options &options,
                                            Error &error) const noexcept
     {
-        const gocore_etcd_lock_options given = detail::to_c(options);
+        const gocore_etcd_lock_options c_options = detail::to_c(options);
         const char *name = detail::c_lock_name(key, error);
         if (name == nullptr)
             return {};
         gocore_etcd_lock *lock = nullptr;
-        gocore_etcd_lock_acquire(client(), name, &given, detail::wait_ms(given, options.timeout),
+        gocore_etcd_lock_acquire(client(), name, &c_options, detail::wait_ms(c_options, options.timeout),
                                  detail::handle_of(options.cancel), &lock, detail::ErrorOut(error));
         return detail::adopt<Lock>(lock);
     }
@@ -142,12 +142,12 @@ public:
     [[nodiscard]] std::optional<Lock> try_lock(const std::string &key, const Options &options,
                                                Error &error) const noexcept
     {
-        const gocore_etcd_lock_options given = detail::to_c(options);
+        const gocore_etcd_lock_options c_options = detail::to_c(options);
         const char *name = detail::c_lock_name(key, error);
         if (name == nullptr)
             return {};
         gocore_etcd_lock *lock = nullptr;
-        gocore_etcd_lock_try_acquire(client(), name, &given, options.timeout.for_request(), &lock,
+        gocore_etcd_lock_try_acquire(client(), name, &c_options, options.timeout.for_request(), &lock,
                                      detail::ErrorOut(error));
         return detail::adopt<Lock>(lock);
     }
@@ -156,12 +156,13 @@ public:
     template <typename Handler, typename Options = LockOptions>
     bool lock_async(const std::string &key, const Options &options, Handler &&handler, Error &error) const noexcept
     {
-        const gocore_etcd_lock_options given = detail::to_c(options);
+        const gocore_etcd_lock_options c_options = detail::to_c(options);
         const char *name = detail::c_lock_name(key, error);
         if (name == nullptr)
             return false;
         return detail::call_async<Lock, gocore_etcd_lock>(std::forward<Handler>(handler), error, [&](auto... callback) {
-            return gocore_etcd_lock_acquire_async(client(), name, &given, detail::wait_ms(given, options.timeout),
+            return gocore_etcd_lock_acquire_async(client(), name, &c_options,
+                                                  detail::wait_ms(c_options, options.timeout),
                                                   detail::handle_of(options.cancel), callback..., detail::ErrorOut(error));
         });
     }

@@ -97,7 +97,7 @@ class ConflictError(EtcdError):
 
 
 class NotAcquiredError(EtcdError):
-    """Another client holds it."""
+    """Another client holds the lock or leadership."""
 
     kind = ErrorKind.NOT_ACQUIRED
 
@@ -190,11 +190,11 @@ BY_KIND: dict[int, type[EtcdError]] = {error.kind: error for error in EtcdError.
 
 
 def from_native(kind: int, message: str, op: str, key: str | None, retryable: bool, maybe_applied: bool) -> EtcdError:  # noqa: PLR0917
-    """Create the exception for an error of the core."""
+    """Create the exception for an error of the Rust core."""
     error = BY_KIND.get(kind, InternalError)
     return error(message, op=op, key=key, retryable=retryable, maybe_applied=maybe_applied)
 
 
 def invalid(op: str, argument: str, why: str) -> InvalidArgumentError:
-    """Create the exception for an invalid argument, with the same message as the core's."""
+    """Create the exception for an invalid argument, with the same message as the Rust core's."""
     return InvalidArgumentError(f"{op}: invalid argument: {argument}: {why}", op=op)

@@ -38,7 +38,7 @@ pub fn is_left_to_ci(what: &str) -> bool {
 }
 
 /// Reports that `what` was run but its result was not checked because of `why`, for example with an etcd that lacks the
-/// lease fixes. This is allowed in CI too.
+/// fixes for bugs in the expiry of leases. This is allowed in CI too.
 pub fn not_checked(what: &str, why: &str) {
     record(&format!("{what}: run, not checked: {why}"));
 }

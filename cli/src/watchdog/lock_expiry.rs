@@ -22,6 +22,7 @@ pub(super) enum Step {
 /// The schedule for one command.
 #[derive(Debug)]
 pub(super) struct KillSchedule {
+    /// The time between SIGTERM and SIGKILL. All times are in nanoseconds, see [`now`].
     grace: u64,
     /// When the lock expires. Without a lock, never.
     held_until: u64,
@@ -71,8 +72,9 @@ impl KillSchedule {
 
     pub(super) fn next(&mut self, now: u64) -> Step {
         // Without a lock, `held_until` is never reached, and no SIGTERM is sent ahead of it.
-        let warn_at = if self.held_until == u64::MAX { u64::MAX } else { self.held_until.saturating_sub(self.grace) };
-        self.lost |= now >= warn_at && !self.command_has_exited;
+        let lock_sigterm_at =
+            if self.held_until == u64::MAX { u64::MAX } else { self.held_until.saturating_sub(self.grace) };
+        self.lost |= now >= lock_sigterm_at && !self.command_has_exited;
         let kill_at = self.held_until.min(self.kill_at);
         if now >= kill_at {
             return Step::Kill;
@@ -80,7 +82,7 @@ impl KillSchedule {
         if self.is_terminated {
             return Step::Wait(kill_at);
         }
-        let terminate_at = warn_at.min(self.terminate_at);
+        let terminate_at = lock_sigterm_at.min(self.terminate_at);
         if now >= terminate_at {
             self.is_terminated = true;
             self.kill_at = kill_at.min(now.saturating_add(self.grace));

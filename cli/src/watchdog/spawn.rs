@@ -1,4 +1,4 @@
-//! Starts the command, in the watchdog's process.
+//! Starts the user's command. This runs in the watchdog, the child process of `gocore-etcd` that supervises it.
 
 use std::ffi::OsString;
 use std::fs::OpenOptions;
@@ -13,14 +13,16 @@ use crate::signals::set_mask;
 
 /// What a command inherits from `gocore-etcd` rather than from the watchdog.
 pub(super) struct Spawner {
+    /// The signal mask.
     pub(super) mask: libc::sigset_t,
     /// The process group of `gocore-etcd`. None if it belongs to an outer PID namespace; then the watchdog stays in it.
     pub(super) group: Option<i32>,
+    /// The connection to the witness, a process that detects signals to the whole process group.
     pub(super) witness: Arc<Witness>,
 }
 
 impl Spawner {
-    /// Returns the command's process id, or the report with the exit code of a shell.
+    /// Returns the command's process id, or a report of the failure with the exit code that a shell would give.
     pub(super) fn start(&self, program: &Program) -> Result<i32, Report> {
         let started = self.spawn(program, &program.command).or_else(|error| match error.raw_os_error() {
             // A script without `#!`. glibc gives it to the shell; musl, which the packaged program has, does not.

@@ -1,4 +1,4 @@
-//! A shell that is set up for one etcd, with a prefix of its own.
+//! A shell that is set up for one etcd, with a key prefix of its own.
 
 use std::process::{ExitStatus, Stdio};
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -14,7 +14,7 @@ use tokio::time::timeout;
 
 /// The server that all tests share. The last of them stops it.
 static SERVER: Mutex<Weak<Server>> = Mutex::const_new(Weak::new());
-static PREFIXES: AtomicU32 = AtomicU32::new(0);
+static NEXT_PREFIX_NUMBER: AtomicU32 = AtomicU32::new(0);
 
 pub(crate) struct Shell {
     pub(crate) server: Arc<Server>,
@@ -38,16 +38,16 @@ impl Shell {
             None => Arc::new(Server::plain().await),
         };
         *shared = Arc::downgrade(&server);
-        Self::on(server).await
+        Self::with_server(server).await
     }
 
     /// A shell with a server that no other test uses, so that the server's metrics show what this test does.
     pub(crate) async fn with_own_server() -> Self {
-        Self::on(Arc::new(Server::plain().await)).await
+        Self::with_server(Arc::new(Server::plain().await)).await
     }
 
-    async fn on(server: Arc<Server>) -> Self {
-        let prefix = format!("/shell-{}", PREFIXES.fetch_add(1, Ordering::Relaxed));
+    async fn with_server(server: Arc<Server>) -> Self {
+        let prefix = format!("/shell-{}", NEXT_PREFIX_NUMBER.fetch_add(1, Ordering::Relaxed));
         let client = Client::connect(ClientConfig::new([server.endpoint()]).prefix(&prefix)).await.expect("connect");
         let variables = vec![("ETCDCTL_ENDPOINTS", server.endpoint()), ("GOCORE_ETCD_PREFIX", prefix)];
         Self { server, variables, client }
@@ -66,10 +66,10 @@ impl Shell {
     }
 
     pub(crate) fn command(&self, arguments: &[&str]) -> Command {
-        self.command_in(&[], arguments)
+        self.wrapped_command(&[], arguments)
     }
 
-    fn command_in(&self, wrapper: &[&str], arguments: &[&str]) -> Command {
+    fn wrapped_command(&self, wrapper: &[&str], arguments: &[&str]) -> Command {
         let words = [wrapper, &[env!("CARGO_BIN_EXE_gocore-etcd")], arguments].concat();
         let mut command = Command::new(words[0]);
         for (name, _) in std::env::vars_os().filter(|(name, _)| name.to_string_lossy().starts_with("ETCDCTL_")) {
@@ -98,7 +98,7 @@ impl Shell {
 
     /// [`Shell::start`] through another program, such as `unshare`.
     pub(crate) fn start_in(&self, wrapper: &[&str], arguments: &[&str]) -> Job {
-        let mut command = self.command_in(wrapper, arguments);
+        let mut command = self.wrapped_command(wrapper, arguments);
         // SAFETY: `signal` is async-signal-safe.
         unsafe {
             // The tests may have been started in the background, or with nohup.
@@ -112,8 +112,8 @@ impl Shell {
     }
 }
 
-/// The children of a process, the oldest first. Those of `gocore-etcd` are its watchdog and its witness, the process
-/// that detects signals to the whole process group.
+/// The children of a process, the oldest first. Those of `gocore-etcd` are its watchdog, which starts and stops the
+/// user's command, and its witness, which detects signals to the whole process group.
 pub(crate) fn children(pid: i32) -> Vec<i32> {
     let children = std::fs::read_to_string(format!("/proc/{pid}/task/{pid}/children")).expect("it runs");
     children.split_whitespace().map(|child| child.parse().expect("a process id")).collect()

@@ -107,8 +107,8 @@ impl Operation {
     ) -> (Self, Work) {
         let deadline = timeout.deadline();
         let abandoned = move |kind| Err(Error::new(kind, op).with_maybe_applied(writes));
-        let completion = Completion { op, complete: Some(complete), of: std::marker::PhantomData };
-        let fired = cancel.0.clone();
+        let completion = Completion { op, complete: Some(complete), result_type: std::marker::PhantomData };
+        let cancel_token = cancel.0.clone();
         // Boxed before it becomes part of another future, which would copy it.
         let work = Box::pin(
             AssertUnwindSafe(deadline.scope(async move {
@@ -121,7 +121,7 @@ impl Operation {
             let result = tokio::select! {
                 biased;
                 result = work => result.unwrap_or_else(|panic| Err(panic_to_error(op, &*panic))),
-                () = fired.cancelled() => abandoned(ErrorKind::Cancelled),
+                () = cancel_token.cancelled() => abandoned(ErrorKind::Cancelled),
                 () = deadline.wait_until_passed() => abandoned(ErrorKind::DeadlineExceeded),
             };
             // A panic here is a bug in the C library or the Python package. It is logged, and the thread continues.
@@ -163,7 +163,7 @@ impl Operation {
 struct Completion<T, F: FnOnce(Result<T>)> {
     op: &'static str,
     complete: Option<F>,
-    of: std::marker::PhantomData<fn(T)>,
+    result_type: std::marker::PhantomData<fn(T)>,
 }
 
 impl<T, F: FnOnce(Result<T>)> Completion<T, F> {

@@ -1,5 +1,5 @@
-//! Queues of the C library and the Python package: the completions of calls for a dispatcher, and the records of the
-//! log for their listener.
+//! Queues of the C library and the Python package: the completions (results) of asynchronous calls for the dispatcher
+//! that delivers them to the application, and log records for their listener.
 //!
 //! Each completion belongs to a call in flight, so their number is bounded. A [`RingBuffer`] has a capacity.
 
@@ -11,29 +11,29 @@ use crate::sync::locked;
 
 /// The completions for one dispatcher.
 #[derive(Debug)]
-pub struct CompletionQueue<N> {
-    state: Mutex<QueueState<N>>,
+pub struct CompletionQueue<T> {
+    state: Mutex<QueueState<T>>,
     filled: Condvar,
 }
 
 #[derive(Debug)]
-struct QueueState<N> {
-    queue: VecDeque<N>,
+struct QueueState<T> {
+    queue: VecDeque<T>,
     closed: bool,
 }
 
-impl<N> Default for CompletionQueue<N> {
+impl<T> Default for CompletionQueue<T> {
     fn default() -> Self {
         Self { state: Mutex::new(QueueState { queue: VecDeque::new(), closed: false }), filled: Condvar::new() }
     }
 }
 
-impl<N> CompletionQueue<N> {
+impl<T> CompletionQueue<T> {
     /// Adds a completion.
     ///
     /// # Errors
     /// The completion itself, after [`CompletionQueue::close`]: the caller must then handle what it carries.
-    pub fn push(&self, completion: N) -> Result<(), N> {
+    pub fn push(&self, completion: T) -> Result<(), T> {
         let mut state = locked(&self.state);
         if state.closed {
             return Err(completion);
@@ -46,14 +46,14 @@ impl<N> CompletionQueue<N> {
 
     /// Waits for at least one completion and takes all. Empty if `timeout` passes first; None once the queue is
     /// closed and empty.
-    pub fn take(&self, timeout: Duration) -> Option<Vec<N>> {
+    pub fn take(&self, timeout: Duration) -> Option<Vec<T>> {
         let state = locked(&self.state);
-        let waiting = |state: &mut QueueState<N>| state.queue.is_empty() && !state.closed;
+        let waiting = |state: &mut QueueState<T>| state.queue.is_empty() && !state.closed;
         let (mut state, _) = match self.filled.wait_timeout_while(state, timeout, waiting) {
             Ok(waited) => waited,
             Err(poisoned) => poisoned.into_inner(),
         };
-        let taken: Vec<N> = state.queue.drain(..).collect();
+        let taken: Vec<T> = state.queue.drain(..).collect();
         (!(taken.is_empty() && state.closed)).then_some(taken)
     }
 

@@ -68,7 +68,7 @@ impl ServiceView {
     /// The last known instances, sorted by id. Empty before the first read, see [`ServiceView::wait_synced`]. No
     /// request.
     pub fn instances(&self) -> Vec<Descriptor> {
-        to_owned(&self.0.reader.content())
+        copy_descriptors(&self.0.reader.content())
     }
 
     /// Returns the instances in round-robin order, sorted by id; None when there are none. No request, and it never
@@ -124,7 +124,7 @@ impl ServiceView {
     /// This affects all clones of this view, and nothing else. It is ignored if the instance is no longer listed at
     /// this address. No request.
     pub fn report_failure(&self, instance: &Descriptor) {
-        if self.health_of(instance, |health| health.failed(SuspendAwareInstant::now())) {
+        if self.update_health(instance, |health| health.failed(SuspendAwareInstant::now())) {
             log_failure(instance);
         }
     }
@@ -132,13 +132,13 @@ impl ServiceView {
     /// Reports that a call of this instance has succeeded, which ends the effect of [`ServiceView::report_failure`]. It
     /// does so even if the call began before the failure; [`ServiceView::call`] distinguishes these cases.
     pub fn report_success(&self, instance: &Descriptor) {
-        if self.health_of(instance, Health::recovered) {
+        if self.update_health(instance, Health::recovered) {
             log_recovery(instance);
         }
     }
 
     /// Applies a report to the instance, if it is still listed at this address.
-    fn health_of(&self, instance: &Descriptor, report: impl Fn(&Health) -> bool) -> bool {
+    fn update_health(&self, instance: &Descriptor, report: impl Fn(&Health) -> bool) -> bool {
         let state = self.0.reader.content();
         let first = state.instances.partition_point(|listed| listed.id < instance.id);
         let same_id = state.instances[first..].iter().take_while(|listed| listed.id == instance.id);
@@ -213,18 +213,18 @@ impl ViewChanges {
     /// # Cancel safety
     /// Safe: no change is lost.
     pub async fn next(&mut self) -> Result<Vec<Descriptor>> {
-        self.view.0.reader.next(&mut self.seen, to_owned).await
+        self.view.0.reader.next(&mut self.seen, copy_descriptors).await
     }
 }
 
-fn to_owned(state: &ViewState) -> Vec<Descriptor> {
+fn copy_descriptors(state: &ViewState) -> Vec<Descriptor> {
     state.instances.iter().map(|instance| Descriptor::clone(instance)).collect()
 }
 
 impl Client {
     /// Creates a live view of the service `name`, under the rules of [`Client::discover`]. It starts to read in the
-    /// background at once; [`ServiceView::wait_synced`] waits for the result. If a lazy client gets no response within
-    /// half a second, the view starts with the last known instances from its
+    /// background at once; [`ServiceView::wait_synced`] waits for the result. If a [lazy](crate::ClientConfig::lazy)
+    /// client gets no response within half a second, the view starts with the last known instances from its
     /// [`cache_dir`](crate::ClientConfig::cache_dir).
     ///
     /// Create one view per service that you call, and keep it: each view is a watch and a copy of the instances. The
@@ -268,7 +268,7 @@ impl ViewTask {
         let mut fallback = self.cache.fallback();
         loop {
             let ViewState { kept_until, progress, .. } = self.updater.state();
-            let end_of_last = async {
+            let keep_last_expired = async {
                 match kept_until {
                     Some(at) => time::sleep_until(at).await,
                     None => std::future::pending().await,
@@ -291,7 +291,7 @@ impl ViewTask {
                     }
                     self.updater.update(update, SuspendAwareInstant::now());
                 }
-                () = end_of_last => self.updater.refresh_instances(SuspendAwareInstant::now()),
+                () = keep_last_expired => self.updater.refresh_instances(SuspendAwareInstant::now()),
                 cached = fallback.cached_when_overdue() => {
                     self.writer.watch().staleness().start_from_cache(cached.age);
                     self.updater.update(Ok(Update::Resync(cached.snapshot)), SuspendAwareInstant::now());

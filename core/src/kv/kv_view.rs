@@ -50,12 +50,12 @@ impl Kv {
         }
         self.client.check_open(OP)?;
         let (writer, reader) = view::open(&self.client, OP, range.key.clone(), range, KeyMap::default());
-        self.client.tasks().spawn(follow(writer));
+        self.client.tasks().spawn(apply_updates(writer));
         Ok(KvView(Arc::new(reader)))
     }
 }
 
-async fn follow(mut writer: Writer<KeyMap>) {
+async fn apply_updates(mut writer: Writer<KeyMap>) {
     let mut updater = KeyMapUpdater::default();
     while let Some(update) = writer.next().await {
         updater.update(update);

@@ -35,6 +35,7 @@ pub(super) struct Task {
     caller_awaits_result: bool,
     /// Earlier publishers of this client whose key must be gone before the first write.
     predecessors: Vec<Arc<PublisherState>>,
+    /// This client's publishers whose key is being removed.
     removals: Arc<Removals>,
     ownership: Ownership,
     /// The current lease, and earlier ones that the key may still be under.
@@ -50,7 +51,7 @@ impl Task {
         shared: Arc<PublisherState>,
         (leases, watches, tasks): (LeaseClient, Watches, Tasks),
         removals: Arc<Removals>,
-        plan: &PublishSpec,
+        spec: &PublishSpec,
     ) -> Self {
         Self {
             leases,
@@ -62,12 +63,12 @@ impl Task {
                 .monitor()
                 .add_status_entry(HoldingKind::Instance, shared.clone()),
             shared,
-            ttl: plan.ttl,
-            exclusive: plan.exclusive,
-            caller_awaits_result: !plan.background,
-            predecessors: if plan.exclusive { removals.of(&plan.key) } else { Vec::new() },
+            ttl: spec.ttl,
+            exclusive: spec.exclusive,
+            caller_awaits_result: !spec.background,
+            predecessors: if spec.exclusive { removals.of(&spec.key) } else { Vec::new() },
             removals,
-            ownership: Ownership::new(plan.exclusive),
+            ownership: Ownership::new(spec.exclusive),
             lease: None,
             earlier: Vec::new(),
             watch: None,
@@ -89,7 +90,7 @@ impl Task {
         Box::pin(self.remove(why)).await;
     }
 
-    /// Acts on what was found, until the newest value is in etcd. If the registration ends first, returns why.
+    /// Acts on the key's state `found`, until the newest value is in etcd. If the registration ends first, returns why.
     async fn publish_unless_ended(&mut self, found: KeyState) -> Option<&'static str> {
         let (shared, tasks) = (self.shared.clone(), self.tasks.clone());
         tokio::select! {
@@ -101,7 +102,7 @@ impl Task {
         }
     }
 
-    /// Publishes the newest value, with pauses after failures. Never returns if another process has the id.
+    /// Publishes the newest value, with pauses after failures. Never returns if another process owns the key.
     async fn publish(&mut self, found: KeyState) {
         if let KeyState::TakenByOther(other) = found {
             self.stop_on_conflict(&other).await;
@@ -113,8 +114,8 @@ impl Task {
         let tasks = self.tasks.clone();
         let mut backoff = Backoff::new(MIN_PAUSE, MAX_PAUSE);
         loop {
-            let awaited = self.shared.status().take_awaited();
-            match tasks.request_limit(awaited).run(Box::pin(self.attempt())).await {
+            let caller_waits = self.shared.status().take_awaited();
+            match tasks.request_limit(caller_waits).run(Box::pin(self.attempt())).await {
                 Ok(None) => {
                     // The watch on the key starts after this. Until then, only a newer value matters.
                     let outdated = self.shared.until(|status| status.is_outdated().then_some(()));
@@ -234,7 +235,7 @@ impl Task {
         let kind = if is_refused { ErrorKind::AlreadyExists } else { ErrorKind::Conflict };
         let key_kind = self.shared.key_kind;
         let what = match is_refused {
-            // The other one may be of this process too.
+            // The other publisher may be in this process too.
             true => key_kind.instance_or_key("the id is registered already", "the key exists already"),
             false => key_kind
                 .instance_or_key("another process has registered the same id", "another process has written the key"),

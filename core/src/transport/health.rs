@@ -76,7 +76,7 @@ pub(super) enum Change {
     /// The endpoint is no longer used, and its connections must be closed. They could stay silent long after the member
     /// has recovered.
     Disconnect,
-    /// The endpoint is still down and silent. The connections made since then must be closed too.
+    /// The endpoint is still down and silent. The connections made since it went down must be closed too.
     DisconnectAgain,
 }
 
@@ -89,7 +89,7 @@ const MIN_PAUSE: Duration = Duration::from_millis(100);
 const MAX_PAUSE: Duration = Duration::from_secs(2);
 
 /// Cancelled requests cause at most one probe in this interval.
-const DROP_PROBE_INTERVAL: Duration = Duration::from_millis(200);
+const REQUESTED_PROBE_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The timeout of the first probe is short. It doubles after each failed probe, to allow for a slow network.
 const MIN_TIMEOUT: Duration = Duration::from_secs(1);
@@ -103,7 +103,7 @@ pub(super) struct Health {
     due: Option<SuspendAwareInstant>,
     failures: u32,
     no_quorum_since: Option<SuspendAwareInstant>,
-    last_drop_probe: SuspendAwareInstant,
+    last_requested_probe: SuspendAwareInstant,
 }
 
 impl Health {
@@ -114,7 +114,7 @@ impl Health {
             due: Some(SuspendAwareInstant::ZERO),
             failures: 0,
             no_quorum_since: None,
-            last_drop_probe: SuspendAwareInstant::ZERO,
+            last_requested_probe: SuspendAwareInstant::ZERO,
         }
     }
 
@@ -137,8 +137,8 @@ impl Health {
             (HealthSignal::Answered, HealthState::Down) => self.due = Some(now),
             (HealthSignal::Answered, _) => {}
             (HealthSignal::ProbeRequested, HealthState::Healthy) if self.due.is_none() => {
-                if self.last_drop_probe.plus(DROP_PROBE_INTERVAL) <= now {
-                    self.last_drop_probe = now;
+                if self.last_requested_probe.plus(REQUESTED_PROBE_INTERVAL) <= now {
+                    self.last_requested_probe = now;
                     self.due = Some(now);
                 }
             }
@@ -163,13 +163,13 @@ impl Health {
         self.failures = self.failures.saturating_add(1);
     }
 
-    /// Applies the result of a probe. `spread` in 0..1 varies the pauses by ±25 % (jitter), so that many clients do not
+    /// Applies the result of a probe. `jitter` in 0..1 varies the pauses by ±25 %, so that many clients do not
     /// probe at the same time. `has_alternative` says whether another endpoint is healthy.
     pub(super) fn apply_verdict(
         &mut self,
         verdict: Verdict,
         now: SuspendAwareInstant,
-        spread: f64,
+        jitter: f64,
         has_alternative: bool,
     ) -> Change {
         let before = self.state;
@@ -177,13 +177,13 @@ impl Health {
             *self = Self { state: HealthState::Healthy, due: None, failures: 0, no_quorum_since: None, ..*self };
             return if before == HealthState::Down { Change::Recovered } else { Change::None };
         }
-        let pause = doubled(MIN_PAUSE, self.failures, MAX_PAUSE).mul_f64(0.75 + 0.5 * spread);
+        let pause = doubled(MIN_PAUSE, self.failures, MAX_PAUSE).mul_f64(0.75 + 0.5 * jitter);
         self.due = Some(now.plus(pause));
         self.failures = self.failures.saturating_add(1);
         if verdict == Verdict::NoQuorum {
             let since = *self.no_quorum_since.get_or_insert(now);
-            let lasting = since.plus(NO_QUORUM_TIMEOUT) <= now;
-            self.state = if lasting { HealthState::Down } else { before.max(HealthState::Suspect) };
+            let timed_out = since.plus(NO_QUORUM_TIMEOUT) <= now;
+            self.state = if timed_out { HealthState::Down } else { before.max(HealthState::Suspect) };
         } else {
             self.no_quorum_since = None;
             self.state = HealthState::Down;

@@ -1,4 +1,4 @@
-"""Jobs that start once in a period."""
+"""Jobs that start once in a period. ``each_api`` runs a test with the blocking API and with the asyncio API."""
 
 import os
 from datetime import UTC, datetime, timedelta
@@ -12,7 +12,7 @@ NOON = datetime(2024, 5, 1, 12, 0, 0, 123000, tzinfo=UTC)
 
 
 @each_api
-def test_a_period_starts_once_and_its_block_records_the_result(client, other_client):
+def test_a_period_starts_once_and_its_with_block_records_the_result(client, other_client):
     with client.once("report", due=NOON) as run:
         assert (run.due, run.attempt, run.is_held()) == (NOON, 1, True)
         run.put(client.key("report"), b"guarded")
@@ -22,12 +22,12 @@ def test_a_period_starts_once_and_its_block_records_the_result(client, other_cli
     (job,) = client.jobs()
     assert (job.name, job.due, job.state, job.pid, job.token) == ("report", NOON, "succeeded", os.getpid(), run.token)
 
-    years = timedelta(days=20_000)
-    with pytest.raises(KeyError), client.once("report", every=years) as run:
+    long_period = timedelta(days=20_000)
+    with pytest.raises(KeyError), client.once("report", every=long_period) as run:
         raise KeyError("a secret")
     assert [(job.state, job.reason) for job in client.jobs()] == [("failed", "KeyError")]
-    assert client.once("report", years) is None
-    with client.once("report", years, retry=True) as again:
+    assert client.once("report", long_period) is None
+    with client.once("report", long_period, retry=True) as again:
         assert (again.due, again.attempt) == (run.due, 2)
         again.fail("no disk")
     assert [job.reason for job in client.jobs()] == ["no disk"]

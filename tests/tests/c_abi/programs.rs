@@ -103,11 +103,11 @@ async fn a_panic_inside_is_a_status_and_the_process_continues() {
     }
     let server = Server::plain().await;
     let program = compile("panic.c");
-    let places = ["kv.get@entry", "client.connect@entry", "kv.get@work", "lock.acquire_async@work"];
-    for place in places.into_iter().chain(["lock.acquire_async@callback", "subscription@callback"]) {
+    let panic_sites = ["kv.get@entry", "client.connect@entry", "kv.get@work", "lock.acquire_async@work"];
+    for site in panic_sites.into_iter().chain(["lock.acquire_async@callback", "subscription@callback"]) {
         let mut command = Command::new("timeout");
-        command.args(["60".as_ref(), program.as_os_str(), server.endpoint().as_ref(), place.as_ref()]);
-        command.env("GOCORE_ETCD_TEST_PANIC", place);
+        command.args(["60".as_ref(), program.as_os_str(), server.endpoint().as_ref(), site.as_ref()]);
+        command.env("GOCORE_ETCD_TEST_PANIC", site);
         tokio::task::spawn_blocking(|| run_successfully(command)).await.expect("the process lives on");
     }
 }
@@ -144,7 +144,7 @@ async fn run_cplusplus_program(program: &str) {
 }
 
 #[tokio::test]
-async fn the_classes_of_cplusplus_own_move_wait_and_throw() {
+async fn cplusplus_classes_own_and_move_their_handles_wait_and_throw() {
     run_cplusplus_program("raii.cpp").await;
 }
 
@@ -278,11 +278,11 @@ async fn memcheck_finds_no_error_and_nothing_lost_in_the_c_programs() {
         return;
     }
     // Only definite leaks count: memcheck reports the memory of threads that still run at the end as possibly lost.
-    let kinds = ["--show-leak-kinds=definite", "--errors-for-leak-kinds=definite"].map(str::to_owned);
+    let leak_flags = ["--show-leak-kinds=definite", "--errors-for-leak-kinds=definite"].map(str::to_owned);
     for program in memory_checked_programs() {
         // Each program gets an empty etcd, as in its own test.
         let server = Server::plain().await;
-        if !run_under_memcheck(compile(program), vec![server.endpoint()], kinds.to_vec()).await {
+        if !run_under_memcheck(compile(program), vec![server.endpoint()], leak_flags.to_vec()).await {
             return not_run("memcheck over the C programs", "there is no valgrind");
         }
     }
@@ -290,17 +290,17 @@ async fn memcheck_finds_no_error_and_nothing_lost_in_the_c_programs() {
 
 /// This also holds while etcd is frozen: a timeout of 500 ms must not be followed by the default timeout of 5 s.
 #[tokio::test]
-async fn the_end_of_a_client_has_one_timeout_and_no_dispatched_handler_runs_after_it() {
+async fn closing_a_client_has_one_timeout_and_no_dispatched_handler_runs_after_it() {
     if !has_cplusplus() {
         return;
     }
     let server = Server::plain().await;
     let mut agent = Agent::spawn(compile("finish.cpp"), [server.endpoint()]);
-    let soon = Duration::from_secs(60);
-    agent.expect("ready", soon).await;
+    let event_timeout = Duration::from_secs(60);
+    agent.expect("ready", event_timeout).await;
     server.freeze();
     agent.send(&json!({"do": "end"})).expect("the program listens");
-    let ended = agent.expect("ended", soon).await;
+    let ended = agent.expect("ended", event_timeout).await;
     for way in ["close", "configuration", "dispatching"] {
         assert!(ended.body[way].as_u64().is_some_and(|took| took < 3000), "{way}: {ended:?}");
     }
@@ -312,11 +312,11 @@ async fn closing_waits_for_callbacks_also_when_etcd_is_unavailable() {
     let server = Server::plain().await;
     let proxy = Proxy::start(server.address());
     let mut agent = Agent::spawn(compile("close_agent.c"), [proxy.endpoint()]);
-    let soon = Duration::from_secs(30);
-    agent.expect("leading", soon).await;
+    let event_timeout = Duration::from_secs(30);
+    agent.expect("leading", event_timeout).await;
     proxy.cut();
     agent.send(&json!({"do": "close"})).expect("the program listens");
-    let closed = agent.expect("closed", soon).await;
+    let closed = agent.expect("closed", event_timeout).await;
     assert_eq!(closed.body["returned"], 2, "the work has returned, and user_free has run: {closed:?}");
     assert_eq!(closed.body["status"], ErrorKind::DeadlineExceeded as i64, "the leadership could not be released");
 }

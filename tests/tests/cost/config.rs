@@ -1,4 +1,4 @@
-//! The costs of configurations, as the documentation states them.
+//! The costs of configurations, as the documentation states them, in (requests, Raft proposals).
 
 use std::time::Duration;
 
@@ -10,6 +10,7 @@ use crate::{min_cost, warm_client};
 
 const PREFIX: &str = "/go-core/config/app/";
 
+/// A document with `count` leaves: scalar values, each stored in its own key.
 fn leaves(count: usize, value: i64) -> Document {
     Document::new((0..count).map(|n| (format!("leaf{n:05}"), Value::from(value))).collect::<Map>())
 }
@@ -81,8 +82,8 @@ async fn a_watch_is_one_read_and_each_change_a_message_and_a_deletion_one_more_r
     assert_eq!(cost.await, (1, 0), "the watch is a message on the stream");
     let mut watch = watches.pop().expect("one of them");
     drop(watches);
-    let one = async || (server.metrics().await.watchers() == watchers + 1).then_some(());
-    eventually(Duration::from_secs(5), "one watch is left", one).await;
+    let one_watch_left = async || (server.metrics().await.watchers() == watchers + 1).then_some(());
+    eventually(Duration::from_secs(5), "one watch is left", one_watch_left).await;
 
     let mut values = 1..;
     let cost = min_cost(&server, async || {
@@ -112,7 +113,7 @@ async fn a_watch_is_one_read_and_each_change_a_message_and_a_deletion_one_more_r
 }
 
 #[tokio::test]
-async fn a_recording_save_is_one_request_when_the_source_knows_what_is_stored() {
+async fn a_save_with_history_is_one_request_when_the_source_knows_what_is_stored() {
     let server = Server::plain().await;
     let client = warm_client(&server).await;
     let options = HistoryOptions::default().max_versions(20);

@@ -1,4 +1,4 @@
-//! The costs of shared locks and jobs.
+//! The costs of shared locks and jobs, as (requests, Raft proposals). A permit is a lock that is held with a limit.
 
 use std::time::{Duration, UNIX_EPOCH};
 
@@ -28,14 +28,15 @@ async fn passing_on_a_permit_wakes_at_most_the_limit_however_many_wait() {
     const WAITERS: u64 = 40;
     let server = Server::plain().await;
     let client = warm_client(&server).await;
-    let (turn, mut turns) = tokio::sync::mpsc::channel(64);
+    let (sender, mut acquired) = tokio::sync::mpsc::channel(64);
     for _ in 0..u64::from(LIMIT) + WAITERS {
-        let (client, turn) = (client.clone(), turn.clone());
-        tokio::spawn(async move { turn.send(client.lock_with("k", TTL, LockOptions::new().limit(LIMIT)).await).await });
+        let (client, sender) = (client.clone(), sender.clone());
+        let options = LockOptions::new().limit(LIMIT);
+        tokio::spawn(async move { sender.send(client.lock_with("k", TTL, options).await).await });
     }
     let mut holders = Vec::new();
     for _ in 0..LIMIT {
-        holders.push(turns.recv().await.expect("a holder").expect("lock"));
+        holders.push(acquired.recv().await.expect("a holder").expect("lock"));
     }
     holders.sort_by_key(|holder| holder.token());
     // Each holder's key and the session record are watched too.
@@ -48,25 +49,25 @@ async fn passing_on_a_permit_wakes_at_most_the_limit_however_many_wait() {
     };
     // The oldest holder is watched by one waiter, and the newest by LIMIT waiters. A waiter that wakes up but must keep
     // waiting reads twice.
-    for (leaves, most) in [(0, 2), (LIMIT as usize - 1, 2 + 3 * (u64::from(LIMIT) - 1))] {
+    for (index, budget) in [(0, 2), (LIMIT as usize - 1, 2 + 3 * (u64::from(LIMIT) - 1))] {
         eventually(WAIT_TIMEOUT, "no client sends anything", is_quiet).await;
         let cost = min_cost(&server, async || {
-            holders.remove(leaves).unlock().await.expect("unlock");
-            holders.push(turns.recv().await.expect("the next").expect("lock"));
+            holders.remove(index).unlock().await.expect("unlock");
+            holders.push(acquired.recv().await.expect("the next").expect("lock"));
             eventually(WAIT_TIMEOUT, "no client sends anything", is_quiet).await;
         });
         let (requests, proposals) = cost.await;
-        assert!(requests <= most && proposals == 1, "holder {leaves}: {requests} requests, {proposals} proposals");
+        assert!(requests <= budget && proposals == 1, "holder {index}: {requests} requests, {proposals} proposals");
     }
 }
 
 #[tokio::test]
-async fn a_run_costs_six_requests_and_four_proposals_and_a_started_period_one_read() {
+async fn a_job_run_costs_six_requests_and_four_proposals_and_a_started_period_one_read() {
     let server = Server::plain().await;
     let client = warm_client(&server).await;
-    let mut dues = (1..).map(|second| OnceOptions::due(UNIX_EPOCH + Duration::from_secs(second)));
+    let mut periods = (1..).map(|second| OnceOptions::due(UNIX_EPOCH + Duration::from_secs(second)));
     let cost = min_cost(&server, async || {
-        let run = client.once_with("job", dues.next().expect("endless")).await.expect("once");
+        let run = client.once_with("job", periods.next().expect("endless")).await.expect("once");
         run.expect("a new period").finish().await.expect("finish");
     });
     assert_eq!(cost.await, (6, 4));

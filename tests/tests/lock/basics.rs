@@ -1,4 +1,4 @@
-//! Locks and elections while nothing fails.
+//! Locks and elections while nothing fails. `for_both` runs a test for each `Kind`: a lock and an election.
 
 use std::time::{Duration, Instant};
 
@@ -57,7 +57,7 @@ async fn the_default_ttl_is_30_s_for_a_lock_and_15_s_for_a_candidate() {
 }
 
 #[tokio::test]
-async fn a_try_fails_without_a_write_while_there_is_an_owner() {
+async fn try_acquire_fails_without_a_write_while_there_is_an_owner() {
     let server = Server::plain().await;
     let (a, b, etcd) = (client_of(&server).await, client_of(&server).await, server.client().await);
     for kind in KINDS {
@@ -74,7 +74,7 @@ async fn a_try_fails_without_a_write_while_there_is_an_owner() {
 }
 
 #[tokio::test]
-async fn a_try_succeeds_right_after_the_same_client_has_dropped_its_own() {
+async fn try_acquire_succeeds_right_after_the_same_client_has_dropped_its_lock_or_leadership() {
     let server = Server::plain().await;
     let client = client_of(&server).await;
     for_both(async |kind| {
@@ -86,7 +86,7 @@ async fn a_try_succeeds_right_after_the_same_client_has_dropped_its_own() {
 }
 
 #[tokio::test]
-async fn a_try_waits_for_a_release_of_the_same_client_that_is_in_flight() {
+async fn try_acquire_waits_for_a_release_of_the_same_client_that_is_in_flight() {
     let server = Server::plain().await;
     let client = client_of(&server).await;
     for_both(async |kind| {
@@ -128,19 +128,19 @@ async fn a_guarded_write_uses_the_given_lease_and_timeout() {
     let server = Server::plain().await;
     let (client, etcd) = (client_of(&server).await, server.client().await);
     let lease = etcd.lease_client().grant(60, None).await.expect("grant").id();
-    let under = |lease| PutOptions { lease, timeout: None };
-    let mut all = Vec::new();
+    let with_lease = |lease| PutOptions { lease, timeout: None };
+    let mut owners = Vec::new();
     for kind in KINDS {
         let owned = kind.acquire(&client, "k", TTL).await.expect("free");
-        owned.put_with("/data", "leased", under(lease)).await.expect("held");
+        owned.put_with("/data", "leased", with_lease(lease)).await.expect("held");
         assert_eq!(client.kv().get("/data").await.expect("get").expect("there").lease, lease);
-        let unknown = owned.put_with("/data", "v", under(lease + 1)).await.expect_err("no such lease");
+        let unknown = owned.put_with("/data", "v", with_lease(lease + 1)).await.expect_err("no such lease");
         assert_eq!(unknown.kind(), ErrorKind::NotFound);
         assert!(owned.is_held(), "a lease that somebody else named is not the owner's");
-        all.push(owned);
+        owners.push(owned);
     }
     server.freeze();
-    for owned in all {
+    for owned in owners {
         let start_time = Instant::now();
         let short = PutOptions { timeout: Some(Duration::from_millis(300)), ..PutOptions::default() };
         let late = owned.put_with("/data", "late", short).await.expect_err("etcd does not respond");

@@ -1,10 +1,10 @@
-//! The names and messages in which the lock part and the election part differ. Both run the same steps.
+//! The names and messages in which the demo's lock part and election part differ. Both run the same steps.
 
 /// A lock or an election. One worker at a time owns or leads it.
 pub(crate) struct Contest {
     /// The key segment after the prefix.
     pub(crate) segment: &'static str,
-    /// The key that is passed to the agents.
+    /// The key that is passed to the agents, the test programs that run as workers.
     pub(crate) key: &'static str,
     /// The key that the owners write, below the prefix.
     pub(crate) result: &'static str,
@@ -18,10 +18,11 @@ pub(crate) struct Contest {
 /// The commands to an agent and the events that answer them, see `tests/src/bin/agent/main.rs`.
 pub(crate) struct Protocol {
     pub(crate) contend: &'static str,
+    /// The event that confirms `contend`.
     pub(crate) contends: &'static str,
     pub(crate) won: &'static str,
     pub(crate) query: &'static str,
-    /// Also the name of the event's field.
+    /// The event that answers `query`, and the name of that event's field.
     pub(crate) answer: &'static str,
     pub(crate) write: &'static str,
     pub(crate) release: &'static str,
@@ -36,7 +37,7 @@ pub(crate) struct Phrases {
     pub(crate) its: &'static str,
 }
 
-/// The promises in the verdict.
+/// The guarantees that the demo checks, as it prints them at the end.
 pub(crate) struct Promises {
     pub(crate) expiry: &'static str,
     pub(crate) loss: &'static str,

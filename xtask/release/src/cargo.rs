@@ -52,17 +52,17 @@ pub fn build_files<const N: usize>(build: Command, names: [&str; N]) -> Result<[
 /// Like [`build_files`], for `cargo rustc`, with these arguments for rustc alone.
 pub(crate) fn build_files_with<const N: usize>(
     mut build: Command,
-    for_rustc: &[&str],
+    rustc_args: &[&str],
     names: [&str; N],
 ) -> Result<[PathBuf; N]> {
-    let shown = format_command(&build);
+    let command_line = format_command(&build);
     let mut files = HashMap::new();
-    for message in messages(&mut build, for_rustc)? {
+    for message in messages(&mut build, rustc_args)? {
         let paths = message["filenames"].as_array().into_iter().flatten().filter_map(Value::as_str).map(PathBuf::from);
         files.extend(paths.filter_map(|path| Some((path.file_name()?.to_str()?.to_owned(), path))));
     }
     if let Some(name) = names.iter().find(|name| !files.contains_key(**name)) {
-        bail!("`{shown}`: it built no {name}");
+        bail!("`{command_line}`: it built no {name}");
     }
     Ok(names.map(|name| files[name].clone()))
 }
@@ -71,15 +71,15 @@ pub(crate) fn build_files_with<const N: usize>(
 ///
 /// # Errors
 /// Why the build failed. The compiler's messages go to stderr.
-pub fn messages(build: &mut Command, for_rustc: &[&str]) -> Result<Vec<Value>> {
-    let shown = format_command(build);
+pub fn messages(build: &mut Command, rustc_args: &[&str]) -> Result<Vec<Value>> {
+    let command_line = format_command(build);
     build.arg("--message-format=json-render-diagnostics");
-    if !for_rustc.is_empty() {
-        build.arg("--").args(for_rustc);
+    if !rustc_args.is_empty() {
+        build.arg("--").args(rustc_args);
     }
-    let output = build.stderr(Stdio::inherit()).output().with_context(|| format!("`{shown}`"))?;
+    let output = build.stderr(Stdio::inherit()).output().with_context(|| format!("`{command_line}`"))?;
     if !output.status.success() {
-        bail!("`{shown}`: {}", output.status);
+        bail!("`{command_line}`: {}", output.status);
     }
     Ok(String::from_utf8_lossy(&output.stdout).lines().filter_map(|line| serde_json::from_str(line).ok()).collect())
 }

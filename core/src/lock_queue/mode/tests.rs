@@ -4,8 +4,8 @@ use super::*;
 
 const QUEUE: &str = "/q/";
 
-fn contender(place: usize, mode: LockMode) -> KeyValue {
-    let (key, revision) = (format!("{}{place:x}", mode.key_prefix(QUEUE)).into_bytes(), place as i64 + 2);
+fn contender(index: usize, mode: LockMode) -> KeyValue {
+    let (key, revision) = (format!("{}{index:x}", mode.key_prefix(QUEUE)).into_bytes(), index as i64 + 2);
     KeyValue {
         key,
         value: mode.contender_value(),
@@ -24,19 +24,19 @@ proptest! {
             1..12,
         ),
     ) {
-        let queue: Vec<_> = modes.iter().enumerate().map(|(place, mode)| contender(place, *mode)).collect();
+        let queue: Vec<_> = modes.iter().enumerate().map(|(index, mode)| contender(index, *mode)).collect();
         let mut holders = Vec::new();
-        for (place, mode) in modes.iter().enumerate() {
-            prop_assert_eq!(LockMode::from_key_value(&queue[place].key[QUEUE.len()..], &queue[place].value), *mode);
-            let holds = mode.blockers(QUEUE, queue[..place].to_vec()).is_empty();
-            prop_assert_eq!(holds, mode.holds_at(place, modes[..place].contains(&LockMode::Exclusive)));
+        for (index, mode) in modes.iter().enumerate() {
+            prop_assert_eq!(LockMode::from_key_value(&queue[index].key[QUEUE.len()..], &queue[index].value), *mode);
+            let holds = mode.blockers(QUEUE, queue[..index].to_vec()).is_empty();
+            prop_assert_eq!(holds, mode.holds_at(index, modes[..index].contains(&LockMode::Exclusive)));
             holders.extend(holds.then_some(*mode));
         }
         prop_assert!(!holders.is_empty());
         prop_assert!(holders.len() == 1 || !holders.contains(&LockMode::Exclusive));
-        for (earlier, holder) in holders.iter().enumerate() {
+        for (holders_ahead, holder) in holders.iter().enumerate() {
             if let LockMode::Limited(limit) = holder {
-                prop_assert!(earlier < *limit as usize);
+                prop_assert!(holders_ahead < *limit as usize);
             }
         }
     }

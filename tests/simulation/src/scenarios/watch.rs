@@ -14,7 +14,7 @@ use crate::{faults, random, trace};
 
 const PREFIX: &str = "watched/";
 
-/// Watchers, and writers that are not affected by the faults of their network.
+/// Watchers, and writers that are not affected by the faults of the watchers' network.
 pub(super) async fn run(world: World) {
     let history = History::new(&world);
     let clients: Vec<_> = (0..random::number(1..4)).map(|number| format!("client{number}")).collect();
@@ -48,18 +48,18 @@ async fn observe(world: World, client: String, name: String, history: History, e
     let client = world.client(&client).await;
     sleep(random::millis(1..5000)).await;
     let mut watch = client.kv().watch(Range::prefix(PREFIX)).expect("the client is open");
-    let mut watched = WatchCheck::new(&name, PREFIX, &history);
+    let mut watch_check = WatchCheck::new(&name, PREFIX, &history);
     let mut staleness = Staleness::new(&name, PREFIX, &history, MAX_UNNOTICED_DELAY);
     loop {
         tokio::select! {
             biased;
             update = watch.next() => match update {
-                Ok(update) => watched.update(update),
+                Ok(update) => watch_check.update(update),
                 Err(error) => trace!("{name}: {error}"),
             },
             () = sleep_until(end) => break,
             () = sleep(Duration::from_millis(250)) => {
-                staleness.check(&client.status().watches[0], watched.seen());
+                staleness.check(&client.status().watches[0], watch_check.seen());
                 continue;
             }
         }
@@ -67,6 +67,6 @@ async fn observe(world: World, client: String, name: String, history: History, e
             sleep(random::millis(1..5000)).await;
         }
     }
-    watched.end();
+    watch_check.end();
     client.close().await.ok();
 }

@@ -28,9 +28,9 @@ template <typename Call> int fail_each_alloc(Call &&call)
         etcd::Error error;
         fails_at = nth;
         call(error);
-        const bool reached = fails_at < 0;
+        const bool allocation_failed = fails_at < 0;
         fails_at = -1;
-        if (!reached) {
+        if (!allocation_failed) {
             CHECK(!error);
             return nth;
         }
@@ -69,28 +69,28 @@ static void test_read(etcd::Client &client)
 static void test_commit(etcd::Client &client)
 {
     auto kv = client.kv();
-    const auto plan = etcd::Txn()
+    const auto txn = etcd::Txn()
                           .when(etcd::Compare::absent("/memory/none"))
                           .then(etcd::Op::put("/memory/" + long_text, long_text))
                           .then(etcd::Op::get("/memory/0" + long_text))
                           .then(etcd::Op::txn(etcd::Txn().then(etcd::Op::get("/memory/1" + long_text))));
-    int before = 0, after = 0;
+    int errors_before_commit = 0, errors_after_commit = 0;
     fail_each_alloc([&](etcd::Error &error) {
         const auto version = [&] {
-            const int none = std::exchange(fails_at, -1);
+            const int saved_fails_at = std::exchange(fails_at, -1);
             const auto entry = kv.get("/memory/" + long_text);
-            fails_at = none;
+            fails_at = saved_fails_at;
             return entry ? entry->version : 0;
         };
         const auto old = version();
-        const auto result = kv.commit(plan, {}, error);
+        const auto result = kv.commit(txn, {}, error);
         CHECK(result.succeeded == !error);
         // The error must say correctly whether the transaction may have been applied.
-        const bool carried_out = version() != old;
-        CHECK(carried_out == (!error || error.maybe_applied()));
-        (carried_out ? after : before) += error ? 1 : 0;
+        const bool was_applied = version() != old;
+        CHECK(was_applied == (!error || error.maybe_applied()));
+        (was_applied ? errors_after_commit : errors_before_commit) += error ? 1 : 0;
     });
-    CHECK(before > 0 && after > 0);
+    CHECK(errors_before_commit > 0 && errors_after_commit > 0);
 }
 
 /// All subscriptions are made in the same way, and so are all calls that do not block.
@@ -136,7 +136,7 @@ static void test_election(etcd::Client &client)
     CHECK(fail_each_alloc([&](etcd::Error &error) { leadership.identity(error); }) == 1);
 }
 
-/// Descriptors contain strings, which are copied in both directions.
+/// Descriptors of service instances contain strings, which are copied in both directions.
 static void test_registry(etcd::Client &client)
 {
     const etcd::Descriptor billing{"memory", long_text, long_text, {{"a", long_text}, {"b", long_text}}};
@@ -180,7 +180,7 @@ static void test_discovery(etcd::Client &client)
     CHECK(fail_each_alloc([&](etcd::Error &error) { CHECK(view.pick(error).has_value() == !error); }) >= 4);
 }
 
-/// Documents are strings, which are copied.
+/// Configuration documents are strings, which are copied.
 static void test_configuration(etcd::Client &client)
 {
     const std::string json = "{\"a\":\"" + long_text + "\"}";

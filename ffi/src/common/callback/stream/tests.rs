@@ -52,8 +52,8 @@ fn no_callback_begins_once_closing_has_started() {
         closing.cancel();
         sender.send(event.ok()).expect("waited for");
     };
-    let (source, user) = (stream::iter(1..=3).map(Ok), UserData::new(ptr::null_mut(), None));
-    subscribe("test", &background, source, user, call, drop).expect("a thread");
+    let (source, user_data) = (stream::iter(1..=3).map(Ok), UserData::new(ptr::null_mut(), None));
+    subscribe("test", &background, source, user_data, call, drop).expect("a thread");
     for _ in 0..2 {
         assert_eq!(queue.dispatch(1, Timeout::After(Duration::from_secs(60))), 1);
     }
@@ -72,8 +72,8 @@ fn cancelling_ends_the_source_at_once_also_while_nobody_dispatches() {
     });
     let subscription = OnceLock::<Arc<Subscriber>>::new();
     let on_subscribed = |subscriber| assert!(subscription.set(subscriber).is_ok());
-    let user = UserData::new(ptr::null_mut(), None);
-    subscribe("test", &background, source, user, |_, _| unreachable!("nobody dispatches"), on_subscribed)
+    let user_data = UserData::new(ptr::null_mut(), None);
+    subscribe("test", &background, source, user_data, |_, _| unreachable!("nobody dispatches"), on_subscribed)
         .expect("a thread");
     assert_eq!(ended.try_recv(), Err(TryRecvError::Empty));
     subscription.get().expect("given").cancel();
