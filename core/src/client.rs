@@ -53,7 +53,9 @@ struct Handle {
     get_batcher: GetBatcher,
     leases: LeaseClient,
     watches: Watches,
+    /// Queues for locks and elections; a contender is the key of one holder or waiter.
     contenders: ContenderQueue,
+    /// Keeps published keys and registered instances in etcd.
     publishers: Publishers,
     cache: Cache,
 }
@@ -78,9 +80,9 @@ impl Client {
         let keyspace = Keyspace::new(&config.prefix);
         let tasks = Tasks::new();
         let cache = Cache::new(&config, &addresses, &tasks);
-        let unfinished = tasks.clone().terminate_on_drop();
+        let terminate_guard = tasks.clone().terminate_on_drop();
         let transport = Transport::connect(&config, &keyspace, &tasks).await?;
-        unfinished.disarm();
+        terminate_guard.disarm();
         transport.monitor().metrics().set_labels(&config.metric_labels);
 
         let kv_client = KvClient::new(transport.clone(), tasks.clone(), config.request_timeout);

@@ -20,7 +20,7 @@ pub(crate) const MAX_TIMER_DELAY: Duration = Duration::from_millis(250);
 pub(crate) struct Deadline(Option<Instant>);
 
 tokio::task_local! {
-    static OF_CALLER: Deadline;
+    static CALLER_DEADLINE: Deadline;
 }
 
 /// The deadline passed before the response came.
@@ -34,14 +34,14 @@ impl Deadline {
 
     /// The deadline that the caller has set for the current task with [`scope`](Self::scope), if any.
     pub(crate) fn of_caller() -> Self {
-        OF_CALLER.try_with(|deadline| *deadline).unwrap_or(Self::NEVER)
+        CALLER_DEADLINE.try_with(|deadline| *deadline).unwrap_or(Self::NEVER)
     }
 
     /// Runs `work`, which can read this deadline and so return an error that says what it was waiting for. It does not
     /// end `work`.
     #[cfg(feature = "bridge")]
     pub(crate) fn scope<F: Future>(self, work: F) -> impl Future<Output = F::Output> {
-        OF_CALLER.scope(self, work)
+        CALLER_DEADLINE.scope(self, work)
     }
 
     /// The deadline after `duration`. A duration that is too large for the clock means no deadline.

@@ -39,10 +39,10 @@ public:
     [[nodiscard]] std::optional<Publication> publish(std::string_view key, std::string_view value,
                                                      const PublishOptions &options, Error &error) const noexcept
     {
-        const gocore_etcd_publish_options given = detail::to_c(options);
+        const gocore_etcd_publish_options c_options = detail::to_c(options);
         gocore_etcd_publication *publication = nullptr;
         gocore_etcd_kv_publish(static_cast<const Kv *>(this)->get(), key.data(), key.size(), value.data(), value.size(),
-                               &given, options.timeout.for_request(), &publication, detail::ErrorOut(error));
+                               &c_options, options.timeout.for_request(), &publication, detail::ErrorOut(error));
         return detail::adopt<Publication>(publication);
     }
     /// As publish, without blocking. `handler(std::optional<Publication>, Error)` runs exactly once with the result,
@@ -51,10 +51,10 @@ public:
     bool publish_async(std::string_view key, std::string_view value, const PublishOptions &options, Handler &&handler,
                        Error &error) const noexcept
     {
-        const gocore_etcd_publish_options given = detail::to_c(options);
+        const gocore_etcd_publish_options c_options = detail::to_c(options);
         const auto start = [&](auto... callback) {
             return gocore_etcd_kv_publish_async(static_cast<const Kv *>(this)->get(), key.data(), key.size(),
-                                                value.data(), value.size(), &given, options.timeout.for_request(),
+                                                value.data(), value.size(), &c_options, options.timeout.for_request(),
                                                 callback..., detail::ErrorOut(error));
         };
         return detail::call_async<Publication, gocore_etcd_publication>(std::forward<Handler>(handler), error, start);

@@ -13,7 +13,7 @@ pub(super) enum Event {
     Lost,
     /// [`Action::Withdraw`] has finished or timed out.
     Withdrawn,
-    /// The command has exited. Other processes of it may be left.
+    /// The command has exited. Processes that it started may be left.
     Exited,
     /// No process is left.
     Ended(CommandEnd),
@@ -21,8 +21,9 @@ pub(super) enum Event {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Action {
-    /// Start withdrawing the registration, so that others no longer see it when the command shuts down.
+    /// Start withdrawing the registration, so that clients no longer discover it when the command shuts down.
     Withdraw,
+    /// Forward this signal to the command.
     PassOn(i32),
     /// Kill all processes.
     Kill,
@@ -85,7 +86,8 @@ impl State {
             },
             Event::Lost => vec![Action::Kill],
             Event::Exited => self.withdraw(),
-            // The watchdog knows whether the loss or the exit came first.
+            // The watchdog, the process that starts and kills the command, knows whether the loss or the exit came
+            // first.
             Event::Ended(CommandEnd { lost: true, .. }) => {
                 vec![Action::Finish(Outcome::Lost { is_stopping: self.is_stopping })]
             }

@@ -1,4 +1,4 @@
-//! The watchdog's own process.
+//! The watchdog's own process. It starts the command for `gocore-etcd`, and kills it when its lock or leadership ends.
 
 use std::fs;
 use std::io::{self, BufRead, BufReader, Write};
@@ -44,10 +44,11 @@ struct RunningCommand {
     /// The processes that were killed last.
     killed: Vec<i32>,
     /// How long to wait before killing again.
-    kill_again: Duration,
+    kill_backoff: Duration,
 }
 
-/// Handles requests until the connection is closed.
+/// Handles requests until the connection is closed. The witness is a process that shows whether a signal was sent to
+/// the whole process group.
 pub(super) fn serve(socket: UnixStream, witness: Witness, options: Options) -> ! {
     let mask = block_all();
     super::close_own_fds(&[socket.as_raw_fd(), witness.0.as_raw_fd()]);
@@ -59,7 +60,7 @@ pub(super) fn serve(socket: UnixStream, witness: Witness, options: Options) -> !
     let (events, inbox) = mpsc::channel();
     let served = socket.try_clone().map(|requests| {
         let reader = events.clone();
-        thread::spawn(move || read(requests, &reader));
+        thread::spawn(move || read_requests(requests, &reader));
         if spawner.group.is_some() {
             let receiver = events.clone();
             thread::spawn(move || receive_signals(&receiver));
@@ -89,7 +90,7 @@ fn receive_signals(events: &Sender<Event>) {
     }
 }
 
-fn read(requests: UnixStream, events: &Sender<Event>) {
+fn read_requests(requests: UnixStream, events: &Sender<Event>) {
     for line in BufReader::new(requests).lines().map_while(Result::ok) {
         let Ok(request) = serde_json::from_str(&line) else { break };
         if events.send(Event::Request(request)).is_err() {
@@ -114,7 +115,7 @@ fn handle_requests(
         let _ = serde_json::to_vec(report).map(|line| socket.write_all(&[line, vec![b'\n']].concat()));
     };
     while running.is_some() || !is_closed {
-        let wait = running.as_mut().map_or(MAX_WAIT, act);
+        let wait = running.as_mut().map_or(MAX_WAIT, run_due_steps);
         let event = match inbox.recv_timeout(wait) {
             Ok(event) => event,
             Err(RecvTimeoutError::Timeout) => continue,
@@ -129,7 +130,7 @@ fn handle_requests(
                         schedule,
                         status: 0,
                         killed: Vec::new(),
-                        kill_again: tree::FIRST_BACKOFF,
+                        kill_backoff: tree::FIRST_BACKOFF,
                     });
                     let reaper = events.clone();
                     thread::spawn(move || reap(&reaper));
@@ -168,7 +169,7 @@ fn handle_requests(
 }
 
 /// Does what is due, and returns how long to wait for the next step.
-fn act(running: &mut RunningCommand) -> Duration {
+fn run_due_steps(running: &mut RunningCommand) -> Duration {
     loop {
         match running.schedule.next(lock_expiry::now()) {
             Step::Terminate => {
@@ -178,11 +179,12 @@ fn act(running: &mut RunningCommand) -> Duration {
             }
             Step::Kill => {
                 let killed = tree::signal_all(libc::SIGKILL);
-                // Others may have been started meanwhile. If there are none, only processes of another user are left.
+                // More processes may have started meanwhile. If none has, only processes of another user are left.
                 let is_same = killed == running.killed;
-                running.kill_again = if is_same { running.kill_again * 2 } else { tree::FIRST_BACKOFF }.min(MAX_WAIT);
+                running.kill_backoff =
+                    if is_same { running.kill_backoff * 2 } else { tree::FIRST_BACKOFF }.min(MAX_WAIT);
                 running.killed = killed;
-                return running.kill_again;
+                return running.kill_backoff;
             }
             Step::Wait(until) => {
                 return Duration::from_nanos(until.saturating_sub(lock_expiry::now())).min(MAX_WAIT);

@@ -27,18 +27,19 @@ async fn a_healthy_etcd_passes_and_nothing_is_written() {
 #[tokio::test]
 async fn endpoints_of_a_cluster_without_the_majority_are_named_with_its_id() {
     let (ours, stray) = tokio::join!(Server::plain(), Server::plain());
-    let (shell, named) = (Shell::open().await, ours.endpoint().replace("127.0.0.1", "localhost"));
-    let endpoints = [stray.endpoint(), ours.endpoint(), named];
+    let (shell, ours_by_name) = (Shell::open().await, ours.endpoint().replace("127.0.0.1", "localhost"));
+    let endpoints = [stray.endpoint(), ours.endpoint(), ours_by_name];
     for (count, expected) in [(2, &[true, true][..]), (3, &[true, false, false])] {
         let finished = shell.run(&["check", "--json", "--endpoints", &endpoints[..count].join(",")]).await;
-        let is_named = |it: &Value| it["problems"].to_string().contains(it["cluster_id"].as_str().expect("an id"));
-        let named: Vec<_> = parse_json(&finished.out)["endpoints"].as_array().unwrap().iter().map(is_named).collect();
-        assert_eq!((finished.code, &named[..]), (1, expected), "{finished:?}");
+        let is_reported = |it: &Value| it["problems"].to_string().contains(it["cluster_id"].as_str().expect("an id"));
+        let reported: Vec<_> =
+            parse_json(&finished.out)["endpoints"].as_array().unwrap().iter().map(is_reported).collect();
+        assert_eq!((finished.code, &reported[..]), (1, expected), "{finished:?}");
     }
 }
 
 #[tokio::test]
-async fn missing_permissions_are_named_and_a_wrong_password_is_77() {
+async fn missing_permissions_are_named_and_a_wrong_password_exits_with_77() {
     let server = Server::start(ServerOptions::new().auth(Auth::simple(Duration::from_secs(300)))).await;
     let auth = server.auth().unwrap();
     let shell = Shell::open().await.set("ETCDCTL_ENDPOINTS", server.endpoint());

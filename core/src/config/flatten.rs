@@ -62,10 +62,10 @@ pub(crate) fn flatten(op: &'static str, root: &Map, raw: Option<&RawMap>) -> Res
         }
         flat.insert(path, leaf);
     }
-    let named = |path: &str, leaf: &LeafRef<'_>| !split_path(path).eq(leaf.keys.iter().copied());
-    let mut is_named: Vec<bool> = flat.iter().map(|(path, leaf)| named(path, leaf)).collect();
-    // The names of some leaves also change how others are read. If the document would then be read back differently,
-    // every leaf gets a name.
+    let needs_name = |path: &str, leaf: &LeafRef<'_>| !split_path(path).eq(leaf.keys.iter().copied());
+    let mut is_named: Vec<bool> = flat.iter().map(|(path, leaf)| needs_name(path, leaf)).collect();
+    // The names of some leaves also change how other leaves are read. If the document would then be read back
+    // differently, every leaf gets a name.
     if is_named.contains(&true) && !round_trips(&flat, &is_named, root) {
         is_named.fill(true);
     }
@@ -117,20 +117,20 @@ impl LeafRef<'_> {
 }
 
 fn leaves(root: &Map) -> impl Iterator<Item = LeafRef<'_>> {
-    let (mut open, mut keys) = (vec![root.iter()], Vec::new());
+    let (mut open_maps, mut keys) = (vec![root.iter()], Vec::new());
     std::iter::from_fn(move || {
         loop {
-            keys.truncate(open.len() - 1);
-            let Some((key, value)) = open.last_mut()?.next() else {
-                open.pop();
-                if open.is_empty() {
+            keys.truncate(open_maps.len() - 1);
+            let Some((key, value)) = open_maps.last_mut()?.next() else {
+                open_maps.pop();
+                if open_maps.is_empty() {
                     return None;
                 }
                 continue;
             };
             keys.push(key);
             match value {
-                Value::Map(inner) if !inner.is_empty() && open.len() <= MAX_DEPTH => open.push(inner.iter()),
+                Value::Map(inner) if !inner.is_empty() && open_maps.len() <= MAX_DEPTH => open_maps.push(inner.iter()),
                 _ => return Some(LeafRef { keys: keys.clone(), value }),
             }
         }

@@ -34,6 +34,7 @@ impl Content for ViewState {
 #[derive(Debug)]
 pub(super) struct ViewUpdater {
     tracker: InstanceTracker,
+    /// Decides whether the last instances are still shown when etcd has none any more.
     last: LastInstances,
     state: ViewState,
     /// Whether the instances have changed since they were last copied to the state.
@@ -51,11 +52,11 @@ impl ViewUpdater {
 
     /// Applies an update or an error of the watch.
     pub(super) fn update(&mut self, update: Result<Update>, now: SuspendAwareInstant) {
-        let is_settled = self.state.progress.record(&update);
+        let may_be_shown = self.state.progress.record(&update);
         if let Ok(update) = update {
             self.changed |= !self.tracker.update(update).is_empty();
         }
-        if is_settled && (std::mem::take(&mut self.changed) || self.state.progress.version == 0) {
+        if may_be_shown && (std::mem::take(&mut self.changed) || self.state.progress.version == 0) {
             self.refresh_instances(now);
         }
     }

@@ -20,15 +20,15 @@ pub struct Leadership {
     owner: Owner,
     identity: Mutex<Arc<str>>,
     /// The last known mod revision of our key. Locked during a proclamation, so that there is one at a time.
-    proclaimed: tokio::sync::Mutex<i64>,
+    mod_revision: tokio::sync::Mutex<i64>,
     client: Client,
 }
 
 impl Leadership {
     pub(super) fn new(client: Client, owner: Owner, identity: &str) -> Self {
         // If the key was written again after its creation, the first proclamation finds its current revision.
-        let proclaimed = tokio::sync::Mutex::new(owner.token());
-        Self { owner, identity: Mutex::new(identity.into()), proclaimed, client }
+        let mod_revision = tokio::sync::Mutex::new(owner.token());
+        Self { owner, identity: Mutex::new(identity.into()), mod_revision, client }
     }
 
     /// The full key of the election, `{prefix}/elections/{key}`, without the candidate's part.
@@ -125,16 +125,16 @@ impl Leadership {
         self.owner.put("election.put", key.into(), value.into(), options).await
     }
 
-    /// Changes the identity that others see. The leadership and its token stay the same. Concurrent calls are applied
-    /// one at a time, in the order of the calls.
+    /// Changes the identity that other clients see. The leadership and its token stay the same. Concurrent calls are
+    /// applied one at a time, in the order of the calls.
     ///
     /// 1 request, 1 proposal; one more after a proclamation that failed, or when another client has written the key.
     ///
     /// # Errors
     /// InvalidArgument for `identity`, as for [`Client::campaign`]. Lost when this leadership is no longer held.
     /// Unavailable or DeadlineExceeded, within the client's request timeout, when etcd is unavailable. If
-    /// [`maybe_applied`](crate::Error::maybe_applied) is set, others may see the new identity now or later, until the
-    /// next proclamation replaces it. An older identity never overwrites a newer one.
+    /// [`maybe_applied`](crate::Error::maybe_applied) is set, other clients may see the new identity now or later,
+    /// until the next proclamation replaces it. An older identity never overwrites a newer one.
     ///
     /// # Cancel safety
     /// When the future is dropped, the new identity may or may not be applied, until the next proclamation.
@@ -143,9 +143,10 @@ impl Leadership {
         check_identity(op, identity)?;
         self.client.check_open(op)?;
         let deadline = Deadline::after(self.client.kv_client().request_timeout());
-        let late = |_| Error::new(ErrorKind::DeadlineExceeded, op).with_key(self.key()).with_detail("an earlier one");
-        let mut seen = deadline.limit(self.proclaimed.lock()).await.map_err(late)?;
-        self.owner.update_contender_value(op, identity.as_bytes(), &mut seen, deadline).await?;
+        let timed_out =
+            |_| Error::new(ErrorKind::DeadlineExceeded, op).with_key(self.key()).with_detail("an earlier one");
+        let mut known_revision = deadline.limit(self.mod_revision.lock()).await.map_err(timed_out)?;
+        self.owner.update_contender_value(op, identity.as_bytes(), &mut known_revision, deadline).await?;
         *locked(&self.identity) = identity.into();
         Ok(())
     }

@@ -22,9 +22,9 @@ use crate::sync::locked;
 /// The histogram buckets in seconds, from a fast local request to the default request timeout.
 const BUCKETS: [f64; 14] = [0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 8.0];
 
-/// The maximum number of keys with a series for their age. Those with the highest age are reported, so that an alert
-/// misses nothing.
-const MAX_AGES: usize = 100;
+/// The maximum number of watched keys with a series for their age: how old their known state may be. Those with the
+/// highest age are reported, so that an alert misses nothing.
+const MAX_AGE_SERIES: usize = 100;
 
 /// The labels of the metrics themselves.
 const OWN_LABELS: [&str; 8] = ["operation", "result", "endpoint", "state", "kind", "reason", "key", "le"];
@@ -256,6 +256,7 @@ impl Metrics {
 /// Counts what is held or watched now. The status also lists what was lost or released, for as long as the program has
 /// its object.
 fn held(status: &ClientStatus) -> Family<KindLabels, Gauge> {
+    // "suspect": a lease renewal is overdue. "current" and "behind" are the states of a watch.
     let is_held =
         |held: &&HoldingStatus| matches!(held.state, "held" | "registered" | "suspect" | "current" | "behind");
     let family = Family::<KindLabels, Gauge>::default();
@@ -277,7 +278,7 @@ fn ages(watches: &[HoldingStatus]) -> Family<KeyLabels, Gauge<f64, AtomicU64>> {
     let mut by_age: Vec<_> = watches.iter().map(|watch| (watch.age_seconds.unwrap_or_default(), &watch.key)).collect();
     by_age.sort_by(|(a, _), (b, _)| b.total_cmp(a));
     let (family, mut keys) = (Family::<KeyLabels, Gauge<f64, AtomicU64>>::default(), BTreeSet::new());
-    for (age, key) in by_age.into_iter().filter(|(_, key)| keys.insert(*key)).take(MAX_AGES) {
+    for (age, key) in by_age.into_iter().filter(|(_, key)| keys.insert(*key)).take(MAX_AGE_SERIES) {
         family.get_or_create(&KeyLabels { key: key.clone() }).set(age);
     }
     family

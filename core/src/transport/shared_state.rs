@@ -14,6 +14,7 @@ use crate::time::unix_seconds;
 
 pub(super) struct SharedState {
     pub(super) tokens: Arc<Tokens>,
+    /// The cluster that this client uses. It admits only connections that reach that cluster.
     pub(super) cluster: OurCluster,
     /// The key that health probes read.
     pub(super) probe_key: Vec<u8>,
@@ -24,7 +25,7 @@ pub(super) struct SharedState {
     pub(super) monitor: Monitor,
     /// Incremented after each probe.
     pub(super) finished_probes: watch::Sender<u64>,
-    /// The token of the last `raw()` request that was refused because of its token.
+    /// The auth token of the last `Client::raw()` request that was refused because of its token.
     pub(super) refused_raw_token: watch::Sender<Option<TokenVersion>>,
 }
 
@@ -44,12 +45,12 @@ impl SharedState {
 
     /// Updates the number of healthy endpoints after a change of state.
     pub(super) fn update_healthy_count(&self, before: HealthState, after: HealthState) {
-        let others = match (before == HealthState::Healthy, after == HealthState::Healthy) {
+        let other_healthy_endpoints = match (before == HealthState::Healthy, after == HealthState::Healthy) {
             (false, true) => self.healthy.fetch_add(1, Ordering::Relaxed),
             (true, false) => self.healthy.fetch_sub(1, Ordering::Relaxed).saturating_sub(1),
             _ => return,
         };
-        if others == 0 {
+        if other_healthy_endpoints == 0 {
             self.connected_since.store(unix_seconds(), Ordering::Relaxed);
         }
     }

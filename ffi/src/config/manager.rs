@@ -143,7 +143,7 @@ pub extern "C" fn gocore_etcd_config_manager_new(
 ) -> gocore_etcd_status {
     let op = "config.manager";
     // Dropped after any failure below, which runs `user_free`.
-    let user = UserData::new(user_data, user_free);
+    let owned_user_data = UserData::new(user_data, user_free);
     ffi_call(op, err, move || {
         let out = Out::new(op, "manager", manager)?;
         let (setup, background) = settings::read(op, settings)?;
@@ -154,7 +154,7 @@ pub extern "C" fn gocore_etcd_config_manager_new(
         let name = if setup.name.is_empty() { "config".to_owned() } else { setup.name.clone() };
         let defaults = Json::from(json(&setup.defaults));
         let engine = Engine::new(setup, defaults)?;
-        let validator = Validator::new(op, validate, user, background)?;
+        let validator = Validator::new(op, validate, owned_user_data, background)?;
         let inner = Arc::new(ManagerInner::new(engine, validator, name, RuntimeGuard::start(op)?));
         out.give(gocore_etcd_config_manager(ForkGuarded::new(Arc::new(ManagerShared::new(inner)))));
         Ok(OK)
@@ -245,6 +245,7 @@ pub extern "C" fn gocore_etcd_config_draft_set(draft: *mut gocore_etcd_config_dr
     }
 }
 
+/// A gocore_etcd_config_update_callback that is not NULL.
 type Change = extern "C" fn(*mut c_void, *const c_char, *mut gocore_etcd_config_draft);
 
 /// Lets the application change a configuration. None if it has set nothing.

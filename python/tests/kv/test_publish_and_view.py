@@ -55,6 +55,7 @@ def test_a_view_follows_its_range(client, other_client):
         assert revisions.get(timeout=60) >= first
         second = other_client.kv.put(two, "busy")
         assert revisions.get(timeout=60) == second == view.revision == view.list().revision
+        # An age of 0 means that the view is current.
         assert ([kv.value for kv in view.list().kvs], view.age()) == ([b"idle", b"busy"], 0)
         with pytest.raises(DeadlineExceededError):
             view.wait_synced(3, timeout=0.01)
@@ -93,7 +94,7 @@ def test_a_lock_and_a_leadership_report_how_long_they_remain(client):
 
 
 def test_bad_arguments_are_refused_by_name(client):
-    for named, call in [
+    for argument, call in [
         ("key", lambda: client.kv.publish("", "")),
         ("value", lambda: client.kv.publish("/a", bytes(2**20 + 1))),
         ("ttl", lambda: client.kv.publish("/a", "", -1)),
@@ -103,5 +104,5 @@ def test_bad_arguments_are_refused_by_name(client):
         ("key", lambda: client.kv.wait_for("")),
         ("timeout", lambda: client.kv.wait_for("/a", -1)),
     ]:
-        with pytest.raises(InvalidArgumentError, match=f"{named}: "):
+        with pytest.raises(InvalidArgumentError, match=f"{argument}: "):
             call()

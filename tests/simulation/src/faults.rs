@@ -1,4 +1,4 @@
-//! Draws faults from the seed.
+//! Injects random faults, which the simulation's seed determines.
 
 use std::cell::Cell;
 use std::future::{Future, poll_fn};
@@ -15,24 +15,24 @@ use crate::{random, trace};
 
 thread_local! {
     /// When the last suspension ended.
-    static SUSPENDED: Cell<Option<Instant>> = const { Cell::new(None) };
+    static SUSPENSION_END: Cell<Option<Instant>> = const { Cell::new(None) };
 }
 
 /// Whether the machine was suspended, or this process was frozen, after `time`. Calls may then be late.
 pub(crate) fn was_suspended(time: Instant) -> bool {
-    SUSPENDED.get().is_some_and(|end| end > time) || simulation::was_frozen(time)
+    SUSPENSION_END.get().is_some_and(|end| end > time) || simulation::was_frozen(time)
 }
 
 /// Injects faults for `duration`, into the network of `clients` and into the cluster. Some faults last
 /// a little longer.
 pub async fn inject(world: &World, clients: &[String], duration: Duration) {
     let end = Instant::now() + duration;
-    // Each schedule has only some kinds of faults, so that these coincide more often.
-    let mut kinds: Vec<_> = (0..KINDS).filter(|_| random::happens(0.4)).collect();
-    kinds.push(random::number(0..KINDS));
-    let pause = random::millis(200..8000).as_millis() as u64;
+    // Each run has only some kinds of faults, so that these coincide more often.
+    let mut kinds: Vec<_> = (0..FAULT_KINDS).filter(|_| random::happens(0.4)).collect();
+    kinds.push(random::number(0..FAULT_KINDS));
+    let max_pause_ms = random::millis(200..8000).as_millis() as u64;
     while Instant::now() < end {
-        sleep(random::millis(20..pause)).await;
+        sleep(random::millis(20..max_pause_ms)).await;
         let kind = kinds[random::number(0..kinds.len())];
         inject_one(world, &clients[random::number(0..clients.len())], kind).await;
     }
@@ -40,7 +40,7 @@ pub async fn inject(world: &World, clients: &[String], duration: Duration) {
 }
 
 /// The number of kinds of faults.
-const KINDS: usize = 17;
+const FAULT_KINDS: usize = 17;
 
 async fn inject_one(world: &World, client: &str, kind: usize) {
     let cluster = &world.cluster;
@@ -64,6 +64,7 @@ async fn inject_one(world: &World, client: &str, kind: usize) {
         10 => cluster.delay(client, member, random::millis(5..3000), duration),
         11 => cluster.compact().await,
         12 => cluster.move_leader(),
+        // The store is full, so writes are refused.
         13 => cluster.fill(duration),
         14 => cluster.change_users(),
         15 => {
@@ -79,7 +80,7 @@ async fn inject_one(world: &World, client: &str, kind: usize) {
 
 /// Suspends the machine of all clients. The caller is the first to run afterwards.
 pub(crate) async fn suspend(duration: Duration) {
-    SUSPENDED.set(Some(Instant::now() + duration));
+    SUSPENSION_END.set(Some(Instant::now() + duration));
     let mut advance = pin!(advance(duration));
     // The first poll advances the clock. A second poll is left out, because other tasks would run before it.
     poll_fn(|cx| Poll::Ready(advance.as_mut().poll(cx).is_ready())).await;

@@ -73,7 +73,7 @@ async fn assert_reported_once<T: std::fmt::Debug>(
     assert!(again.is_err(), "reported once: {again:?}");
 }
 
-fn is_connection(update: &WatchUpdate) -> bool {
+fn is_connection_update(update: &WatchUpdate) -> bool {
     matches!(update, WatchUpdate::Connected(_))
 }
 
@@ -94,7 +94,7 @@ async fn a_watch_reports_the_removal_of_its_user_once_and_continues_when_the_use
     operator.user_delete(auth.user.as_str()).await.expect("an operator removes the user");
     proxy.drop_connections();
     tokio::join!(
-        assert_reported_once(async || watch.next().await, is_connection),
+        assert_reported_once(async || watch.next().await, is_connection_update),
         assert_reported_once(async || observation.next().await, |_| false),
     );
 
@@ -123,5 +123,5 @@ async fn a_watch_without_a_user_reports_once_that_authentication_was_enabled() {
     operator.user_grant_role("root", "root").await.expect("role");
     operator.auth_enable().await.expect("an operator switches authentication on");
     proxy.drop_connections();
-    assert_reported_once(async || watch.next().await, is_connection).await;
+    assert_reported_once(async || watch.next().await, is_connection_update).await;
 }

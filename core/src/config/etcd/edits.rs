@@ -1,4 +1,6 @@
 //! Changes of single values and deleting, for the command line. They also work while values are not valid YAML.
+//!
+//! A nested configuration has a longer name, such as `billing/eu` in `billing`, so its keys share this one's prefix.
 
 use std::sync::Arc;
 
@@ -90,7 +92,7 @@ impl Editor<'_> {
             leaves.extend(nested);
             let is_replaced = |(key, old): &(&Vec<u8>, &Leaf)| {
                 may_be_nested(key, old)
-                    && leaves.get(*key).is_none_or(|new| starts_with_name(key) && new.text != old.text)
+                    && leaves.get(*key).is_none_or(|new| starts_with_config_name(key) && new.text != old.text)
             };
             let replaced = stored.leaves.iter().find(is_replaced).map(|(key, _)| printable(key));
             Ok((leaves, NestedKeys { kept, replaced }))
@@ -106,12 +108,12 @@ impl Editor<'_> {
         }
     }
 
-    /// What the last save has recorded.
+    /// What the last save has recorded in the version history.
     pub fn recorded(&self) -> RecordResult {
         self.0.recorder.last_result()
     }
 
-    /// Sets one value in the newest document. All others stay as they are stored.
+    /// Sets one value in the newest document. All other values stay as they are stored.
     ///
     /// # Errors
     /// InvalidArgument if other values would be lost. Malformed if the path leads into a value that is not valid YAML.
@@ -134,7 +136,7 @@ impl Editor<'_> {
         self.0.modify(&self.0.kv(OP), &format!("set {path}"), change).await.map(|(_, replaced)| replaced)
     }
 
-    /// Removes one value from the newest document. All others stay as they are stored.
+    /// Removes one value from the newest document. All other values stay as they are stored.
     ///
     /// # Errors
     /// NotFound if there is no such value.
@@ -199,7 +201,7 @@ impl Editor<'_> {
         let mut root = (*stored.readable_document(&self.0.prefix).raw()).clone();
         let result = change(&mut root)?;
         let mut leaves = plan::leaves(&Document::from_raw(root).leaves(op)?, &stored.leaves);
-        // Keys with capitals, which others have written, are not renamed or deleted either.
+        // Keys with capitals, which other clients have written, are not renamed or deleted either.
         for (key, leaf) in stored.leaves.iter() {
             let other = path_of(key);
             if other.as_bytes() != key && other != path && !is_inside(&other, &path) && !is_inside(&path, &other) {
@@ -210,7 +212,7 @@ impl Editor<'_> {
             }
         }
         leaves.extend(kept_as_stored);
-        // The rest of a list is written again, without what the reader has ignored.
+        // The rest of a list is written again, without what the YAML parser has ignored.
         let is_rewritten = |key: &[u8], old: &Leaf| {
             is_inside(&path, &path_of(key)) && leaves.get(key).is_none_or(|new| new.text != old.text)
         };
@@ -225,7 +227,8 @@ impl Editor<'_> {
     }
 }
 
-/// Replaces each value that is not valid YAML by null, with the same names. So a change treats it as any other value.
+/// Replaces each value that is not valid YAML by null, keeping the trailing comment that lists its map keys. So a
+/// change treats it as any other value.
 fn with_null_for_malformed(stored: &StoredState) -> StoredState {
     let mut replaced = stored.clone();
     for (key, leaf) in stored.leaves.iter().filter(|(_, leaf)| leaf.value.is_err()) {
@@ -241,8 +244,9 @@ fn with_null_for_malformed(stored: &StoredState) -> StoredState {
 /// The stored keys that `document` lacks and that look like those of a nested configuration.
 fn nested_leaves(stored: &StoredState, document: &Document) -> Leaves {
     let own = document.flat();
-    let is_nested =
-        |key: &[u8], leaf: &Leaf| may_be_nested(key, leaf) && starts_with_name(key) && !own.contains_key(&path_of(key));
+    let is_nested = |key: &[u8], leaf: &Leaf| {
+        may_be_nested(key, leaf) && starts_with_config_name(key) && !own.contains_key(&path_of(key))
+    };
     stored
         .leaves
         .iter()
@@ -252,7 +256,7 @@ fn nested_leaves(stored: &StoredState, document: &Document) -> Leaves {
 }
 
 /// True for `eu/port`. A key such as `labels.k8s.io/app` is more likely an entry of a map.
-fn starts_with_name(key: &[u8]) -> bool {
+fn starts_with_config_name(key: &[u8]) -> bool {
     key.iter().find(|byte| b"./".contains(byte)) == Some(&b'/')
 }
 

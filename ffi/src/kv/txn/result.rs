@@ -87,7 +87,7 @@ pub extern "C" fn gocore_etcd_txn_result_kind(result: *const gocore_etcd_txn_res
 /// Ownership: borrows `result`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_txn_result_entries_len(result: *const gocore_etcd_txn_result, index: usize) -> usize {
-    getter(result, 0, |result| read_by(result, index).len())
+    getter(result, 0, |result| entries_read_by_op(result, index).len())
 }
 
 /// Entry number `entry` of those that operation `index` read, or NULL if there is none.
@@ -99,7 +99,7 @@ pub extern "C" fn gocore_etcd_txn_result_entry(
     index: usize,
     entry: usize,
 ) -> *const gocore_etcd_kv_entry {
-    getter(result, ptr::null(), |result| entry_at(read_by(result, index), entry))
+    getter(result, ptr::null(), |result| entry_at(entries_read_by_op(result, index), entry))
 }
 
 /// The number of keys that operation `index` deleted. 0 for any other kind of operation.
@@ -136,7 +136,7 @@ pub extern "C" fn gocore_etcd_txn_result_free(result: *mut gocore_etcd_txn_resul
 }
 
 /// The entries that the operation at `index` has read. Empty unless it is a get.
-fn read_by(result: &gocore_etcd_txn_result, index: usize) -> &[gocore_etcd_kv_entry] {
+fn entries_read_by_op(result: &gocore_etcd_txn_result, index: usize) -> &[gocore_etcd_kv_entry] {
     match result.results.get(index) {
         Some(OpOutcome::Get(kvs)) => kvs,
         _ => &[],

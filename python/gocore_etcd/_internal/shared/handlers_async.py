@@ -23,28 +23,28 @@ MAX_EVENTS_PER_TURN: Final = 16
 """How many events are handled before yielding to the other tasks of the loop."""
 
 
-class _InLoop(HandlerRunner):
+class _EventLoopRunner(HandlerRunner):
     """Runs handlers in the running event loop. A subscription ends with its loop."""
 
     def start(self, call: Call[Any], subscription: Subscription) -> Callable[[], None]:
-        def arrived(answer: Answer) -> Coroutine[Any, Any, None] | None:
+        def on_answer(answer: Answer) -> Coroutine[Any, Any, None] | None:
             return _drain(subscription) if subscription._take_answer(answer) else None  # noqa: SLF001
 
-        return post(call, arrived)
+        return post(call, on_answer)
 
 
-IN_LOOP: Final = _InLoop()
+IN_LOOP: Final = _EventLoopRunner()
 """Runs handlers in the running event loop."""
 
 
 async def _drain(subscription: Subscription) -> None:
     """Call the handler for all available events. An ``async def`` one is awaited before the next event."""
-    done = 0
+    handled_events = 0
     try:
         while (event := subscription._next_event()) is not NO_EVENT:  # noqa: SLF001
             await _handle(subscription, event)
-            done += 1
-            if done % MAX_EVENTS_PER_TURN == 0:
+            handled_events += 1
+            if handled_events % MAX_EVENTS_PER_TURN == 0:
                 await asyncio.sleep(0)
     except BaseException:
         # The loop is ending, and the subscription with it.

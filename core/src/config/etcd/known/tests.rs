@@ -21,9 +21,9 @@ async fn the_cache_is_up_to_date_only_if_it_matches_etcd() {
 
     let known = KnownState::new(PREFIX.into(), cache.clone(), false);
     assert!(!known.is_kept(), "nothing is known");
-    for (revision, value, is_kept) in [(2, "80", true), (3, "[", false), (4, "81", true)] {
+    for (revision, value, is_cached) in [(2, "80", true), (3, "[", false), (4, "81", true)] {
         known.record(&stored(revision, value), SuspendAwareInstant::ZERO);
-        assert_eq!(known.is_kept(), is_kept, "{value}");
+        assert_eq!(known.is_kept(), is_cached, "{value}");
     }
 
     let managed = KnownState::new(PREFIX.into(), cache.managed(), true);
