@@ -8,8 +8,8 @@
 //! Programs that use the Go package `go-core/etcd` register under the same keys, so both discover each other.
 //!
 //! # Costs
-//! `register` is 2 requests and 2 proposals, `update`, `pause`, `resume` and `deregister` 1 each. In between only lease
-//! renewals are sent, one per third of the TTL, as messages on a stream that about 900 registrations share.
+//! `register` is 2 requests and 2 Raft proposals, `update`, `pause`, `resume` and `deregister` 1 each. In between only
+//! lease renewals are sent, one per third of the TTL, as messages on a stream that about 900 registrations share.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -54,8 +54,8 @@ impl Client {
     /// Registers an instance of a service and keeps it registered until [`Registration::deregister`].
     ///
     /// - `descriptor`: the instance. Its name, id and address must not be blank, and its id must not contain `/`.
-    /// - `ttl`: how long after this process dies or loses its network others still see the instance. 0 is the default
-    ///   of 15 s; anything else is rounded up to whole seconds, and the TTL that the server grants applies.
+    /// - `ttl`: how long after this process dies or loses its network other clients still see the instance. 0 is the
+    ///   default of 15 s; anything else is rounded up to whole seconds, and the TTL that the server grants applies.
     ///
     /// If the id is already registered, this registration takes it over.
     ///
@@ -138,7 +138,7 @@ impl Client {
         ttl: Duration,
         options: RegisterOptions,
     ) -> Result<Registration> {
-        Ok(Registration(start(self.clone(), self.plan(descriptor, ttl, options, true, None)?, None)))
+        Ok(Registration(start(self.clone(), self.publish_spec(descriptor, ttl, options, true, None)?, None)))
     }
 
     /// [`Client::register_in_background`] with a health check. The state is `Recovering` until the first check has
@@ -153,11 +153,12 @@ impl Client {
         options: RegisterOptions,
         check: HealthCheck,
     ) -> Result<Registration> {
-        Ok(Registration(start(self.clone(), self.plan(descriptor, ttl, options, true, Some(&check))?, Some(check))))
+        let spec = self.publish_spec(descriptor, ttl, options, true, Some(&check))?;
+        Ok(Registration(start(self.clone(), spec, Some(check))))
     }
 
-    /// Checks the arguments of a registration.
-    fn plan(
+    /// Checks the arguments of a registration, and returns which key to keep in etcd, and how.
+    fn publish_spec(
         &self,
         descriptor: Descriptor,
         ttl: Duration,
@@ -192,17 +193,17 @@ impl Client {
         background: bool,
         check: Option<HealthCheck>,
     ) -> Result<impl Future<Output = Result<Registration>> + Send + 'static + use<>> {
-        let plan = self.plan(descriptor, ttl, options, background, check.as_ref())?;
+        let spec = self.publish_spec(descriptor, ttl, options, background, check.as_ref())?;
         let client = self.clone();
         Ok(Box::pin(
-            async move { start(client, plan, check).wait_until_published(options.timeout).await.map(Registration) },
+            async move { start(client, spec, check).wait_until_published(options.timeout).await.map(Registration) },
         ))
     }
 }
 
 /// Starts to publish an instance and to run its health check.
-fn start(client: Client, plan: PublishSpec, check: Option<HealthCheck>) -> Publication {
-    let publication = Publication::start(client.clone(), plan);
+fn start(client: Client, spec: PublishSpec, check: Option<HealthCheck>) -> Publication {
+    let publication = Publication::start(client.clone(), spec);
     if let Some(check) = check {
         check.start(client.tasks(), publication.publisher());
     }

@@ -38,6 +38,7 @@ def main() -> None:
     def on_error(problem: EtcdError) -> None:
         print(f"nothing changes: {problem}", flush=True)
 
+    # lazy: do not wait for etcd at the start. overlays: read-only sources whose values win over the file's.
     with Client(sys.argv[1:] or ["127.0.0.1:2379"], lazy=True) as client:
         settings = config.Manager("billing", Settings(), overlays=[client.config_source("billing")])
         settings.on_change(on_change)

@@ -30,8 +30,8 @@ class DocumentSource(SourceBase):
         only with ``if_revision=document.revision``, or you overwrite what is newer in etcd.
 
         Raises:
-            NotFoundError: nothing is stored. A Go program saves with two requests, and between them nothing is stored
-                either. So wait a second and load again before you act on this.
+            NotFoundError: nothing is stored. The Go package ``go-core/etcd`` saves with two requests, and between them
+                nothing is stored either. So wait a second and load again before you act on this.
             MalformedError: a value cannot be read. The message names its position, but not the value.
 
         """
@@ -51,7 +51,8 @@ class DocumentSource(SourceBase):
             document: a Document, a dict, a dataclass or a pydantic model.
             if_revision: save only if the document still has this revision, which is that of ``document.revision`` or of
                 the last save. 0: save only if nothing is stored.
-            message: what a source with ``history`` records with the version, at most 1,024 bytes. Others refuse it.
+            message: what a source with ``history`` records with the version, at most 1,024 bytes. Other sources
+                refuse a message.
             timeout: seconds, retries included; by default the client's ``request_timeout``.
 
         Raises:
@@ -91,7 +92,8 @@ class ConfigSource(DocumentSource):
     >>> source.save({"server": {"port": 9090}}, if_revision=document.revision) > revision
     True
 
-    Each value has a key of its own, in the layout of the Go package, so each can read what the other has saved.
+    Each value has a key of its own, in the layout of the Go package ``go-core/etcd``, so each library can read what
+    the other has saved.
     """
 
     def history(self, *, timeout: Timeout = DEFAULT) -> list[ConfigVersion]:
@@ -149,7 +151,7 @@ class ConfigSource(DocumentSource):
         return run_sync(self._rollback(version, if_revision, message, timeout))
 
     def forget_history(self, *, timeout: Timeout = DEFAULT) -> None:
-        """Delete all recorded versions and their copies.
+        """Delete all recorded versions and their stored content.
 
         The configuration stays, and the next version is 1 again. etcd keeps deleted values until its next compaction.
         """
@@ -169,8 +171,8 @@ class FileSource(DocumentSource):
     The file can be watched before it or its directory exists. Saving changes only the lines of changed values:
     comments, order and format stay. A file has no revisions: they are always 0, and ``if_revision`` may only be 0.
 
-    A manager uses the ``load`` and ``save`` of a subclass. If only ``load`` is overridden, for example to decrypt
-    values, the manager's writes fail with ReadOnlyError, so that the decrypted values never reach the file.
+    A :class:`config.Manager` uses the ``load`` and ``save`` of a subclass. If only ``load`` is overridden, for example
+    to decrypt values, the manager's writes fail with ReadOnlyError, so that the decrypted values never reach the file.
 
     Args:
         path: the directory; by default the current one.
@@ -205,11 +207,13 @@ class WithConfigSources(ClientBase):
             allow_nested_name: accept a ``/`` inside the name. The keys of such a configuration also belong to the
                 configuration that the part before the ``/`` names, and saving that one deletes them.
             history: whether each save that changes something records a version, for :meth:`ConfigSource.history` and
-                :meth:`ConfigSource.rollback`. Its copy keeps old secrets until it is pruned or forgotten. A user who
-                may not write the history saves without it, and a warning names the missing permission.
+                :meth:`ConfigSource.rollback`. A version's stored content keeps old secrets until it is pruned or
+                forgotten. A user who may not write the history saves without it, and a warning names the missing
+                permission.
             history_max_versions: how many versions are kept, from 2 to 1,000. By default the limit that the newest
                 version was recorded with, or else 100.
-            history_max_bytes: the same for the size of all copies; 8 MiB. The newest two versions always stay.
+            history_max_bytes: the same for the total size of the versions' content; 8 MiB. The newest two versions
+                always stay.
             timeout: the timeout of each call that sets none, in seconds; by default the client's ``request_timeout``. A
                 :class:`config.Manager` also waits that long for the source.
 

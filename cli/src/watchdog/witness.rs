@@ -2,7 +2,8 @@
 //! that.
 //!
 //! The witness is in the group and blocks all signals, so such a signal stays pending there. It reads the number of a
-//! signal, takes that signal, and answers whether it was pending.
+//! signal, takes that signal, and answers whether it was pending. It is queried by the watchdog, the process that
+//! starts the user's command and signals its processes.
 
 use std::io::{self, Read, Write};
 use std::mem::MaybeUninit;

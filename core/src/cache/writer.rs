@@ -63,7 +63,7 @@ struct Progress {
 #[derive(Clone, Debug)]
 struct Content {
     state: LazySnapshot,
-    /// None if it was read from the file.
+    /// The revision and time of the etcd response that it came from. None if it was read from the file.
     stamp: Option<ResponseStamp>,
     /// Its age at `known_at`. That may be more than the time since the machine started.
     age_then: Duration,
@@ -166,7 +166,7 @@ impl Writer {
         let mut delay = DELAY;
         loop {
             self.pause(delay).await;
-            // A Go program saves by deleting all keys in one request and writing the new ones in the next.
+            // The Go package go-core/etcd saves by deleting all keys in one request and writing new ones in the next.
             if locked(&self.progress).content.as_ref().is_some_and(|content| content.state.is_empty) {
                 self.pause(DELAY).await;
             }
@@ -182,7 +182,7 @@ impl Writer {
             let applied = tokio::task::spawn_blocking(move || writer.apply(step, content)).await;
             let applied = applied.unwrap_or_else(|error| Err(io::Error::other(error)));
             delay = if applied.is_ok() { DELAY } else { RETRY_DELAY };
-            self.ended(applied);
+            self.handle_write_result(applied);
         }
     }
 
@@ -199,7 +199,7 @@ impl Writer {
     }
 
     /// Plans the next attempt after a failure, and logs the first of several.
-    fn ended(&self, applied: io::Result<()>) {
+    fn handle_write_result(&self, applied: io::Result<()>) {
         let mut progress = locked(&self.progress);
         let had_failed = std::mem::replace(&mut progress.has_failed, applied.is_err());
         let Err(error) = applied else { return };
@@ -208,7 +208,7 @@ impl Writer {
                 (progress.content, progress.next) = (None, None);
             }
         } else if !self.tasks.is_closing() || progress.next.is_some() {
-            // The file may have an older state, which must not be confirmed.
+            // The file may have an older state, which a touch must not mark as current.
             progress.next = Some(Step::Replace);
         }
         drop(progress);

@@ -24,7 +24,7 @@ impl StatusSource for FakeWatch {
 }
 
 #[test]
-fn what_is_held_is_listed_in_its_order_until_it_is_dropped() {
+fn status_entries_are_listed_in_insertion_order_until_they_are_dropped() {
     let monitor = Monitor::default();
     let listed: Vec<_> =
         ["b", "a", "c"].map(|key| monitor.add_status_entry(HoldingKind::Watch, Arc::new(FakeWatch(key)))).into();
@@ -35,7 +35,7 @@ fn what_is_held_is_listed_in_its_order_until_it_is_dropped() {
 }
 
 #[tokio::test]
-async fn the_text_has_each_metric_and_escapes_keys() {
+async fn the_prometheus_text_has_each_metric_and_escapes_keys() {
     let monitor = Monitor::default();
     let mut status = status().await;
     status.watches.push(holding("/a\"b\n", "behind", 3.0));
@@ -75,11 +75,12 @@ async fn the_text_has_each_metric_and_escapes_keys() {
     }
 }
 
+/// The status entry of a lock or a watch. `age` is in seconds.
 fn holding(key: &str, state: &'static str, age: f64) -> HoldingStatus {
     HoldingStatus { key: key.to_owned(), state, since: 0, age_seconds: Some(age) }
 }
 
-/// That of a client with one endpoint, which holds nothing.
+/// The status of a client with one endpoint, which has no locks, leases or watches.
 async fn status() -> ClientStatus {
     // Its tasks never run, because nothing waits on this runtime afterwards.
     let client = Client::connect(ClientConfig::new(["127.0.0.1:1"]).lazy(true)).await.unwrap();
@@ -99,7 +100,7 @@ async fn only_the_oldest_of_many_watches_have_a_series_and_each_series_has_the_c
 }
 
 #[test]
-fn a_label_that_would_break_the_text_is_refused() {
+fn a_label_that_would_break_the_prometheus_text_is_refused() {
     assert!(check_label("_cluster_2", "any\ntext").is_ok() && check_label("a", "\0").is_err());
     for name in ["", "2a", "a-b", "ä", "__name__", "kind", "le"] {
         assert!(check_label(name, "").is_err(), "{name}");

@@ -29,12 +29,14 @@ pub(super) enum Progress {
 #[derive(Debug)]
 pub(super) struct Subscription {
     id: i64,
+    /// The watch's position in etcd's history of revisions.
     cursor: Cursor,
     began: SuspendAwareInstant,
+    /// The queue from which the consumer reads.
     buffer: Arc<Buffer>,
     /// The connection state that the consumer received last; None if it received none.
     connected: Option<bool>,
-    /// Whether the server has answered the creation on the current stream.
+    /// Whether the server has answered the create request on the current stream.
     is_answered: bool,
     /// Whether a warning was logged that the server ended this watch.
     warned: bool,
@@ -50,7 +52,7 @@ impl Subscription {
         self.id
     }
 
-    /// Whether the server has answered the creation on the current stream.
+    /// Whether the server has answered the create request on the current stream.
     pub(super) fn is_answered(&self) -> bool {
         self.is_answered
     }
@@ -122,8 +124,8 @@ impl Subscription {
         }
     }
 
-    /// Ends the subscription, because the server did not answer its creation. The consumer learns that the watch is not
-    /// connected, also if it never was.
+    /// Ends the subscription, because the server did not answer its create request. The consumer learns that the watch
+    /// is not connected, also if it never was.
     pub(super) fn give_up(self) {
         if self.connected != Some(false) {
             self.buffer.connected(false);

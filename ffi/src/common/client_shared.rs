@@ -13,8 +13,9 @@ use crate::common::executor::{self, CallbackExecutor};
 /// Shared by the handle, the calls on it, and everything that was made with the client.
 pub(crate) struct ClientShared {
     pub(crate) client: Client,
+    /// The client's runtime, and where its callbacks run.
     pub(crate) background: Arc<Background>,
-    /// The configured timeout for closing. Zero is the default of each call.
+    /// The configured timeout for closing. Zero selects the `default` of `set_close_deadline`.
     close_timeout: Duration,
     /// The deadline for closing, once it has begun.
     close_by: Mutex<Option<OptionalDeadline>>,
@@ -60,14 +61,15 @@ impl ClientShared {
         let closed = self.wait(op, Timeout::Never, async move { closing.close_within(timeout).await });
         // Inside a callback it would wait for itself. Callbacks that the application dispatches may need this very
         // thread.
-        let returned = match matches!(self.executor, CallbackExecutor::Threads) && !executor::is_inside_callback() {
+        let can_wait = matches!(self.executor, CallbackExecutor::Threads) && !executor::is_inside_callback();
+        let callbacks_finished = match can_wait {
             true => self.wait_for_callbacks(op, time_left(until)),
             false => Ok(()),
         };
         if !executor::is_inside_callback() {
             self.end_threads(time_left(until));
         }
-        closed.and(returned)
+        closed.and(callbacks_finished)
     }
 }
 

@@ -29,7 +29,7 @@ pub(crate) type Job = Box<dyn FnOnce() + Send>;
 pub(crate) enum CallbackExecutor {
     /// On threads of the library.
     Threads,
-    /// On threads of the application, when it dispatches.
+    /// On threads of the application, when it asks the library to run the queued callbacks.
     Dispatch(Arc<Queue>),
     /// On a separate thread for one subscription.
     Own(DedicatedThread),
@@ -45,7 +45,8 @@ impl CallbackExecutor {
         }
     }
 
-    /// As [`push`](Self::push), for the report of a loss or a health check. It runs before queued callbacks.
+    /// As [`push`](Self::push), for a health check or the report of a loss, such as that of a lock. It runs before
+    /// queued callbacks.
     pub(crate) fn push_urgent(&self, job: Job) {
         match self {
             CallbackExecutor::Threads => pool::push_urgent(job),

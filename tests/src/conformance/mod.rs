@@ -1,4 +1,4 @@
-//! The responses of etcd, which the simulation's model must match.
+//! The responses of etcd, which the simulated etcd of `tests/simulation` (the model) must match.
 //!
 //! The same requests are sent to the model and to real servers of each version. `responses.txt` and
 //! `responses_with_auth.txt` have the responses that all of them must give, on an empty store.

@@ -12,15 +12,16 @@ const INTERVAL: Duration = Duration::from_millis(300);
 #[tokio::test]
 async fn a_client_that_knows_one_member_uses_the_others_only_with_synchronization() {
     let mut cluster = Cluster::start(3).await;
-    // The members advertise their proxies.
-    let known = || ClientConfig::new([cluster.endpoints()[0].clone()]);
-    let (alone, client) = (connect_with(known()).await, known().auto_sync_interval(Some(INTERVAL)));
+    // Each member is behind a TCP proxy of the test, and advertises the proxy's address.
+    let one_endpoint = || ClientConfig::new([cluster.endpoints()[0].clone()]);
+    let without_sync = connect_with(one_endpoint()).await;
+    let sync_config = one_endpoint().auto_sync_interval(Some(INTERVAL));
     for _ in 0..20 {
-        alone.kv().put("/k", "v").await.expect("put");
+        without_sync.kv().put("/k", "v").await.expect("put");
     }
     assert!([1, 2].iter().all(|other| cluster.proxy(*other).traffic().accepted == 0), "no connection was made");
 
-    let client = connect_with(client).await;
+    let client = connect_with(sync_config).await;
     let used = async || {
         client.kv().put("/k", "v").await.expect("put");
         let (one, two) = (cluster.server(1).metrics().await, cluster.server(2).metrics().await);

@@ -51,7 +51,7 @@ enum Login {
     Token { tries: Option<u32> },
 }
 
-/// Reads a configuration with one entry, `at`, whose default is `default`.
+/// Reads a configuration with one entry, `at`, whose default is `default`. `file` is the text of the YAML file.
 async fn read<T>(default: T, file: &str) -> T
 where
     T: std::fmt::Debug + Serialize + DeserializeOwned + Send + Sync + 'static,
@@ -84,7 +84,7 @@ async fn the_same_variant_keeps_the_defaults_that_the_file_does_not_have() {
 #[tokio::test]
 async fn a_program_can_write_another_variant() {
     let directory = Directory::empty();
-    let settings = |store, target| BTreeMap::from([("store".to_owned(), store), ("other".to_owned(), target)]);
+    let settings = |store, other| BTreeMap::from([("store".to_owned(), store), ("other".to_owned(), other)]);
     let manager = || Manager::new("app", settings(disk(), disk())).path(directory.path());
     let written = || settings(Store::Memory { size: 5 }, disk());
     let writing = manager();

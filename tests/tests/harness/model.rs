@@ -10,7 +10,7 @@ use gocore_etcd_tests::{Auth, Etcd, Server, ServerOptions, conformance, skip};
 
 #[tokio::test]
 async fn etcd_responds_like_the_model() {
-    conforms(Etcd::find().clone()).await;
+    assert_responds_like_the_model(Etcd::find().clone()).await;
 }
 
 #[tokio::test]
@@ -19,15 +19,15 @@ async fn older_etcds_respond_like_the_model() {
     if skip::is_omitted(what) {
         return;
     }
-    for line in ["3.4", "3.5", "3.6"] {
-        match Etcd::of_line(line) {
-            Ok(etcd) => conforms(etcd).await,
-            Err(why) => skip::skip_unsupported(&format!("{what}, {line}"), &why),
+    for release_line in ["3.4", "3.5", "3.6"] {
+        match Etcd::of_line(release_line) {
+            Ok(etcd) => assert_responds_like_the_model(etcd).await,
+            Err(why) => skip::skip_unsupported(&format!("{what}, {release_line}"), &why),
         }
     }
 }
 
-async fn conforms(etcd: Etcd) {
+async fn assert_responds_like_the_model(etcd: Etcd) {
     tokio::join!(Box::pin(without_users(etcd.clone())), Box::pin(with_users(etcd)));
 }
 
@@ -49,10 +49,10 @@ async fn with_users(etcd: Etcd) {
     compare(&responses, expected, "GOCORE_ETCD_ANSWERS_TO_USERS", version);
 }
 
-/// Compares the responses with the expected ones. If the environment variable `file` is set, also writes them to the
-/// file that it names, to update the expected responses.
-fn compare(responses: &str, expected: &str, file: &str, version: Version) {
-    if let Some(file) = std::env::var_os(file) {
+/// Compares the responses with the expected ones. If the environment variable `path_var` is set, also writes them to
+/// the file that it names, to update the expected responses.
+fn compare(responses: &str, expected: &str, path_var: &str, version: Version) {
+    if let Some(file) = std::env::var_os(path_var) {
         std::fs::write(file, responses).expect("the file is written");
     }
     conformance::compare(responses, expected).unwrap_or_else(|why| panic!("etcd {version}: {why}"));

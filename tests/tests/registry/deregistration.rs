@@ -9,7 +9,7 @@ use gocore_etcd_tests::{Proxy, Server, eventually};
 use crate::fixtures::{LONG_TTL, WAIT_TIMEOUT, billing, client, client_of, stored};
 
 #[tokio::test]
-async fn dropping_it_or_closing_its_client_deregisters() {
+async fn dropping_a_registration_or_closing_its_client_deregisters() {
     let server = Server::plain().await;
     let (ours, etcd) = (client_of(&server).await, server.client().await);
     drop(ours.register(billing("a:1"), LONG_TTL).await.expect("register"));
@@ -49,11 +49,11 @@ async fn an_attempt_that_is_dropped_at_any_await_leaves_nothing_behind() {
         async || client([server.endpoint()]).await,
         async |client| client.register(billing("a:1"), LONG_TTL).await.expect("register"),
         async || {
-            let nothing = async || {
+            let nothing_is_left = async || {
                 let leases = etcd.lease_client().leases().await.expect("leases").leases().len();
                 (stored(&etcd).await.is_none() && leases == 0).then_some(())
             };
-            eventually(WAIT_TIMEOUT, "no key and no lease", nothing).await;
+            eventually(WAIT_TIMEOUT, "no key and no lease", nothing_is_left).await;
         },
     );
     registration.await.deregister().await.expect("deregister");

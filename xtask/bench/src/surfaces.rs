@@ -19,6 +19,7 @@ use super::worker::Worker;
 /// The measurements of one operation.
 pub(crate) struct Table {
     work: &'static str,
+    /// The name and the samples of each compared implementation.
     sides: Vec<(&'static str, Samples)>,
     targets: Vec<Target>,
 }
@@ -67,7 +68,7 @@ fn outside_runtime<T: Send>(work: impl FnOnce() -> T + Send) -> T {
     std::thread::scope(|scope| scope.spawn(work).join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
 }
 
-/// The running workers.
+/// The running processes that perform the operations in other languages. `peers` use the other Python packages.
 struct Workers {
     c: Worker,
     python: Worker,
@@ -101,23 +102,25 @@ impl Workers {
 }
 
 /// The operations, each with the other packages that support it.
-const WORKS: [(&str, &[&str]); 3] =
+const OPERATIONS: [(&str, &[&str]); 3] =
     [("get", &["etcetra", "etcd-client-py", "etcd3"]), ("gets", &["etcetra", "aetcd"]), ("lock", &[])];
 
+/// `ours` is this library's client, `plain` that of the crate etcd-client.
 pub(crate) async fn measure(endpoint: &str, ours: &Client, plain: &PlainClient, time: Duration) -> Result<Vec<Table>> {
     let mut workers = Workers::start(endpoint)?;
-    let threads = MultiThreadClient::connect(endpoint)?;
+    let multi_thread = MultiThreadClient::connect(endpoint)?;
     let mut tables = Vec::new();
-    for (what, peers) in WORKS {
-        let mut sides = vec![("Rust", rust(what, ours))];
+    for (what, peers) in OPERATIONS {
+        let mut sides = vec![("Rust", rust_work(what, ours))];
         if what == "get" {
-            sides.push((TOKIO_MAIN, Box::new(&threads)));
+            sides.push((TOKIO_MAIN, Box::new(&multi_thread)));
         }
         for worker in workers.all(peers) {
             sides.push((worker.name(), Box::new(worker.work(what))));
         }
         tables.push(Table::of(what, time, sides).await?);
     }
+    // A view is a local copy of a service's instances, and a pick chooses one of them.
     let view = work::view(ours).await?;
     let mut sides: Vec<Side<'_>> = vec![("Rust", Box::new(work::pick(&view)))];
     for worker in [&mut workers.c, &mut workers.python] {
@@ -137,7 +140,7 @@ const TOKIO_MAIN: &str = "Rust, #[tokio::main]";
 
 type Side<'a> = (&'static str, Box<dyn Work + 'a>);
 
-fn rust<'a>(what: &str, ours: &'a Client) -> Box<dyn Work + 'a> {
+fn rust_work<'a>(what: &str, ours: &'a Client) -> Box<dyn Work + 'a> {
     match what {
         "get" => Box::new(work::get(ours)),
         "gets" => Box::new(work::gets(ours)),
@@ -162,8 +165,8 @@ impl Table {
     }
 
     fn check_targets(&self) -> Vec<Target> {
-        let median = |name| self.of_side(name).map_or(f64::INFINITY, |samples| samples.median().as_secs_f64());
-        let rate = |name| self.of_side(name).map_or(0.0, Samples::per_second);
+        let median = |name| self.samples_of(name).map_or(f64::INFINITY, |samples| samples.median().as_secs_f64());
+        let rate = |name| self.samples_of(name).map_or(0.0, Samples::per_second);
         let target = |what: &str, limit: f64, is: f64| Target { what: format!("{what} ({is:.2})"), met: is <= limit };
         match self.work {
             "get" => {
@@ -200,7 +203,7 @@ impl Table {
         }
     }
 
-    fn of_side(&self, name: &str) -> Option<&Samples> {
+    fn samples_of(&self, name: &str) -> Option<&Samples> {
         self.sides.iter().find(|(side, _)| *side == name).map(|(_, samples)| samples)
     }
 

@@ -1,4 +1,4 @@
-//! Formats the output: one line per event, in columns, with a title for each part and a heading for each step.
+//! Formats the output: one line per event, in columns, with a title for each demo part and a heading for each step.
 
 use std::env;
 use std::fmt::{Display, Write as _};
@@ -68,6 +68,7 @@ impl Output {
         self.at(boottime(), who)
     }
 
+    /// Prints whether a guarantee of the library (`promise`) held, and what was observed (`seen`).
     pub(crate) fn verdict(&self, promise: &str, held: bool, seen: &str) {
         let mark = if held { self.paint(GREEN, "yes") } else { self.paint(RED, "NO ") };
         print(&format!("  {mark}  {promise:<47}  {seen}"));

@@ -17,13 +17,13 @@ fn snapshot(size: usize) -> Snapshot {
 #[test]
 fn only_the_owner_can_read_a_file_and_each_cluster_has_its_own() {
     let directory = tempfile::tempdir().unwrap();
-    let inner = directory.path().join("new");
-    let (one, other) = (file(&inner, "one"), file(&inner, "other"));
+    let subdirectory = directory.path().join("new");
+    let (one, other) = (file(&subdirectory, "one"), file(&subdirectory, "other"));
     assert_eq!(one.read(), Ok(None));
     assert!(!one.touch(Duration::ZERO).unwrap());
     one.write(snapshot(1), Duration::ZERO).unwrap();
     let mode = |path: &Path| fs::metadata(path).unwrap().permissions().mode() & 0o777;
-    assert_eq!((mode(&inner), mode(&one.path())), (0o700, 0o600));
+    assert_eq!((mode(&subdirectory), mode(&one.path())), (0o700, 0o600));
     assert_eq!(one.read().unwrap().unwrap().0, snapshot(1));
     assert_eq!(other.read(), Ok(None));
     fs::copy(one.path(), other.path()).unwrap();
@@ -34,7 +34,7 @@ fn only_the_owner_can_read_a_file_and_each_cluster_has_its_own() {
 }
 
 #[test]
-fn a_state_that_is_too_large_is_not_kept_and_neither_is_the_one_before() {
+fn a_snapshot_that_is_too_large_is_not_written_and_removes_the_previous_one() {
     let directory = tempfile::tempdir().unwrap();
     let file = file(directory.path(), "one");
     file.write(snapshot(1), Duration::ZERO).unwrap();

@@ -21,7 +21,9 @@ const OP: &str = "config.watch";
 pub struct ConfigWatch {
     source: EtcdSource,
     watch: Watch,
+    /// Turns updates of single keys into changes of the whole document.
     tracker: Tracker,
+    /// Provides the document from the disk cache if etcd's first response is overdue.
     fallback: CacheFallback,
     /// The age of the cached document that the watch started with. None for all later documents.
     age: Option<Duration>,
@@ -56,6 +58,7 @@ impl EtcdSource {
     pub fn watch(&self) -> Result<ConfigWatch> {
         self.client.check_open(OP)?;
         let watch = self.client.watches().snapshot_and_watch(Range::prefix(&*self.prefix));
+        // For a configuration manager, a snapshot counts as current only after the manager has applied it.
         let watch = if self.known.is_managed { watch.with_deferred_apply() } else { watch };
         let tracker = Tracker::new(OP, self.prefix.clone());
         Ok(ConfigWatch {
@@ -114,7 +117,7 @@ impl ConfigWatch {
                     // Discard a deletion check that started before this update.
                     self.is_stored = PendingRead::none();
                     let update = update.map_err(|error| {
-                        self.confirm();
+                        self.confirm_cache_current();
                         self.fallback.cancel();
                         self.source.known.cache.clear_if_denied(&error);
                         self.tracker.on_watch_error();
@@ -122,7 +125,7 @@ impl ConfigWatch {
                     })?;
                     match &update {
                         Update::Connected(true) => {}
-                        Update::Connected(false) => self.confirm(),
+                        Update::Connected(false) => self.confirm_cache_current(),
                         Update::Resync(_) | Update::Events { .. } => self.fallback.cancel(),
                     }
                     if let Some(stored) = self.tracker.update(update) {
@@ -154,8 +157,8 @@ impl ConfigWatch {
 }
 
 impl ConfigWatch {
-    /// Tells the cache how recently the known document was still up to date.
-    fn confirm(&self) {
+    /// Tells the cache how recently the last document from etcd was still up to date.
+    fn confirm_cache_current(&self) {
         let staleness = self.watch.staleness();
         if staleness.has_snapshot() {
             self.source.known.confirm_current(staleness.age());
@@ -165,7 +168,7 @@ impl ConfigWatch {
 
 impl Drop for ConfigWatch {
     fn drop(&mut self) {
-        self.confirm();
+        self.confirm_cache_current();
     }
 }
 

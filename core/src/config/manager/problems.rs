@@ -5,7 +5,7 @@ use std::time::Duration;
 use crate::error::Error;
 use crate::time::SuspendAwareInstant;
 
-/// The problems that are not solved yet, the newest last.
+/// The problems that are not solved yet, each with its last error and the time when it began. The newest is last.
 #[derive(Default)]
 pub(super) struct Problems(Vec<(Problem, Error, SuspendAwareInstant)>);
 
@@ -13,7 +13,7 @@ pub(super) struct Problems(Vec<(Problem, Error, SuspendAwareInstant)>);
 pub(super) enum Problem {
     /// The source with this index cannot be read.
     Source(usize),
-    /// The last candidate was refused.
+    /// The program refused the last new configuration.
     Refusal,
     /// A change handler has failed for the active configuration.
     Handler,

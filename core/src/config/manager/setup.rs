@@ -49,8 +49,8 @@ pub struct Setup {
     /// Whether the caller converts documents to types of its own. Otherwise the types of the defaults decide what a
     /// value without quotes is.
     pub is_typed: bool,
-    /// Whether the defaults count as a type, for a caller without one: values of another kind are refused, and writing
-    /// does not remove stored values that they have no field for.
+    /// Whether the defaults count as a type, for a caller without one: values of another type than their default's
+    /// are refused, and writing does not remove stored values that the defaults have no field for.
     pub strict: bool,
     /// Whether the first read falls back to the last accepted configuration if the one in etcd is refused.
     pub start_with_last_accepted: bool,
@@ -67,7 +67,7 @@ pub enum SavedDefaults {
     /// Nothing.
     None,
     /// Nothing. The document is the defaults without secrets, as for `Only`: later writes do not store list items that
-    /// it lacks either.
+    /// this document lacks either.
     NoneWithPublic(Document),
 }
 
@@ -79,7 +79,7 @@ pub(super) struct Settings {
     /// The defaults, and null for each required value: what environment variables and flags can set.
     pub(super) fields: Map,
     pub(super) saved_defaults: SavedDefaults,
-    /// Normalized.
+    /// As [`Setup::secret_keys`], after `normalize_name`.
     pub(super) secret_keys: Vec<String>,
     /// The base, followed by the overlays.
     pub(super) sources: Vec<Arc<dyn Source>>,
@@ -153,9 +153,9 @@ impl Settings {
             SavedDefaults::Only(public) | SavedDefaults::NoneWithPublic(public) => public.raw(),
             SavedDefaults::All | SavedDefaults::None => self.defaults.raw(),
         };
-        let mut own = with_key_spelling_of(&merge([&*public].into_iter().chain(base)), merged);
-        self.coerce_to_default_types(&mut own);
-        without_defaults(&merged.values(), &own.values())
+        let mut storable = with_key_spelling_of(&merge([&*public].into_iter().chain(base)), merged);
+        self.coerce_to_default_types(&mut storable);
+        without_defaults(&merged.values(), &storable.values())
     }
 
     /// Converts values to the type of their default where possible, unless the caller has types of its own.

@@ -1,5 +1,7 @@
 //! The configuration engine of the core for programs in C: documents as a JSON string, the program's validator, and the
 //! errors of the watch.
+//!
+//! The base is the source that the manager writes to. A candidate is a merged configuration that is not active yet.
 
 use std::ffi::{CStr, c_char, c_void};
 use std::ptr;
@@ -26,12 +28,12 @@ use crate::config::source::json;
 const MAX_ERRORS: usize = 64;
 
 /// The maximum length of a validator's reason, including the final NUL.
-const MAX_WHY: usize = 1024;
+const MAX_REASON_LEN: usize = 1024;
 
 pub(crate) type Validate =
     extern "C" fn(user_data: *mut c_void, json: *const c_char, why: *mut c_char, why_len: usize) -> bool;
 
-/// The program's validator. Dropping it runs `user_free`.
+/// The program's validator. Dropping it runs `user_free`, the program's destructor for its `user_data`.
 pub(crate) struct Validator {
     validate: Option<Validate>,
     /// The `ThreadReservation` keeps a callback thread alive, so that there is a thread to run `user_free`.
@@ -56,12 +58,12 @@ impl Validator {
     fn check(&self, json: &CStr) -> Result<(), String> {
         let Some(validate) = self.validate else { return Ok(()) };
         let user = self.user.as_ref().map_or(ptr::null_mut(), |(user, _)| user.data());
-        let mut why = [0u8; MAX_WHY];
-        if allow_signals(|| validate(user, json.as_ptr(), why.as_mut_ptr().cast(), MAX_WHY)) {
+        let mut why = [0u8; MAX_REASON_LEN];
+        if allow_signals(|| validate(user, json.as_ptr(), why.as_mut_ptr().cast(), MAX_REASON_LEN)) {
             return Ok(());
         }
         // Ends the string, whatever the validator has written.
-        why[MAX_WHY - 1] = 0;
+        why[MAX_REASON_LEN - 1] = 0;
         let why = CStr::from_bytes_until_nul(&why).unwrap_or_default().to_string_lossy();
         Err(if why.is_empty() { "the validator gave no reason".to_owned() } else { why.into_owned() })
     }
@@ -107,16 +109,17 @@ impl ManagerShared {
 
     /// Reads the configuration and watches the sources. They are watched even if the base source cannot be reached yet.
     pub(crate) fn start_watch(&self, op: &'static str, timeout: Timeout) -> Result<()> {
-        self.watch_after(op, self.inner.read_to_watch(op, timeout))
+        self.watch_after_read(op, self.inner.read_to_watch(op, timeout))
     }
 
     /// As [`ManagerShared::start_watch`], without blocking.
     pub(crate) async fn start_watch_async(self: Arc<Self>, op: &'static str, timeout: Timeout) -> Result<()> {
         let read = self.inner.clone().read_to_watch_async(timeout == Timeout::Never).await;
-        self.watch_after(op, read)
+        self.watch_after_read(op, read)
     }
 
-    fn watch_after(&self, op: &'static str, read: Result<()>) -> Result<()> {
+    /// Starts to watch unless `read` failed with an error that is not retryable. Returns `read`.
+    fn watch_after_read(&self, op: &'static str, read: Result<()>) -> Result<()> {
         if read.as_ref().err().is_none_or(Error::is_retryable) {
             self.watch(op)?;
         }
@@ -217,6 +220,7 @@ impl ManagerInner {
         }
     }
 
+    /// Stores `document`, which was made from `snapshot`. For `is_strict`, see [`Engine::write_to`].
     fn write_to(
         &self,
         op: &'static str,

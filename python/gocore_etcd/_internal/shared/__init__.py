@@ -1,1 +1,1 @@
-"""What all capabilities use: calls, events, handlers, threads, and the base classes of what a client holds."""
+"""What all features use: calls, events, handlers, threads, and the base classes of objects such as locks."""

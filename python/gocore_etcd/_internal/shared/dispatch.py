@@ -1,5 +1,7 @@
 """The dispatcher: a daemon thread that takes answers from the native queue and passes each to its waiter.
 
+An answer is the result or error of an operation of the Rust extension module.
+
 No thread of the library ever attaches to the interpreter. This Python thread waits in the queue with the GIL released.
 It runs no application code; it only releases locks and passes handlers to their threads.
 """
@@ -40,7 +42,7 @@ class Waiter(ABC):
 
 
 class Mailbox(Protocol):
-    """The mailbox of an event loop, with the methods that program exit needs."""
+    """Passes answers to one event loop. This protocol has only the methods that program exit needs."""
 
     def close(self) -> None:
         """Accept no more answers, so that the loop is not woken."""
@@ -154,6 +156,6 @@ def _deliver(state: State) -> bool:
             try:
                 waiter.complete(answer)
             except Exception:  # noqa: BLE001
-                # The others still wait for their answers.
+                # The other waiters still wait for their answers.
                 log.emit(logging.ERROR, "an answer could not be passed on", trace=True)
     return True

@@ -1,4 +1,5 @@
-//! Reading and writing. Both produce a candidate, which Python converts and then accepts or refuses.
+//! Reading and writing. Both produce a candidate: a merged configuration that is not active yet. Python converts it to
+//! the program's type and then accepts or refuses it.
 
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -79,7 +80,7 @@ impl ConfigCandidate {
 }
 
 /// Starts reading all sources; the result is a `ConfigCandidate`. With `watches`, a watch starts afterwards, also after
-/// a retryable error. With `waits`, there is none: it tries again.
+/// a retryable error. With `waits` too, it tries again instead of returning a retryable error.
 #[pyfunction]
 pub(crate) fn config_read(
     py: Python<'_>,

@@ -9,7 +9,7 @@ use pyo3::prelude::*;
 use crate::config::document::Document;
 use crate::config::source::ConfigSource;
 
-/// Python's `Setup`.
+/// Python's `Setup`. The core's [`Setup`] describes the fields.
 #[derive(FromPyObject)]
 pub(crate) struct SetupArgument<'py> {
     name: String,
@@ -28,6 +28,7 @@ pub(crate) struct SetupArgument<'py> {
     save_defaults: bool,
     required: Vec<Vec<String>>,
     secret_keys: Vec<String>,
+    /// For each default that is a variant of a union: its path, the key of its tag, and the tag's values.
     variants: Vec<(Vec<String>, String, Vec<String>)>,
 }
 

@@ -1,4 +1,5 @@
-// Shared locks, contenders and jobs. The C++ classes call each of their C functions.
+// Shared locks, contenders (who holds or waits for a lock or a leadership) and jobs (run once per due time).
+// The C++ classes call each of their C functions.
 
 #include "check.hpp"
 
@@ -7,12 +8,12 @@
 
 static void permits_and_readers(const etcd::Client &client)
 {
-    etcd::SharedLockOptions two, reader, invalid;
-    two.limit = 2;
+    etcd::SharedLockOptions limit_two, reader, invalid;
+    limit_two.limit = 2;
     reader.shared = true;
     invalid.limit = -1;
-    const auto first = client.lock("shared", two), second = client.lock("shared", two);
-    CHECK(!client.try_lock("shared", two) && !client.try_lock("shared"));
+    const auto first = client.lock("shared", limit_two), second = client.lock("shared", limit_two);
+    CHECK(!client.try_lock("shared", limit_two) && !client.try_lock("shared"));
     const auto third = client.try_lock("shared", reader);
     etcd::Error error;
     CHECK(!client.lock("shared", invalid, error) && std::string(error.what()).find("limit") != std::string::npos);

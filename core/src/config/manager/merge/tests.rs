@@ -7,7 +7,7 @@ use crate::config::raw_value::Variant;
 use crate::config::value::Map;
 use crate::config::yaml;
 
-/// Parses a document from YAML, with how it was written.
+/// Parses a document from YAML, keeping the text in which each value was written.
 pub(in crate::config::manager) fn raw(text: &str) -> RawMap {
     match yaml::read(text).map(|parsed| parsed.value) {
         Ok(RawValue::Map(map)) => map,
@@ -24,36 +24,36 @@ pub(in crate::config::manager) fn map(text: &str) -> Map {
 }
 
 #[track_caller]
-fn merged(layers: &[&str], expected: &str) {
+fn assert_merged(layers: &[&str], expected: &str) {
     let layers: Vec<RawMap> = layers.iter().map(|layer| raw(layer)).collect();
     assert_eq!(merge(&layers).values(), map(expected));
 }
 
 #[test]
 fn a_leaf_has_the_value_of_the_highest_layer_that_has_one() {
-    merged(&["{a: 1, s: {b: 1, c: 1}}", "{s: {b: 2}}", "{s: {b: 3, d: 3}}"], "{a: 1, s: {b: 3, c: 1, d: 3}}");
-    merged(&["{a: [1, 2]}", "{a: [3]}"], "{a: [3]}");
-    merged(&["{a: 1}", "{a: {b: 1}}", "{a: }"], "{a: {b: 1}}");
-    merged(&["{a: 1}", "{a: {b: 1}}", "{a: null}"], "{a: null}");
-    merged(&["{a: {b: 1}}", "{a: null}", "{a: {c: 1}}"], "{a: {b: 1, c: 1}}");
-    merged(&["{a: 1}", "{a: null}"], "{a: null}");
-    merged(&["{a: {b: 1}}", "{a: {}}"], "{a: {b: 1}}");
+    assert_merged(&["{a: 1, s: {b: 1, c: 1}}", "{s: {b: 2}}", "{s: {b: 3, d: 3}}"], "{a: 1, s: {b: 3, c: 1, d: 3}}");
+    assert_merged(&["{a: [1, 2]}", "{a: [3]}"], "{a: [3]}");
+    assert_merged(&["{a: 1}", "{a: {b: 1}}", "{a: }"], "{a: {b: 1}}");
+    assert_merged(&["{a: 1}", "{a: {b: 1}}", "{a: null}"], "{a: null}");
+    assert_merged(&["{a: {b: 1}}", "{a: null}", "{a: {c: 1}}"], "{a: {b: 1, c: 1}}");
+    assert_merged(&["{a: 1}", "{a: null}"], "{a: null}");
+    assert_merged(&["{a: {b: 1}}", "{a: {}}"], "{a: {b: 1}}");
 }
 
 #[test]
 fn keys_match_without_regard_to_case_and_hyphens_and_an_exact_one_wins() {
-    merged(&["{max_connections: 1}", "{MaxConnections: 2}", "{maxconnections: 3}"], "{max_connections: 3}");
-    merged(&["{}", "{MaxConnections: 2}", "{max-connections: 3}"], "{MaxConnections: 3}");
-    merged(&["{port: 1}", "{PORT: 2, port: 3}"], "{PORT: 2, port: 3}");
-    merged(&["{tls: null}", "{TLS: {CertFile: a}}", "{tls: {certfile: b}}"], "{tls: {CertFile: b}}");
+    assert_merged(&["{max_connections: 1}", "{MaxConnections: 2}", "{maxconnections: 3}"], "{max_connections: 3}");
+    assert_merged(&["{}", "{MaxConnections: 2}", "{max-connections: 3}"], "{MaxConnections: 3}");
+    assert_merged(&["{port: 1}", "{PORT: 2, port: 3}"], "{PORT: 2, port: 3}");
+    assert_merged(&["{tls: null}", "{TLS: {CertFile: a}}", "{tls: {certfile: b}}"], "{tls: {CertFile: b}}");
 }
 
 #[test]
-fn keys_with_dots_are_what_the_layers_below_have() {
-    merged(&["{server: {port: 1, host: a}}", "{Server.Port: 2}"], "{server: {port: 2, host: a}}");
+fn keys_with_dots_are_split_or_joined_to_match_the_lower_layers() {
+    assert_merged(&["{server: {port: 1, host: a}}", "{Server.Port: 2}"], "{server: {port: 2, host: a}}");
     let hosts = "{hosts: {example.com: 1}}";
-    merged(&[hosts, "{hosts: {example: {com: 2, org: 3}}}"], "{hosts: {example.com: 2, example.org: 3}}");
-    merged(&["{hosts: {}}", hosts], hosts);
+    assert_merged(&[hosts, "{hosts: {example: {com: 2, org: 3}}}"], "{hosts: {example.com: 2, example.org: 3}}");
+    assert_merged(&["{hosts: {}}", hosts], hosts);
 }
 
 #[test]
@@ -67,10 +67,10 @@ fn another_variant_does_not_have_the_values_of_the_default_one() {
     assert_eq!(merged(&["{store: {size: 2}}"]), map("{store: {kind: disk, path: /data, size: 2}}"));
     assert_eq!(merged(&["{store: {Kind: DISK}}"]), map("{store: {kind: DISK, path: /data, size: 1}}"));
     assert_eq!(merged(&["{store: {kind: memory}}", "{store: {max: 1}}"]), map("{store: {kind: memory, max: 1}}"));
-    let back = ["{store: {kind: memory, size: 9}}", "{store: {kind: disk, path: /other}}"];
-    assert_eq!(merged(&back), map("{store: {kind: disk, path: /other, size: 1}}"));
-    let own_name = ["{store: {Kind: memory, Path: /shm}}"];
-    assert_eq!(merged(&own_name), map("{store: {kind: memory, Path: /shm}}"));
+    let back_to_default_variant = ["{store: {kind: memory, size: 9}}", "{store: {kind: disk, path: /other}}"];
+    assert_eq!(merged(&back_to_default_variant), map("{store: {kind: disk, path: /other, size: 1}}"));
+    let other_spelling = ["{store: {Kind: memory, Path: /shm}}"];
+    assert_eq!(merged(&other_spelling), map("{store: {kind: memory, Path: /shm}}"));
 }
 
 const SPELLINGS: [[&str; 3]; 4] = [
