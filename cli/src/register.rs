@@ -30,7 +30,7 @@ pub(crate) struct Arguments {
     /// Where other programs reach the instance, such as 10.0.0.5:8080
     address: String,
     /// Further information for clients of the instance; may be repeated
-    #[arg(long, value_name = "KEY=VALUE", value_parser = pair)]
+    #[arg(long, value_name = "KEY=VALUE", value_parser = parse_key_value)]
     metadata: Vec<(String, String)>,
     #[command(flatten)]
     checks: Checks,
@@ -51,12 +51,13 @@ pub(crate) struct Arguments {
     command: Vec<OsString>,
 }
 
-fn pair(text: &str) -> Result<(String, String), String> {
+fn parse_key_value(text: &str) -> Result<(String, String), String> {
     let pair = text.split_once('=').filter(|(key, _)| !key.is_empty());
     pair.map(|(key, value)| (key.to_owned(), value.to_owned())).ok_or("write it as key=value".to_owned())
 }
 
 impl Arguments {
+    /// The options of the watchdog: the helper process that ends the command if this process dies.
     pub(crate) fn watchdog_options(&self) -> Options {
         Options { grace: self.grace, cleanup_dir: None }
     }

@@ -18,7 +18,7 @@ try {
     config.endpoints.assign(argv + 1, argv + argc);
     if (config.endpoints.empty())
         config.endpoints.push_back("127.0.0.1:2379");
-    config.lazy = true;
+    config.lazy = true; // connects in the background
     // Handlers run in Client::dispatch, on this thread.
     config.dispatch = true;
     auto client = etcd::Client::connect(config);
@@ -26,7 +26,7 @@ try {
     const auto overlay = client.config_source("billing");
     etcd::ConfigManagerSettings settings;
     settings.name = "billing";
-    settings.overlays = {&overlay};
+    settings.overlays = {&overlay}; // sources whose values override those of the file
     settings.defaults = R"({"host": "localhost", "port": 8080, "end": false})";
     settings.strict = true; // refuses values of another kind than their default
     // A program with a JSON library would parse `json` here.
@@ -46,7 +46,7 @@ try {
     manager.start_watch();
     std::cout << "started with " << manager.get() << std::endl;
     while (!is_over)
-        client.dispatch(0, etcd::wait_forever);
+        client.dispatch(0, etcd::wait_forever); // 0: no limit on the number of handlers
     client.close();
     return 0;
 } catch (const etcd::Error &error) {

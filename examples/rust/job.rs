@@ -14,7 +14,9 @@ async fn main() -> Result<()> {
         if endpoints.is_empty() { ClientConfig::new(["127.0.0.1:2379"]) } else { ClientConfig::new(endpoints) };
     let client = Client::connect(config).await?;
 
+    // Only one of all hosts gets a `run` in each hour.
     if let Some(run) = client.once("export-rust", Duration::from_secs(3600)).await? {
+        // With a limit, the lock is a semaphore. Its contenders are those who hold it or wait for it.
         let permit = client.lock_with("exports", Duration::from_secs(10), LockOptions::new().limit(3)).await?;
         println!("exporting as one of {}", client.contenders("exports").await?.iter().filter(|one| one.holds).count());
         run.put(client.key(["exports", "last"]), "done").await?; // refused by etcd if the run has lost its lock

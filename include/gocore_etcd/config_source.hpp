@@ -24,8 +24,8 @@ struct ConfigSourceOptions {
 struct ConfigHistoryOptions : ConfigSourceOptions {
     /// Whether each save that changes something records a version: see ConfigSource::history.
     bool history = false;
-    /// How many versions are kept, from 2 to 1,000, and how many bytes their copies may have together. 0: the limit
-    /// that the newest version was recorded with, or else 100 versions and 8 MiB.
+    /// How many versions are kept, from 2 to 1,000, and how many bytes their stored documents may have together.
+    /// 0: the limit that the newest version was recorded with, or else 100 versions and 8 MiB.
     int64_t history_max_versions = 0;
     int64_t history_max_bytes = 0;
 };
@@ -140,7 +140,8 @@ inline const char *c_config_name(const std::string &name, Error &error) noexcept
 using OwnedCString = Handle<char, gocore_etcd_string_free>;
 
 /// As start_async, for a call that loads a document. The handler receives a ConfigDocument and the error.
-template <typename Handler, typename Start> bool document_async(Handler &&handler, Error &error, Start &&start) noexcept
+template <typename Handler, typename Start>
+bool call_async_with_document(Handler &&handler, Error &error, Start &&start) noexcept
 {
     using Data = UserData<Handler>;
     const gocore_etcd_config_load_callback callback = [](void *data, gocore_etcd_status, char *json, int64_t revision,
@@ -176,8 +177,8 @@ public:
         gocore_etcd_config_source_open_file(directory, file, &source, detail::ErrorOut(error));
         return detail::adopt<ConfigSource>(source);
     }
-    /// Opens a source of your own, which is kept until this, its watches and its managers are destroyed. Calls none of
-    /// its functions yet. Empty on an error.
+    /// Opens a source of your own, which is kept until this object, its watches and the ConfigManagers that use it are
+    /// destroyed. Calls none of its functions yet. Empty on an error.
     static std::optional<ConfigSource> custom(std::shared_ptr<CustomSource> source, const CustomSourceOptions &options,
                                               Error &error) noexcept
     {
@@ -195,7 +196,7 @@ public:
 
     /// Reads the document. Empty on an error, which is NOT_FOUND if nothing is stored.
     ///
-    /// If etcd does not answer, a client that is lazy and has a cache_dir returns the last known document. Save that
+    /// If etcd does not answer, a client with Config::lazy and a cache_dir returns the last known document. Save that
     /// one only with ConfigSaveOptions::if_revision, or you overwrite what is newer in etcd.
     ConfigDocument load(Timeout timeout, Error &error) const noexcept
     {
@@ -213,7 +214,7 @@ public:
     /// this returns. False on an error; then the handler never runs.
     template <typename Handler> bool load_async(Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
-        return detail::document_async(std::forward<Handler>(handler), error, [&](auto... args) {
+        return detail::call_async_with_document(std::forward<Handler>(handler), error, [&](auto... args) {
             return gocore_etcd_config_source_load_async(handle_.get(), timeout.for_request(), args...,
                                                         detail::ErrorOut(error));
         });
@@ -319,7 +320,7 @@ public:
     template <typename Handler>
     bool load_version_async(int64_t version, Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
-        return detail::document_async(std::forward<Handler>(handler), error, [&](auto... args) {
+        return detail::call_async_with_document(std::forward<Handler>(handler), error, [&](auto... args) {
             return gocore_etcd_config_source_load_version_async(handle_.get(), version, timeout.for_request(), args...,
                                                                 detail::ErrorOut(error));
         });
@@ -347,7 +348,7 @@ public:
                                                             detail::ErrorOut(error));
         });
     }
-    /// Deletes all recorded versions and their copies. The configuration stays. False on an error.
+    /// Deletes all recorded versions and their stored documents. The configuration stays. False on an error.
     bool forget_history(Timeout timeout, Error &error) const noexcept
     {
         return gocore_etcd_config_source_forget_history(handle_.get(), timeout.for_request(), detail::ErrorOut(error)) ==

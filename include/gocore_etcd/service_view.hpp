@@ -14,8 +14,8 @@ GOCORE_ETCD_BEGIN
 /// Options of a view.
 struct ViewOptions {
     /// When no instance is left in etcd, how long the view keeps showing the last ones: in case all instances lose
-    /// their connection to etcd but keep working. Those that have left the list within 30 s before count as the last
-    /// ones. As soon as one is registered again, the list is that of etcd. Zero: not at all.
+    /// their connection to etcd but keep working. Those that have left the list within 30 s before it became empty
+    /// count as the last ones. As soon as one is registered again, the list is that of etcd. Zero: not at all.
     Milliseconds keep_last{0};
 };
 
@@ -84,11 +84,11 @@ public:
 
     /// The instance to call.
     const Descriptor &instance() const noexcept { return instance_; }
-    /// Reports that the call has succeeded. The instance is no longer avoided, unless a failure of it was reported
-    /// after this call began.
+    /// Reports that the call has succeeded. The instance is no longer avoided (see ServiceView::report_failure),
+    /// unless a failure of it was reported after this call began.
     void succeeded() const noexcept { gocore_etcd_service_call_succeeded(handle_.get()); }
     /// Reports that the call has failed, as ServiceView::report_failure does. Has no effect if the instance was
-    /// registered again or resumed after the call began.
+    /// registered again, or its paused registration resumed, after the call began.
     void failed() const noexcept { gocore_etcd_service_call_failed(handle_.get()); }
 
 private:

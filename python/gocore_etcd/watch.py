@@ -73,12 +73,12 @@ class Watch(WatchBase[E]):
     ) -> None:
         self.close()
 
-    def _next(self, until: float | None) -> E:
+    def _next(self, deadline: float | None) -> E:
         dispatch.check_may_block(self._events.op)
         while (event := self._events.pop()) is NO_EVENT:
-            # One event, so that none waits here for a thread that is busy, while another waits for the next.
+            # Fetch only one event, so that no event is held for a busy thread while another thread waits for one.
             if not self._events.fill(1):
-                run_sync(self._events.ready(None if until is None else until - monotonic()))
+                run_sync(self._events.ready(None if deadline is None else deadline - monotonic()))
         return event
 
 

@@ -6,8 +6,8 @@ use icu_casemap::{CaseMapper, CaseMapperBorrowed};
 
 /// Converts to lower case as Go's `strings.ToLower` does: each code point on its own, with Unicode's simple mapping.
 ///
-/// `str::to_lowercase` considers the neighbours of a Greek sigma and turns `İ` into two code points, so its keys would
-/// differ from Go's.
+/// `str::to_lowercase` considers the neighbours of a Greek sigma and turns `İ` into two code points, so the etcd keys
+/// made with it would differ from those that Go programs write.
 pub(crate) fn lower(text: &str) -> String {
     if text.is_ascii() {
         return text.to_ascii_lowercase();

@@ -18,7 +18,7 @@ use crate::tasks::Tasks;
 use crate::time::Deadline;
 use crate::wire::{PutRequest, WatchRequest};
 
-const LONG: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 
 /// A response without a message: the HTTP status, and the gRPC status with its message, if any.
 type Refusal = (u16, Option<(i32, &'static str)>);
@@ -60,7 +60,7 @@ async fn serve(refuse: impl Fn(&str) -> Option<Refusal> + Send + Sync + 'static)
 
 async fn put(transport: &Transport) -> Result<()> {
     let request = PutRequest { key: b"k".to_vec(), ..PutRequest::default() };
-    let call = Call { op: "kv.put", key: b"k", deadline: Deadline::after(LONG), kind: CallKind::Write, sent: None };
+    let call = Call { op: "kv.put", key: b"k", deadline: Deadline::after(TIMEOUT), kind: CallKind::Write, sent: None };
     transport.call(call, &request).await.map(drop)
 }
 
@@ -85,9 +85,10 @@ async fn a_write_is_retried_after_a_permission_change_for_a_user_without_a_token
 #[tokio::test]
 async fn a_write_that_a_proxy_answers_is_sent_again_only_if_the_proxy_has_refused_it() {
     use ErrorKind::{ResourceExhausted, Unavailable};
-    let unknown = Err((Unavailable, true));
+    let outcome_unknown = Err((Unavailable, true));
+    let too_large = Err((ResourceExhausted, false));
     for (status, expected) in
-        [(401, Ok(())), (403, Ok(())), (404, unknown), (413, Err((ResourceExhausted, false))), (502, unknown)]
+        [(401, Ok(())), (403, Ok(())), (404, outcome_unknown), (413, too_large), (502, outcome_unknown)]
     {
         let puts = Arc::new(AtomicUsize::new(0));
         let seen = Arc::clone(&puts);
@@ -108,8 +109,8 @@ async fn an_endpoint_whose_proxy_returns_errors_is_avoided_after_one_stream_or_w
         let dead = Arc::clone(&is_dead);
         let config = serve(move |_| dead.load(Ordering::Relaxed).then_some((status, None)));
         let (transport, _tasks) = connect(&config.await.lazy(false)).await;
-        // The request for the version would notice it too.
-        transport.clone().warn_of_version(Deadline::after(LONG)).await;
+        // Finish the request for etcd's version first, because it would notice the errors too.
+        transport.clone().warn_of_version(Deadline::after(TIMEOUT)).await;
         is_dead.store(true, Ordering::Relaxed);
         let error = match is_stream {
             true => transport.watch(WatchRequest::cancel(1)).await.map(drop).unwrap_err(),
@@ -117,13 +118,13 @@ async fn an_endpoint_whose_proxy_returns_errors_is_avoided_after_one_stream_or_w
         };
         assert_eq!((error.kind(), error.is_retryable()), (ErrorKind::Unavailable, true), "{error}");
         assert_ne!(transport.endpoint_status()[0].state, "healthy");
-        let cause = gocore_etcd_tests::eventually(LONG, "it is probed", async || transport.why_unavailable()).await;
+        let cause = gocore_etcd_tests::eventually(TIMEOUT, "it is probed", async || transport.why_unavailable()).await;
         assert!(cause.contains(&format!("HTTP status {status}")), "{cause}");
     }
 }
 
 #[tokio::test]
-async fn members_that_the_user_may_not_list_are_one_warning() {
+async fn a_denied_member_list_causes_only_one_warning() {
     let log = Log::capture("gocore_etcd_core=warn");
     let lists = Arc::new(AtomicUsize::new(0));
     let seen = Arc::clone(&lists);
@@ -133,6 +134,6 @@ async fn members_that_the_user_may_not_list_are_one_warning() {
     });
     let (_transport, _tasks) = connect(&config.await.auto_sync_interval(Some(Duration::from_millis(100)))).await;
     let several = async || (lists.load(Ordering::Relaxed) > 3).then_some(());
-    gocore_etcd_tests::eventually(LONG, "the members are requested again", several).await;
+    gocore_etcd_tests::eventually(TIMEOUT, "the members are requested again", several).await;
     assert_eq!(log.text().matches("auto_sync_interval has no effect").count(), 1, "{}", log.text());
 }

@@ -1,8 +1,8 @@
 //! Timeouts and cancelling
 //!
 //! Every call that blocks has a timeout in milliseconds. For gocore_etcd_client_connect it is `dial_timeout_ms` in the
-//! configuration. Calls that wait for others also take a cancel token. Any thread may cancel it: then every call that
-//! it was passed to ends with GOCORE_ETCD_STATUS_CANCELLED and cleans up in the background.
+//! configuration. Calls that wait for other clients also take a cancel token. Any thread may cancel it: then every call
+//! that it was passed to ends with GOCORE_ETCD_STATUS_CANCELLED and cleans up in the background.
 
 use std::sync::Arc;
 

@@ -1,6 +1,7 @@
 //! Discovery: picking an instance
 //!
-//! Which instance of a view the next call uses. Nothing here sends a request or waits.
+//! Which instance of a view (the live list of a service's instances) the application calls next. An instance is
+//! "avoided" after a call of it was reported as failed. Nothing here sends a request or waits.
 
 use std::ffi::{c_char, c_void};
 
@@ -166,7 +167,7 @@ pub extern "C" fn gocore_etcd_service_call_succeeded(call: *const gocore_etcd_se
 }
 
 /// Reports that the call has failed, as gocore_etcd_service_view_report_failure does.
-/// Has no effect if the instance was registered again or resumed after the call began.
+/// Has no effect if the instance was registered again, or its paused registration resumed, after the call began.
 ///
 /// Ownership: borrows `call`; does nothing if it is NULL. Threads: any; never waits. Errors: none; in a forked child it
 /// does nothing. Since 0.3.

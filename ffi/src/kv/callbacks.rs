@@ -84,8 +84,8 @@ pub extern "C" fn gocore_etcd_kv_get_async(
 ) -> gocore_etcd_status {
     ffi_call_async("kv.get_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
-        let found = kv::get(op, &client, (key, key_len), options, timeout_ms)?;
-        async_call(op, client, found)
+        let request = kv::get(op, &client, (key, key_len), options, timeout_ms)?;
+        async_call(op, client, request)
     })
 }
 
@@ -110,8 +110,8 @@ pub extern "C" fn gocore_etcd_kv_list_async(
 ) -> gocore_etcd_status {
     ffi_call_async("kv.list_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
-        let found = kv::list(op, &client, (key, key_len), options, timeout_ms)?;
-        async_call(op, client, found)
+        let request = kv::list(op, &client, (key, key_len), options, timeout_ms)?;
+        async_call(op, client, request)
     })
 }
 
@@ -142,8 +142,8 @@ pub extern "C" fn gocore_etcd_kv_put_async(
     ffi_call_async("kv.put_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let put = Put::read(op, (key, key_len), (value, value_len), options, timeout_ms)?;
-        let written = kv::put(op, &client, put);
-        async_call(op, client, written)
+        let request = kv::put(op, &client, put);
+        async_call(op, client, request)
     })
 }
 
@@ -169,8 +169,8 @@ pub extern "C" fn gocore_etcd_kv_delete_async(
 ) -> gocore_etcd_status {
     ffi_call_async("kv.delete_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
-        let gone = kv::delete(op, &client, (key, key_len), options, timeout_ms)?;
-        async_call(op, client, gone)
+        let request = kv::delete(op, &client, (key, key_len), options, timeout_ms)?;
+        async_call(op, client, request)
     })
 }
 
@@ -193,7 +193,7 @@ pub extern "C" fn gocore_etcd_kv_txn_async(
 ) -> gocore_etcd_status {
     ffi_call_async("kv.txn_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
-        let done = txn::commit(op, &client, txn, timeout_ms)?;
-        async_call(op, client, done)
+        let request = txn::commit(op, &client, txn, timeout_ms)?;
+        async_call(op, client, request)
     })
 }

@@ -35,7 +35,7 @@ def test_a_write_that_an_alias_would_hide_is_refused(make_manager, config_dir, c
     assert "ignored" not in caplog.text
 
 
-def test_a_value_that_an_alias_hides_is_named_once(make_manager, config_dir, caplog):
+def test_a_value_that_an_alias_hides_is_logged_once(make_manager, config_dir, caplog):
     config_dir.write("database_url: stored")
     settings = make_manager(Database(), overrides={"url": "override"})
     assert [settings.read().url, settings.read().url] == ["stored", "stored"]
@@ -82,7 +82,7 @@ def test_strings_in_typed_dicts_named_tuples_and_unions_get_what_was_written(mak
     assert make_manager(Model()).read().model_dump() == expected
 
 
-def test_a_value_that_a_serializer_changes_is_named(make_manager, caplog):
+def test_a_value_that_a_serializer_changes_is_logged(make_manager, caplog):
     class Model(pydantic.BaseModel):
         key: Annotated[str, pydantic.PlainSerializer(lambda _: "***")] = "real"
         name: Annotated[str, pydantic.PlainSerializer(lambda _: "***", when_used="json")] = "real"
@@ -94,7 +94,7 @@ def test_a_value_that_a_serializer_changes_is_named(make_manager, caplog):
     assert "hush" not in caplog.text
 
 
-def test_a_default_that_each_read_changes_again_is_named(make_manager, caplog):
+def test_a_default_that_each_read_changes_again_is_logged(make_manager, caplog):
     class Model(pydantic.BaseModel):
         millis: Annotated[int, pydantic.AfterValidator(lambda seconds: seconds * 1000)] = 5
         name: Annotated[str, pydantic.AfterValidator(str.lower)] = "A"

@@ -1,4 +1,7 @@
-"""How a blocking call waits: first in native code, then on a Python lock. Either way it gets its answer once."""
+"""How a blocking call waits: first in native code, then on a Python lock. Either way it gets its answer once.
+
+The change from the first to the second is the "hand-over". After it, the dispatcher thread delivers the answer.
+"""
 
 import queue
 import sys
@@ -32,17 +35,17 @@ def test_an_interrupt_between_any_two_bytecodes_leaves_no_lock(  # noqa: PLR0917
 ):
     monkeypatch.setattr(_call, "NATIVE_WAIT_NS", native_wait_ns)
     for step in interrupt_points():
-        # The lock must be released although `kept` refers to the traceback, and so to the operation in flight.
-        lock, kept = call_with_interrupt(
+        # The lock must be released although `interrupt` refers to the traceback, and so to the operation in flight.
+        lock, interrupt = call_with_interrupt(
             lambda: client.lock("k", ttl=30), step, lambda code: code.co_filename in TRACED_FILES
         )
         if lock is not None:
             lock.unlock()
             break
-        with monkeypatch.context() as usual:
-            usual.setattr(_call, "NATIVE_WAIT_NS", 10**10)
+        with monkeypatch.context() as long_native_wait:
+            long_native_wait.setattr(_call, "NATIVE_WAIT_NS", 10**10)
             until(lambda: lock_queue("k") == [])
-        del kept
+        del interrupt
     assert step > 60, "it was interrupted in the middle"
 
 
@@ -66,15 +69,15 @@ def test_no_answer_is_lost_while_a_wait_is_handed_over(client, monkeypatch):
         seen.append(client.kv.get(key).value)
         return time.monotonic_ns() - began
 
-    def count(process, operation, waiter):
+    def recording_post(state, operation, waiter):
         handed_over.append(waiter)
-        post(process, operation, waiter)
+        post(state, operation, waiter)
 
     def call():
         # Twice the median time of an answer. So some hand-overs happen before the answer, some at the same moment, some
         # after.
         longest = 2 * sorted(get() for _ in range(51))[25]
-        monkeypatch.setattr(dispatch.State, "post", count)
+        monkeypatch.setattr(dispatch.State, "post", recording_post)
         for number in range(HANDOVERS):
             monkeypatch.setattr(_call, "NATIVE_WAIT_NS", longest * number // HANDOVERS)
             get()
@@ -97,6 +100,10 @@ def test_calls_and_handlers_work_while_another_thread_imports_asyncio(client, mo
             assert received.get(timeout=WAIT_TIMEOUT).identity == "me"
 
 
+EXCLUSIVE = (False, None)
+"""The (shared, limit) argument of an ordinary lock."""
+
+
 def start_operation(start):
     """Start an operation as a blocking call does, but without waiting. Repeat if the answer arrives at once."""
     while dispatch.state_for_blocking_call("test").queue.wait(operation := start(), 0) is not None:
@@ -106,7 +113,7 @@ def start_operation(start):
 
 def test_an_answer_that_has_arrived_still_reaches_its_waiter(client, until, lock_queue):
     operation, waiter = (
-        start_operation(lambda: _native.lock_acquire(client._handle, None, "k", TTL, (False, None))),
+        start_operation(lambda: _native.lock_acquire(client._handle, None, "k", TTL, EXCLUSIVE)),
         _call.LockWaiter(),
     )
     until(lambda: len(lock_queue("k")) == 1)
@@ -117,10 +124,10 @@ def test_an_answer_that_has_arrived_still_reaches_its_waiter(client, until, lock
     assert isinstance(waiter.answer.take(), _native.Lock)
 
 
-@pytest.mark.parametrize("detached", [True, False])
-def test_an_operation_that_was_not_started_runs_only_if_it_releases_something(client, until, lock_queue, detached):
+@pytest.mark.parametrize("releases", [True, False])
+def test_an_operation_that_was_not_started_runs_only_if_it_releases_something(client, until, lock_queue, releases):
     with client.lock("k", ttl=30) as lock:
-        if detached:
+        if releases:
             # As if a signal had interrupted the caller before it could wait.
             lock._native.release(None)
             until(lambda: lock_queue("k") == [])
@@ -133,7 +140,7 @@ def test_an_operation_that_was_not_started_runs_only_if_it_releases_something(cl
 
 @pytest.mark.parametrize("ends", ["cancelled", "without references", "with an unknown waiter"])
 def test_a_lock_without_a_waiter_is_released(client, until, lock_queue, ends):
-    operation = start_operation(lambda: _native.lock_acquire(client._handle, None, "k", TTL, (False, None)))
+    operation = start_operation(lambda: _native.lock_acquire(client._handle, None, "k", TTL, EXCLUSIVE))
     until(lambda: len(lock_queue("k")) == 1)
     # By now, the answer to the request that has written this key has arrived.
     client.kv.get("/none")

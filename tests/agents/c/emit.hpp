@@ -1,4 +1,5 @@
-// The functions with which all parts of the C++ agent report events.
+// The functions with which all parts of the C++ agent report events. An agent is a program that tests control with
+// JSON lines.
 #ifndef EMIT_HPP
 #define EMIT_HPP
 
@@ -18,10 +19,11 @@ inline std::mutex output_mutex;
 /// Writes an event as one line. It can be called on any thread.
 template <typename... Parts> void emit(const Parts &...parts)
 {
-    const std::lock_guard<std::mutex> one(output_mutex);
+    const std::lock_guard<std::mutex> guard(output_mutex);
     (std::cout << ... << parts) << std::endl;
 }
 
+/// Returns a string field of a command, which is one line of JSON.
 inline std::string string_field(const std::string &line, const char *field)
 {
     char value[8192];
@@ -45,9 +47,9 @@ inline std::string json_string(std::string_view text)
     return out + '"';
 }
 
-inline void emit_failure(const std::string &what, const etcd::Error &error)
+inline void emit_failure(const std::string &command, const etcd::Error &error)
 {
-    emit(R"({"event":"failed","do":")", what, R"(","kind":")", error_kind_name(error.status()), R"(","message":)",
+    emit(R"({"event":"failed","do":")", command, R"(","kind":")", error_kind_name(error.status()), R"(","message":)",
         json_string(error.what()), "}");
 }
 

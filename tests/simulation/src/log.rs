@@ -1,7 +1,7 @@
 //! The log of a simulated world: a checksum of all messages, and readable events.
 //!
-//! Two runs with one seed must have the same log. The events are kept only when a schedule is printed, because most
-//! schedules pass.
+//! Two runs with one seed must have the same log. The events are kept only when a schedule (the run of one seed) is
+//! printed, because most schedules pass.
 
 use std::cell::{Cell, RefCell};
 use std::fmt::Arguments;
@@ -53,12 +53,12 @@ pub(crate) fn messages() -> u64 {
     MESSAGES.get()
 }
 
-/// The number of requests so far, without renewals.
+/// The number of requests so far, without lease renewals.
 pub(crate) fn requests() -> u64 {
     REQUESTS.get()
 }
 
-/// Records a message.
+/// Records a message. `what` is `< METHOD` for a request to etcd, and `> METHOD` for a response.
 pub(crate) fn message(member: usize, what: &str, bytes: &[u8]) {
     if what.starts_with('<') && !what.ends_with("LeaseKeepAlive") {
         REQUESTS.set(REQUESTS.get() + 1);

@@ -12,7 +12,8 @@ use serde_json::{Value, json};
 /// The timeout for things that normally happen at once, on a machine that is busy with other tests.
 pub(crate) const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// The agent programs, one per language, built once for all tests of this process.
+/// The agent programs, one per language, built once for all tests of this process. An agent uses the library as a
+/// test tells it in JSON commands, and reports events.
 pub(crate) fn programs() -> &'static [Program] {
     static PROGRAMS: LazyLock<Vec<Program>> = LazyLock::new(|| {
         let (agent, library) = (env!("CARGO_BIN_EXE_agent").into(), built_for_tests("libgocore_etcd.so"));

@@ -12,7 +12,7 @@ use crate::lock_or_election::{for_both, outcome};
 const TTL: Duration = Duration::from_secs(20);
 
 #[tokio::test]
-async fn contenders_acquire_in_order_of_arrival_with_increasing_tokens_and_skip_cancelled_ones() {
+async fn contenders_acquire_in_order_of_arrival_with_increasing_fencing_tokens_and_skip_cancelled_ones() {
     const CLIENTS: usize = 4;
     let server = Server::plain().await;
     let etcd = server.client().await;
@@ -23,7 +23,7 @@ async fn contenders_acquire_in_order_of_arrival_with_increasing_tokens_and_skip_
     for_both(async |kind| {
         let mut owned = kind.acquire(&clients[0], "k", TTL).await.expect("free");
         let mut queue = Vec::new();
-        // Each client queues twice, interleaved. Its second contender has another name in the same session.
+        // Each client queues twice, interleaved. Its second contender has another key with the same lease.
         for n in 0..2 * CLIENTS {
             queue.push(kind.spawn_acquire(&clients[n % CLIENTS], "k", TTL));
             kind.until_contenders(&etcd, "k", n + 2).await;

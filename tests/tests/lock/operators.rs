@@ -1,4 +1,5 @@
-//! Losses: operators who delete keys or revoke leases. Owners and waiters notice it at once.
+//! Locks and leaderships that are lost because a human operator deletes keys or revokes leases. Owners and waiters
+//! notice it at once. A session is a lease that several locks of a client share, with a key of its own: its record.
 
 use std::io;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -17,7 +18,7 @@ use crate::lock_or_election::{KINDS, Kind, Ownership, for_both, outcome};
 
 /// Much longer than every timeout here, so that no loss is detected by a failed renewal.
 const TTL: Duration = Duration::from_secs(60);
-/// The guaranteed time. The fastest of several rounds must meet it, even on a busy machine.
+/// The guaranteed time to notice a loss. The fastest of several rounds must meet it, even on a busy machine.
 const MAX_DETECTION_TIME: Duration = Duration::from_millis(100);
 /// The timeout for each round, for busy machines.
 const SHORT_TIMEOUT: Duration = Duration::from_secs(2);
@@ -127,7 +128,7 @@ async fn a_waiter_whose_key_is_deleted_right_after_its_predecessor_does_not_acqu
     }
 }
 
-/// Logging may be slow, and must not delay the signal.
+/// Logging may be slow, and must not delay telling the owner of the loss.
 #[tokio::test]
 async fn a_loss_is_signalled_before_it_is_logged() {
     let server = Server::plain().await;
@@ -135,13 +136,13 @@ async fn a_loss_is_signalled_before_it_is_logged() {
     for kind in KINDS {
         for prefix in [kind.queue("k"), "/go-core/.gocore/sessions/".to_owned()] {
             let owned = Arc::new(kind.acquire(&client_of(&server).await, "k", TTL).await.expect("free"));
-            let (lines, early) = (Arc::new(AtomicU32::new(0)), Arc::new(Mutex::new(Vec::new())));
+            let (lines, too_early) = (Arc::new(AtomicU32::new(0)), Arc::new(Mutex::new(Vec::new())));
             let writer = {
-                let (owned, lines, early) = (owned.clone(), lines.clone(), early.clone());
+                let (owned, lines, too_early) = (owned.clone(), lines.clone(), too_early.clone());
                 move || {
                     lines.fetch_add(1, Ordering::Relaxed);
                     if owned.is_held() || owned.loss().now_or_never().is_none() {
-                        early.lock().expect("not poisoned").push(lines.load(Ordering::Relaxed));
+                        too_early.lock().expect("not poisoned").push(lines.load(Ordering::Relaxed));
                     }
                     io::sink()
                 }
@@ -153,7 +154,7 @@ async fn a_loss_is_signalled_before_it_is_logged() {
             timeout(WAIT_TIMEOUT, owned.loss()).await.expect("lost");
             let logged = async || (lines.load(Ordering::Relaxed) > 0).then_some(());
             eventually(WAIT_TIMEOUT, "the loss is logged", logged).await;
-            assert_eq!(*early.lock().expect("not poisoned"), Vec::<u32>::new(), "{prefix}: logged first");
+            assert_eq!(*too_early.lock().expect("not poisoned"), Vec::<u32>::new(), "{prefix}: logged first");
         }
     }
 }

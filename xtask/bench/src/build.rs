@@ -24,7 +24,7 @@ fn directory() -> PathBuf {
     gocore_etcd_release::paths::target().join("bench")
 }
 
-fn worker(name: &str) -> PathBuf {
+fn worker_source(name: &str) -> PathBuf {
     workspace().join("xtask/bench/clients").join(name)
 }
 
@@ -32,7 +32,7 @@ fn worker(name: &str) -> PathBuf {
 pub(crate) fn c() -> Result<Command> {
     let library = Library::linked(&library::build("release")?.shared, &directory().join("lib"))?;
     let program = directory().join("worker");
-    library.compile(&worker("worker.c"), &program, &["-O2"])?;
+    library.compile(&worker_source("worker.c"), &program, &["-O2"])?;
     Ok(Command::new(program))
 }
 
@@ -44,13 +44,13 @@ pub(crate) fn python() -> Result<Python> {
     Python::of_machine().install(&wheel("release", &out)?, &directory().join("package"))
 }
 
-/// A Python environment with another package. It is created once and then reused.
+/// A Python environment with one of the other packages for etcd ([`PEERS`]). It is created once and then reused.
 pub(crate) fn peer(name: &str, requirements: &[&str]) -> Result<Python> {
-    let place = directory().join(name);
-    let (python, stamp) = (Python::at(&place.join("bin/python")), place.join("installed"));
+    let venv = directory().join(name);
+    let (python, stamp) = (Python::at(&venv.join("bin/python")), venv.join("installed"));
     if !stamp.exists() {
         eprintln!("installing {name} from PyPI, once ...");
-        Python::of_machine().run(["-m", "venv", "--clear", &place.to_string_lossy()])?;
+        Python::of_machine().run(["-m", "venv", "--clear", &venv.to_string_lossy()])?;
         let pip = ["-m", "pip", "--quiet", "--disable-pip-version-check", "install"];
         python.run(pip.into_iter().chain(requirements.iter().copied()))?;
         fs::write(&stamp, "")?;
@@ -61,6 +61,6 @@ pub(crate) fn peer(name: &str, requirements: &[&str]) -> Result<Python> {
 /// A benchmark process in Python.
 pub(crate) fn python_worker(python: &Python, script: &str) -> Command {
     let mut command = python.command();
-    command.arg(worker(script));
+    command.arg(worker_source(script));
     command
 }

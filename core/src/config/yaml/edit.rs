@@ -1,7 +1,7 @@
 //! Changes the values of a YAML text and keeps the rest as it was written: comments, order, quotes and line endings.
 //!
 //! `slots` finds where the entries of a map or list are in the text, `align` which items of a list belong together, and
-//! `editor`, `block`, `brackets` and `replace` change the text.
+//! `editor`, `block` (YAML's block style), `brackets` (flow style) and `replace` change the text.
 
 mod align;
 mod block;
@@ -45,8 +45,8 @@ fn edit(text: &str, new: &Map, may_omit_quotes: bool) -> Option<String> {
         let tree = Tree::read(&edited, MAX_NODES).ok()?;
         let old = document(&tree)?;
         if old == *new {
-            let is_ended = text.is_empty() || text.ends_with('\n');
-            let shorter = edited.strip_suffix(newline).filter(|_| !is_ended);
+            let keeps_final_newline = text.is_empty() || text.ends_with('\n');
+            let shorter = edited.strip_suffix(newline).filter(|_| !keeps_final_newline);
             let is_same =
                 |text: &&str| Tree::read(text, MAX_NODES).is_ok_and(|tree| document(&tree).as_ref() == Some(new));
             return Some(shorter.filter(is_same).map_or_else(|| edited.clone(), str::to_owned));
@@ -59,6 +59,7 @@ fn edit(text: &str, new: &Map, may_omit_quotes: bool) -> Option<String> {
             }
             root => editor.insert_document(root, new),
         }
+        // Restores the Unicode line and paragraph separators, which were replaced for the parser.
         edited = tree.separators.unmask(editor.finish()?);
     }
     None

@@ -1,4 +1,4 @@
-//! Finds what is ignored in a text although its author may not expect that.
+//! Finds what is ignored in a YAML text although its author may not expect that.
 
 use granit_parser::{Event, ScalarStyle, ScanError, Span, Tag};
 
@@ -28,12 +28,12 @@ const KNOWN_TAGS: [&str; 15] = [
 pub(super) fn unknown_tag(tag: &Tag, span: Span) -> Option<YamlError> {
     let name = tag.suffix_in_namespace("tag:yaml.org,2002:");
     let is_known = name.is_some_and(|name| KNOWN_TAGS.contains(&name.as_ref()));
-    let place = span.tag_start().unwrap_or(span.start);
+    let position = span.tag_start().unwrap_or(span.start);
     // A single `!` says that the value is a string.
-    let is_text = span.tag_span().is_some_and(|tag| tag.end.index() == tag.start.index() + 1);
-    (!is_known && !is_text).then(|| YamlError {
-        line: place.line(),
-        column: place.col() + 1,
+    let is_bare_exclamation_mark = span.tag_span().is_some_and(|tag| tag.end.index() == tag.start.index() + 1);
+    (!is_known && !is_bare_exclamation_mark).then(|| YamlError {
+        line: position.line(),
+        column: position.col() + 1,
         what: "the word with '!' is a tag, which is ignored: if it belongs to the value, put the value in quotes"
             .into(),
     })
@@ -43,7 +43,7 @@ pub(super) fn unknown_tag(tag: &Tag, span: Span) -> Option<YamlError> {
 pub(super) fn second_document<'a>(
     mut events: impl Iterator<Item = Result<(Event<'a>, Span), ScanError>>,
 ) -> Option<YamlError> {
-    let place = match events.next()? {
+    let position = match events.next()? {
         Ok((Event::DocumentStart(..), span)) => span.start,
         Ok(_) => return None,
         Err(error) => *error.marker(),
@@ -55,5 +55,5 @@ pub(super) fn second_document<'a>(
         return None;
     }
     let what = "a second document starts here and is ignored: if this line belongs to a value, put the value in quotes";
-    Some(YamlError { line: place.line(), column: place.col() + 1, what: what.to_owned() })
+    Some(YamlError { line: position.line(), column: position.col() + 1, what: what.to_owned() })
 }

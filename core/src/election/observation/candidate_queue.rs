@@ -10,7 +10,7 @@ use crate::watch::{Change, Update};
 #[derive(Debug)]
 pub(super) struct CandidateQueue {
     /// The queue's prefix, with its trailing slash.
-    queue: String,
+    prefix: String,
     /// Sorted by create revision, which is the order in which they lead; by name if one transaction created several.
     candidates: BTreeMap<(i64, Vec<u8>), KeyValue>,
     /// The create revision of each candidate's key.
@@ -20,8 +20,8 @@ pub(super) struct CandidateQueue {
 }
 
 impl CandidateQueue {
-    pub(super) fn new(queue: String) -> Self {
-        Self { queue, candidates: BTreeMap::new(), created: HashMap::new(), returned: None }
+    pub(super) fn new(prefix: String) -> Self {
+        Self { prefix, candidates: BTreeMap::new(), created: HashMap::new(), returned: None }
     }
 
     /// Applies an update of the watch. Returns a changed leader, a changed value of the leader's key, or `Some(None)`
@@ -45,12 +45,13 @@ impl CandidateQueue {
                 is_consistent
             }
         };
+        // For a slow reader, the watch coalesces the changes of each key.
         // Between coalesced changes, a candidate that never led may appear as the leader.
         is_consistent.then(|| self.changed_leader()).flatten()
     }
 
     fn put(&mut self, kv: KeyValue) {
-        if direct_child_name(self.queue.as_bytes(), &kv.key).is_none() {
+        if direct_child_name(self.prefix.as_bytes(), &kv.key).is_none() {
             return;
         }
         // Coalesced changes may hide that the key was deleted and created again, which puts it at the end of the queue.

@@ -1,4 +1,4 @@
-//! Decides from the results of health checks whether an instance is listed, and what is logged. No I/O.
+//! Decides from the results of health checks whether a service instance is listed in etcd, and what is logged. No I/O.
 
 /// How many different reasons are reported until the check passes again. A reason may contain a time or a counter.
 const MAX_REASONS: usize = 5;

@@ -1,4 +1,4 @@
-//! A response body fails when its endpoint is abandoned.
+//! A response body fails when its endpoint is abandoned: the client has stopped using it.
 
 use std::future::poll_fn;
 use std::pin::Pin;
@@ -39,12 +39,12 @@ async fn frame(body: &mut (impl HttpBody<Data = Bytes, Error = Status> + Unpin))
 
 #[tokio::test]
 async fn a_stream_ends_when_its_endpoint_is_abandoned() {
-    let left = CancellationToken::new();
+    let abandoned = CancellationToken::new();
     let endpoint = endpoints(1).remove(0);
-    let (message, ended) = (Body::new(Message(Some("event"))), left.clone().cancelled_owned());
+    let (message, ended) = (Body::new(Message(Some("event"))), abandoned.clone().cancelled_owned());
     let mut body = GuardedBody::new(message, ended, Arc::clone(&endpoint), TrafficClass::Watch, |_: &_| {});
     assert_eq!(frame(&mut body).await.unwrap().unwrap(), "event");
-    left.cancel();
+    abandoned.cancel();
     let status = frame(&mut body).await.unwrap().unwrap_err();
     assert_eq!(status.code(), tonic::Code::Unavailable);
     assert!(status.message().contains("127.0.0.1:10000"));

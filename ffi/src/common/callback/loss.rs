@@ -30,9 +30,11 @@ pub(crate) fn subscribe(
     let runtime = background.runtime(op)?;
     let pending = PendingCallback::begin(background, op)?;
     let subscriber = Subscriber::new(background.executor.clone(), Loss { callback, user, _pending: pending });
+    // Its callback runs before other queued callbacks.
     subscriber.make_urgent();
     out.give(subscriber.clone().into());
     let cancelled = subscriber.cancelled().clone();
+    // Abandoned: nobody will run callbacks any more.
     let work = background.unless_abandoned(op, async move { Ok(loss.await) });
     let complete = move |lost: Result<bool>| match lost {
         Ok(true) => subscriber.wake(),
@@ -46,7 +48,7 @@ pub(crate) fn subscribe(
 struct Loss {
     callback: LostCallback,
     user: UserData,
-    /// Dropped after `user`, so that closing also waits for `user_free`.
+    /// Dropped after `user`, so that closing the client also waits for `user_free`.
     _pending: PendingCallback,
 }
 

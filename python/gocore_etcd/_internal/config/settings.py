@@ -1,4 +1,7 @@
-"""A program's settings as the type that it has chosen: a dict, a dataclass or a pydantic model."""
+"""A program's settings as the type that it has chosen: a dict, a dataclass or a pydantic model.
+
+The "own sources" of a class are those that pydantic-settings reads by itself, such as the environment.
+"""
 
 from __future__ import annotations
 
@@ -51,13 +54,14 @@ class SettingsConverter(Generic[T]):
         """The paths of the values without a default."""
         self.defaults = self._without_required(defaults)
         self.is_typed = not isinstance(defaults, Mapping)
-        self._kind = type(defaults) if self.is_typed else Mapping
+        self._settings_type = type(defaults) if self.is_typed else Mapping
         self._read = _reader(defaults)
         self.template: T = defaults
         """Has the values of fields that pydantic does not write: the defaults, or the settings last written."""
         shown = self.public_defaults().flat()
-        self._local = {path: value for path, value in self.defaults.flat().items() if path not in shown}
-        self._logged: set[ShadowedValue] = set()
+        # Secrets and values from the class's own sources: the defaults that are never saved or shown.
+        self._private = {path: value for path, value in self.defaults.flat().items() if path not in shown}
+        self._logged_shadowed: set[ShadowedValue] = set()
         if not required and (problem := self._problem_of_defaults()):
             raise invalid(op, "defaults", problem)
 
@@ -78,9 +82,9 @@ class SettingsConverter(Generic[T]):
     def overriding_lists(self, document: Document, converted: Document) -> list[str]:
         """Return the paths of the lists that the type has taken from its own sources instead of the document.
 
-        A class of pydantic-settings can give the environment precedence. The core does not see that.
+        A class of pydantic-settings can give the environment precedence. The Rust core does not see that.
         """
-        local = ((path, value) for path, value in self._local.items() if isinstance(value, list))
+        local = ((path, value) for path, value in self._private.items() if isinstance(value, list))
         return [path for path, items in local if converted.get(path) == items != document.get(path)]
 
     def check_written(self, settings: T, current: T, before: Document, after: Document) -> None:
@@ -90,7 +94,7 @@ class SettingsConverter(Generic[T]):
                 keys = self._replaced_by_environment(settings, current, before, after)
             else:
                 own = values_from_own_sources(kind).items()
-                keys = [key for key, value in own if _count(after, key, value) > _count(before, key, value)]
+                keys = [key for key, value in own if _occurrences(after, key, value) > _occurrences(before, key, value)]
             if keys:
                 raise ValueError(f"{kind.__name__}.{keys[0]} has its value from the environment, which is never stored")
 
@@ -100,7 +104,7 @@ class SettingsConverter(Generic[T]):
         Args:
             written: the settings that are written.
             before: the settings that they were made from.
-            merged: all layers after the write.
+            merged: the values of all configuration sources after the write, merged.
             settings: what ``merged`` was converted to.
 
         """
@@ -117,9 +121,9 @@ class SettingsConverter(Generic[T]):
         if found:
             values, defaults = merged.nested(), self.defaults.nested()
             found = {each for each in found if value_at(values, each.path) != value_at(defaults, each.path)}
-        for path, alias in found - self._logged:
+        for path, alias in found - self._logged_shadowed:
             emit(logging.WARNING, "%s is ignored, because the field is also set as %r", dotted_path(path), alias)
-        self._logged = found
+        self._logged_shadowed = found
 
     def warn_of_serializers(self, settings: T, reread: T) -> None:
         """Log the values that are not stored as they are."""
@@ -139,9 +143,9 @@ class SettingsConverter(Generic[T]):
         # is a secret. A new object may have all fields set too, so this applies only to values that the defaults had.
         is_copy = settings.model_fields_set >= current.model_fields_set
         chosen = Document(dump_model(settings, secrets=False)).flat() if is_copy else {}
-        own = [*self._local.items(), *Document(values_from_own_sources(type(settings))).flat().items()]
+        own = [*self._private.items(), *Document(values_from_own_sources(type(settings))).flat().items()]
         changed = [(path, value) for path, value in own if after.get(path) == value != before.get(path)]
-        refused = [(path, value) for path, value in changed if path not in chosen or self._local.get(path) != value]
+        refused = [(path, value) for path, value in changed if path not in chosen or self._private.get(path) != value]
         return [path for path, value in refused if value and isinstance(value, str | list)]
 
     def _without_required(self, settings: Settings) -> Document:
@@ -181,11 +185,11 @@ class SettingsConverter(Generic[T]):
 
     def check_type(self, argument: str, settings: object) -> None:
         """Raise TypeError if settings have another type."""
-        if not isinstance(settings, self._kind):
-            raise TypeError(f"{argument} must be {self._kind.__name__}, not {type(settings).__name__}")
+        if not isinstance(settings, self._settings_type):
+            raise TypeError(f"{argument} must be {self._settings_type.__name__}, not {type(settings).__name__}")
 
 
-def _count(document: Document, key: str, value: object) -> int:
+def _occurrences(document: Document, key: str, value: object) -> int:
     """Return how many maps in a document have this entry."""
     maps = (part for part in walk_values(document.nested()) if isinstance(part, dict))
     return sum(key in each and each[key] == value for each in maps)

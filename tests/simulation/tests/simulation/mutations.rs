@@ -1,4 +1,4 @@
-//! The simulation finds every mutation.
+//! The simulation finds every mutation: a deliberate bug that can be switched on in the library.
 
 use std::sync::Mutex;
 use std::thread;

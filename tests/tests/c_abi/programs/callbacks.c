@@ -5,13 +5,14 @@
 
 /* The user_data of a watch. */
 struct watcher {
-    /* First, so that `on_free` can have the watcher. */
+    /* First, so that `on_free` can treat the watcher as a record. */
     struct record record;
     /* Called first by the callback, if it is not NULL. */
     void (*act)(struct watcher *);
     gocore_etcd_client *client;
     gocore_etcd_subscription *subscription;
-    int inside;
+    /* 1 while the callback runs. */
+    int in_callback;
 };
 
 static struct watcher one, two;
@@ -22,10 +23,10 @@ static void on_update(void *user_data, const gocore_etcd_kv_update *update)
     struct watcher *watcher = user_data;
     if (gocore_etcd_kv_update_kind(update) == GOCORE_ETCD_UPDATE_CONNECTED)
         return;
-    CHECK(__atomic_fetch_add(&watcher->inside, 1, __ATOMIC_SEQ_CST) == 0);
+    CHECK(__atomic_fetch_add(&watcher->in_callback, 1, __ATOMIC_SEQ_CST) == 0);
     if (watcher->act != NULL)
         watcher->act(watcher);
-    __atomic_fetch_sub(&watcher->inside, 1, __ATOMIC_SEQ_CST);
+    __atomic_fetch_sub(&watcher->in_callback, 1, __ATOMIC_SEQ_CST);
     record_call(&watcher->record, gocore_etcd_kv_update_kind(update), 0, NULL, NULL);
 }
 
@@ -35,15 +36,15 @@ static void watch(struct watcher *watcher, gocore_etcd_client *client, const cha
     record_init(&watcher->record);
     watcher->act = act;
     watcher->client = client;
-    watcher->inside = 0;
+    watcher->in_callback = 0;
     watcher->subscription = NULL;
     EXPECT(OK, gocore_etcd_kv_watch(client, key, strlen(key), NULL, on_update, watcher, on_free,
                                     &watcher->subscription, &err));
 }
 
-static void until_inside(struct watcher *watcher)
+static void wait_until_in_callback(struct watcher *watcher)
 {
-    while (!__atomic_load_n(&watcher->inside, __ATOMIC_SEQ_CST))
+    while (!__atomic_load_n(&watcher->in_callback, __ATOMIC_SEQ_CST))
         usleep(1000);
 }
 
@@ -61,28 +62,28 @@ static int use_stack(int frames)
     return frames == 0 ? 0 : frame[0] - (char)frames + use_stack(frames - 1);
 }
 
-static void frees_its_own(struct watcher *watcher)
+static void frees_its_subscription(struct watcher *watcher)
 {
     /* The subscription was written before the first callback. */
     CHECK(watcher->subscription != NULL);
     gocore_etcd_subscription_free(take_subscription(watcher));
 }
 
-static void cancels_its_own(struct watcher *watcher)
+static void cancels_its_subscription(struct watcher *watcher)
 {
     (void)watcher;
     CHECK(gocore_etcd_subscription_cancel_current() && gocore_etcd_subscription_cancel_current());
 }
 
 /* At the first change, after both have received their snapshots. */
-static void frees_the_other(struct watcher *watcher)
+static void frees_the_other_subscription(struct watcher *watcher)
 {
     if (watcher->record.called > 0)
         gocore_etcd_subscription_free(take_subscription(watcher == &one ? &two : &one));
 }
 
 /* Everything is allowed inside a callback, except waiting for callbacks. */
-static void uses_everything(struct watcher *watcher)
+static void uses_stack_and_blocking_calls(struct watcher *watcher)
 {
     gocore_etcd_lock *lock;
     CHECK(use_stack(64) == 0);
@@ -94,19 +95,19 @@ static void uses_everything(struct watcher *watcher)
 
 static void test_inside_a_callback(gocore_etcd_client *client)
 {
-    watch(&one, client, "/cb/own", frees_its_own);
+    watch(&one, client, "/cb/own", frees_its_subscription);
     CHECK(wait_until_freed(&one.record) == 1);
-    watch(&one, client, "/cb/own", cancels_its_own);
+    watch(&one, client, "/cb/own", cancels_its_subscription);
     CHECK(wait_until_freed(&one.record) == 1 && !gocore_etcd_subscription_cancel_current());
     gocore_etcd_subscription_free(one.subscription);
 
-    watch(&one, client, "/cb/everything", uses_everything);
+    watch(&one, client, "/cb/everything", uses_stack_and_blocking_calls);
     wait_for_calls(&one.record, 1);
     end_subscription(one.subscription, &one.record);
 
     /* Neither waits for the other. One may end the other before that has called back. */
-    watch(&one, client, "/cb/each", frees_the_other);
-    watch(&two, client, "/cb/each", frees_the_other);
+    watch(&one, client, "/cb/each", frees_the_other_subscription);
+    watch(&two, client, "/cb/each", frees_the_other_subscription);
     wait_for_calls(&one.record, 1);
     wait_for_calls(&two.record, 1);
     put(client, "/cb/each", "");
@@ -125,7 +126,7 @@ static void on_free_waiting(void *user_data)
 }
 
 /* Waiting for callbacks is not allowed inside `user_free` either, on whatever thread that runs. */
-static void inside_user_free(gocore_etcd_client *client)
+static void test_inside_user_free(gocore_etcd_client *client)
 {
     int waits;
     for (waits = 0; waits < 2; waits++) {
@@ -155,7 +156,7 @@ static void blocks(struct watcher *watcher)
 static void test_slow_callback(gocore_etcd_client *client)
 {
     watch(&one, client, "/cb/slow", blocks);
-    until_inside(&one);
+    wait_until_in_callback(&one);
     watch(&two, client, "/cb/slow", NULL);
     wait_for_calls(&two.record, 1);
     put(client, "/cb/slow", "");
@@ -224,10 +225,10 @@ static struct record answer;
     gocore_etcd_lock_acquire_async(client, key, NULL, timeout_ms, token, on_lock, &answer, on_free, &err)
 
 /* However a call that does not block ends, its callback runs once and then user_free. */
-static void without_blocking(char **argv, gocore_etcd_client *client)
+static void test_async_calls(char **argv, gocore_etcd_client *client)
 {
     gocore_etcd_cancel_token *token = gocore_etcd_cancel_token_new();
-    gocore_etcd_client *own = connect_to(argv);
+    gocore_etcd_client *closing_client = connect_to(argv);
     gocore_etcd_lock *lock;
 
     record_init(&answer);
@@ -250,13 +251,13 @@ static void without_blocking(char **argv, gocore_etcd_client *client)
     check_not_started(&answer);
 
     /* Closing the client ends the call, and no other begins. */
-    EXPECT(OK, ACQUIRE(own, "cb/a", 0, NULL));
-    EXPECT(OK, gocore_etcd_client_close(own, 0, &err));
+    EXPECT(OK, ACQUIRE(closing_client, "cb/a", 0, NULL));
+    EXPECT(OK, gocore_etcd_client_close(closing_client, 0, &err));
     CHECK(answer.freed == 1);
     wait_for_result(&answer, GOCORE_ETCD_STATUS_CLOSED);
-    EXPECT(CLOSED, ACQUIRE(own, "cb/a", 0, NULL));
+    EXPECT(CLOSED, ACQUIRE(closing_client, "cb/a", 0, NULL));
     check_not_started(&answer);
-    gocore_etcd_client_free(own);
+    gocore_etcd_client_free(closing_client);
     gocore_etcd_lock_free(lock);
 }
 
@@ -287,7 +288,7 @@ static void test_close(char **argv, gocore_etcd_client *other)
     wait_for_calls(&two.record, 1);
     for (n = 0; n < 20; n++)
         put(other, "/cb/close", "");
-    until_inside(&one);
+    wait_until_in_callback(&one);
     EXPECT(OK, gocore_etcd_client_close(client, 0, &err));
     CHECK(one.record.freed == 1 && two.record.freed == 1 && one.record.called == 2);
     gocore_etcd_subscription_free(one.subscription);
@@ -308,7 +309,7 @@ static void on_state(void *user_data, int32_t state)
 }
 
 /* Closing deregisters, so it causes an event itself. No callback begins for that one either. */
-static void closed_with_a_registration(char **argv)
+static void test_close_with_a_registration(char **argv)
 {
     static struct record states;
     gocore_etcd_client *client = connect_to(argv);
@@ -343,7 +344,7 @@ static void on_closed(void *user_data, gocore_etcd_status status, gocore_etcd_er
 }
 
 /* Closing without blocking: its callback runs last, so it can free what the other callbacks use. */
-static void closed_without_blocking(char **argv, gocore_etcd_client *other)
+static void test_close_async(char **argv, gocore_etcd_client *other)
 {
     gocore_etcd_client *client = connect_to(argv);
     static struct record done;
@@ -359,7 +360,7 @@ static void closed_without_blocking(char **argv, gocore_etcd_client *other)
 }
 
 /* Subscriptions and calls keep their client alive. */
-static void client_freed_first(char **argv, gocore_etcd_client *other)
+static void test_client_freed_first(char **argv, gocore_etcd_client *other)
 {
     gocore_etcd_client *client = connect_to(argv);
     watch(&one, client, "/cb/alone", NULL);
@@ -401,14 +402,14 @@ int main(int argc, char **argv)
     test_log(argv);
     client = connect_to(argv);
     test_inside_a_callback(client);
-    inside_user_free(client);
+    test_inside_user_free(client);
     test_slow_callback(client);
     test_cancel_in_flight(client);
-    without_blocking(argv, client);
+    test_async_calls(argv, client);
     test_close(argv, client);
-    closed_with_a_registration(argv);
-    closed_without_blocking(argv, client);
-    client_freed_first(argv, client);
+    test_close_with_a_registration(argv);
+    test_close_async(argv, client);
+    test_client_freed_first(argv, client);
     close_and_free(client);
     return 0;
 }

@@ -16,7 +16,7 @@ static void on_lost(void *user_data)
     record_call(user_data, 0, 0, NULL, NULL);
 }
 
-static void in_a_get(gocore_etcd_client *client)
+static void test_panic_in_get(gocore_etcd_client *client)
 {
     gocore_etcd_kv_entry *entry = NULL;
     gocore_etcd_error *err;
@@ -26,7 +26,7 @@ static void in_a_get(gocore_etcd_client *client)
     gocore_etcd_error_free(err);
 }
 
-static void in_connecting(char **argv)
+static void test_panic_in_connect(char **argv)
 {
     gocore_etcd_client_config config = GOCORE_ETCD_CLIENT_CONFIG_INIT;
     gocore_etcd_client *client = NULL;
@@ -37,7 +37,7 @@ static void in_connecting(char **argv)
 }
 
 /* The callback still runs exactly once, and gets the error. */
-static void in_an_acquisition(gocore_etcd_client *client)
+static void test_panic_in_lock_acquire(gocore_etcd_client *client)
 {
     EXPECT(OK, gocore_etcd_lock_acquire_async(client, "panic", NULL, 0, NULL, on_lock, &record, on_free, &err));
     wait_for_result(&record, GOCORE_ETCD_STATUS_INTERNAL);
@@ -46,7 +46,7 @@ static void in_an_acquisition(gocore_etcd_client *client)
 }
 
 /* The subscription ends: user_data is freed, and cancel_wait returns. */
-static void in_a_subscription(gocore_etcd_client *client)
+static void test_panic_in_subscription(gocore_etcd_client *client)
 {
     gocore_etcd_subscription *subscription, *next;
     gocore_etcd_lock *lock;
@@ -69,14 +69,14 @@ int main(int argc, char **argv)
     CHECK(argc == 3);
     record_init(&record);
     if (strcmp(argv[2], "client.connect@entry") == 0)
-        in_connecting(argv);
+        test_panic_in_connect(argv);
     client = connect_to(argv);
     if (strncmp(argv[2], "kv.get@", 7) == 0)
-        in_a_get(client);
+        test_panic_in_get(client);
     else if (strncmp(argv[2], "lock.", 5) == 0)
-        in_an_acquisition(client);
+        test_panic_in_lock_acquire(client);
     else if (strcmp(argv[2], "subscription@callback") == 0)
-        in_a_subscription(client);
+        test_panic_in_subscription(client);
     put(client, "k", "v");
     EXPECT(OK, gocore_etcd_kv_get(client, "k", 1, NULL, 0, &entry, &err));
     gocore_etcd_kv_entry_free(entry);
