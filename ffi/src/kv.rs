@@ -46,7 +46,7 @@ pub struct gocore_etcd_get_options {
     pub reserved: i32,
 }
 
-// SAFETY: repr(C), begins with the size; numbers.
+// SAFETY: repr(C), begins with the size, and all fields are integers.
 unsafe impl VersionedStruct for gocore_etcd_get_options {
     const FIRST_SIZE: usize = std::mem::offset_of!(Self, revision) + size_of::<i64>();
 }
@@ -61,12 +61,12 @@ pub struct gocore_etcd_put_options {
     pub lease: i64,
 }
 
-// SAFETY: repr(C), begins with the size; numbers.
+// SAFETY: repr(C), begins with the size, and all fields are integers.
 unsafe impl VersionedStruct for gocore_etcd_put_options {
     const FIRST_SIZE: usize = std::mem::offset_of!(Self, lease) + size_of::<i64>();
 }
 
-/// The arguments of a put, with or without a guard.
+/// The arguments of a put, with or without the condition that a lock or leadership is held.
 pub(crate) struct Put {
     pub(crate) key: Vec<u8>,
     pub(crate) value: Vec<u8>,
@@ -135,12 +135,12 @@ pub(crate) fn get(
 ) -> Result<Request<Option<gocore_etcd_kv_entry>>> {
     let key = bytes(op, "key", key, key_len)?.to_vec();
     check_key(op, &key)?;
-    let special = match versioned_struct(op, "options", options)? {
+    let range_with_options = match versioned_struct(op, "options", options)? {
         None => None,
         Some(options) => range_for_options(op, &key, options)?,
     };
     Ok(request(op, client, parse_timeout(op, timeout_ms)?, |kv| async move {
-        let found = match special {
+        let found = match range_with_options {
             None => kv.get(key).await?,
             Some(range) => kv.list(range).await?.kvs.pop(),
         };

@@ -19,16 +19,17 @@ struct Contender {
     bool is_candidate = false;
     /// Whether it holds the lock or leads. False if it waits.
     bool holds = false;
-    /// Whether it shares the lock with others: a reader, or a contender with a limit above 1.
+    /// Whether it shares the lock with other holders: a reader, or a contender that allows several holders.
     bool shared = false;
-    /// The limit that it has asked for, if that is above 1. Otherwise 0.
+    /// The maximum number of simultaneous holders that it has asked for, if that is above 1. Otherwise 0.
     int64_t limit = 0;
     /// What a candidate campaigns with. Empty for locks.
     std::string identity;
     /// The fencing token that it has, or will have once it holds.
     int64_t token = 0;
     int64_t lease = 0;
-    /// Its process, and when its session started. Empty or 0 if unknown, as for programs that use the Go package go-core/etcd.
+    /// Its process, and when its session started. Empty or 0 if unknown, as for programs that use the Go package
+    /// go-core/etcd.
     std::string host, program;
     int64_t pid = 0;
     WallTime since = {};

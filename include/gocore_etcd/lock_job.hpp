@@ -20,7 +20,7 @@ struct OnceOptions {
     std::chrono::system_clock::time_point due = {};
     /// The TTL of the run's lock, as in LockOptions.
     Milliseconds ttl{0};
-    /// Whether to start the period again if its last run has failed or was interrupted.
+    /// Whether to run the job again for the same due time if its last run has failed or was interrupted.
     bool retry = false;
     Timeout timeout = {};
 };
@@ -36,7 +36,7 @@ public:
     WallTime due() const noexcept { return WallTime(std::chrono::milliseconds(gocore_etcd_run_due_ms(handle_.get()))); }
     /// 1 for the first run of this due time, and more for retries.
     int64_t attempt() const noexcept { return gocore_etcd_run_attempt(handle_.get()); }
-    /// The run's lock, for its fencing token, guarded writes and its loss.
+    /// The run's lock, for its fencing token, for writes that apply only while it is held, and to learn of its loss.
     const Lock &lock() const noexcept { return lock_; }
 
     /// Records that the run has succeeded, and releases the lock. False on an error.
@@ -44,7 +44,7 @@ public:
     /// Records that the run has failed, and releases the lock. False on an error.
     bool fail(const std::string &reason, Timeout timeout, Error &error) const noexcept
     {
-        const char *text = reason_of(reason, error);
+        const char *text = c_reason(reason, error);
         return text != nullptr && end(text, timeout, error);
     }
     /// As finish, without blocking. `handler(Error)` runs exactly once with the result, possibly before this returns.
@@ -57,7 +57,7 @@ public:
     template <typename Handler>
     bool fail_async(const std::string &reason, Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
-        const char *text = reason_of(reason, error);
+        const char *text = c_reason(reason, error);
         return text != nullptr && end_async(text, timeout, std::forward<Handler>(handler), error);
     }
 
@@ -86,7 +86,7 @@ public:
 #endif
 
 private:
-    static const char *reason_of(const std::string &reason, Error &error) noexcept
+    static const char *c_reason(const std::string &reason, Error &error) noexcept
     {
         return detail::c_string(reason, "invalid argument: reason: must not contain NUL", error);
     }
@@ -178,11 +178,12 @@ public:
     [[nodiscard]] std::optional<JobRun> once(const std::string &name, const OnceOptions &options,
                                           Error &error) const noexcept
     {
-        const gocore_etcd_once_options given = detail::to_c(options);
+        const gocore_etcd_once_options c_options = detail::to_c(options);
         const char *text = detail::c_name(name, error);
         gocore_etcd_run *run = nullptr;
         if (text != nullptr)
-            gocore_etcd_job_once(client(), text, &given, options.timeout.for_request(), &run, detail::ErrorOut(error));
+            gocore_etcd_job_once(client(), text, &c_options, options.timeout.for_request(), &run,
+                                 detail::ErrorOut(error));
         return detail::adopt<JobRun>(run);
     }
     /// As once, without blocking. `handler(std::optional<JobRun>, Error)` runs exactly once with the result, possibly
@@ -190,13 +191,13 @@ public:
     template <typename Handler>
     bool once_async(const std::string &name, const OnceOptions &options, Handler &&handler, Error &error) const noexcept
     {
-        const gocore_etcd_once_options given = detail::to_c(options);
+        const gocore_etcd_once_options c_options = detail::to_c(options);
         const char *text = detail::c_name(name, error);
         if (text == nullptr)
             return false;
         return detail::call_async<JobRun, gocore_etcd_run>(std::forward<Handler>(handler), error,
                                                            [&](auto... callback) {
-            return gocore_etcd_job_once_async(client(), text, &given, options.timeout.for_request(), callback...,
+            return gocore_etcd_job_once_async(client(), text, &c_options, options.timeout.for_request(), callback...,
                                               detail::ErrorOut(error));
         });
     }
@@ -214,10 +215,12 @@ public:
     /// this returns. False on an error; then the handler never runs.
     template <typename Handler> bool jobs_async(Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
-        return detail::call_async_copying_result<std::vector<Job>, gocore_etcd_job_listing, gocore_etcd_job_listing_free,
-                                 detail::jobs_of>(std::forward<Handler>(handler), error, [&](auto... callback) {
+        const auto start = [&](auto... callback) {
             return gocore_etcd_jobs_list_async(client(), timeout.for_request(), callback..., detail::ErrorOut(error));
-        });
+        };
+        return detail::call_async_copying_result<std::vector<Job>, gocore_etcd_job_listing,
+                                                 gocore_etcd_job_listing_free, detail::jobs_of>(
+            std::forward<Handler>(handler), error, start);
     }
 
     // The same call with default arguments.

@@ -28,10 +28,10 @@ public:
     bool put_if_absent_async(std::string_view key, std::string_view value, const PutOptions &options, Handler &&handler,
                              Error &error) const noexcept
     {
-        const gocore_etcd_put_options given = detail::to_c(options);
+        const gocore_etcd_put_options c_options = detail::to_c(options);
         return detail::number_async<int64_t>(std::forward<Handler>(handler), error, [&](auto... callback) {
             return gocore_etcd_kv_put_if_absent_async(client(), key.data(), key.size(), value.data(), value.size(),
-                                                      &given, options.timeout.for_request(), callback...,
+                                                      &c_options, options.timeout.for_request(), callback...,
                                                       detail::ErrorOut(error));
         });
     }

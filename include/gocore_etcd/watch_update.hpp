@@ -61,7 +61,7 @@ public:
     {
         return static_cast<ChangeKind>(gocore_etcd_kv_update_change(get(), index));
     }
-    /// The key at `index`, whether it was put or deleted. Empty beyond the last.
+    /// The key at `index`, whether it was put or deleted. Empty if `index` is out of range.
     std::string_view key(size_t index) const noexcept
     {
         size_t len = 0;
@@ -77,7 +77,7 @@ public:
         const uint8_t *value = gocore_etcd_kv_entry_value(gocore_etcd_kv_update_entry(get(), index), &len);
         return detail::view(value, len);
     }
-    /// A copy of the entry at `index`. Its key is empty if the key was deleted, and beyond the last.
+    /// A copy of the entry at `index`. Its key is empty if the key was deleted, or if `index` is out of range.
     Entry entry(size_t index) const { return Entry(gocore_etcd_kv_update_entry(get(), index)); }
     /// The entry before the change at `index`, for a watch with WatchOptions::prev_kv. Empty if the key was created, or
     /// if etcd has compacted the previous revision.

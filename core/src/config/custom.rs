@@ -20,7 +20,8 @@ use super::value::Map;
 use crate::error::{Error, ErrorKind, Result};
 use crate::time::{Backoff, Deadline};
 
-/// How long a request may take by default. A program must be able to start while an overlay hangs.
+/// How long a request may take by default. A program must be able to start while an overlay (a read-only source
+/// merged on top of the main one) hangs.
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// How long a watch waits before it repeats a load that has failed, unless its poll interval is shorter.
@@ -54,7 +55,7 @@ struct Inner {
     requests: mpsc::Sender<SourceRequest>,
     notifier: SourceNotifier,
     /// How often the document was loaded or saved outside of watches.
-    uses: AtomicU64,
+    calls_outside_of_watches: AtomicU64,
 }
 
 /// Makes the watches of a source load the document now. It does not keep the source alive.
@@ -109,7 +110,7 @@ impl SourceRequest {
     pub fn reply(self, result: Result<Document, (ErrorKind, String)>) {
         let op = op_of(self.document.as_ref());
         let result = result.map_err(|(kind, why)| {
-            // Closed would end the watches.
+            // `ErrorKind::Closed` would end the watches.
             let kind = if kind == ErrorKind::Closed { ErrorKind::Unavailable } else { kind };
             if why.is_empty() { Error::new(kind, op) } else { Error::new(kind, op).with_detail(why) }
         });
@@ -121,7 +122,7 @@ impl SourceRequest {
 
 /// Writes JSON. Adds the paths of the values whose text is not JSON, such as `01234` and `NO`, to `changed`.
 fn json_as_written(value: &RawValue, path: &str, changed: &mut Vec<String>) -> String {
-    let mut below = |key: &str, value| {
+    let mut child_json = |key: &str, value| {
         json_as_written(value, &if path.is_empty() { key.to_owned() } else { format!("{path}.{key}") }, changed)
     };
     match value {
@@ -129,13 +130,13 @@ fn json_as_written(value: &RawValue, path: &str, changed: &mut Vec<String>) -> S
             text.clone()
         }
         RawValue::List(items) => {
-            let items: Vec<_> = items.iter().enumerate().map(|(at, item)| below(&at.to_string(), item)).collect();
+            let items: Vec<_> = items.iter().enumerate().map(|(at, item)| child_json(&at.to_string(), item)).collect();
             format!("[{}]", items.join(","))
         }
         // A key with `$` may need an escape, see `json`.
         RawValue::Map(map) if !map.is_cleared && !map.entries.keys().all(|key| key.starts_with('$')) => {
             let entry = |(key, value): (&String, _)| {
-                format!("{}:{}", json::write_value(&key.as_str().into()), below(key, value))
+                format!("{}:{}", json::write_value(&key.as_str().into()), child_json(key, value))
             };
             format!("{{{}}}", map.entries.iter().map(entry).collect::<Vec<_>>().join(","))
         }
@@ -159,7 +160,7 @@ impl CustomSource {
         let (requests, mut received) = mpsc::channel(MAX_QUEUED_REQUESTS);
         let name = options.name.as_str().into();
         let notifier = SourceNotifier { name, watches: watch::Sender::default(), has_warned: Arc::default() };
-        let inner = Inner { options, requests, notifier, uses: AtomicU64::new(0) };
+        let inner = Inner { options, requests, notifier, calls_outside_of_watches: AtomicU64::new(0) };
         (Self(Arc::new(inner)), stream::poll_fn(move |cx| received.poll_recv(cx)).map(Ok))
     }
 
@@ -175,7 +176,7 @@ impl CustomSource {
         let request = async {
             self.0.requests.send(SourceRequest { document, reply }).await.ok()?;
             Some(match (replied.await.ok()?, &self.0.options.trigger) {
-                (Ok(document), Some(trigger)) if !saves => Ok(with_texts_of(document, trigger.as_ref()).await),
+                (Ok(document), Some(trigger)) if !saves => Ok(restore_notation(document, trigger.as_ref()).await),
                 (answer, _) => answer,
             })
         };
@@ -193,14 +194,14 @@ impl CustomSource {
 
     async fn call_outside_of_watches(&self, document: Option<Document>) -> Result<Document> {
         let answer = self.call(document).await;
-        self.0.uses.fetch_add(1, Ordering::Relaxed);
+        self.0.calls_outside_of_watches.fetch_add(1, Ordering::Relaxed);
         answer
     }
 }
 
 /// A program that converts the document of `original` passes on plain values, such as 668 for `01234`. This restores
 /// how the unchanged ones were written.
-async fn with_texts_of(document: Document, original: &dyn Source) -> Document {
+async fn restore_notation(document: Document, original: &dyn Source) -> Document {
     // The program may be able to read what `original` cannot, such as an encrypted file.
     let Ok(original) = original.load().await else { return document };
     let mut raw = (*document.raw()).clone();
@@ -275,8 +276,8 @@ struct Poller {
     source: CustomSource,
     trigger: Option<Box<dyn SourceWatch>>,
     notified: watch::Receiver<()>,
-    /// What was reported last, and the number of other uses of the source before it. After another use, the consumer
-    /// may know a different document, so the same outcome is reported again.
+    /// What was reported last, and the number of loads and saves outside of watches before it. After another of those,
+    /// the consumer may know a different document, so the same outcome is reported again.
     reported: Option<(Outcome, u64)>,
     /// The last document that was reported, as `Document::comparison_form` returns it.
     values: Map,
@@ -290,7 +291,7 @@ impl Poller {
             if self.reported.is_some() {
                 self.wait_until_due().await;
             }
-            let uses = self.source.0.uses.load(Ordering::Relaxed);
+            let outside_calls = self.source.0.calls_outside_of_watches.load(Ordering::Relaxed);
             self.pending_load.start();
             let loaded = match self.source.call(None).await {
                 Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
@@ -301,7 +302,7 @@ impl Poller {
                 self.retry.reset();
             }
             let values = loaded.as_ref().map(|document| document.as_ref().map(Document::comparison_form));
-            let outcome = Some((values.map_err(ToString::to_string), uses));
+            let outcome = Some((values.map_err(ToString::to_string), outside_calls));
             if outcome == self.reported {
                 continue;
             }

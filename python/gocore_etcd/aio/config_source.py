@@ -89,7 +89,7 @@ class ConfigSource(DocumentSource):
         return await run_async(self._rollback(version, if_revision, message, timeout))
 
     async def forget_history(self, *, timeout: Timeout = DEFAULT) -> None:
-        """Delete all recorded versions and their copies, as :meth:`gocore_etcd.ConfigSource.forget_history`."""
+        """Delete all recorded versions and their stored content, as :meth:`gocore_etcd.ConfigSource.forget_history`."""
         await run_async(self._forget_history(timeout))
 
 

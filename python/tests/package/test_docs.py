@@ -16,7 +16,7 @@ MODULES = [
 def test_examples_run(endpoint, prefix):
     ran = 0
     with gocore_etcd.Client(endpoint, prefix=prefix) as client:
-        known = {each: getattr(gocore_etcd, each) for each in dir(gocore_etcd)} | {
+        globs = {each: getattr(gocore_etcd, each) for each in dir(gocore_etcd)} | {
             "aio": aio,
             "asyncio": asyncio,
             "client": client,
@@ -25,7 +25,7 @@ def test_examples_run(endpoint, prefix):
         for module in map(importlib.import_module, MODULES):
             for key in ("/greeting", "/owner", "/flags/dark"):
                 client.kv.delete(key)
-            for example in doctest.DocTestFinder(exclude_empty=True).find(module, extraglobs=known | vars(module)):
+            for example in doctest.DocTestFinder(exclude_empty=True).find(module, extraglobs=globs | vars(module)):
                 runner = doctest.DocTestRunner()
                 runner.run(example)
                 assert runner.failures == 0, example.name

@@ -20,8 +20,8 @@ fn words(text: &str) -> impl Iterator<Item = &str> {
 
 /// Whether a word has the form of a status, such as DEADLINE_EXCEEDED.
 fn looks_like_a_status(word: &str) -> bool {
-    let is_one = word.len() > 4 && word.chars().all(|c| c.is_ascii_uppercase() || c == '_');
-    is_one && !word.starts_with("GOCORE_")
+    let is_upper_case = word.len() > 4 && word.chars().all(|c| c.is_ascii_uppercase() || c == '_');
+    is_upper_case && !word.starts_with("GOCORE_")
 }
 
 #[test]
@@ -31,14 +31,14 @@ fn each_function_says_who_owns_what_and_frees_what_it_gives() {
         if function.returns.ends_with('*') || function.parameters.iter().any(|one| one.of.ends_with('*')) {
             required_section(function, "Ownership");
         }
-        let given = function.parameters.iter().filter(|one| one.output_type().is_some_and(|of| of.ends_with('*')));
+        let outputs = function.parameters.iter().filter(|one| one.output_type().is_some_and(|ty| ty.ends_with('*')));
         // The arguments of `main` remain owned by the caller.
-        let given = given.filter(|one| one.name != "argv");
-        for Item { name, .. } in given {
+        let outputs = outputs.filter(|one| one.name != "argv");
+        for Item { name, .. } in outputs {
             // The parser removes the `*` of an output parameter together with the asterisks of the C comment.
-            let owned = required_section(function, "Ownership");
-            let of_the_caller = owned.split("the caller frees").nth(1).unwrap_or_default();
-            assert!(of_the_caller.contains(&format!("` {name}`")), "{}: who frees {name}: {owned}", function.name);
+            let ownership = required_section(function, "Ownership");
+            let caller_frees = ownership.split("the caller frees").nth(1).unwrap_or_default();
+            assert!(caller_frees.contains(&format!("` {name}`")), "{}: who frees {name}: {ownership}", function.name);
         }
         if function.parameters.iter().any(|one| one.name == "user_free") {
             assert!(

@@ -46,13 +46,13 @@ fn functions(header: &str) -> Vec<&str> {
 /// of etcd. No language may promise more.
 #[test]
 fn lock_and_election_are_promised_under_all_their_conditions() {
-    let whole = |text: &str| text.replace('*', " ").split_whitespace().collect::<Vec<_>>().join(" ");
-    let page = |name| whole(&std::fs::read_to_string(root().join(name)).expect("a page"));
+    let normalize_spaces = |text: &str| text.replace('*', " ").split_whitespace().collect::<Vec<_>>().join(" ");
+    let page = |name| normalize_spaces(&std::fs::read_to_string(root().join(name)).expect("a page"));
     let pages = page("docs/guarantees.md") + &page("docs/deployment.md");
     let text = header();
     let section = |title: &str| {
         let section = text.split_once(&format!("==\n * {title}\n")).expect("a section").1;
-        whole(section.split_once("*/").expect("its end").0)
+        normalize_spaces(section.split_once("*/").expect("its end").0)
     };
     for condition in [
         "clocks run at the same rate within the margin",
@@ -75,9 +75,9 @@ fn lock_and_election_are_promised_under_all_their_conditions() {
 fn uses_everything(header: &str) -> String {
     let mut text = "#include <gocore_etcd.h>\nint main(void)\n{\n    int used = 0;\n".to_owned();
     for name in header.lines().filter_map(|line| line.strip_prefix("#define ")?.split(' ').next()) {
-        if let Some(of) = name.strip_suffix("_INIT") {
-            let of = of.to_lowercase();
-            text += &format!("    {{ {of} value = {name}; used += value.struct_size == sizeof value; }}\n");
+        if let Some(type_name) = name.strip_suffix("_INIT") {
+            let type_name = type_name.to_lowercase();
+            text += &format!("    {{ {type_name} value = {name}; used += value.struct_size == sizeof value; }}\n");
         } else if name != "GOCORE_ETCD_H" {
             text += &format!("    used += {name} - {name} == 0;\n");
         }
@@ -131,7 +131,7 @@ fn supports_c23(dir: &Path, program: &[String]) -> bool {
 }
 
 /// The clang in PyPI's ziglang.
-fn zig() -> Option<Vec<String>> {
+fn zig_cc_command() -> Option<Vec<String>> {
     let python = Python::with_zig().ok()?.command();
     Some([&*python.get_program().to_string_lossy(), "-m", "ziglang", "cc"].map(str::to_owned).to_vec())
 }
@@ -144,7 +144,7 @@ fn it_compiles_as_c23() {
     if system.is_none() && is_left_to_ci("the C header as C23, for which a compiler must be downloaded") {
         return;
     }
-    let Some(program) = system.or_else(|| zig().filter(|program| supports_c23(dir.path(), program))) else {
+    let Some(program) = system.or_else(|| zig_cc_command().filter(|program| supports_c23(dir.path(), program))) else {
         return not_run("the C header as C23", "no compiler here has it, and PyPI's ziglang could not be installed");
     };
     let mut compiler = compiler(&program[0], "c23");

@@ -1,4 +1,4 @@
-//! A call that is dropped at any await leaves nothing behind, and others can acquire the lock or leadership.
+//! A call that is dropped at any await leaves nothing behind, and other clients can acquire the lock or leadership.
 
 use std::time::Duration;
 
@@ -15,6 +15,7 @@ const TTL: Duration = Duration::from_secs(20);
 async fn an_attempt_or_a_waiter_dropped_at_any_await_leaves_nothing_behind() {
     let server = Server::plain().await;
     let (other, etcd, warm) = (client_of(&server).await, server.client().await, client_of(&server).await);
+    // With this lock, `warm` already has a session. A "cold" client is new and must create one first.
     let _neighbour = warm.lock("neighbour", TTL).await.expect("lock");
     for_both(async |kind| {
         let nothing_is_left = async || {
@@ -39,17 +40,17 @@ async fn an_attempt_or_a_waiter_dropped_at_any_await_leaves_nothing_behind() {
 #[tokio::test]
 async fn a_release_dropped_at_any_await_is_finished_in_the_background() {
     let server = Server::plain().await;
-    let (etcd, warm) = (server.client().await, client_of(&server).await);
+    let (etcd, client) = (server.client().await, client_of(&server).await);
     for_both(async |kind| {
         for polls in 0..6 {
-            let owned = kind.acquire(&warm, "k", TTL).await.expect("free");
+            let owned = kind.acquire(&client, "k", TTL).await.expect("free");
             let released = poll_at_most(owned.release(), polls, SHORT_WAIT).await;
             assert!(polls == 0 || !owned.is_held(), "from the beginning of the call on it is not held");
             drop(owned);
             kind.until_contenders(&etcd, "k", 0).await;
             released.unwrap_or(Ok(())).expect("release");
 
-            let owned = kind.acquire(&warm, "k", TTL).await.expect("free");
+            let owned = kind.acquire(&client, "k", TTL).await.expect("free");
             drop(poll_at_most(owned.release(), polls, SHORT_WAIT).await);
             if polls > 0 {
                 // The key is deleted although `release` is not called again and `owned` is not dropped.

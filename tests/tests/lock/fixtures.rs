@@ -12,8 +12,8 @@ use crate::lock_or_election::Ownership;
 pub(crate) use gocore_etcd_tests::fixtures::{SHORT_WAIT, WAIT_TIMEOUT, client, client_of};
 
 /// A client behind a proxy, with a short request timeout, so that a response soon counts as lost.
-pub(crate) async fn with_short_timeout(proxy: &Proxy, request: Duration) -> Client {
-    Client::connect(ClientConfig::new([proxy.endpoint()]).request_timeout(request)).await.expect("connect")
+pub(crate) async fn with_short_timeout(proxy: &Proxy, request_timeout: Duration) -> Client {
+    Client::connect(ClientConfig::new([proxy.endpoint()]).request_timeout(request_timeout)).await.expect("connect")
 }
 
 /// Waits until at least `watches` watches are open.
@@ -31,7 +31,7 @@ pub(crate) async fn put(etcd: &etcd_client::Client, key: impl Into<Vec<u8>>, val
     etcd.kv_client().put(key, value, Some(PutOptions::new().with_lease(lease))).await.expect("put");
 }
 
-/// The lease that a contender's key names.
+/// The lease id at the end of the key of a contender (a holder or waiter).
 pub(crate) fn lease_of(key: &str) -> i64 {
     let name = key.rsplit('/').next().expect("a name");
     i64::from_str_radix(name, 16).expect("the name of a session's only contender is its lease")

@@ -13,8 +13,8 @@ pub(super) fn matching_name<'a>(name: &'a str, variants: &[&'static str]) -> &'a
     if variants.contains(&name) {
         return name;
     }
-    let folded = normalize_name(name);
-    variants.iter().find(|variant| normalize_name(variant) == folded).copied().unwrap_or(name)
+    let normalized = normalize_name(name);
+    variants.iter().find(|variant| normalize_name(variant) == normalized).copied().unwrap_or(name)
 }
 
 /// The entries of a map, each with the name of the structure's field.
@@ -34,9 +34,9 @@ impl<'de> Fields<'de> {
             let exact = fields.iter().filter(|field| entries.contains_key(**field));
             let taken: HashSet<String> = exact.map(|field| normalize_name(field)).collect();
             for field in fields {
-                let folded = normalize_name(field);
-                if !taken.contains(&folded) {
-                    unmatched.entry(folded).or_insert(*field);
+                let normalized = normalize_name(field);
+                if !taken.contains(&normalized) {
+                    unmatched.entry(normalized).or_insert(*field);
                 }
             }
         }

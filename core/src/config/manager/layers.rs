@@ -1,6 +1,7 @@
 //! The layers of a configuration, as far as they are known, and what is wrong with them. No I/O.
 //!
-//! The base is the source that the manager writes to. Overlays are read-only sources, merged on top of it.
+//! The base is the source that the manager writes to. Overlays are read-only sources, merged on top of it. A
+//! candidate is a merged document that the program has yet to accept or refuse.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -26,13 +27,13 @@ pub(super) struct Generation {
 
 #[derive(Default)]
 pub(super) struct Layers {
-    /// That of the last candidate.
+    /// The generation of the last candidate.
     generation: Generation,
     has_read: bool,
     /// The base, followed by the overlays.
     sources: Vec<SourceState>,
     environment: Environment,
-    /// None unless the program has asked for flags.
+    /// None unless the program has asked for command-line flags.
     flags: Option<Environment>,
     problems: Problems,
     /// While a source has a document that is not active: since when, and how old the configuration was then.
@@ -84,7 +85,8 @@ impl Layers {
         self.sources[source].set_watch(alive, watch);
     }
 
-    /// Applies the result of a load that started at `version`. Returns false if the source must be loaded again.
+    /// Applies the result of a load that started when the source's state had `version`. Returns false if the source
+    /// must be loaded again.
     pub(super) fn on_load(&mut self, source: usize, version: u64, document: Option<Document>) -> bool {
         let is_known = self.update(source, |state| state.on_load(version, document));
         if is_known {
@@ -152,8 +154,8 @@ impl Layers {
         self.on_refusal(refusal);
     }
 
-    /// Calls `look` with these documents in place of the known ones.
-    pub(super) fn with_documents<T>(&mut self, documents: &[Option<Document>], look: impl FnOnce(&mut Self) -> T) -> T {
+    /// Calls `read` with these documents in place of the known ones.
+    pub(super) fn with_documents<T>(&mut self, documents: &[Option<Document>], read: impl FnOnce(&mut Self) -> T) -> T {
         let state = |(known, document): (&SourceState, &Option<Document>)| {
             let known = || known.document().map(|raw| Document::from_raw((**raw).clone()));
             let mut state = SourceState::default();
@@ -162,7 +164,7 @@ impl Layers {
         };
         let replaced = self.sources.iter().zip(documents).map(state).collect();
         let known = std::mem::replace(&mut self.sources, replaced);
-        let seen = look(self);
+        let seen = read(self);
         self.sources = known;
         seen
     }
@@ -240,7 +242,7 @@ impl Layers {
         merge([defaults, base].into_iter().chain(self.above_base(overrides)))
     }
 
-    /// The merged layers above the base, in the spelling of `known`.
+    /// The merged layers above the base, with keys spelled as in `known`.
     pub(super) fn upper(&self, known: &RawMap, overrides: &RawMap) -> RawMap {
         let mut upper = RawMap::default();
         for layer in self.above_base(overrides) {
@@ -251,7 +253,7 @@ impl Layers {
 
     fn above_base<'a>(&'a self, overrides: &'a RawMap) -> impl Iterator<Item = &'a RawMap> {
         let overlays = self.sources.iter().skip(1).filter_map(SourceState::document).map(Arc::as_ref);
-        let typed = [&self.environment].into_iter().chain(&self.flags).map(|layer| &layer.values);
-        overlays.chain(typed).chain([overrides])
+        let environment_and_flags = [&self.environment].into_iter().chain(&self.flags).map(|layer| &layer.values);
+        overlays.chain(environment_and_flags).chain([overrides])
     }
 }

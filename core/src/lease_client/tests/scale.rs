@@ -19,7 +19,7 @@ const STREAMS: usize = LEASES.div_ceil(LEASES_PER_STREAM);
 const TTL: Duration = Duration::from_secs(24);
 const TIMEOUT: Duration = Duration::from_secs(60);
 
-fn alive() -> usize {
+fn alive_tasks() -> usize {
     Handle::current().metrics().num_alive_tasks()
 }
 
@@ -39,11 +39,11 @@ async fn grant(endpoint: &str, tasks: &Tasks, count: usize, ttl: Duration) -> (L
 #[tokio::test]
 async fn leases_share_streams_and_have_no_tasks_of_their_own() {
     let (server, tasks) = (Server::plain().await, Tasks::new());
-    let before = alive();
+    let before = alive_tasks();
     let (leases, granted) = grant(&server.endpoint(), &tasks, LEASES_PER_STREAM + 1, Duration::from_secs(3600)).await;
     assert_eq!(leases.stream_count(), 2);
-    let cost = alive() - before;
-    assert!(cost < granted.len() / 20, "{cost} tasks");
+    let added_tasks = alive_tasks() - before;
+    assert!(added_tasks < granted.len() / 20, "{added_tasks} tasks");
 }
 
 /// The follower has a delay of 1 ms to its leader.
@@ -54,12 +54,12 @@ async fn thousands_of_leases_cost_few_streams_and_tasks_and_hold_through_a_slow_
     }
     let cluster = Cluster::start_with(ClusterOptions::new(3).peer_delay(Duration::from_millis(1))).await;
     let follower = cluster.follower().await;
-    let (tasks, before) = (Tasks::new(), alive());
+    let (tasks, before) = (Tasks::new(), alive_tasks());
     let (leases, granted) = grant(&cluster.server(follower).endpoint(), &tasks, LEASES, TTL).await;
     // For each stream, one task of ours and two for HTTP/2. One for the endpoint, and a few for its connections.
-    let cost = alive() - before;
-    println!("{cost} tasks");
-    assert!(cost < 5 * STREAMS, "{cost} tasks");
+    let added_tasks = alive_tasks() - before;
+    println!("{added_tasks} tasks");
+    assert!(added_tasks < 5 * STREAMS, "{added_tasks} tasks");
 
     // Wait until each lease was renewed at least twice, which is after its first TTL.
     let started = SuspendAwareInstant::now();
@@ -80,6 +80,6 @@ async fn thousands_of_leases_cost_few_streams_and_tasks_and_hold_through_a_slow_
     tasks.shut_down(Duration::ZERO);
     tasks.ended().await;
     drop(leases);
-    let ended = async || (alive() <= before).then_some(());
+    let ended = async || (alive_tasks() <= before).then_some(());
     eventually(TTL, "no task is left", ended).await;
 }

@@ -1,4 +1,4 @@
-//! Reads and writes the record of one job.
+//! Reads and writes the record of one job: the etcd value that describes its last run.
 
 use super::record::Record;
 use crate::client::Client;
@@ -54,9 +54,10 @@ impl JobStore {
 
     /// Writes `record` if `owner` still holds the lock and the stored record still has the mod revision `revision`.
     ///
-    /// The transaction may be sent twice: once a copy was applied, the record has another mod revision, so the second
-    /// copy has no effect. A copy that arrives after the lock was released is refused by the guard. No other run writes
-    /// the same value, so the response to a later copy shows whether an earlier one was applied.
+    /// The transaction may be sent twice: once one attempt was applied, the record has another mod revision, so the
+    /// other has no effect. An attempt that arrives after the lock was released fails the guard, the condition that
+    /// `owner` holds the lock. No other run of the job writes the same value, so the response to a later attempt shows
+    /// whether an earlier one was applied.
     ///
     /// # Errors
     /// `Lost` if the lock is no longer held. Otherwise the errors of a transaction.

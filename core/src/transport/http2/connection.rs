@@ -81,12 +81,12 @@ impl Connection {
         self.0.target.add_origin_and_user_agent(&mut head);
         let in_flight = liveness.begin_request();
         let (response, stream) = requests.send_request(head, false).map_err(|error| in_flight.explain(error))?;
-        let is_open = in_flight.is_within_stream_limit(requests.current_max_send_streams());
-        let rest = self.upload(message, stream, is_open).await?;
+        let is_within_stream_limit = in_flight.is_within_stream_limit(requests.current_max_send_streams());
+        let upload_task = self.upload(message, stream, is_within_stream_limit).await?;
         let mut response = response.await.map_err(|error| in_flight.explain(error))?;
         in_flight.mark_received();
         remove_status_details(response.headers_mut());
-        Ok(response.map(|stream| Incoming::new(stream, in_flight, rest)))
+        Ok(response.map(|stream| Incoming::new(stream, in_flight, upload_task)))
     }
 
     /// Sends one request and returns its response of at most `max_len` bytes.
@@ -116,9 +116,9 @@ impl Connection {
         &self,
         message: &UnsentMessage,
         mut stream: SendStream<Bytes>,
-        is_open: bool,
+        is_within_stream_limit: bool,
     ) -> Result<Option<AbortOnDropHandle<()>>, BoxError> {
-        if !is_open && poll_fn(|cx| poll_capacity(&mut stream, cx)).await.is_err() {
+        if !is_within_stream_limit && poll_fn(|cx| poll_capacity(&mut stream, cx)).await.is_err() {
             // The stream has ended. The caller gets the reason from the response.
             return Ok(None);
         }
@@ -130,7 +130,7 @@ impl Connection {
             }
             Outgoing::Stream(body) => Upload::new(body, stream),
         };
-        // Polled once here, so that a request of `raw()` with a single message is also sent at once.
+        // Polled once here, so that a request of `Client::raw()` with a single message is also sent at once.
         match poll_fn(|cx| Poll::Ready(Pin::new(&mut upload).poll(cx))).await {
             Poll::Ready(sent) => Ok(sent.map(|()| None)?),
             Poll::Pending => Ok(Some(AbortOnDropHandle::new(self.0.target.runtime().spawn(async {
@@ -143,7 +143,7 @@ impl Connection {
 
     /// A connection that is not known to be broken, ready for a request.
     async fn ready(&self) -> Result<(SendRequest<Bytes>, Arc<Liveness>), BoxError> {
-        let mut is_second = false;
+        let mut has_redialled = false;
         loop {
             let mut dialled = self.dialled();
             let Http2 { requests, liveness } = match dialled.wait_for(Option::is_some).await.as_deref() {
@@ -154,25 +154,25 @@ impl Connection {
             let mut requests = SendRequest::clone(&requests);
             match poll_fn(|cx| requests.poll_ready(cx)).await {
                 Ok(()) => return Ok((requests, liveness)),
-                Err(error) if is_second => return Err(error.into()),
+                Err(error) if has_redialled => return Err(error.into()),
                 Err(_) => self.forget(&dialled),
             }
-            is_second = true;
+            has_redialled = true;
         }
     }
 
     /// The current connection, or the attempt to establish one. Dials again if there is none or the last attempt
     /// failed.
     fn dialled(&self) -> watch::Receiver<DialResult> {
-        let mut present = locked(&self.0.dialled);
-        match &*present {
+        let mut current = locked(&self.0.dialled);
+        match &*current {
             Some(dialled) if !has_failed(dialled) => dialled.clone(),
-            _ => present.insert(self.dial()).clone(),
+            _ => current.insert(self.dial()).clone(),
         }
     }
 
     /// Starts to connect. The admission check runs in its own task, so that a caller that stops waiting does not end it
-    /// for the others.
+    /// for the other callers.
     fn dial(&self) -> watch::Receiver<DialResult> {
         let Some(admission) = self.0.admission.clone() else { return dial(&self.0.target) };
         let (admitted_tx, admitted) = watch::channel(None);
@@ -192,9 +192,9 @@ impl Connection {
 
     /// Discards a broken connection, unless it was replaced already. The next request then dials again.
     fn forget(&self, dialled: &watch::Receiver<DialResult>) {
-        let mut present = locked(&self.0.dialled);
-        if present.as_ref().is_some_and(|present| present.same_channel(dialled)) {
-            *present = None;
+        let mut current = locked(&self.0.dialled);
+        if current.as_ref().is_some_and(|current| current.same_channel(dialled)) {
+            *current = None;
         }
     }
 }

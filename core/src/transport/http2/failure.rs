@@ -55,8 +55,8 @@ pub(in crate::transport) fn chain<'a>(
 /// A refused stream (REFUSED_STREAM) should mean the same but is not reliable. HAProxy also refuses a stream that it
 /// has already forwarded if the server behind it disappears without a response.
 pub(in crate::transport) fn is_unsent(error: &(dyn StdError + 'static)) -> bool {
-    let came_late = |error: &h2::Error| error.is_remote() && error.is_go_away();
-    chain(error).any(|error| error.is::<ConnectError>() || error.downcast_ref().is_some_and(came_late))
+    let is_after_goaway = |error: &h2::Error| error.is_remote() && error.is_go_away();
+    chain(error).any(|error| error.is::<ConnectError>() || error.downcast_ref().is_some_and(is_after_goaway))
 }
 
 /// The first error of the type `E` in the chain.

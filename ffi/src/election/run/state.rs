@@ -1,4 +1,6 @@
-//! The state of a run: at most one call of the work at a time, which other threads can ask to stop.
+//! The state of a run, which calls the work (the program's `start` callback) each time this candidate leads.
+//!
+//! There is at most one call of the work at a time, which other threads can ask to stop.
 
 use std::ffi::c_void;
 use std::mem;
@@ -70,9 +72,9 @@ impl RunState {
         match &mut state.phase {
             Phase::Empty | Phase::Running { stopped: true } => {}
             Phase::Ready(..) => {
-                let untaken = mem::take(&mut state.phase);
+                let unused_leadership = mem::take(&mut state.phase);
                 drop(state);
-                drop(untaken);
+                drop(unused_leadership);
             }
             Phase::Running { stopped } => {
                 *stopped = true;
@@ -104,7 +106,7 @@ impl RunState {
         self.changed.notify_all();
     }
 
-    /// Marks the work as running. Returns its leadership and the sender for its result; None if no turn is ready.
+    /// Marks the work as running. Returns its leadership and the sender for its result; None if no term is ready.
     fn enter(&self) -> Option<(gocore_etcd_leadership, oneshot::Sender<i32>)> {
         let mut state = self.lock();
         match mem::replace(&mut state.phase, Phase::Running { stopped: false }) {
@@ -178,7 +180,7 @@ pub(super) struct Work {
     run: Arc<RunState>,
     start: Start,
     user: Arc<UserData>,
-    /// Dropped after `user`, so that closing also waits for `user_free`.
+    /// Dropped after `user`, so that closing the client also waits for `user_free`.
     _pending: PendingCallback,
 }
 

@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 
 _OP: Final = "config.custom_source"
 
-_BUGS: Final = (ValueError, TypeError, LookupError, AttributeError, NameError)
+_PERMANENT_ERRORS: Final = (ValueError, TypeError, LookupError, AttributeError, NameError)
 """Exceptions that mean a wrong document or a bug. Trying again would not help."""
 
 
@@ -49,7 +49,8 @@ class CustomSource(ABC):
 
     What they raise becomes the manager's error. An :class:`EtcdError` keeps its kind, and PermissionError is a
     PermissionDeniedError. ValueError, TypeError, LookupError, AttributeError and NameError are a MalformedError.
-    Anything else is an UnavailableError: a manager then continues without the overlay, or with its last known values.
+    Anything else is an UnavailableError: a manager then continues without this source if it is an overlay (a
+    read-only source merged on top of the main one), or with its last known values.
     """
 
     name: str = ""
@@ -99,14 +100,14 @@ class SourceRunner:
         native, requests, self.notifier = _native.config_custom_source(
             check_str(_OP, "name", name),
             save not in {None, CustomSource.save},
-            _duration(source, "request_timeout"),
-            _duration(source, "poll_interval"),
+            _nanoseconds_of(source, "request_timeout"),
+            _nanoseconds_of(source, "poll_interval"),
             trigger,
         )
         self._native: _native.ConfigSource | None = native
         Subscription(Events(None, _OP, lambda: requests, keep_result), self._serve, IN_THREAD).begin()
         _source_runners.setdefault(id(source), weakref.WeakSet()).add(self)
-        weakref.finalize(self, _forget, id(source)).atexit = False
+        weakref.finalize(self, _forget_source_without_runners, id(source)).atexit = False
 
     def take_native(self) -> _native.ConfigSource:
         """Hand over the native source. The runner must not keep it: requests end when nothing refers to it."""
@@ -142,7 +143,7 @@ class SourceRunner:
             return answer
         import asyncio  # noqa: PLC0415 - blocking programs do not need it
 
-        timeout = _duration(self._source, "request_timeout") / 1e9 or CustomSource.request_timeout
+        timeout = _nanoseconds_of(self._source, "request_timeout") / 1e9 or CustomSource.request_timeout
         with_timeout = asyncio.wait_for(answer, float(timeout))  # type: ignore[arg-type]
         loop = self.loop
         if loop is None or not loop.is_running():
@@ -178,12 +179,12 @@ def _is_overridden(source: object, method: str) -> bool:
     return not module.startswith("gocore_etcd.")
 
 
-def _forget(source_id: int) -> None:
+def _forget_source_without_runners(source_id: int) -> None:
     if not list(_source_runners.get(source_id, ())):
         _source_runners.pop(source_id, None)
 
 
-def _duration(source: object, attribute: str) -> int:
+def _nanoseconds_of(source: object, attribute: str) -> int:
     value = getattr(source, attribute, None)
     if value is None:
         return 0
@@ -200,4 +201,4 @@ def _kind_of(error: BaseException) -> ErrorKind:
         return ErrorKind.PERMISSION_DENIED
     if isinstance(error, TimeoutError):
         return ErrorKind.DEADLINE_EXCEEDED
-    return ErrorKind.MALFORMED if isinstance(error, _BUGS) else ErrorKind.UNAVAILABLE
+    return ErrorKind.MALFORMED if isinstance(error, _PERMANENT_ERRORS) else ErrorKind.UNAVAILABLE

@@ -1,6 +1,6 @@
 //! Addresses that do not always reach a working member of our cluster: a load balancer with a member that fails, a
-//! learner or a stray cluster behind it, and a named member that comes back as its own cluster. A stray cluster is a
-//! working etcd with another cluster id.
+//! learner or a stray cluster behind it, and a member with its own address that comes back as its own cluster. A stray
+//! cluster is a working etcd with another cluster id.
 
 use std::time::Duration;
 
@@ -15,14 +15,15 @@ use crate::store::Store;
 use crate::world::{World, report_violation};
 use crate::{random, trace};
 
+/// "balanced" connects through the load balancer `lb`. "named" has one address per member; `m0` is that of member 0.
 const CLIENTS: [&str; 2] = ["balanced", "named"];
 /// The revision of the stray cluster. Ours never reaches it, so a revision shows which cluster has responded.
 const STRAY_REVISIONS: i64 = 1000;
 /// How soon a watch reports a change. Each connection to a frozen member costs it several seconds.
 const MAX_WATCH_DELAY: Duration = Duration::from_secs(90);
 
-/// One member fails or is replaced at a time. Locks and instances with the default TTL must survive, and the stray
-/// cluster must never be used.
+/// One member fails or is replaced at a time. Locks and registered service instances with the default TTL must survive,
+/// and the stray cluster must never be used.
 pub(super) async fn run(world: World) {
     let ours =
         |members: &[usize]| members.iter().map(|member| (world.cluster.clone(), *member)).collect::<Vec<Backend>>();
@@ -30,12 +31,12 @@ pub(super) async fn run(world: World) {
     let learner = Cluster::start(Settings { is_learner: true, ..settings.clone() });
     let stray = Cluster::start(Settings { id: 2, token: settings.token.filter(|_| random::happens(0.5)), ..settings });
     while stray.change("news/", 0, false) < STRAY_REVISIONS {}
-    let with = |bad: &Cluster, good: &[usize]| [ours(good), vec![(bad.clone(), 0)]].concat();
+    let backends_with = |bad: &Cluster, good: &[usize]| [ours(good), vec![(bad.clone(), 0)]].concat();
 
     // A client with a single address cannot detect a stray member when it starts, so the balancer has none yet. A
     // client with one address per member follows the majority.
-    world.balancers.set("lb", if random::happens(0.5) { with(&learner, &[0, 1, 2]) } else { ours(&[0, 1, 2]) });
-    world.balancers.set("m0", if random::happens(0.5) { with(&stray, &[]) } else { ours(&[0]) });
+    world.balancers.set("lb", if random::happens(0.5) { with_bad(&learner, &[0, 1, 2]) } else { ours(&[0, 1, 2]) });
+    world.balancers.set("m0", if random::happens(0.5) { with_bad(&stray, &[]) } else { ours(&[0]) });
     let configs = [world.with_user(ClientConfig::new(["lb.balanced:2379"])), world.config("named")];
     let (mut held, mut running) = (Vec::new(), JoinSet::new());
     for (name, config) in CLIENTS.into_iter().zip(configs) {
@@ -43,16 +44,16 @@ pub(super) async fn run(world: World) {
         let lock = client.lock(name, Duration::ZERO).await.expect("most members are healthy");
         let instance = client.register(Descriptor::new("api", name, "10.0.0.5:80"), Duration::ZERO).await;
         let instance = instance.expect("most members are healthy");
-        running.spawn(call(client.clone(), name));
-        running.spawn(follow(world.clone(), client.clone(), name));
+        running.spawn(read_and_write(client.clone(), name));
+        running.spawn(change_and_watch(world.clone(), client.clone(), name));
         held.push((name, instance.lease_id(), instance, lock, client));
     }
 
     for _ in 0..3 {
         world.balancers.set("lb", ours(&[0, 1, 2]));
         world.balancers.set("m0", ours(&[0]));
-        reset(&learner, 0);
-        reset(&stray, 0);
+        reset_client_connections(&learner, 0);
+        reset_client_connections(&stray, 0);
         sleep(Duration::from_secs(15) + random::millis(1..5000)).await;
         let (member, duration) = (random::number(0..3), random::millis(10_000..60_000));
         match random::number(0..5) {
@@ -62,9 +63,9 @@ pub(super) async fn run(world: World) {
             kind => {
                 let bad = if kind == 3 { &learner } else { &stray };
                 trace!("{} takes the place of member 0 for {duration:.1?}", bad.describe(0));
-                world.balancers.set("lb", with(bad, &[1, 2]));
-                world.balancers.set("m0", with(bad, &[]));
-                reset(&world.cluster, 0);
+                world.balancers.set("lb", with_bad(bad, &[1, 2]));
+                world.balancers.set("m0", with_bad(bad, &[]));
+                reset_client_connections(&world.cluster, 0);
             }
         }
         sleep(duration).await;
@@ -90,12 +91,12 @@ pub(super) async fn run(world: World) {
     leftovers::assert_none_after_ttl(&world).await;
 }
 
-fn reset(cluster: &Cluster, member: usize) {
+fn reset_client_connections(cluster: &Cluster, member: usize) {
     CLIENTS.iter().for_each(|client| cluster.reset(client, member));
 }
 
 /// Reads and writes at random intervals. Calls may fail, but no response may come from the stray cluster.
-async fn call(client: Client, name: &'static str) {
+async fn read_and_write(client: Client, name: &'static str) {
     loop {
         let read = client.kv().list(Range::key("k")).await.map(|listing| listing.revision);
         for result in [read, client.kv().put("k", "v").await] {
@@ -109,7 +110,7 @@ async fn call(client: Client, name: &'static str) {
 }
 
 /// Changes a key again and again. The client's watch must report each change, and none of the stray cluster.
-async fn follow(world: World, client: Client, name: &'static str) {
+async fn change_and_watch(world: World, client: Client, name: &'static str) {
     let mut watch = client.kv().watch(Range::prefix("news/")).expect("the client is open");
     loop {
         sleep(random::millis(2000..10_000)).await;

@@ -16,13 +16,14 @@ proptest! {
     }
 }
 
-fn name(path: &str, text: &str) -> Option<Vec<String>> {
+/// The map keys that the YAML comment in `text` lists for the value at `path`.
+fn keys_in_comment(path: &str, text: &str) -> Option<Vec<String>> {
     read(path, text, &yaml::read(text).unwrap().value)
 }
 
 #[test]
 fn other_comments_and_strings_are_not_names() {
-    assert_eq!(name("a.b", r#"web # ["A","b"]"#), Some(vec!["A".to_owned(), "b".to_owned()]));
+    assert_eq!(keys_in_comment("a.b", r#"web # ["A","b"]"#), Some(vec!["A".to_owned(), "b".to_owned()]));
     for text in [
         r#"web # ["A","c"]"#,
         r##"'web # ["A","b"]'"##,
@@ -31,7 +32,7 @@ fn other_comments_and_strings_are_not_names() {
         "|\n  web # [\"A\",\"b\"]",
         r#"web# ["A","b"]"#,
     ] {
-        assert_eq!(name("a.b", text), None, "{text}");
+        assert_eq!(keys_in_comment("a.b", text), None, "{text}");
     }
     assert_eq!(yaml::parse(r#"web # ["A","b"]"#), Ok(Value::from("web")));
 }

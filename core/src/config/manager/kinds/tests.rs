@@ -3,6 +3,7 @@ use crate::config::Document;
 
 const DEFAULTS: &str = "{port: 80, ratio: 0.5, name: a, debug: false, any: null, tls: {cert: a}, hosts: [{zip: a}]}";
 
+/// The refused and the tolerated mismatches between the kinds (types) of the values in `yaml` and in `DEFAULTS`.
 fn mismatches(yaml: &str, strict: bool) -> (Vec<String>, Vec<String>) {
     let defaults = Document::from_yaml(DEFAULTS).unwrap();
     let mut document = (*Document::from_yaml(yaml).unwrap().raw()).clone();
