@@ -3,7 +3,8 @@
 //! # Layout
 //! - `settings`: the connection, from flags and etcdctl's variables
 //! - `failure`: the exit codes, and error messages; `output`: tables and JSON; `stderr`: writes messages
-//! - `supervisor`: runs a command while something is held; `init`: what process 1 of a container must do
+//! - `supervisor`: runs a command while a lock, leadership or registration is held
+//! - `init`: what process 1 of a container must do
 //! - `watchdog`: runs a command and terminates all its processes, also if this program is killed
 //! - `lock`: the commands for locks and jobs, and `lead`
 //! - the other modules: one command each
@@ -192,7 +193,7 @@ fn with_supervisor(
     forked: watchdog::ForkedWatchdog,
     work: impl AsyncFnOnce(&Client, &mut Supervisor) -> CliResult<ExitCode>,
 ) -> CliResult<ExitCode> {
-    // The thread inherits the mask, so signal handlers keep running on this one.
+    // The writer's thread inherits the mask, so signal handlers keep running on this thread.
     let mask = signals::block_all();
     let _stderr = stderr::BackgroundWriter::start();
     signals::set_mask(libc::SIG_SETMASK, &mask);
@@ -204,7 +205,7 @@ fn with_supervisor(
         supervisor.finish().await;
         // After an error, such as a lock that was lost while etcd is unavailable, there is probably nothing to release.
         let timeout = if result.is_ok() { CLOSE_TIMEOUT } else { CLOSE_TIMEOUT_AFTER_ERROR };
-        // A signal does not interrupt this, because others would then wait for the TTL.
+        // A signal does not interrupt this, because other clients would then wait for the TTL.
         if let (Ok(_), Err(error)) = (&result, client.close_within(timeout).await) {
             Failure::from(error).report();
         }

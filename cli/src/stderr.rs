@@ -1,5 +1,5 @@
-//! Writes to standard error. While a command is supervised, a thread does that, so that a full pipe or a paused
-//! terminal delays no signal, renewal or health check.
+//! Writes to standard error. While the user's command runs as a child process, a thread does that, so that a full pipe
+//! or a paused terminal delays no signal, lease renewal or health check.
 
 use std::io::{self, Write};
 use std::sync::mpsc::{self, Receiver, SyncSender};

@@ -1,5 +1,5 @@
-//! Grants leases, keeps them alive and revokes them. `lease.rs` offers this to users; sessions and publishers use it
-//! too.
+//! Grants leases, keeps them alive and revokes them. `lease.rs` offers this to users; lock sessions and publishers
+//! (which keep a key in etcd, such as a registered instance) use it too.
 //!
 //! A [`Lease`] has a local deadline and needs no response to know that it is lost. The server counts the TTL from the
 //! arrival of a renewal. We count it from the sending of the renewal, on a clock that also runs while the machine is
@@ -113,10 +113,10 @@ struct State {
     /// The local deadline, in nanoseconds of CLOCK_BOOTTIME. 0 once the lease is lost, which is final, see
     /// [`LeasePurpose::ends_at_deadline`].
     held_until: AtomicU64,
-    /// When a renewal becomes overdue, on the same clock.
+    /// When a renewal becomes overdue, on the same clock: half a TTL after the last confirmed one was sent.
     overdue_at: AtomicU64,
     /// Fires when a renewal becomes overdue, when an overdue one was confirmed, and when the lease is lost.
-    freshness: Notify,
+    state_changed: Notify,
     lost: CancellationToken,
     loss: OnceLock<Loss>,
 }
@@ -136,7 +136,7 @@ impl Lease {
             ttl: AtomicU64::new(0),
             held_until: AtomicU64::new(u64::MAX),
             overdue_at: AtomicU64::new(0),
-            freshness: Notify::new(),
+            state_changed: Notify::new(),
             lost: CancellationToken::new(),
             loss: OnceLock::new(),
         };
@@ -210,29 +210,29 @@ impl Lease {
     /// Wakes the tasks that wait for an overdue renewal. The task that renews the lease calls this, because a timer for
     /// each of many thousand leases would cost more than their renewals.
     fn notify_overdue(&self) {
-        self.0.freshness.notify_waiters();
+        self.0.state_changed.notify_waiters();
     }
 
     /// Waits until a renewal is overdue, or the lease is lost.
     pub(crate) async fn wait_until_overdue(&self) {
-        self.until_fresh_is(false).await;
+        self.until_renewed_on_time_is(false).await;
     }
 
     /// Waits until no renewal is overdue. Never returns if the lease is lost.
     pub(crate) async fn wait_until_renewed(&self) {
-        self.until_fresh_is(true).await;
+        self.until_renewed_on_time_is(true).await;
     }
 
     /// The next change of [`is_renewed_on_time`](Lease::is_renewed_on_time) or [`why_lost`](Lease::why_lost), from this
     /// call on.
     pub(crate) fn changed(&self) -> Notified<'_> {
-        self.0.freshness.notified()
+        self.0.state_changed.notified()
     }
 
-    async fn until_fresh_is(&self, fresh: bool) {
+    async fn until_renewed_on_time_is(&self, expected: bool) {
         loop {
             let changed = self.changed();
-            if self.is_renewed_on_time() == fresh {
+            if self.is_renewed_on_time() == expected {
                 return;
             }
             changed.await;
@@ -281,7 +281,7 @@ impl Lease {
             let before = self.0.overdue_at.swap(sent.plus(ttl.duration() / 2).as_nanos(), Ordering::AcqRel);
             // Not `now`, which is earlier: another thread may have seen since then that the renewal was overdue.
             if before <= SuspendAwareInstant::now().as_nanos() {
-                self.0.freshness.notify_waiters();
+                self.0.state_changed.notify_waiters();
             }
         }
         held.is_ok()
@@ -293,9 +293,9 @@ impl Lease {
         // The reason is set first, because a task that sees the loss may ask for the reason.
         let is_first = self.0.loss.set(Loss { why, expired }).is_ok();
         self.0.held_until.store(0, Ordering::Release);
-        // In this order, a task that waits for both `lost` and `freshness` sees the loss first.
+        // In this order, a task that waits for both `lost` and `state_changed` sees the loss first.
         self.0.lost.cancel();
-        self.0.freshness.notify_waiters();
+        self.0.state_changed.notify_waiters();
         if is_first {
             tracing::info!(target: LOG, lease = format_args!("{:x}", self.0.id), why, "a lease has ended");
         }

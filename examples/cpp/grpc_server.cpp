@@ -16,9 +16,9 @@
 
 namespace etcd = gocore::etcd;
 
-class Answer : public grpc::ServerGenericBidiReactor {
+class Echo : public grpc::ServerGenericBidiReactor {
 public:
-    Answer() { StartRead(&bytes_); }
+    Echo() { StartRead(&bytes_); }
     void OnReadDone(bool ok) override
     {
         if (ok)
@@ -33,16 +33,16 @@ private:
 };
 
 class Greeter : public grpc::CallbackGenericService {
-    grpc::ServerGenericBidiReactor *CreateReactor(grpc::GenericCallbackServerContext *) override { return new Answer; }
+    grpc::ServerGenericBidiReactor *CreateReactor(grpc::GenericCallbackServerContext *) override { return new Echo; }
 };
 
 int main(int argc, char **argv)
 try {
     // Block the signal before any thread starts, and wait for it below.
-    sigset_t ending;
-    sigemptyset(&ending);
-    sigaddset(&ending, SIGTERM);
-    pthread_sigmask(SIG_BLOCK, &ending, nullptr);
+    sigset_t stop_signals;
+    sigemptyset(&stop_signals);
+    sigaddset(&stop_signals, SIGTERM);
+    pthread_sigmask(SIG_BLOCK, &stop_signals, nullptr);
 
     int port = 0;
     Greeter greeter;
@@ -61,7 +61,7 @@ try {
     auto registration = client.register_service({"greeter", address, address});
     std::cout << "serving at " << address << std::endl;
     int received = 0;
-    sigwait(&ending, &received);
+    sigwait(&stop_signals, &received);
     registration.pause(); // no new callers come, because nobody finds the instance any more
     server->Shutdown(std::chrono::system_clock::now() + std::chrono::seconds(4));
     client.close(std::chrono::seconds(4));

@@ -16,7 +16,7 @@ async fn main() -> Result<()> {
     // A live list of the instances. Reading it sends no request.
     let view = client.service_view("billing")?;
     println!("waiting for an instance");
-    view.wait_synced(1).await?;
+    view.wait_synced(1).await?; // until the list has at least one instance
     if let Some(instance) = view.pick() {
         println!("a request would go to {}", instance.address);
     }

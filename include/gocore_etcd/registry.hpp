@@ -10,7 +10,7 @@
 GOCORE_ETCD_BEGIN
 
 /// Options for registering an instance. `ttl`: 0 is the default of 15 s; anything else is rounded up to whole seconds,
-/// and what the server grants counts. `timeout`: 0 is the client's request timeout.
+/// and the server's granted TTL applies. `timeout`: 0 is the client's request timeout.
 struct RegisterOptions {
     Milliseconds ttl{0};
     Timeout timeout = {};
@@ -25,8 +25,8 @@ struct RegisterOptions {
 /// each change is logged with its reason.
 struct HealthCheck {
     /// Returns whether the program can serve. If it throws, the check has failed, and the exception is the reason. It
-    /// runs like any handler, and may block. A string or an exit code other than 0 converts to true, so compare those.
-    /// Empty: no check.
+    /// runs on the same threads as the client's other callbacks, and may block. A string or an exit code other than 0
+    /// converts to true, so compare those. Empty: no check.
     std::function<bool()> check = {};
     /// The time from the end of one check to the start of the next. 0 is the default of 5 s.
     Milliseconds interval{0};
@@ -86,8 +86,8 @@ public:
             gocore_etcd_registration *registration = nullptr;
             const detail::CDescriptor c_value(descriptor, error);
             if (!error) {
-                const gocore_etcd_register_options given = detail::to_c(options, health);
-                gocore_etcd_registry_register(client(), c_value.get(), &given, options.timeout.for_request(),
+                const gocore_etcd_register_options c_options = detail::to_c(options, health);
+                gocore_etcd_registry_register(client(), c_value.get(), &c_options, options.timeout.for_request(),
                                               &registration, detail::ErrorOut(error));
             }
             return detail::adopt<Registration>(registration);
@@ -103,12 +103,12 @@ public:
             const detail::CDescriptor c_value(descriptor, error);
             if (error)
                 return false;
-            const gocore_etcd_register_options given = detail::to_c(options, health);
+            const gocore_etcd_register_options c_options = detail::to_c(options, health);
             // Frees the check's function if there is no memory for the handler.
-            std::unique_ptr<void, gocore_etcd_user_free> unsent(given.check_user_data, given.check_user_free);
+            std::unique_ptr<void, gocore_etcd_user_free> guard(c_options.check_user_data, c_options.check_user_free);
             const auto start = [&](auto... callback) {
-                static_cast<void>(unsent.release());
-                return gocore_etcd_registry_register_async(client(), c_value.get(), &given,
+                static_cast<void>(guard.release());
+                return gocore_etcd_registry_register_async(client(), c_value.get(), &c_options,
                                                            options.timeout.for_request(),
                                                            callback..., detail::ErrorOut(error));
             };

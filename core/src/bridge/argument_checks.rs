@@ -87,8 +87,8 @@ pub fn checked_update(
     registration.start_update(update)
 }
 
-/// [`Registration::pause`] or [`Registration::resume`]. The desired state changes before this returns; the future does
-/// the rest.
+/// [`Registration::pause`] or [`Registration::resume`]. The new state is recorded locally before this returns; the
+/// future applies it in etcd.
 pub fn start_pause(
     registration: &Registration,
     is_paused: bool,
@@ -96,7 +96,8 @@ pub fn start_pause(
     registration.set_paused(is_paused)
 }
 
-/// [`Kv::publish_with`]. Arguments are checked now; the future does the rest.
+/// [`Kv::publish_with`], which keeps a key in etcd under a lease. Arguments are checked now; the future does the
+/// rest.
 ///
 /// # Errors
 /// InvalidArgument, Closed.
@@ -110,7 +111,7 @@ pub fn checked_publish(
     kv.prepare_publish(key, value, ttl, options)
 }
 
-/// [`Publication::update`]. The desired state changes before this returns; the future does the rest.
+/// [`Publication::update`]. The new value is recorded locally before this returns; the future applies it in etcd.
 ///
 /// # Errors
 /// InvalidArgument.

@@ -52,12 +52,12 @@ pub(super) async fn fetch(connection: &Connection) -> Result<u64, BoxError> {
 
 /// The cluster id in an encoded response.
 pub(super) fn of_response(response: &[u8]) -> u64 {
-    of_start(response).unwrap_or(UNKNOWN_CLUSTER)
+    from_first_bytes(response).unwrap_or(UNKNOWN_CLUSTER)
 }
 
-/// Reads the cluster id from the first bytes of an encoded response. None if `start` is too short to contain it.
-fn of_start(start: &[u8]) -> Option<u64> {
-    match start {
+/// Reads the cluster id from the first bytes of an encoded response. None if `bytes` is too short to contain it.
+fn from_first_bytes(bytes: &[u8]) -> Option<u64> {
+    match bytes {
         [] | [HEADER] | [HEADER, 1..0x80] => None,
         [HEADER, 1..0x80, CLUSTER_ID, id @ ..] => decode_varint(&mut &*id).ok(),
         _ => Some(UNKNOWN_CLUSTER),
@@ -68,19 +68,19 @@ fn of_start(start: &[u8]) -> Option<u64> {
 #[derive(Default)]
 pub(super) struct ClusterIdReader {
     bytes: Vec<u8>,
-    is_over: bool,
+    is_done: bool,
 }
 
 impl ClusterIdReader {
     /// Takes the next part of the stream. Returns the cluster id once, when its last byte arrives. This is never later
     /// than the end of the first message.
     pub(super) fn read(&mut self, part: &[u8]) -> Option<u64> {
-        if self.is_over {
+        if self.is_done {
             return None;
         }
         self.bytes.extend(part.iter().take(MAX_START - self.bytes.len()));
-        let id = of_start(self.bytes.get(FRAME_PREFIX_LEN..)?);
-        self.is_over = id.is_some() || self.bytes.len() == MAX_START;
+        let id = from_first_bytes(self.bytes.get(FRAME_PREFIX_LEN..)?);
+        self.is_done = id.is_some() || self.bytes.len() == MAX_START;
         id
     }
 }

@@ -9,7 +9,7 @@ use tokio::process::{ChildStdout, Command};
 
 const WAIT_TIMEOUT: Duration = Duration::from_secs(20);
 
-fn start(program: &str, server: &Server) -> Command {
+fn command_for(program: &str, server: &Server) -> Command {
     let mut command = Command::new(program);
     command.arg(server.endpoint()).stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true);
     command
@@ -25,7 +25,7 @@ async fn output_of(mut command: Command) -> Vec<String> {
 #[tokio::test]
 async fn the_example_of_a_lock_releases_it() {
     let server = Server::plain().await;
-    let output = output_of(start(env!("CARGO_BIN_EXE_lock"), &server)).await;
+    let output = output_of(command_for(env!("CARGO_BIN_EXE_lock"), &server)).await;
     assert_eq!(output.last().map(String::as_str), Some("unlocked"));
     assert_eq!(server.metrics().await.requests_of("LeaseRevoke"), 1);
 }
@@ -33,13 +33,14 @@ async fn the_example_of_a_lock_releases_it() {
 #[tokio::test]
 async fn the_example_of_a_job_takes_a_permit_and_finishes() {
     let server = Server::plain().await;
-    assert_eq!(output_of(start(env!("CARGO_BIN_EXE_job"), &server)).await, ["exporting as one of 1", "finished"]);
+    let output = output_of(command_for(env!("CARGO_BIN_EXE_job"), &server)).await;
+    assert_eq!(output, ["exporting as one of 1", "finished"]);
 }
 
 #[tokio::test]
 async fn the_example_of_an_election_leads_and_sees_that_it_does() {
     let server = Server::plain().await;
-    let output = output_of(start(env!("CARGO_BIN_EXE_election"), &server)).await;
+    let output = output_of(command_for(env!("CARGO_BIN_EXE_election"), &server)).await;
     let printed = |words: &str| output.iter().any(|line| line.contains(words));
     assert!(printed("leading with fencing token"), "{output:?}");
     assert!(printed(" leads with token "), "{output:?}");
@@ -52,7 +53,7 @@ async fn the_example_of_a_watch_reports_each_change() {
     let server = Server::plain().await;
     let mut kv = server.client().await.kv_client();
     kv.put("/go-core/flags/old", "on", None).await.expect("put");
-    let program = tokio::spawn(output_of(start(env!("CARGO_BIN_EXE_watch"), &server)));
+    let program = tokio::spawn(output_of(command_for(env!("CARGO_BIN_EXE_watch"), &server)));
     let watched = async || (server.metrics().await.watchers() > 0).then_some(());
     eventually(WAIT_TIMEOUT, "it watches", watched).await;
     kv.put("/go-core/flags/new", "on", None).await.expect("put");
@@ -67,8 +68,8 @@ async fn the_example_of_a_watch_reports_each_change() {
 #[tokio::test]
 async fn the_examples_of_a_service_find_each_other_until_sigterm_ends_the_instance() {
     let server = Server::plain().await;
-    let finder = tokio::spawn(output_of(start(env!("CARGO_BIN_EXE_discovery"), &server)));
-    let instance = start(env!("CARGO_BIN_EXE_registry"), &server).spawn().expect("it runs");
+    let finder = tokio::spawn(output_of(command_for(env!("CARGO_BIN_EXE_discovery"), &server)));
+    let instance = command_for(env!("CARGO_BIN_EXE_registry"), &server).spawn().expect("it runs");
     // The watches are those of the instance's key, of the view and of the events.
     let watched = async || (server.metrics().await.watchers() == 3).then_some(());
     eventually(WAIT_TIMEOUT, "it is registered, and found", watched).await;
@@ -92,7 +93,7 @@ async fn the_example_of_a_configuration_follows_its_file_and_etcd() {
     let directory = tempfile::tempdir().expect("a directory");
     let file = directory.path().join("billing.yaml");
     std::fs::write(&file, "host: here\n").expect("written");
-    let mut command = start(env!("CARGO_BIN_EXE_config"), &server);
+    let mut command = command_for(env!("CARGO_BIN_EXE_config"), &server);
     command.current_dir(directory.path());
     let program = tokio::spawn(output_of(command));
     let watched = async || (server.metrics().await.watchers() > 0).then_some(());
@@ -111,28 +112,27 @@ async fn the_example_of_a_configuration_follows_its_file_and_etcd() {
 #[tokio::test]
 async fn calls_over_grpc_continue_while_an_instance_is_killed_and_another_starts() {
     let server = Server::plain().await;
-    let start = |program| {
-        let mut program = start(program, &server).stderr(Stdio::inherit()).spawn().expect("it runs");
+    let spawn = |program| {
+        let mut program = command_for(program, &server).stderr(Stdio::inherit()).spawn().expect("it runs");
         let lines = BufReader::new(program.stdout.take().expect("piped")).lines();
         (program, lines)
     };
-    let serve = || start(env!("CARGO_BIN_EXE_grpc_server"));
-    let (mut dies, mut its_lines) = serve();
-    let (_stays, mut other_lines) = serve();
-    let (_client, mut output) = start(env!("CARGO_BIN_EXE_grpc_client"));
-    next(&mut its_lines, "called").await;
-    next(&mut other_lines, "called").await;
-    dies.kill().await.expect("it runs");
-    let (_comes, mut new_lines) = serve();
-    next(&mut new_lines, "called").await;
+    let serve = || spawn(env!("CARGO_BIN_EXE_grpc_server"));
+    let (mut victim, mut victim_lines) = serve();
+    let (_survivor, mut survivor_lines) = serve();
+    let (_client, mut output) = spawn(env!("CARGO_BIN_EXE_grpc_client"));
+    next_line_ending_with(&mut victim_lines, "called").await;
+    next_line_ending_with(&mut survivor_lines, "called").await;
+    victim.kill().await.expect("it runs");
+    let (_replacement, mut replacement_lines) = serve();
+    next_line_ending_with(&mut replacement_lines, "called").await;
     for _ in 0..2 {
-        let output = next(&mut output, " failed").await;
+        let output = next_line_ending_with(&mut output, " failed").await;
         assert!(output.ends_with(" calls, 0 failed"), "{output}");
     }
 }
 
-/// Waits for the next line that ends like this.
-async fn next(lines: &mut Lines<BufReader<ChildStdout>>, end: &str) -> String {
+async fn next_line_ending_with(lines: &mut Lines<BufReader<ChildStdout>>, end: &str) -> String {
     let found = async {
         loop {
             let line = lines.next_line().await.expect("UTF-8").expect("it runs");

@@ -48,7 +48,7 @@ class ClientBase:
         password_file: str | os.PathLike[str] | None = None,
         metric_labels: Mapping[str, str] | None = None,
     ) -> None:
-        # Only the types are checked here. The core checks the values, all at once.
+        # Only the types are checked here. The Rust core checks the values, all at once.
         config = _lazy.config
         self._settings = config.Settings(
             endpoints=config.endpoint_list(endpoints),
@@ -88,9 +88,9 @@ class ClientBase:
         return _lazy.txn.Range.prefix(self.key(*parts) + "/")
 
     def status(self) -> ClientStatus:
-        """Return the state of the client: its connection, the last error, and what it holds. Sends no request.
+        """Return the state of the client: its connection, the last error, and what it holds, such as locks.
 
-        The result is a dict that can be returned as JSON, for instance by a health endpoint.
+        Sends no request. The result is a dict that can be returned as JSON, for instance by a health endpoint.
         """
         return self._native_client("client.status").status()
 
@@ -106,7 +106,7 @@ class ClientBase:
         """Replace the user's password, or the file with it. Sends no request.
 
         The client uses it as soon as etcd refuses its token. Call this before the password changes in etcd, or within
-        half of the shortest TTL after that. Then locks, leaderships and instances stay.
+        half of the shortest TTL after that. Then locks, leaderships and registered instances are not lost.
 
         Raises:
             UnauthenticatedError: the client has no user.
@@ -126,10 +126,10 @@ class ClientBase:
     def __del__(self) -> None:
         if self._handle is None or self._closed or self._process is not dispatch.process_state():
             return
-        shown = None if self._closing else repr(self)
+        unclosed_repr = None if self._closing else repr(self)
         lifetime.close_in_background(self)
-        if shown is not None:
-            lifetime.warn_unclosed(self, shown)
+        if unclosed_repr is not None:
+            lifetime.warn_unclosed(self, unclosed_repr)
 
     def _is_from_parent_process(self) -> bool:
         """Whether the client belongs to the parent of this forked process, which may neither use nor close it."""
@@ -150,8 +150,8 @@ class ClientBase:
     def _connect_call(self) -> Call[_native.Client]:
         op = "client.connect"
         lifetime.start_threads(op)
-        wanted = self._settings
-        return Call(op, lambda: _native.client_connect(wanted), keep_result)
+        settings = self._settings
+        return Call(op, lambda: _native.client_connect(settings), keep_result)
 
     def _set_native_client(self, handle: _native.Client) -> None:
         self._handle = handle

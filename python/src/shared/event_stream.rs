@@ -1,5 +1,5 @@
-//! The events of a watch or an observation, for a consumer in Python. The consumer takes the available events, and
-//! waits for more in a separate call.
+//! The events of a watch or an observation of an election, for a consumer in Python. The consumer takes the available
+//! events, and waits for more in a separate call.
 
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
@@ -42,8 +42,8 @@ struct Inner {
     op: &'static str,
     runtime: Runtime,
     /// None once it was closed.
-    open: Mutex<Option<Arc<bridge::EventStream<ToPython>>>>,
-    /// Set for an observation.
+    stream: Mutex<Option<Arc<bridge::EventStream<ToPython>>>>,
+    /// Set only for an observation of an election.
     is_current: OnceLock<IsCurrent>,
 }
 
@@ -59,8 +59,8 @@ impl EventStream {
             let convert = convert.clone();
             event.map(|event| Box::new(move |py: Python<'_>| convert(py, event)) as ToPython)
         });
-        let open = Mutex::new(Some(Arc::new(bridge::EventStream::new(runtime, op, source))));
-        Self(ForkGuarded::new(Inner { op, runtime: runtime.clone(), open, is_current: OnceLock::new() }))
+        let stream = Mutex::new(Some(Arc::new(bridge::EventStream::new(runtime, op, source))));
+        Self(ForkGuarded::new(Inner { op, runtime: runtime.clone(), stream, is_current: OnceLock::new() }))
     }
 
     /// Sets the function that returns whether the source is up to date.
@@ -108,7 +108,7 @@ impl EventStream {
 
     /// Blocks this thread until there is something to take or nothing will ever follow, for at most `nanos`
     /// nanoseconds. Returns whether that is so. Signals are not handled meanwhile. If the wait ends after the queue's
-    /// `abandon_waiters`, this call never returns.
+    /// `abandon_waiters`, which runs at program exit, this call never returns.
     fn wait_timeout(&self, py: Python<'_>, queue: &Queue, nanos: u64) -> PyResult<bool> {
         let events = catch_errors(py, self.0.get_ignoring_fork().op, || self.inner()?.events())?;
         Ok(without_gil(py, &queue.gate, move || events.wait_timeout(Duration::from_nanos(nanos)), drop))
@@ -117,13 +117,13 @@ impl EventStream {
     /// Whether this is an open observation that receives changes as they happen. Never waits.
     fn is_current(&self) -> bool {
         let Ok(inner) = self.inner() else { return false };
-        inner.open().is_some() && inner.is_current.get().is_some_and(|is_current| is_current())
+        inner.lock_stream().is_some() && inner.is_current.get().is_some_and(|is_current| is_current())
     }
 
     /// Ends the stream. Does nothing in a forked child, where it belongs to the parent.
     fn close(&self) {
         if let Ok(inner) = self.inner() {
-            let events = inner.open().take();
+            let events = inner.lock_stream().take();
             // Waiting calls also hold a reference to the stream, so dropping it is not enough.
             if let Some(events) = events {
                 events.end();
@@ -134,10 +134,10 @@ impl EventStream {
 
 impl Inner {
     fn events(&self) -> Result<Arc<bridge::EventStream<ToPython>>> {
-        self.open().clone().ok_or_else(|| new_error(ErrorKind::Closed, self.op, "it was closed by its owner"))
+        self.lock_stream().clone().ok_or_else(|| new_error(ErrorKind::Closed, self.op, "it was closed by its owner"))
     }
 
-    fn open(&self) -> MutexGuard<'_, Option<Arc<bridge::EventStream<ToPython>>>> {
-        self.open.lock().unwrap_or_else(PoisonError::into_inner)
+    fn lock_stream(&self) -> MutexGuard<'_, Option<Arc<bridge::EventStream<ToPython>>>> {
+        self.stream.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -16,7 +16,7 @@ from support.helpers import doc_code_block, reserved_port
 
 @pytest.fixture
 def start(tmp_path, etcd):
-    """Start Python with these arguments, in a folder with a program of the page."""
+    """Start Python with these arguments, in a folder with the file ``name``, which contains ``source``."""
     started = []
 
     def start(name, source, *arguments, **environment):
@@ -45,7 +45,7 @@ def port():
 
 @pytest.fixture
 def require_package(tmp_path):
-    """Skip the test if this Python has no such package, for example because it is one for another version."""
+    """Skip the test if this Python has no such package, for example because it was built for another version."""
 
     def require_package(package):
         # Imported in another process, because warnings are errors here.
@@ -66,7 +66,7 @@ def get(port, path):
             return None
 
 
-def finish(process):
+def terminate(process):
     process.send_signal(signal.SIGTERM)
     return process.communicate(timeout=60)[0]
 
@@ -188,7 +188,7 @@ def test_a_web_server_starts_serves_and_stops_without_etcd(  # noqa: PLR0917
     until(lambda: etcd_client.discover(service, timeout=60))
     etcd.stop()
     assert [get(port, "/docs") for _ in range(4)] == [200] * 4
-    output = finish(process)
+    output = terminate(process)
     assert "Traceback" not in output
     assert "error" not in output.lower().replace("(os error", "")
     # uvicorn raises the signal again after its shutdown.
@@ -231,7 +231,7 @@ def test_celery_does_a_task_later_while_another_worker_does_it(  # noqa: PLR0917
         until(lambda: etcd_client.kv.get(etcd_client.key("invoices", "bob")))
     assert etcd_client.kv.get(etcd_client.key("invoices", "ann")) is None
     etcd.stop()
-    assert "Traceback" not in finish(worker)
+    assert "Traceback" not in terminate(worker)
     assert worker.returncode == 0
 
 
@@ -247,11 +247,11 @@ def test_a_new_leader_of_the_scheduler_does_not_repeat_the_period(start, etcd_cl
     assert [first.stdout.readline(), first.stdout.readline()] == ["the jobs of this minute\n", "asked\n"]
     second = start("scheduler.py", source, "scheduler.py")
     until(lambda: len(etcd_client.contenders("scheduler")) == 2)
-    finish(first)
+    terminate(first)
     assert second.stdout.readline() == "asked\n"
     etcd_client.kv.delete(etcd_client.key(".gocore", "jobs", "each-minute"))
     assert any(line.startswith("the jobs of this minute") for line in second.stdout)
-    assert "Traceback" not in finish(second)
+    assert "Traceback" not in terminate(second)
 
 
 def test_a_scheduler_starts_and_stops_without_etcd(start, etcd):
@@ -264,7 +264,7 @@ def test_a_scheduler_starts_and_stops_without_etcd(start, etcd):
     etcd.start()
     assert any(line.startswith("the jobs of this minute") for line in scheduler.stdout)
     etcd.stop()
-    assert "Traceback" not in finish(scheduler)
+    assert "Traceback" not in terminate(scheduler)
     assert scheduler.returncode == 0
 
 
@@ -275,9 +275,9 @@ def test_the_deployment_for_kubernetes_fits_the_health_endpoint(start, etcd, etc
     assert template["metadata"]["labels"] == deployment["spec"]["selector"]["matchLabels"]
     (container,) = template["spec"]["containers"]
     probe = container["startupProbe"]["httpGet"]
-    of_pod = {"metadata.name": "billing-7d9f", "status.podIP": "10.1.2.3"}
+    pod_fields = {"metadata.name": "billing-7d9f", "status.podIP": "10.1.2.3"}
     variables = {
-        each["name"]: of_pod[each["valueFrom"]["fieldRef"]["fieldPath"]] if "valueFrom" in each else etcd.endpoint
+        each["name"]: pod_fields[each["valueFrom"]["fieldRef"]["fieldPath"]] if "valueFrom" in each else etcd.endpoint
         for each in container["env"]
     }
     source = doc_code_block("recipes.md", "A health endpoint")
@@ -296,6 +296,6 @@ def test_the_deployment_for_kubernetes_fits_the_health_endpoint(start, etcd, etc
     until(lambda: get(port, "/health") == 503)
     etcd.start()
     until(lambda: get(port, "/health") == 200)
-    finish(program)
+    terminate(program)
     assert program.returncode == 0
     assert etcd_client.discover("billing", timeout=60) == []

@@ -1,4 +1,4 @@
-// The Go agent: a program that uses the package go-core/etcd as its users do, and reports events.
+// The Go agent: a program that tests control. It uses the package go-core/etcd as its users do, and reports events.
 //
 // `agent PREFIX ENDPOINT...` uses the protocol of tests/src/bin/agent/main.rs: commands on stdin, events on stdout, one
 // JSON object per line. The Go package has no fencing tokens and no revisions, so events have none here.

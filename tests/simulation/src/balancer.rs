@@ -12,7 +12,7 @@ use crate::{random, server, trace};
 /// How many bytes the balancer holds in each direction.
 const BUFFER: usize = 64 << 10;
 
-/// A member of any cluster.
+/// A cluster and the index of one of its members.
 pub(crate) type Backend = (Cluster, usize);
 
 /// The backends of each host that has a balancer. Clones share them.
@@ -29,12 +29,12 @@ impl Balancers {
     pub(crate) fn connect(&self, host: &str, client: &str) -> Option<DuplexStream> {
         let (cluster, member) = locked(&self.0).get(host).map(|all| all[random::number(0..all.len())].clone())?;
         trace!("{host} passes a connection of {client} to {}", cluster.describe(member));
-        let ((ours, mut accepted), client) = (duplex(BUFFER), client.to_owned());
+        let ((client_end, mut frontend), client) = (duplex(BUFFER), client.to_owned());
         tokio::spawn(async move {
-            let (mut passed, theirs) = cluster.connect(&client, member).await?;
-            tokio::spawn(server::serve(cluster, member, theirs));
-            copy_bidirectional(&mut accepted, &mut passed).await
+            let (mut backend_stream, member_end) = cluster.connect(&client, member).await?;
+            tokio::spawn(server::serve(cluster, member, member_end));
+            copy_bidirectional(&mut frontend, &mut backend_stream).await
         });
-        Some(ours)
+        Some(client_end)
     }
 }

@@ -17,7 +17,7 @@ fn metric(client: &Client, name: &str) -> f64 {
     value.unwrap_or_else(|| panic!("{name} is missing in\n{text}")).parse().expect("a number")
 }
 
-async fn until_above(client: &Client, name: &str, value: f64) {
+async fn until_metric_above(client: &Client, name: &str, value: f64) {
     eventually(TTL * 5, name, async || (metric(client, name) > value).then_some(())).await;
 }
 
@@ -52,17 +52,17 @@ async fn a_client_reports_its_status_and_metrics() {
 
     // The watch has received a change, and the program has not taken it.
     client.kv().put("/news", "1").await.expect("put");
-    until_above(&client, "watch_events_waiting", 0.0).await;
+    until_metric_above(&client, "watch_events_waiting", 0.0).await;
     watch.next().await.expect("the change");
     assert_eq!(metric(&client, "watch_events_waiting"), 0.0);
 
     // An operator deletes the instance and the lock.
     assert_eq!(metric(&client, r#"losses_total{kind="lock",reason="deleted"}"#), 0.0);
     etcd.kv_client().delete(instance.key(), None).await.expect("delete");
-    until_above(&client, "instances_registered_again_total", 0.0).await;
+    until_metric_above(&client, "instances_registered_again_total", 0.0).await;
     let all = etcd_client::DeleteOptions::new().with_prefix();
     etcd.kv_client().delete(lock.key(), Some(all)).await.expect("delete");
-    until_above(&client, r#"losses_total{kind="lock",reason="deleted"}"#, 0.0).await;
+    until_metric_above(&client, r#"losses_total{kind="lock",reason="deleted"}"#, 0.0).await;
     assert_eq!(states(&client.status().locks), [(lock.key(), "lost")]);
     assert_eq!(metric(&client, r#"held{kind="lock"}"#), 0.0);
 
@@ -78,25 +78,25 @@ async fn a_client_reports_its_status_and_metrics() {
         &format!(r#"endpoint_changes_total{{endpoint="{}",state="down"}}"#, server.endpoint()),
         r#"age_seconds{key="/go-core/services/api/"}"#,
     ] {
-        until_above(&client, metric, 0.0).await;
+        until_metric_above(&client, metric, 0.0).await;
     }
     let status = client.status();
     assert!(!status.connected && status.last_error.is_some(), "{status:?}");
     assert_eq!(states(&status.leaderships), [(leadership.key(), "lost")]);
 
     server.thaw();
-    until_above(&client, "connected", 0.0).await;
+    until_metric_above(&client, "connected", 0.0).await;
     let is_back = async || (states(&client.status().instances) == [(instance.key(), "registered")]).then_some(());
     eventually(TTL * 5, "the instance is back", is_back).await;
     assert_eq!(leadership.loss_reason(), Some(LossReason::Expired), "also after its key is gone");
 
     drop((lock, leadership, instance, lease, view, watch));
-    let nothing = async || {
+    let nothing_is_held = async || {
         let status = client.status();
         let held = [status.locks, status.leaderships, status.instances, status.leases, status.watches];
         held.iter().all(Vec::is_empty).then_some(())
     };
-    eventually(TTL, "nothing is listed any more", nothing).await;
+    eventually(TTL, "nothing is listed any more", nothing_is_held).await;
     client.close().await.expect("close");
     assert_eq!(metric(&client, "connected"), 0.0);
 }
@@ -121,5 +121,5 @@ async fn a_client_that_sends_nothing_notices_that_etcd_is_frozen() {
     server.freeze();
     eventually(TTL * 10, "it is not connected", async || (!client.status().connected).then_some(())).await;
     server.thaw();
-    until_above(&client, "connected", 0.0).await;
+    until_metric_above(&client, "connected", 0.0).await;
 }

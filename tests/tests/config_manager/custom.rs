@@ -27,7 +27,7 @@ impl Store {
         timeout(WAIT_TIMEOUT, self.0.next()).await.expect("a load").expect("a request").expect("a request")
     }
 
-    async fn answer(&mut self, port: u16) {
+    async fn answer_with_port(&mut self, port: u16) {
         self.request().await.reply(Ok(Document::from_json(&format!(r#"{{"server.port": {port}}}"#)).expect("JSON")));
     }
 
@@ -37,6 +37,7 @@ impl Store {
 }
 
 async fn until_current(manager: &Manager<Settings>, port: u16) {
+    // `age` is how long the configuration may have been out of date.
     let is_current = || manager.last_error().is_none() && manager.age() == Some(Duration::ZERO);
     eventually(WAIT_TIMEOUT, "the port applies", async || {
         (manager.get().server.port == port && is_current()).then_some(())
@@ -50,15 +51,15 @@ async fn a_source_without_a_poll_interval_is_loaded_again_after_a_failure_and_af
     let manager = manager(settings("a", 80)).path(directory.path()).overlay(source.clone());
     tokio::join!(manager.start_watch(), store.fail()).0.expect("started without the overlay");
     store.fail().await;
-    store.answer(1).await;
+    store.answer_with_port(1).await;
     until_current(&manager, 1).await;
     source.notifier().notify();
-    store.answer(2).await;
+    store.answer_with_port(2).await;
     until_current(&manager, 2).await;
 
     // The watch also takes over after a failed read.
     tokio::join!(manager.read(), store.fail()).0.expect("the last known values");
-    store.answer(3).await;
+    store.answer_with_port(3).await;
     until_current(&manager, 3).await;
 }
 
@@ -66,7 +67,7 @@ async fn a_source_without_a_poll_interval_is_loaded_again_after_a_failure_and_af
 async fn a_load_that_hangs_shows_in_age_and_last_error_before_its_timeout() {
     let (source, mut store) = Store::new();
     let manager = manager(settings("a", 80)).source(source);
-    tokio::join!(manager.start_watch(), store.answer(1)).0.expect("started");
+    tokio::join!(manager.start_watch(), store.answer_with_port(1)).0.expect("started");
     let hanging = store.request().await;
     let error = eventually(WAIT_TIMEOUT, "an error", async || manager.last_error()).await;
     assert_eq!((error.kind(), error.key()), (ErrorKind::Unavailable, Some("vault")));
@@ -84,6 +85,6 @@ async fn a_required_value_is_unavailable_while_its_source_is_and_malformed_other
     let error = tokio::join!(engine.read(), store.fail()).0.expect("a candidate").refuse("no password");
     assert!(error.kind() == ErrorKind::Unavailable && error.is_retryable(), "{error}");
     assert!(["password is required", "vault", "sealed"].iter().all(|part| error.to_string().contains(part)), "{error}");
-    let error = tokio::join!(engine.read(), store.answer(1)).0.expect("a candidate").refuse("no password");
+    let error = tokio::join!(engine.read(), store.answer_with_port(1)).0.expect("a candidate").refuse("no password");
     assert_eq!(error.kind(), ErrorKind::Malformed, "{error}");
 }

@@ -61,8 +61,8 @@ fn the_anchor_c_leads_to_the_section_about_c() {
 fn every_link_in_the_documents_leads_somewhere() {
     let mut links = 0;
     for document in documents() {
-        let text_here = text(&document);
-        for link in text_here.split("](").skip(1).filter_map(|rest| rest.split([')', '\n']).next()) {
+        let page_text = text(&document);
+        for link in page_text.split("](").skip(1).filter_map(|rest| rest.split([')', '\n']).next()) {
             if link.starts_with("http") {
                 continue;
             }
@@ -70,7 +70,7 @@ fn every_link_in_the_documents_leads_somewhere() {
             let target = if path.is_empty() { document.clone() } else { document.with_file_name(path) };
             assert!(root().join(&target).exists(), "{}: {link}", document.display());
             if let Some(anchor) = anchor {
-                assert!(anchors(&text(&target)).iter().any(|there| there == anchor), "{}: {link}", document.display());
+                assert!(anchors(&text(&target)).iter().any(|known| known == anchor), "{}: {link}", document.display());
             }
             links += 1;
         }

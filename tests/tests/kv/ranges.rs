@@ -73,16 +73,16 @@ async fn an_old_revision_is_read_as_it_was_until_it_is_compacted() {
     let first = kv.put("/k", "one").await.expect("put");
     let second = kv.put("/k", "two").await.expect("put");
     kv.delete("/k").await.expect("delete");
-    let at = async |revision| kv.list(Range::key("/k").at_revision(revision)).await;
-    assert_eq!(at(first).await.expect("list").kvs[0].value, b"one");
-    assert_eq!(at(second).await.expect("list").kvs[0].value, b"two");
-    assert_eq!(at(0).await.expect("now").kvs, vec![]);
-    let now = at(first).await.expect("list").revision;
+    let list_at = async |revision| kv.list(Range::key("/k").at_revision(revision)).await;
+    assert_eq!(list_at(first).await.expect("list").kvs[0].value, b"one");
+    assert_eq!(list_at(second).await.expect("list").kvs[0].value, b"two");
+    assert_eq!(list_at(0).await.expect("now").kvs, vec![]);
+    let now = list_at(first).await.expect("list").revision;
     assert!(now > second, "the revision of the store, not of what was read");
 
     server.client().await.kv_client().compact(second, None).await.expect("compact");
-    assert_eq!(at(second).await.expect("the compacted revision itself stays").kvs[0].value, b"two");
-    let error = expect_error(ErrorKind::Compacted, at(first).await);
+    assert_eq!(list_at(second).await.expect("the compacted revision itself stays").kvs[0].value, b"two");
+    let error = expect_error(ErrorKind::Compacted, list_at(first).await);
     assert_eq!((error.op(), error.key()), ("kv.list", Some("/k")));
-    expect_error(ErrorKind::InvalidArgument, at(now + 1000).await);
+    expect_error(ErrorKind::InvalidArgument, list_at(now + 1000).await);
 }

@@ -8,7 +8,7 @@ use gocore_etcd_tests::eventually;
 
 pub(crate) use gocore_etcd_tests::fixtures::{WAIT_TIMEOUT, client, client_of};
 
-/// Much longer than every timeout here, so that nothing comes back because a lease expires.
+/// Much longer than every timeout here, so that no instance is registered again because its lease expired.
 pub(crate) const LONG_TTL: Duration = Duration::from_secs(60);
 
 pub(crate) const KEY: &str = "/go-core/services/billing/b-1";
@@ -17,7 +17,7 @@ pub(crate) fn billing(address: &str) -> Descriptor {
     Descriptor::new("billing", "b-1", address)
 }
 
-/// The value and the lease of the instance, as a plain client sees it.
+/// The value and the lease of the instance, as the `etcd_client` crate reads them.
 pub(crate) async fn stored(etcd: &etcd_client::Client) -> Option<(String, i64)> {
     let found = etcd.kv_client().get(KEY, None).await.expect("a read on the healthy path");
     found.kvs().first().map(|kv| (kv.value_str().expect("text").to_owned(), kv.lease()))

@@ -32,14 +32,14 @@ async fn a_paused_instance_is_gone_and_comes_back_under_its_lease_with_its_newes
         assert_eq!((stored(&etcd).await, registration.state()), (None, RegistrationState::Paused));
         registration.resume().await.expect("resume");
         registration.resume().await.expect("it is not paused");
-        let (value, now) = stored(&etcd).await.expect("it is back");
-        assert!(value.contains(&address.address.expect("one")) && now == lease, "{value}");
+        let (value, stored_lease) = stored(&etcd).await.expect("it is back");
+        assert!(value.contains(&address.address.expect("one")) && stored_lease == lease, "{value}");
         assert_eq!(next().await, Some(RegistrationState::Registered));
     }
     registration.pause().await.expect("pause");
     registration.deregister().await.expect("deregister");
-    let left = etcd.lease_client().time_to_live(lease, None).await.expect("an answer").ttl();
-    assert_eq!((left, registration.state()), (-1, RegistrationState::Deregistered), "its lease is revoked");
+    let ttl_left = etcd.lease_client().time_to_live(lease, None).await.expect("an answer").ttl();
+    assert_eq!((ttl_left, registration.state()), (-1, RegistrationState::Deregistered), "its lease is revoked");
     assert_eq!(registration.resume().await.expect_err("it has ended").kind(), ErrorKind::Closed);
 }
 
@@ -66,7 +66,7 @@ async fn late_writes_and_a_new_lease_do_not_restore_a_paused_instance() {
     let registration = ours.register(billing("a:1"), LONG_TTL).await.expect("register");
     let lease = registration.lease_id();
     registration.pause().await.expect("pause");
-    // A write of ours that arrives late.
+    // A write of this registration that arrives late.
     let late = etcd_client::PutOptions::new().with_lease(lease);
     etcd.kv_client().put(KEY, "late", Some(late)).await.expect("put");
     until_gone(&etcd).await;

@@ -1,7 +1,7 @@
 //! A YAML comment after a stored value that lists the map keys leading to it, if its etcd key does not show them.
 //!
-//! `web # ["labels","k8s.io/app"]` under `labels.k8s.io/app` is the string `web`. The Go package go-core/etcd ignores
-//! the comment. A plain put by an operator removes it.
+//! `web # ["labels","k8s.io/app"]` under `labels.k8s.io/app` is the string `web`. The list is called the value's
+//! name. The Go package go-core/etcd ignores the comment. A plain put by an operator removes it.
 
 use std::fmt::Write;
 
@@ -12,13 +12,13 @@ use crate::config::yaml;
 
 pub(super) const COMMENT_START: &str = " # [";
 
-/// The keys that a stored text names. None if there is no such comment, or if it names another path.
+/// The map keys in a stored text's comment. None if there is no such comment, or if it names another path.
 pub(super) fn read(path: &str, text: &str, value: &RawValue) -> Option<Vec<String>> {
     let (before, _) = text.rsplit_once(COMMENT_START)?;
     let name: Vec<String> = serde_json::from_str(text.get(before.len() + COMMENT_START.len() - 1..)?).ok()?;
-    let fits = name.len() <= MAX_DEPTH && lower(&name.join(".")) == path;
+    let matches_path = name.len() <= MAX_DEPTH && lower(&name.join(".")) == path;
     // Otherwise the comment is a part of a quoted string.
-    (fits && yaml::read(before).is_ok_and(|parsed| parsed.value == *value)).then_some(name)
+    (matches_path && yaml::read(before).is_ok_and(|parsed| parsed.value == *value)).then_some(name)
 }
 
 /// The comment for a value. [`read`] finds its start, because `#` is escaped in the names.
@@ -30,7 +30,7 @@ pub(super) fn comment(name: &[String]) -> String {
             match c {
                 '"' | '\\' => comment.extend(['\\', c]),
                 ' '..='~' if c != '#' => comment.push(c),
-                // yaml.v2 refuses some other characters, also in comments.
+                // Go's yaml.v2 refuses some other characters, also in comments.
                 c if c.is_alphanumeric() => comment.push(c),
                 c => {
                     for unit in c.encode_utf16(&mut [0; 2]) {

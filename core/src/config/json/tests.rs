@@ -15,14 +15,14 @@ fn map(key: &str, value: impl Into<Value>) -> Map {
 }
 
 #[test]
-fn floats_that_json_lacks_have_a_form_of_their_own() {
+fn infinity_and_nan_are_written_as_tagged_objects() {
     for (value, json) in [(f64::INFINITY, "inf"), (f64::NEG_INFINITY, "-inf"), (f64::NAN, "nan")] {
         assert_eq!(write(&map("x", value)), format!(r#"{{"x":{{"$float":"{json}"}}}}"#));
     }
 }
 
 #[test]
-fn a_map_that_looks_like_that_form_stays_a_map() {
+fn a_map_that_looks_like_a_tagged_float_stays_a_map() {
     for key in ["$float", "$$float"] {
         for root in [map(key, "inf"), map("x", map(key, "nan")), map(key, "1.5"), map(key, 1)] {
             assert_eq!(parse(&write(&root)).unwrap(), Value::Map(root));

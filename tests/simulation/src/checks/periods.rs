@@ -11,7 +11,7 @@ use crate::world::report_violation;
 
 struct LastRun {
     due: SystemTime,
-    token: i64,
+    fencing_token: i64,
     has_succeeded: bool,
 }
 
@@ -22,7 +22,7 @@ pub struct Periods(Arc<Mutex<HashMap<String, LastRun>>>);
 impl Periods {
     /// Records the start of a run of a job.
     pub fn record_start(&self, name: &str, run: &Run, is_retried: bool) {
-        let started = LastRun { due: run.due(), token: run.token(), has_succeeded: false };
+        let started = LastRun { due: run.due(), fencing_token: run.token(), has_succeeded: false };
         let Some(last) = locked(&self.0).insert(run.key().to_owned(), started) else { return };
         if run.due() < last.due {
             report_violation(format!("{name} starts a period of {} after a later one", run.key()));
@@ -32,10 +32,10 @@ impl Periods {
         }
     }
 
-    /// Records that `finish` has returned without an error.
+    /// Records that `Run::finish` has returned without an error.
     pub fn record_success(&self, name: &str, run: &Run) {
         match locked(&self.0).get_mut(run.key()) {
-            Some(last) if last.token == run.token() => last.has_succeeded = true,
+            Some(last) if last.fencing_token == run.token() => last.has_succeeded = true,
             Some(last) if last.due == run.due() => {
                 report_violation(format!(
                     "a period of {} was started again, although {name} has finished it",

@@ -10,22 +10,22 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-static long threads() { return std::distance(std::filesystem::directory_iterator("/proc/self/task"), {}); }
+static long thread_count() { return std::distance(std::filesystem::directory_iterator("/proc/self/task"), {}); }
 
 static void a_burst_is_handled_by_few_threads(const etcd::Client &client)
 {
     static std::mutex shared;
     static Counter done;
-    static long most = 0;
+    static long max_threads = 0;
     for (int n = 0; n < 500; ++n)
         client.kv().get_async("/burst", {}, [](const auto &, const auto &) {
             const std::lock_guard<std::mutex> held(shared);
-            most = std::max(most, threads());
+            max_threads = std::max(max_threads, thread_count());
             usleep(1000);
             done.add();
         });
     done.until(500);
-    CHECK(most < 200);
+    CHECK(max_threads < 200);
 }
 
 static void blocked_callbacks_do_not_keep_others_from_running(const etcd::Client &client)
@@ -40,14 +40,14 @@ static void blocked_callbacks_do_not_keep_others_from_running(const etcd::Client
     done.until(100);
 }
 
-static void a_loss_does_not_wait_behind_a_burst(etcd::Client &client)
+static void a_lock_loss_is_reported_ahead_of_a_burst_of_callbacks(etcd::Client &client)
 {
     static std::mutex shared;
     static std::atomic<bool> is_lost{false};
     static Counter done;
-    static Recorder<int> done_before;
+    static Recorder<int> done_before_loss;
     auto lock = client.lock("burst");
-    const auto subscription = lock.on_lost([] { done_before.add(done.count()), is_lost = true; });
+    const auto subscription = lock.on_lost([] { done_before_loss.add(done.count()), is_lost = true; });
     for (int n = 0; n < 2000; ++n)
         client.kv().get_async("/burst", {}, [](const auto &, const auto &) {
             const std::lock_guard<std::mutex> held(shared);
@@ -60,11 +60,11 @@ static void a_loss_does_not_wait_behind_a_burst(etcd::Client &client)
     last.timeout = std::chrono::seconds(60);
     client.kv().get("/burst", last);
     force_loss(client, lock);
-    CHECK(done_before.nth(0) < 1500);
+    CHECK(done_before_loss.nth(0) < 1500);
     done.until(2000);
 }
 
-static void every_callback_comes_with_an_edge(char **argv)
+static void every_callback_wakes_an_edge_triggered_epoll(char **argv)
 {
     auto config = config_of(argv);
     config.dispatch = true;
@@ -103,7 +103,7 @@ static void requests_go_on_while_a_signal_handler_interrupts_a_wait(const etcd::
     for (int n = 0; n < 50; ++n)
         client.kv().get("/signals");
     auto other = std::async(std::launch::async, [&, waiting = pthread_self()] {
-        // Any moment must do. This one is likely to be inside the wait.
+        // The signal may arrive at any moment. After this delay, it probably interrupts `wait_lost`.
         usleep(100000);
         CHECK(pthread_kill(waiting, SIGUSR1) == 0);
         while (!is_in_handler)
@@ -136,7 +136,7 @@ static void the_library_goes_on_while_a_signal_handler_interrupts_short_calls(co
             CHECK(pthread_kill(looping, SIGUSR1) == 0);
             while (!is_in_handler)
                 usleep(100);
-            // If the runtime is stalled, so are these calls.
+            // Ends the test if the library's runtime is stalled, because these calls then hang.
             alarm(60);
             const int64_t revision = other.kv().put("/short", "");
             while (gocore_etcd_kv_view_revision(view) < revision)
@@ -230,9 +230,9 @@ int main(int, char **argv)
     the_programs_functions_run_with_its_signal_mask(argv);
     a_forked_child_gets_errors_instead_of_empty_results(client);
     a_forked_child_destroys_a_manager_whose_validator_was_running(client);
-    every_callback_comes_with_an_edge(argv);
+    every_callback_wakes_an_edge_triggered_epoll(argv);
     a_burst_is_handled_by_few_threads(client);
-    a_loss_does_not_wait_behind_a_burst(client);
+    a_lock_loss_is_reported_ahead_of_a_burst_of_callbacks(client);
     blocked_callbacks_do_not_keep_others_from_running(client);
     return 0;
 }

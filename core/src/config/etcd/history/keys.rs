@@ -1,4 +1,5 @@
-//! The keys of the history of one configuration.
+//! The keys of the history of one configuration. Each version has a log entry that describes it and, unless it is a
+//! deletion, a copy of the configuration's content, which is stored in parts under its digest.
 
 use std::sync::Arc;
 
@@ -9,7 +10,7 @@ use crate::keyspace::Keyspace;
 pub(crate) struct HistoryKeys(Arc<str>);
 
 impl HistoryKeys {
-    /// A save adds up to two versions, which must have 12 digits.
+    /// A save adds up to two versions, whose numbers must fit into 12 digits.
     pub(crate) const MAX_VERSION: i64 = 999_999_999_998;
 
     /// The keys are not below `.gocore/`, which every user of locks may read. A `/` in the name is escaped, so that a
