@@ -14,7 +14,7 @@ NANOS_PER_SECOND: Final = 1_000_000_000
 MAX_NANOSECONDS: Final = 2**63 - 1
 USE_DEFAULT_TIMEOUT: Final = -1
 EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
-LAST_SECOND: Final = 253_402_300_799
+LAST_SECOND_OF_YEAR_9999: Final = 253_402_300_799
 
 
 class Default(enum.Enum):
@@ -62,7 +62,7 @@ def unix_millis(op: str, argument: str, value: datetime | float) -> int:
         value = (value - EPOCH).total_seconds()
     elif not isinstance(value, int | float) or isinstance(value, bool):
         raise TypeError(f"{argument} must be a datetime or seconds since 1970, not {type(value).__name__}")
-    if not 0 <= value <= LAST_SECOND:
+    if not 0 <= value <= LAST_SECOND_OF_YEAR_9999:
         raise invalid(op, argument, "must be in the years 1970 to 9999")
     # A float may be just below the millisecond that it stands for.
     return round(value * 1_000_000) // 1000
@@ -94,8 +94,8 @@ class RemainingTimeout:
 
     def __init__(self, nanos: int | None) -> None:
         self._nanos = nanos
-        self._until = None if nanos is None or nanos < 0 else monotonic_ns() + nanos
+        self._deadline_ns = None if nanos is None or nanos < 0 else monotonic_ns() + nanos
 
     def __call__(self) -> int | None:
         """Return the remaining time as the native module expects it."""
-        return self._nanos if self._until is None else max(0, self._until - monotonic_ns())
+        return self._nanos if self._deadline_ns is None else max(0, self._deadline_ns - monotonic_ns())

@@ -245,7 +245,7 @@ async fn get(source: &EtcdSource, name: &str, path: Option<String>, output: Outp
         if !output.json {
             return print_text(&document.to_yaml());
         }
-        warn_of_json(&changed_by_json(&document));
+        warn_of_json_changes(&changed_by_json(&document));
         return print_json_text(&document.to_json());
     };
     let not_found = || Failure::new(failure::NOT_FOUND, format!("{name} has no value at {path}"));
@@ -253,16 +253,17 @@ async fn get(source: &EtcdSource, name: &str, path: Option<String>, output: Outp
     if !output.json {
         return print_text(&(value::format_value(&value) + "\n"));
     }
-    warn_of_json(&value.changed_by_json(&path));
+    warn_of_json_changes(&value.changed_by_json(&path));
     print_json_text(&value::to_json(&value.value()))
 }
 
+/// The paths of the numbers and booleans that JSON spells differently, such as `01234`, `1.10` and `NO`.
 fn changed_by_json(document: &Document) -> Vec<String> {
     RawValue::Map((*document.raw()).clone()).changed_by_json("")
 }
 
 /// The warnings do not contain the values, which may be secrets.
-fn warn_of_json(paths: &[String]) {
+fn warn_of_json_changes(paths: &[String]) {
     for path in paths {
         print_message(&format!(
             "warning: {path}: JSON changes how this value is written, so a program that expects a string would read another one; omit --json, or store the value with `config set --text`"
@@ -293,10 +294,10 @@ async fn set(source: &EtcdSource, name: &str, path: &str, given: &str, is_string
 /// Warns if a new path such as `servers.0.port` has created a map, where a list was probably meant.
 async fn warn_of_index_in_map(source: &EtcdSource, path: &str) {
     let path = format!("{path}.");
-    let Some((above, _)) = path.rsplit_once(".0.") else { return };
+    let Some((parent, _)) = path.rsplit_once(".0.") else { return };
     // The value is set, so a failed read is no error of the command.
-    if source.load().await.is_ok_and(|stored| stored.get(above).is_some_and(|value| value.as_map().is_some())) {
-        print_message(&format!("warning: {above} is a map with the key 0; for a list, unset it and set it to []"));
+    if source.load().await.is_ok_and(|stored| stored.get(parent).is_some_and(|value| value.as_map().is_some())) {
+        print_message(&format!("warning: {parent} is a map with the key 0; for a list, unset it and set it to []"));
     }
 }
 
@@ -356,7 +357,7 @@ async fn diff(
     );
     let diff = similar::TextDiff::from_lines(&old_text, &new_text);
     print_text(&diff.unified_diff().header(&format!("{name} in etcd"), label).to_string())?;
-    // The lines do not show the tags that the warnings name.
+    // The lines do not show the YAML tags that the warnings name.
     Ok(old_text != new_text || (!stored.warnings().is_empty() && stored.warnings() != new.warnings()))
 }
 
@@ -383,7 +384,7 @@ async fn watch(source: &EtcdSource, output: Output) -> CliResult<()> {
         let values = change.document.as_ref().map(Document::raw);
         if output.json {
             let paths = change.document.as_ref().map(changed_by_json).unwrap_or_default();
-            warn_of_json(&paths.into_iter().filter(|path| warned.insert(path.clone())).collect::<Vec<_>>());
+            warn_of_json_changes(&paths.into_iter().filter(|path| warned.insert(path.clone())).collect::<Vec<_>>());
             let document = change.document.as_ref().and_then(|it| serde_json::from_str(&it.to_json()).ok());
             let document: Option<serde_json::Value> = document;
             let value = json!({"revision": change.revision, "changed": change.changed, "document": document});
@@ -394,7 +395,7 @@ async fn watch(source: &EtcdSource, output: Output) -> CliResult<()> {
             output.print_event(&(), |()| format!("{}  nothing is stored", change.revision))?;
         }
         for path in &change.changed {
-            // A map with values is in the place of a value that was removed.
+            // If a non-empty map is at this path now, the value that was there counts as removed.
             let is_leaf = |value: &RawValue| !matches!(value, RawValue::Map(map) if !map.entries.is_empty());
             let value = values.as_ref().and_then(|values| values.find(path)).filter(is_leaf);
             let value = value.map_or("removed".to_owned(), |value| format!("= {}", value::format_value(&value)));

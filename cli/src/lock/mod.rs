@@ -1,5 +1,5 @@
-//! The commands for locks and jobs, and what elections share with them. [`crate::supervisor`] runs their child
-//! processes.
+//! The commands for locks and jobs, and the code that the election commands share with them. [`crate::supervisor`] runs
+//! their child processes.
 
 pub(crate) mod contenders;
 pub(crate) mod jobs;

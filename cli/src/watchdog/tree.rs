@@ -1,4 +1,4 @@
-//! Finds and signals all processes below this one.
+//! Finds and signals all processes below this one in the process tree: its descendants.
 
 use std::collections::HashMap;
 use std::io;

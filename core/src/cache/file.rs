@@ -14,29 +14,31 @@ use crate::time::{wall_clock, wall_clock_since};
 /// How old a temporary file must be to count as left behind by a killed program.
 const ABANDONED_AGE: Duration = Duration::from_secs(60 * 60);
 
-/// How many characters of the keys are in the name of a file. They only make the name readable.
-const MAX_SHOWN: usize = 80;
+/// How many characters of the key prefix are in the name of a file. They only make the name readable.
+const MAX_PREFIX_CHARS: usize = 80;
 
 /// A file with the last known state of one range of keys.
 #[derive(Debug)]
 pub(super) struct CacheFile {
     directory: PathBuf,
     name: String,
-    owner: CacheIdentity,
+    identity: CacheIdentity,
     /// Whether the temporary files of killed programs were removed.
     is_clean: AtomicBool,
 }
 
 impl CacheFile {
-    pub(super) fn new(directory: &Path, owner: CacheIdentity) -> Self {
-        let plain = |c: char| if c.is_ascii_alphanumeric() || "-.".contains(c) { c } else { '_' };
-        let shown: String = owner.prefix.trim_matches('/').chars().take(MAX_SHOWN).map(plain).collect();
-        let managed = if owner.is_managed { "\nmanaged" } else { "" };
-        let number = checksum(format!("{}\n{}{managed}", owner.cluster, owner.prefix).as_bytes());
+    pub(super) fn new(directory: &Path, identity: CacheIdentity) -> Self {
+        let sanitize = |c: char| if c.is_ascii_alphanumeric() || "-.".contains(c) { c } else { '_' };
+        let readable: String =
+            identity.prefix.trim_matches('/').chars().take(MAX_PREFIX_CHARS).map(sanitize).collect();
+        // A configuration manager has its own file, because it does not cache documents that it has refused.
+        let managed = if identity.is_managed { "\nmanaged" } else { "" };
+        let hash = checksum(format!("{}\n{}{managed}", identity.cluster, identity.prefix).as_bytes());
         Self {
             directory: directory.to_owned(),
-            name: format!("{shown}-{number:016x}.cache"),
-            owner,
+            name: format!("{readable}-{hash:016x}.cache"),
+            identity,
             is_clean: AtomicBool::new(false),
         }
     }
@@ -51,7 +53,7 @@ impl CacheFile {
     /// # Errors
     /// FileTooLarge if this state can never be written.
     pub(super) fn write(&self, snapshot: Snapshot, age: Duration) -> io::Result<()> {
-        let content = encode(&self.owner, snapshot);
+        let content = encode(&self.identity, snapshot);
         if content.len() > MAX_BYTES {
             // The old content would be wrong forever.
             self.remove()?;
@@ -119,19 +121,19 @@ impl CacheFile {
     pub(super) fn read(&self) -> Result<Option<(Snapshot, Duration)>, String> {
         let content = || {
             // Opening a named pipe would block until it has a writer.
-            let about = fs::metadata(self.path())?;
-            if !about.is_file() {
+            let metadata = fs::metadata(self.path())?;
+            if !metadata.is_file() {
                 return Err(io::Error::other("it is not a file"));
             }
             let mut content = Vec::new();
             // The read is bounded. A file that is cut off here fails to decode.
             File::open(self.path())?.take(MAX_BYTES as u64 + 1).read_to_end(&mut content)?;
-            Ok((content, wall_clock_since(about.modified()?)))
+            Ok((content, wall_clock_since(metadata.modified()?)))
         };
         match content() {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
             Err(error) => Err(error.to_string()),
-            Ok((content, age)) => Ok(Some((decode(&self.owner, &content)?, age))),
+            Ok((content, age)) => Ok(Some((decode(&self.identity, &content)?, age))),
         }
     }
 }

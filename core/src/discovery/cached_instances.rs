@@ -1,4 +1,4 @@
-//! Keeps the instances of a service in the client's cache.
+//! Keeps the instances of a service in the client's disk cache.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -24,7 +24,8 @@ impl CachedInstances {
         Self { range: client.cache().range(&(keyspace.service_key(name, "") + "/")), keyspace }
     }
 
-    /// Keeps the list of `revision`, whose read was sent at `requested_at`. Does not call `instances` without a cache.
+    /// Caches the instances at `revision`, whose read was sent at `requested_at`. Does not call `instances` without a
+    /// cache.
     pub(super) fn persist(
         &self,
         revision: i64,

@@ -1,4 +1,5 @@
-//! The round-robin positions of a view: one for each thread and set of candidates.
+//! The round-robin positions of a `ServiceView`: one for each thread and set of candidates (instances that may be
+//! picked).
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -6,7 +7,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use super::listed_instance::ListedInstance;
 
-/// The fraction of the golden ratio, times 2⁶⁴.
+/// The fractional part of the golden ratio, times 2⁶⁴: the multiplier of Fibonacci hashing.
 pub(super) const GOLDEN_RATIO: u64 = 0x9E37_79B9_7F4A_7C15;
 
 /// The round-robin positions.
@@ -16,7 +17,7 @@ pub(super) const GOLDEN_RATIO: u64 = 0x9E37_79B9_7F4A_7C15;
 #[derive(Debug)]
 pub(super) struct RoundRobin {
     /// The start position of the next thread.
-    begin: AtomicUsize,
+    next_start: AtomicUsize,
 }
 
 /// How many positions a thread remembers. Beyond that, all are reset, because those of dropped views and candidate sets
@@ -25,25 +26,25 @@ pub(super) const MAX_POSITIONS: usize = 256;
 
 thread_local! {
     /// The last position in each set of candidates of each view.
-    static LAST: RefCell<BTreeMap<u64, usize>> = const { RefCell::new(BTreeMap::new()) };
+    static LAST_POSITIONS: RefCell<BTreeMap<u64, usize>> = const { RefCell::new(BTreeMap::new()) };
 }
 
 impl RoundRobin {
     /// Starts at a random instance, so that the clients of a fleet do not all call the same instance first.
     pub(super) fn new() -> Self {
-        Self { begin: AtomicUsize::new(fastrand::u32(1..) as usize) }
+        Self { next_start: AtomicUsize::new(fastrand::u32(1..) as usize) }
     }
 
     /// The next position in the set of candidates with this number, see [`set_id`].
     pub(super) fn next_in(&self, set: u64) -> usize {
-        let begin = || self.begin.fetch_add(1, Ordering::Relaxed);
-        let next = LAST.try_with(|last| {
+        let begin = || self.next_start.fetch_add(1, Ordering::Relaxed);
+        let next = LAST_POSITIONS.try_with(|last| {
             let mut last = last.borrow_mut();
             if last.len() > MAX_POSITIONS {
                 last.clear();
             }
             let next = last.entry(set.wrapping_add(address(self)));
-            *next.and_modify(|turn| *turn = turn.wrapping_add(1)).or_insert_with(begin)
+            *next.and_modify(|position| *position = position.wrapping_add(1)).or_insert_with(begin)
         });
         // The thread-local is unavailable only in a thread that is exiting.
         next.unwrap_or_else(|_| begin())

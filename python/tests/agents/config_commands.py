@@ -1,4 +1,4 @@
-"""The commands of the Python agents for configurations."""
+"""The commands for configurations of the Python agents (test programs, see ``agent.py``)."""
 
 from dataclasses import dataclass
 
@@ -26,7 +26,7 @@ class Configuration:
     """The commands. They yield their calls, as in ``agent.py``."""
 
     settings = None
-    managers = config
+    managers = config  # The module with ``Manager``. ``agent_async.py`` sets its own.
 
     def do_configure(self, name="", path=""):
         overlay = self.client.config_source(name)

@@ -1,16 +1,16 @@
-"""The commands of the Python agents for service registration and discovery."""
+"""The commands for service registration and discovery of the Python agents (test programs, see ``agent.py``)."""
 
 from gocore_etcd import Descriptor
 from output import boottime_ns, emit
 
 
-def tags(info):
+def format_metadata(info):
     return "".join(f"?{key}={value}" for key, value in sorted(info.metadata.items()))
 
 
-def report(event):
+def emit_service_event(event):
     info = event.info
-    shown = {"id": info.id, "address": info.address, "metadata": tags(info)}
+    shown = {"id": info.id, "address": info.address, "metadata": format_metadata(info)}
     emit("service", type=event.type, **shown, revision=event.revision, at_ns=boottime_ns())
 
 
@@ -37,9 +37,8 @@ class Services:
 
     def do_discover(self, name=""):
         found = yield self.client.discover(name)
-        emit(
-            "instances", instances=" ".join(f"{it.id}={it.address}{tags(it)}" for it in found), revision=found.revision
-        )
+        instances = " ".join(f"{it.id}={it.address}{format_metadata(it)}" for it in found)
+        emit("instances", instances=instances, revision=found.revision)
 
     def do_pick(self, name=""):
         view = self.client.service_view(name)
@@ -48,4 +47,4 @@ class Services:
         emit("picked", id=instance.id, address=instance.address, at_ns=boottime_ns())
 
     def do_watch_service(self, name=""):
-        self.watching = self.client.watch_service(name, report)
+        self.watching = self.client.watch_service(name, emit_service_event)

@@ -13,7 +13,7 @@ from gocore_etcd import Client, WrongContextError
 
 pytestmark = pytest.mark.filterwarnings("ignore:.*fork.*:DeprecationWarning")
 
-CHILD = """
+FORK_WITH_OPEN_HANDLES_SCRIPT = """
 import gc, os, queue, threading, warnings
 from gocore_etcd import Client, Descriptor, WrongContextError
 warnings.simplefilter("ignore")
@@ -112,11 +112,11 @@ print("well")
 
 
 def test_a_forked_child_cannot_use_the_parents_client_but_can_create_one(script):
-    code, out, err = script.run(CHILD, "-X", "faulthandler")
+    code, out, err = script.run(FORK_WITH_OPEN_HANDLES_SCRIPT, "-X", "faulthandler")
     assert (code, out) == (0, "well\n"), err
 
 
-def test_a_forked_child_cannot_take_an_answer_of_the_parent(script):
+def test_a_forked_child_cannot_take_the_result_of_the_parents_call(script):
     code, out, err = script.run(
         """
         import gc, os, time, warnings
@@ -143,26 +143,26 @@ def test_a_forked_child_cannot_take_an_answer_of_the_parent(script):
     assert (code, out) == (0, "well\n"), err
 
 
-_kept = []
+_kept_until_exit = []
 
 
-def _take_and_keep(endpoint, prefix):
+def _lock_without_unlocking(endpoint, prefix):
     from gocore_etcd._internal.shared import lifetime
 
     lifetime.EXIT_TIMEOUT = 30
     client = Client(endpoint, prefix=prefix)
-    _kept.extend([client, client.lock("kept", ttl=60)])
-    threading.Thread(target=_late, args=[client]).start()
+    _kept_until_exit.extend([client, client.lock("kept", ttl=60)])
+    threading.Thread(target=_put_after_delay, args=[client]).start()
 
 
-def _late(client):
+def _put_after_delay(client):
     time.sleep(0.2)
     client.kv.put(client.key("late"), b"")
 
 
 @pytest.mark.parametrize("method", ["fork", "spawn"])
 def test_the_exit_of_a_multiprocessing_process_releases_its_locks(client, endpoint, prefix, method):
-    process = multiprocessing.get_context(method).Process(target=_take_and_keep, args=(endpoint, prefix))
+    process = multiprocessing.get_context(method).Process(target=_lock_without_unlocking, args=(endpoint, prefix))
     process.start()
     process.join()
     assert process.exitcode == 0
@@ -220,7 +220,7 @@ def test_a_forked_child_ends_when_it_returns_from_a_handler(script):
     assert (code, out, err) == (0, "0\n", "")
 
 
-INHERITED = """
+FORK_INSIDE_WITH_SCRIPT = """
 import asyncio, os, sys, warnings
 from gocore_etcd import Client, aio
 warnings.simplefilter("ignore")
@@ -248,10 +248,11 @@ print("well")
 """
 
 
-def test_a_forked_child_that_leaves_the_parents_blocks_releases_nothing(script):
-    assert script.run(INHERITED) == (0, "well\n", "")
+def test_a_forked_child_that_leaves_the_parents_with_blocks_releases_nothing(script):
+    assert script.run(FORK_INSIDE_WITH_SCRIPT) == (0, "well\n", "")
 
 
+# billiard is Celery's fork of multiprocessing.
 BILLIARD = """
 import os
 from billiard import Process

@@ -18,7 +18,7 @@ use crate::fixtures::{
 };
 
 /// The inputs of an installation other than the libraries: the installed files, and the code that installs them.
-const PARTS: [&str; 7] =
+const INPUT_PATHS: [&str; 7] =
     ["include", "examples/c", "examples/cpp", "ffi/install", "xtask/release/src", "Cargo.lock", "LICENSE"];
 
 /// An installation that was staged in one directory and moved to another one, as a package is.
@@ -34,7 +34,7 @@ impl Installation {
         // The libraries are compared by modification time, because reading them takes seconds.
         let versions =
             format!("{:?}", [&shared, &archive].map(|file| file.metadata().and_then(|file| file.modified())));
-        let result = build_if_changed(&prefix, &PARTS.map(|part| root().join(part)), &versions, || {
+        let result = build_if_changed(&prefix, &INPUT_PATHS.map(|path| root().join(path)), &versions, || {
             drop(fs::remove_dir_all(&prefix));
             let staged = programs_dir().join("staged");
             let built = Library { shared, archive, target: host()? }.stripped(&Binutils::of_machine())?;
@@ -74,8 +74,8 @@ impl Installation {
     /// Compiles a program in C with these flags.
     fn compile(&self, source: &str, flags: &[String]) -> PathBuf {
         // Omit the workspace's include directory, so that the installed header is used.
-        let ours = compiler("gcc", "gnu11");
-        let args = ours.get_args().take_while(|arg| *arg != "-I");
+        let workspace_compiler = compiler("gcc", "gnu11");
+        let args = workspace_compiler.get_args().take_while(|arg| *arg != "-I");
         let source = root().join(source);
         let mut command = Command::new("gcc");
         command.args(args).arg(&source).args(flags);
@@ -159,7 +159,7 @@ fn the_licence_of_everything_that_is_linked_in_is_installed() {
 }
 
 /// Another library in Rust, as a program may have it. It catches a panic itself.
-const NEIGHBOUR: &str = r#"
+const OTHER_RUST_LIBRARY: &str = r#"
 #[unsafe(no_mangle)]
 pub extern "C" fn neighbour(at: usize) -> bool {
     std::panic::set_hook(Box::new(|_| {}));
@@ -180,7 +180,7 @@ async fn the_static_library_defines_only_its_own_functions_beside_another_librar
     let listed = fs::read_to_string(root().join("ffi/abi/symbols.txt")).expect("it is committed");
     assert_eq!(defined, listed.lines().collect::<Vec<_>>());
 
-    let source = write_source("neighbour.rs", NEIGHBOUR);
+    let source = write_source("neighbour.rs", OTHER_RUST_LIBRARY);
     let neighbour = programs_dir().join("libneighbour.a");
     let mut rustc = Command::new("rustc");
     rustc.args(["--edition=2024", "--crate-type=staticlib"]).arg(&source);
@@ -213,7 +213,7 @@ async fn memcheck_finds_nothing_in_the_library_with_its_suppressions() {
 }
 
 #[tokio::test]
-async fn a_program_may_need_no_shared_library_at_all() {
+async fn a_program_can_be_linked_fully_statically() {
     if is_omitted("a program in C without any shared library") {
         return;
     }

@@ -1,4 +1,4 @@
-//! Recorded versions, and rolling back to them.
+//! Recorded versions of a configuration, and rolling back to them.
 
 use std::time::Duration;
 
@@ -37,9 +37,9 @@ fn large_document(bytes: usize, letter: &str) -> Document {
 }
 
 #[tokio::test]
-async fn each_change_is_one_version_in_the_revision_of_its_save_and_others_are_recorded_first() {
-    let (_server, client, plain) = server_with_source().await;
-    plain.save(&json(r#"{"a": 0}"#)).await.expect("save");
+async fn each_change_is_one_version_in_the_revision_of_its_save_and_changes_by_others_are_recorded_first() {
+    let (_server, client, no_history) = server_with_source().await;
+    no_history.save(&json(r#"{"a": 0}"#)).await.expect("save");
     assert_eq!(keys(&client, "").await, [""; 0], "off by default");
     let source = source_with_history(&client);
     let first = source.clone().with_message("why").save(&json(r#"{"a": 1}"#)).await.expect("save");
@@ -50,7 +50,7 @@ async fn each_change_is_one_version_in_the_revision_of_its_save_and_others_are_r
     client.kv().delete(Range::prefix(PREFIX)).await.expect("delete");
     source.save_if(&json(r#"{"a": 2}"#), 0).await.expect("save");
     let expected = ["1 changed by others", "2 save", "3 changed by others", "4 save", "5 deleted by others", "6 save"];
-    assert_eq!(actions(&plain).await, expected);
+    assert_eq!(actions(&no_history).await, expected);
     let own = &source.history().await.expect("history")[1];
     assert_eq!((own.revision, own.message.as_str(), own.by_others), (first, "why", false));
     assert!(own.time.elapsed().unwrap_or_default() < Duration::from_secs(3600));
@@ -59,7 +59,7 @@ async fn each_change_is_one_version_in_the_revision_of_its_save_and_others_are_r
     assert_eq!(source.load_version(4).await.expect("version"), json("{}"));
     expect_error(ErrorKind::NotFound, source.rollback(5).await);
 
-    let mut watch = plain.watch().expect("watch");
+    let mut watch = no_history.watch().expect("watch");
     next(&mut watch).await;
     let revision = source.rollback(3).await.expect("rollback");
     let change = next(&mut watch).await;
@@ -69,12 +69,18 @@ async fn each_change_is_one_version_in_the_revision_of_its_save_and_others_are_r
 
 #[tokio::test]
 async fn concurrent_saves_have_one_version_each_in_their_order() {
-    let (_server, client, plain) = server_with_source().await;
+    let (_server, client, no_history) = server_with_source().await;
     let saves = (0..12).map(async |n| source_with_history(&client).save(&leaves(1 + 20 * n, 1)).await);
     let mut revisions = try_join_all(saves).await.expect("all are saved");
     revisions.sort_unstable();
-    assert_eq!(plain.history().await.expect("history").iter().map(|it| it.revision).collect::<Vec<_>>(), revisions);
-    assert_eq!(plain.load_version(12).await.expect("version").flat(), plain.load().await.expect("load").flat());
+    assert_eq!(
+        no_history.history().await.expect("history").iter().map(|it| it.revision).collect::<Vec<_>>(),
+        revisions
+    );
+    assert_eq!(
+        no_history.load_version(12).await.expect("version").flat(),
+        no_history.load().await.expect("load").flat()
+    );
 }
 
 #[tokio::test]
@@ -97,16 +103,16 @@ async fn the_oldest_versions_are_pruned_by_count_and_by_bytes_with_the_limits_of
 }
 
 #[tokio::test]
-async fn the_size_limit_stays_and_a_refused_save_leaves_no_copy() {
-    let (_server, client, plain) = server_with_source().await;
-    plain.save(&large_document(1_500_000, "a")).await.expect("save");
+async fn the_size_limit_stays_and_a_refused_save_leaves_no_history_key() {
+    let (_server, client, no_history) = server_with_source().await;
+    no_history.save(&large_document(1_500_000, "a")).await.expect("save");
     let source = source_with_history(&client);
     source.save(&large_document(1_500_000, "b")).await.expect("save");
     let before = keys(&client, "").await;
     expect_error(ErrorKind::ResourceExhausted, source.save(&large_document(1_700_000, "c")).await);
     assert_eq!(keys(&client, "").await, before);
     source.rollback(1).await.expect("rollback");
-    assert!(plain.load().await.expect("load").flat() == large_document(1_500_000, "a").flat());
+    assert!(no_history.load().await.expect("load").flat() == large_document(1_500_000, "a").flat());
     // 2727 values need the most operations that fit into two levels of nested transactions.
     for (count, value) in [(2727, 1), (2727, 2), (101, 3)] {
         source.save(&leaves(count, value)).await.expect("save");
@@ -125,9 +131,9 @@ async fn a_damaged_version_is_refused_by_name_and_does_not_stop_the_history() {
     for value in 1..=3 {
         source.save(&leaves(1, value)).await.expect("save");
     }
-    let copies = keys(&client, "doc/").await;
-    client.kv().put(copies[0].as_str(), "9 1 leaf00000 7\n").await.expect("put");
-    client.kv().delete(copies[1].as_str()).await.expect("delete");
+    let content_keys = keys(&client, "doc/").await;
+    client.kv().put(content_keys[0].as_str(), "9 1 leaf00000 7\n").await.expect("put");
+    client.kv().delete(content_keys[1].as_str()).await.expect("delete");
     for key in ["log/000000000003", "log/junk", "doc/000000000004/abandoned/000000"] {
         client.kv().put(format!("{HISTORY}{key}"), "{").await.expect("put");
     }
@@ -147,7 +153,7 @@ async fn a_damaged_version_is_refused_by_name_and_does_not_stop_the_history() {
 
 #[tokio::test]
 async fn the_last_change_is_undone_also_if_it_was_not_recorded() {
-    let (server, client, plain) = server_with_source().await;
+    let (server, client, no_history) = server_with_source().await;
     let (source, kv) = (source_with_history(&client), client.kv());
     let previous = async || {
         for _ in 0..7 {
@@ -161,7 +167,7 @@ async fn the_last_change_is_undone_also_if_it_was_not_recorded() {
     for key in ["b", "c"] {
         kv.put(format!("{PREFIX}{key}"), "2").await.expect("put");
     }
-    plain.save(&plain.load().await.expect("load")).await.expect("a save without a change");
+    no_history.save(&no_history.load().await.expect("load")).await.expect("a save without a change");
     assert_eq!(previous().await.expect("a put"), r#"{"a":1,"b":2}"#);
     kv.delete(format!("{PREFIX}a")).await.expect("delete");
     assert_eq!(previous().await.expect("a deleted key"), r#"{"a":1,"b":2,"c":2}"#);

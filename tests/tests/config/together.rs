@@ -14,7 +14,8 @@ use tokio::time::{sleep, timeout};
 
 use crate::fixtures::leaves;
 
-/// The value determines the number of leaves, so that an incomplete document or a mix of two is detected.
+/// The value determines the number of leaves (scalar values), so that an incomplete document or a mix of two is
+/// detected.
 fn document_for(value: i64) -> Document {
     const SIZES: [usize; 6] = [1, 3, 90, 100, 140, 1100];
     leaves(SIZES[value.unsigned_abs() as usize % SIZES.len()], value)
@@ -37,7 +38,7 @@ async fn readers_and_watchers_see_only_documents_that_were_saved() {
     let proxy = Proxy::start(server.address());
     let first = source(&client_of(&server).await);
     first.save(&document_for(0)).await.expect("save");
-    let (next, over) = (Arc::new(AtomicI64::new(1)), Arc::new(AtomicBool::new(false)));
+    let (next, saves_done) = (Arc::new(AtomicI64::new(1)), Arc::new(AtomicBool::new(false)));
 
     let mut savers = JoinSet::new();
     for saver in 0..3 {
@@ -60,16 +61,16 @@ async fn readers_and_watchers_see_only_documents_that_were_saved() {
     }
     let mut readers = JoinSet::new();
     for _ in 0..2 {
-        let (source, over) = (source(&client_of(&server).await), over.clone());
+        let (source, saves_done) = (source(&client_of(&server).await), saves_done.clone());
         readers.spawn(async move {
-            while !over.load(SeqCst) {
+            while !saves_done.load(SeqCst) {
                 value_of(&source.load().await.expect("there is always a document"));
             }
         });
     }
     let mut watchers = JoinSet::new();
-    for through in [server.endpoint(), proxy.endpoint()] {
-        let mut watch = source(&client([through]).await).watch().expect("watch");
+    for endpoint in [server.endpoint(), proxy.endpoint()] {
+        let mut watch = source(&client([endpoint]).await).watch().expect("watch");
         watchers.spawn(async move {
             let (mut last, mut reported) = (0, 0);
             loop {
@@ -84,7 +85,7 @@ async fn readers_and_watchers_see_only_documents_that_were_saved() {
             }
         });
     }
-    let breaking = async {
+    let drop_connections_forever = async {
         loop {
             sleep(Duration::from_millis(200)).await;
             proxy.drop_connections();
@@ -92,9 +93,9 @@ async fn readers_and_watchers_see_only_documents_that_were_saved() {
     };
     tokio::select! {
         _ = savers.join_all() => {}
-        () = breaking => {}
+        () = drop_connections_forever => {}
     }
-    over.store(true, SeqCst);
+    saves_done.store(true, SeqCst);
     readers.join_all().await;
     first.save(&document_for(-1)).await.expect("the last one");
     let reported = timeout(WAIT_TIMEOUT, watchers.join_all()).await.expect("every watcher comes to the last document");

@@ -24,7 +24,8 @@ const ELECTION_TIMEOUT: Duration = Duration::from_secs(40);
 /// The timeout until an observer knows everything after its network works again. The maximum pause between two attempts
 /// is 2 s, and the rest is for busy machines.
 const RECONNECT_TIMEOUT: Duration = Duration::from_secs(5);
-const QUEUE: &str = "/go-core/elections/k/";
+const CANDIDATE_PREFIX: &str = "/go-core/elections/k/";
+/// The key to which each leader writes its fencing token, in a transaction guarded by its leadership.
 const JOURNAL: &str = "/journal";
 
 /// A fault of a member, of the leading process or of the observer.
@@ -32,25 +33,26 @@ const JOURNAL: &str = "/journal";
 enum Fault {
     FreezeLeadingMember,
     IsolateMember,
-    StopProcess,
+    FreezeProcess,
     KillProcess,
     BlackHoleProcess,
-    CutObserver,
+    DisconnectObserver,
 }
 
 const FAULTS: [Fault; 6] = [
     Fault::FreezeLeadingMember,
     Fault::IsolateMember,
-    Fault::StopProcess,
+    Fault::FreezeProcess,
     Fault::KillProcess,
     Fault::BlackHoleProcess,
-    Fault::CutObserver,
+    Fault::DisconnectObserver,
 ];
 
 /// A process that leads whenever it can, with its own network.
 struct Candidate {
     program: &'static Program,
     identity: String,
+    /// The process: a test program that takes commands and reports events as JSON.
     agent: Agent,
     proxies: Vec<Proxy>,
 }
@@ -74,7 +76,7 @@ impl Candidate {
 struct ClaimedTerms(BTreeMap<i64, (String, u64, u64)>);
 
 impl ClaimedTerms {
-    async fn take(&mut self, candidate: &mut Candidate) {
+    async fn collect_from(&mut self, candidate: &mut Candidate) {
         while let Ok(Some(event)) = timeout(Duration::from_millis(20), candidate.agent.next()).await {
             let number = |field: &str| event.body[field].as_u64().expect("a number");
             match event.name() {
@@ -118,7 +120,7 @@ async fn current_leader(etcd: &[etcd_client::Client], candidates: &[Candidate]) 
     let first = || GetOptions::new().with_prefix().with_sort(SortTarget::Create, SortOrder::Ascend).with_limit(1);
     eventually(ELECTION_TIMEOUT, "somebody leads", async || {
         for etcd in etcd {
-            let found = timeout(Duration::from_secs(1), etcd.kv_client().get(QUEUE, Some(first()))).await;
+            let found = timeout(Duration::from_secs(1), etcd.kv_client().get(CANDIDATE_PREFIX, Some(first()))).await;
             let Ok(Ok(found)) = found else { continue };
             let identity = String::from_utf8_lossy(found.kvs().first()?.value()).into_owned();
             let identity = identity.split('#').next()?;
@@ -168,14 +170,14 @@ async fn there_are_never_two_leaders_and_an_observer_sees_each_despite_faults() 
                 sleep(duration).await;
                 cluster.heal(member);
             }
-            Fault::StopProcess => {
+            Fault::FreezeProcess => {
                 candidates[leader].agent.freeze();
                 sleep(duration * 2).await;
                 candidates[leader].agent.thaw();
             }
             Fault::KillProcess => {
                 candidates[leader].agent.kill();
-                claimed_terms.take(&mut candidates[leader]).await;
+                claimed_terms.collect_from(&mut candidates[leader]).await;
                 candidates[leader] = Candidate::begin(&cluster, candidates[leader].program, round + 1).await;
             }
             Fault::BlackHoleProcess => {
@@ -183,21 +185,21 @@ async fn there_are_never_two_leaders_and_an_observer_sees_each_despite_faults() 
                 sleep(duration * 2).await;
                 candidates[leader].proxies.iter().for_each(Proxy::pass);
             }
-            Fault::CutObserver => {
+            Fault::DisconnectObserver => {
                 network.iter().for_each(Proxy::cut);
                 sleep(duration).await;
                 network.iter().for_each(Proxy::pass);
             }
         }
         for candidate in &mut candidates {
-            claimed_terms.take(candidate).await;
+            claimed_terms.collect_from(candidate).await;
         }
     }
 
     current_leader(&etcd, &candidates).await;
     for candidate in &mut candidates {
         candidate.agent.kill();
-        claimed_terms.take(candidate).await;
+        claimed_terms.collect_from(candidate).await;
     }
     // This leader marks the end of the history. It leads when the leases of the killed processes have expired.
     let marker =
@@ -206,7 +208,7 @@ async fn there_are_never_two_leaders_and_an_observer_sees_each_despite_faults() 
     marker.resign().await.expect("resign");
     let ended = async || seen.lock().expect("not poisoned").ends_with(&end).then_some(());
     eventually(RECONNECT_TIMEOUT, "the observer sees the last leader come and go", ended).await;
-    let history = History::replay(&etcd[0], QUEUE, JOURNAL).await;
+    let history = History::replay(&etcd[0], CANDIDATE_PREFIX, JOURNAL).await;
     let missed = history.verify("the observer", &seen.lock().expect("not poisoned"));
     // A watch that resumes on a member that lags behind the previous one starts again with a snapshot.
     assert!(missed <= history.leaders.len() / 4, "the observer has missed {missed}");
@@ -224,6 +226,7 @@ fn verify(history: &History, claimed_terms: &ClaimedTerms) {
         history.journal.len(),
         history.leaders.len()
     );
+    // Before etcd 3.4.38, 3.5.23 and 3.6.5, bugs in leases can cause two leaders.
     if !Etcd::find().has_lease_fixes() {
         return not_checked("leaders", "this etcd lacks the lease fixes");
     }

@@ -18,7 +18,7 @@ use crate::error::{Error, Result};
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Environment {
     pub(super) values: RawMap,
-    /// The normalized path of each value, and its variable.
+    /// The normalized path of each value, and the name of its variable or flag.
     variables: Vec<(String, String)>,
 }
 
@@ -55,13 +55,13 @@ impl Environment {
 /// its value.
 pub(super) fn read(prefix: &str, defaults: &Map, look_up: &dyn Fn(&str) -> Option<OsString>) -> Result<Environment> {
     let mut reader = Reader { look_up, variables: Vec::new() };
-    let prefix = start(prefix);
+    let prefix = variable_prefix(prefix);
     let values = reader.map(&[prefix.clone(), prefix.clone(), prefix], "", defaults)?;
     Ok(Environment { values, variables: reader.variables })
 }
 
-/// The names from `set` that start like the variables of this configuration, but belong to no value of `defaults`.
-pub(super) fn unknown(prefix: &str, defaults: &Map, set: impl Iterator<Item = String>) -> Vec<String> {
+/// The names in `all_names` that start like the variables of this configuration, but belong to no value of `defaults`.
+pub(super) fn unknown(prefix: &str, defaults: &Map, all_names: impl Iterator<Item = String>) -> Vec<String> {
     let known = RefCell::new(BTreeSet::new());
     let look_up = |name: &str| {
         known.borrow_mut().insert(name.to_owned());
@@ -69,21 +69,21 @@ pub(super) fn unknown(prefix: &str, defaults: &Map, set: impl Iterator<Item = St
     };
     // Cannot fail, because no variable has a value.
     let _ = read(prefix, defaults, &look_up);
-    let (known, start) = (known.into_inner(), start(prefix));
+    let (known, prefix) = (known.into_inner(), variable_prefix(prefix));
     // Kubernetes sets these if a service has the name of the configuration.
-    let is_service = |rest: &str| rest.starts_with("SERVICE_") || rest.starts_with("PORT");
+    let is_kubernetes = |rest: &str| rest.starts_with("SERVICE_") || rest.starts_with("PORT");
     let is_unknown =
-        |name: &String| name.strip_prefix(&start).is_some_and(|rest| !is_service(rest)) && !known.contains(name);
-    set.filter(|_| !start.is_empty()).filter(is_unknown).collect()
+        |name: &String| name.strip_prefix(&prefix).is_some_and(|rest| !is_kubernetes(rest)) && !known.contains(name);
+    all_names.filter(|_| !prefix.is_empty()).filter(is_unknown).collect()
 }
 
 /// The preferred name of the variable for the value at a path.
 pub(super) fn name_of(prefix: &str, path: &[String]) -> String {
-    start(prefix) + &path.join("_").replace(['.', '-'], "_").to_uppercase()
+    variable_prefix(prefix) + &path.join("_").replace(['.', '-'], "_").to_uppercase()
 }
 
 /// The common prefix of all variable names. A trailing underscore in `prefix` is accepted, as many libraries expect it.
-fn start(prefix: &str) -> String {
+fn variable_prefix(prefix: &str) -> String {
     let prefix = prefix.replace('-', "_").to_uppercase();
     if prefix.is_empty() || prefix.ends_with('_') { prefix } else { prefix + "_" }
 }
@@ -183,8 +183,8 @@ pub(super) fn parse(text: &str, default: &Value) -> Result<RawValue, &'static st
                 return Err("would lose a part: it must be one list or map, without tags and repeated keys");
             }
             return match (default, parsed.map(|parsed| parsed.value)) {
-                (Value::List(_), Ok(list @ RawValue::List(_))) | (Value::Map(_), Ok(list @ RawValue::Map(_))) => {
-                    Ok(list)
+                (Value::List(_), Ok(value @ RawValue::List(_))) | (Value::Map(_), Ok(value @ RawValue::Map(_))) => {
+                    Ok(value)
                 }
                 (Value::List(_), _) => Err("must be a list: [a, b]"),
                 _ => Err("must be a map: {a: b}"),

@@ -62,7 +62,7 @@ fn a_value_in_a_structure_stays_as_it_is() {
 }
 
 #[test]
-fn other_keys_become_strings() {
+fn integer_and_boolean_keys_become_strings() {
     assert_eq!(json(HashMap::from([(80, true)])), r#"{"80":true}"#);
     assert_eq!(json(HashMap::from([(true, 1)])), r#"{"true":1}"#);
 }

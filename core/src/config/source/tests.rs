@@ -32,13 +32,13 @@ async fn a_source_that_only_loads_refuses_saving_and_watching() {
     }
 }
 
-fn any_flat() -> impl Strategy<Value = Map> {
+fn any_flat_map() -> impl Strategy<Value = Map> {
     prop::collection::btree_map("[a-c]", (0..3i64).prop_map_into(), 0..4)
 }
 
 proptest! {
     #[test]
-    fn changed_paths_are_those_whose_values_differ(before in any_flat(), after in any_flat()) {
+    fn changed_paths_are_those_whose_values_differ(before in any_flat_map(), after in any_flat_map()) {
         let changed = changed_paths(&before, &after);
         prop_assert!(changed.is_sorted());
         for path in ["a", "b", "c"].map(str::to_owned) {

@@ -32,7 +32,7 @@ pub const GOCORE_ETCD_LOSS_CLOSED: i32 = 3;
 pub type gocore_etcd_lost_callback = Option<extern "C" fn(user_data: *mut c_void)>;
 
 /// The `GOCORE_ETCD_LOSS_…` constant for a reason. 0 if there is none.
-fn number(reason: Option<LossReason>) -> i32 {
+fn reason_code(reason: Option<LossReason>) -> i32 {
     match reason {
         None => 0,
         Some(LossReason::Expired) => GOCORE_ETCD_LOSS_EXPIRED,
@@ -41,7 +41,8 @@ fn number(reason: Option<LossReason>) -> i32 {
     }
 }
 
-/// Waits until it is no longer held. If it is still held at the timeout, that is a status, not an error.
+/// Waits until the lock, leadership or lease is no longer held. If it is still held at the timeout, that is a status,
+/// not an error.
 pub(crate) fn wait_lost<T: Losable>(
     op: &'static str,
     shared: Arc<HandleState<T>>,
@@ -65,7 +66,7 @@ pub(crate) fn wait_lost<T: Losable>(
 
 /// The number of the reason for the loss. 0 if there is none, and in a forked child.
 pub(crate) fn loss_reason<T: Losable>(op: &'static str, shared: &ForkGuarded<Arc<HandleState<T>>>) -> i32 {
-    shared.get(op).map_or(0, |shared| number(shared.held.loss_reason()))
+    shared.get(op).map_or(0, |shared| reason_code(shared.held.loss_reason()))
 }
 
 /// Subscribes `callback` to the loss.

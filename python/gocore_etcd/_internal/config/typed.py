@@ -59,7 +59,7 @@ class Annotation:
         make = _READERS.get(self.origin)
         if make is not None:
             return make(self)
-        for base, make in _CLASSES.items():
+        for base, make in _READERS_BY_BASE.items():
             if isinstance(self.origin, type) and issubclass(self.origin, base):
                 return make(self)
         if dataclasses.is_dataclass(self.kind):
@@ -151,6 +151,8 @@ def _path(annotation: Annotation) -> Read:
 
 
 def _notation(annotation: Annotation) -> Read:
+    """Return the reader of a duration, time or decimal, which a document holds as a string."""
+
     def read(value: Any, path: str) -> Any:
         found = value.text if isinstance(value, RawScalar) else unwrap(value)
         converted = parse_value(annotation.kind, str(found)) if type(found) in {str, int, float} else None
@@ -166,6 +168,7 @@ def _union(annotation: Annotation) -> Read:
     is_optional = type(None) in annotation.args
 
     def read(value: Any, path: str) -> Any:
+        # `is_cleared`: a source with higher precedence has set this map to null.
         if is_optional and isinstance(value, RawMap) and value.is_cleared:
             return None
         # Try the value's own type first: for `int | str`, the string "1" stays a string.
@@ -215,23 +218,23 @@ def _dict(annotation: Annotation) -> Read:
     return read
 
 
-def _entries(entries: dict[str, Any], each: Read, path: str, above: str) -> Iterator[tuple[str, Any]]:
+def _entries(entries: dict[str, Any], read_entry: Read, path: str, name_prefix: str) -> Iterator[tuple[str, Any]]:
     """Yield the entries of a dict. Dots in an etcd key are part of the entry's name if its type rejects a map."""
     for key, entry in entries.items():
-        name = join_path(above, key)
-        is_divided = isinstance(entry, RawMap) and entry.from_dots
+        name = join_path(name_prefix, key)
+        is_split_at_dots = isinstance(entry, RawMap) and entry.from_dots
         try:
-            read = each(entry, join_path(path, name))
+            read = read_entry(entry, join_path(path, name))
         except TypeMismatchError:
-            if not is_divided:
+            if not is_split_at_dots:
                 raise
         else:
             yield name, read
             continue
-        yield from _entries(entry, each, path, name)
+        yield from _entries(entry, read_entry, path, name)
 
 
-class _Fields:
+class _DataclassReader:
     """Creates instances of a dataclass."""
 
     def __init__(self, kind: Any) -> None:
@@ -267,7 +270,7 @@ class _Fields:
 
 def _dataclass(annotation: Annotation) -> Read:
     kind = annotation.origin
-    fields = annotation.known[kind] = _Fields(kind)
+    fields = annotation.known[kind] = _DataclassReader(kind)
     try:
         hints = typing.get_type_hints(kind)
     except NameError as error:
@@ -292,4 +295,4 @@ _READERS: Final[dict[Any, Callable[[Annotation], Read]]] = {
     **dict.fromkeys([dict, collections.abc.Mapping, collections.abc.MutableMapping], _dict),
 }
 
-_CLASSES: Final[dict[type, Callable[[Annotation], Read]]] = {enum.Enum: _enum, PurePath: _path}
+_READERS_BY_BASE: Final[dict[type, Callable[[Annotation], Read]]] = {enum.Enum: _enum, PurePath: _path}

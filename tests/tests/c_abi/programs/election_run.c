@@ -1,19 +1,20 @@
-/* Runs, which campaign in the background, and start and stop their work with each leadership. */
+/* Tests gocore_etcd_election_run. Such a "run" campaigns in the background, and starts and stops its "work" (the
+ * callback on_start) with each leadership. */
 #include "electing.h"
 
 /* The user_data of a run. Several threads use the numbers, so they are read and written atomically. */
 struct work {
-    int started, stopped, inside, stopping, freed;
+    int started, stopped, in_on_start, in_on_stop, freed;
     int64_t token, stopped_token;
-    /* Set by the test: the work returns `answer`. */
+    /* Set by the test: the work returns `return_value`. */
     int unblocked;
-    int32_t answer;
+    int32_t return_value;
     /* Set by the test: the work does not return when it is stopped. */
     int ignores_stop;
     /* Called by the work, if it is not NULL. */
     void (*act)(struct work *, gocore_etcd_leadership *);
     gocore_etcd_client *client;
-    gocore_etcd_subscription *subscription, *other;
+    gocore_etcd_subscription *subscription, *other_run;
 };
 
 #define GET(number) __atomic_load_n(&(number), __ATOMIC_SEQ_CST)
@@ -21,7 +22,7 @@ struct work {
 #define ADD(number, value) __atomic_fetch_add(&(number), value, __ATOMIC_SEQ_CST)
 
 /* Waits until a number has this value. It must not become larger. */
-static void until(const int *number, int value)
+static void wait_for_value(const int *number, int value)
 {
     int n;
     for (n = 0; GET(*number) < value; n++) {
@@ -35,7 +36,7 @@ static int32_t on_start(void *user_data, gocore_etcd_leadership *leadership)
 {
     struct work *work = user_data;
     int64_t token = gocore_etcd_leadership_token(leadership);
-    CHECK(ADD(work->inside, 1) == 0 && GET(work->stopping) == 0 && GET(work->freed) == 0);
+    CHECK(ADD(work->in_on_start, 1) == 0 && GET(work->in_on_stop) == 0 && GET(work->freed) == 0);
     CHECK(token > GET(work->token));
     SET(work->token, token);
     ADD(work->started, 1);
@@ -44,26 +45,26 @@ static int32_t on_start(void *user_data, gocore_etcd_leadership *leadership)
     while (!__atomic_exchange_n(&work->unblocked, 0, __ATOMIC_SEQ_CST) &&
            (GET(work->ignores_stop) || GET(work->stopped_token) < token))
         usleep(1000);
-    ADD(work->inside, -1);
-    return work->answer;
+    ADD(work->in_on_start, -1);
+    return work->return_value;
 }
 
 static void on_stop(void *user_data, int64_t token)
 {
     struct work *work = user_data;
-    CHECK(ADD(work->stopping, 1) == 0 && GET(work->freed) == 0);
+    CHECK(ADD(work->in_on_stop, 1) == 0 && GET(work->freed) == 0);
     CHECK(token >= GET(work->token) && token > GET(work->stopped_token));
     ADD(work->stopped, 1);
     SET(work->stopped_token, token);
     /* Slow, so that the checks fail if the library does not wait until this has returned. */
     usleep(20000);
-    ADD(work->stopping, -1);
+    ADD(work->in_on_stop, -1);
 }
 
 static void on_work_free(void *user_data)
 {
     struct work *work = user_data;
-    CHECK(GET(work->inside) == 0 && GET(work->stopping) == 0);
+    CHECK(GET(work->in_on_start) == 0 && GET(work->in_on_stop) == 0);
     ADD(work->freed, 1);
 }
 
@@ -73,9 +74,9 @@ static void run(gocore_etcd_client *client, const char *key, struct work *work)
                                         &work->subscription, &err));
 }
 
-static void unblock(struct work *work, int32_t answer)
+static void unblock(struct work *work, int32_t return_value)
 {
-    work->answer = answer;
+    work->return_value = return_value;
     SET(work->unblocked, 1);
 }
 
@@ -86,7 +87,7 @@ static void end_run(struct work *work)
     gocore_etcd_subscription_free(work->subscription);
 }
 
-static double seconds(void)
+static double monotonic_seconds(void)
 {
     struct timespec now;
     clock_gettime(CLOCK_MONOTONIC, &now);
@@ -102,16 +103,16 @@ static void works_whenever_it_leads(gocore_etcd_client *client)
     /* When the work returns RUN_AGAIN, the run resigns, campaigns again and starts the work again. Before that, there
      * is a pause of 50 ms ±10 %, because the work was short. */
     run(client, "c/work", &work);
-    until(&work.started, 1);
-    returned = seconds();
+    wait_for_value(&work.started, 1);
+    returned = monotonic_seconds();
     unblock(&work, GOCORE_ETCD_RUN_AGAIN);
-    until(&work.started, 2);
-    CHECK(seconds() - returned >= 0.045 && GET(work.stopped) == 0);
+    wait_for_value(&work.started, 2);
+    CHECK(monotonic_seconds() - returned >= 0.045 && GET(work.stopped) == 0);
 
     /* When the leadership is lost, the work is stopped. Until it has returned, the run does not campaign. */
     SET(work.ignores_stop, 1);
     delete_leader_key(client, CONTENDER_PREFIX("c/work"));
-    until(&work.stopped, 1);
+    wait_for_value(&work.stopped, 1);
     other = campaign(client, "c/work", "other");
     usleep(200000);
     CHECK(count_keys(client, CONTENDER_PREFIX("c/work")) == 1);
@@ -119,11 +120,11 @@ static void works_whenever_it_leads(gocore_etcd_client *client)
     wait_for_key_count(client, CONTENDER_PREFIX("c/work"), 2);
     CHECK(GET(work.started) == 2);
     gocore_etcd_leadership_free(other);
-    until(&work.started, 3);
+    wait_for_value(&work.started, 3);
 
     /* When the work returns RUN_DONE, the run resigns and ends. */
     unblock(&work, GOCORE_ETCD_RUN_DONE);
-    until(&work.freed, 1);
+    wait_for_value(&work.freed, 1);
     CHECK(GET(work.stopped) == 1 && GET(work.started) == 3 && count_keys(client, CONTENDER_PREFIX("c/work")) == 0);
     gocore_etcd_subscription_free(work.subscription);
 }
@@ -136,7 +137,7 @@ static void test_end_of_run(char **argv, gocore_etcd_client *client)
     /* Cancelling a run stops the work and waits for it. If the run still waits for the leadership, its work never
      * starts. */
     run(client, "c/end", &cancelled);
-    until(&cancelled.started, 1);
+    wait_for_value(&cancelled.started, 1);
     run(client, "c/end", &waiting);
     wait_for_key_count(client, CONTENDER_PREFIX("c/end"), 2);
     end_run(&waiting);
@@ -148,17 +149,17 @@ static void test_end_of_run(char **argv, gocore_etcd_client *client)
     /* If a run is freed, it keeps the leadership until the work has returned. */
     freed.ignores_stop = 1;
     run(client, "c/end", &freed);
-    until(&freed.started, 1);
+    wait_for_value(&freed.started, 1);
     gocore_etcd_subscription_free(freed.subscription);
-    until(&freed.stopped, 1);
+    wait_for_value(&freed.stopped, 1);
     CHECK(count_keys(client, CONTENDER_PREFIX("c/end")) == 1 && GET(freed.freed) == 0);
     unblock(&freed, GOCORE_ETCD_RUN_AGAIN);
-    until(&freed.freed, 1);
+    wait_for_value(&freed.freed, 1);
     wait_for_key_count(client, CONTENDER_PREFIX("c/end"), 0);
 
     /* Closing the client stops the work and waits for it. */
     run(own, "c/end", &closed);
-    until(&closed.started, 1);
+    wait_for_value(&closed.started, 1);
     EXPECT(OK, gocore_etcd_client_close(own, 0, &err));
     CHECK(GET(closed.stopped) == 1 && GET(closed.freed) == 1 && count_keys(client, CONTENDER_PREFIX("c/end")) == 0);
     gocore_etcd_client_free(own);
@@ -197,32 +198,32 @@ static void closes_its_client(struct work *work, gocore_etcd_leadership *leaders
     record_init(&record);
     EXPECT(OK, gocore_etcd_kv_watch(work->client, "k", 1, NULL, on_update, &record, on_free, &watch, &err));
     end_subscription(watch, &record);
-    EXPECT(WRONG_CONTEXT, gocore_etcd_subscription_cancel_wait(work->other, 0, &err));
+    EXPECT(WRONG_CONTEXT, gocore_etcd_subscription_cancel_wait(work->other_run, 0, &err));
     EXPECT(OK, gocore_etcd_client_close(work->client, 0, &err));
     CHECK(!gocore_etcd_leadership_is_leader(leadership));
 }
 
-static void from_inside(char **argv, gocore_etcd_client *client)
+static void test_calls_from_inside_the_work(char **argv, gocore_etcd_client *client)
 {
     static struct work frees, resigning, closing, other;
 
     frees.act = frees_its_run;
     run(client, "c/inside", &frees);
-    until(&frees.freed, 1);
+    wait_for_value(&frees.freed, 1);
     CHECK(GET(frees.started) == 1 && GET(frees.stopped) == 1);
 
     resigning.act = resigns;
     run(client, "c/inside", &resigning);
-    until(&resigning.freed, 1);
+    wait_for_value(&resigning.freed, 1);
     CHECK(GET(resigning.started) == 1 && GET(resigning.stopped) == 0);
     gocore_etcd_subscription_free(resigning.subscription);
 
     run(client, "c/other", &other);
     closing.act = closes_its_client;
     closing.client = connect_to(argv);
-    closing.other = other.subscription;
+    closing.other_run = other.subscription;
     run(closing.client, "c/close", &closing);
-    until(&closing.freed, 1);
+    wait_for_value(&closing.freed, 1);
     CHECK(GET(closing.started) == 1 && GET(closing.stopped) == 1);
     gocore_etcd_subscription_free(closing.subscription);
     gocore_etcd_client_free(closing.client);
@@ -237,7 +238,7 @@ static void cancelled_at_any_moment(gocore_etcd_client *client)
     for (n = 0; n < 15; n++) {
         run(client, "c/torn", &works[n]);
         if (n % 3 != 0)
-            until(&works[n].started, 1);
+            wait_for_value(&works[n].started, 1);
         if (n % 3 == 1)
             unblock(&works[n], GOCORE_ETCD_RUN_AGAIN);
         end_run(&works[n]);
@@ -253,7 +254,7 @@ int main(int argc, char **argv)
     client = connect_to(argv);
     works_whenever_it_leads(client);
     test_end_of_run(argv, client);
-    from_inside(argv, client);
+    test_calls_from_inside_the_work(argv, client);
     cancelled_at_any_moment(client);
     close_and_free(client);
     return 0;
