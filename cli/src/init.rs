@@ -15,7 +15,7 @@ pub(crate) fn fork_if_process_1() -> CliResult<()> {
         return Ok(());
     }
     let awaited = signal_set(FORWARDED_SIGNALS.into_iter().chain([libc::SIGCHLD]));
-    let before = set_mask(libc::SIG_BLOCK, &awaited);
+    let previous_mask = set_mask(libc::SIG_BLOCK, &awaited);
     // SAFETY: plain system calls. There is only one thread, so the child may do everything that this process may.
     let forked = unsafe {
         // If SIGCHLD is ignored, the child's status is lost.
@@ -25,15 +25,15 @@ pub(crate) fn fork_if_process_1() -> CliResult<()> {
     match forked {
         -1 => Err(Failure::new(failure::OTHER, format!("fork: {}", io::Error::last_os_error()))),
         0 => {
-            set_mask(libc::SIG_SETMASK, &before);
+            set_mask(libc::SIG_SETMASK, &previous_mask);
             Ok(())
         }
-        child => process::exit(failure::exit_code_of(serve(child, &awaited)).into()),
+        child => process::exit(failure::exit_code_of(supervise(child, &awaited)).into()),
     }
 }
 
 /// Forwards signals to the child and reaps orphans, until the child has exited.
-fn serve(child: i32, awaited: &libc::sigset_t) -> ExitStatus {
+fn supervise(child: i32, awaited: &libc::sigset_t) -> ExitStatus {
     loop {
         let mut info = MaybeUninit::<libc::siginfo_t>::zeroed();
         // SAFETY: the pointers are valid, and all zeros are a valid `siginfo_t`.

@@ -10,7 +10,8 @@ use crate::failure::print_message;
 /// How often the status is read.
 const INTERVAL: Duration = Duration::from_millis(250);
 
-/// The age in seconds above which a watch is reported as behind. Moving to another member takes less.
+/// The age (for how many seconds changes may have been missed) above which a watch is reported as behind. Moving to
+/// another member takes less.
 const MAX_AGE: f64 = 1.0;
 
 /// Reports when a watch of `client` falls behind, and when it is current again.

@@ -26,7 +26,7 @@ use crate::watchdog::{ForkedWatchdog, Options, Program, Watchdog};
 /// How long etcd may take to start on a busy machine.
 const START_TIMEOUT: Duration = Duration::from_secs(60);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
-const LOG: &str = "log";
+const LOG_FILE: &str = "log";
 /// Shorter than etcd's defaults, so that a single member elects itself at once and leases may be short.
 const TIMING: Timing = Timing { heartbeat: Duration::from_millis(50), election: Duration::from_millis(500) };
 
@@ -43,7 +43,8 @@ pub(crate) struct Arguments {
     command: Vec<OsString>,
 }
 
-/// Where the server runs, and the two watchdogs: of the server, and of the command.
+/// Where the server runs, and the two watchdogs: of the server, and of the command. A watchdog is a forked process that
+/// starts a program and terminates its processes, whatever happens to this process.
 pub(crate) struct PreparedServer {
     etcd: PathBuf,
     directory: PathBuf,
@@ -54,7 +55,7 @@ pub(crate) struct PreparedServer {
 impl Arguments {
     /// Finds etcd and forks the watchdogs.
     pub(crate) fn prepare(self) -> CliResult<PreparedServer> {
-        let etcd = find()?;
+        let etcd = find_etcd()?;
         let directory = tempfile::Builder::new().prefix("gocore-etcd-test-server-").tempdir();
         let directory =
             directory.map_err(|error| server_failure(&format!("no directory for its data: {error}")))?.keep();
@@ -87,7 +88,7 @@ impl PreparedServer {
 }
 
 /// The etcd to run: `$ETCD_BIN`, or the one on the PATH.
-fn find() -> CliResult<PathBuf> {
+fn find_etcd() -> CliResult<PathBuf> {
     if let Some(path) = env::var_os("ETCD_BIN").filter(|path| !path.is_empty()) {
         let path = PathBuf::from(path);
         return if path.is_file() {
@@ -119,11 +120,11 @@ async fn start(
     let variables = env_var_names("ETCD_").map(|name| (name, None)).collect();
     // On other systems, etcd can listen only once the sockets are closed.
     let ports = cfg!(target_os = "linux").then_some([client, peer]);
-    server.start(Program { command, variables, log: Some(directory.join(LOG)) }, None).await?;
-    let end = Instant::now() + START_TIMEOUT;
+    server.start(Program { command, variables, log: Some(directory.join(LOG_FILE)) }, None).await?;
+    let deadline = Instant::now() + START_TIMEOUT;
     let answers = async {
         while Client::connect(ClientConfig::new([address.as_str()])).await.is_err() {
-            if Instant::now() > end {
+            if Instant::now() > deadline {
                 return Err(server_failure(&format!("it does not answer within {START_TIMEOUT:?}")));
             }
             sleep(POLL_INTERVAL).await;
@@ -185,7 +186,7 @@ fn startup_failure(end: CliResult<()>, directory: &Path) -> Failure {
     if let Err(failure) = end {
         return failure;
     }
-    let log = fs::read(directory.join(LOG)).unwrap_or_default();
+    let log = fs::read(directory.join(LOG_FILE)).unwrap_or_default();
     let log = String::from_utf8_lossy(&log);
     server_failure(&format!("it has exited: {}", log.lines().last().unwrap_or("without a message")))
 }

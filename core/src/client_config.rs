@@ -42,8 +42,8 @@ const MIN_PING_INTERVAL: Duration = Duration::from_secs(5);
 /// How long a ping's response may take before the connection counts as dead.
 const PING_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// The shortest sync interval and ping timeout. A shorter one is probably in the wrong unit: no member could keep up
-/// with it.
+/// The shortest auto-sync interval and ping timeout. A shorter one is probably in the wrong unit: no member could
+/// keep up with it.
 const MIN_DURATION: Duration = Duration::from_millis(100);
 
 const MAX_PREFIX: usize = 1024;
@@ -273,9 +273,9 @@ impl ClientConfig {
     }
 
     fn check_durations(&self, problems: &mut Vec<String>) {
-        let mut at_most = |field: &str, duration: Duration, limit: Duration, words: &str| {
+        let mut at_most = |field: &str, duration: Duration, limit: Duration, limit_text: &str| {
             if duration > limit {
-                problems.push(format!("{field}: {duration:?} is more than {words}"));
+                problems.push(format!("{field}: {duration:?} is more than {limit_text}"));
             }
         };
         at_most("dial_timeout", self.dial_timeout, DAY, "a day");

@@ -53,10 +53,10 @@
 
 #![forbid(unsafe_op_in_unsafe_fn)]
 #![deny(unsafe_code)]
-// The simulation replaces the socket.
+// The simulation tests replace the socket.
 #![cfg_attr(simulation, allow(dead_code, unused_imports))]
 
-// The bridge needs libc for foreign threads, forks and signals.
+// The bridge (shared by the C and Python bindings) needs libc for foreign threads, forks and signals.
 #[cfg(feature = "bridge")]
 #[doc(hidden)]
 #[allow(unsafe_code)]

@@ -3,7 +3,7 @@
 //   c++ -std=c++17 grpc_client.cpp $(pkg-config --cflags --libs grpc++) -lgocore_etcd -o grpc_client
 //   ./grpc_client [ENDPOINT]...      (default: 127.0.0.1:2379)
 //
-// Start some `grpc_server`. It exits at SIGTERM.
+// Start some `grpc_server`. This client exits at SIGTERM.
 
 #include <gocore_etcd.hpp>
 
@@ -19,7 +19,7 @@
 
 namespace etcd = gocore::etcd;
 
-static std::atomic<bool> ended{false};
+static std::atomic<bool> stop_requested{false};
 
 /// Calls the instances of the service in turn.
 class Greeter {
@@ -71,7 +71,7 @@ private:
 
 int main(int argc, char **argv)
 try {
-    std::signal(SIGTERM, [](int) { ended = true; });
+    std::signal(SIGTERM, [](int) { stop_requested = true; });
     etcd::Config config;
     config.endpoints.assign(argv + 1, argv + argc);
     if (config.endpoints.empty())
@@ -79,12 +79,12 @@ try {
     auto client = etcd::Client::connect(config);
     const auto view = client.service_view("greeter");
     std::cout << "waiting for an instance" << std::endl;
-    view.wait_synced(1);
+    view.wait_synced(1); // until it lists at least one instance
 
     Greeter greeter(view);
     std::map<std::string, int> answered;
     int calls = 0, failed = 0;
-    for (; !ended; ++calls) {
+    for (; !stop_requested; ++calls) {
         std::string address;
         const auto status = greeter.greet(address);
         if (!status.ok()) {

@@ -12,10 +12,10 @@ from gocore_etcd import Change, Changes, Client, Connected, Delete, Put, Range, 
 def main() -> None:
     """Keep a copy of the flags, and print their changes."""
     with Client(sys.argv[1:] or ["127.0.0.1:2379"]) as client:
-        below = client.key("flags") + "/"
-        end = f"{below}end".encode()
+        prefix = client.key("flags") + "/"
+        end_key = f"{prefix}end".encode()
         flags: dict[bytes, bytes] = {}
-        with client.kv.watch(Range.prefix(below)) as watch:
+        with client.kv.watch(Range.prefix(prefix)) as watch:
             for update in watch:
                 match update:
                     case Snapshot(kvs=kvs):
@@ -27,7 +27,7 @@ def main() -> None:
                             apply(flags, change)
                     case Connected(connected):
                         print("up to date" if connected else "etcd is unavailable: changes will come later", flush=True)
-                if end in flags:
+                if end_key in flags:
                     break
 
 

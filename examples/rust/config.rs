@@ -22,24 +22,25 @@ async fn main() -> Result<()> {
     if endpoints.is_empty() {
         endpoints.push("127.0.0.1:2379".to_owned());
     }
+    // `lazy` connects in the background.
     let client = Client::connect(ClientConfig::new(endpoints).lazy(true)).await?;
     let settings = Manager::new("billing", Settings { host: "localhost".to_owned(), port: 8080, end: false })
         .overlay(client.config_source("billing")?)
         .validate(|settings: &Settings| if settings.port == 0 { Err("port: must not be 0") } else { Ok(()) });
 
-    let (over, mut is_over) = mpsc::unbounded_channel();
+    let (exit_sender, mut exit_requested) = mpsc::unbounded_channel();
     settings.on_change(move |old, new| {
         println!("{old:?} is now {new:?}");
         if new.end {
             // Fails if the program is already exiting and has dropped the receiver.
-            over.send(()).unwrap_or_default();
+            exit_sender.send(()).unwrap_or_default();
         }
     });
     settings.on_error(|problem| println!("nothing changes: {problem}"));
     settings.start_watch().await?;
     println!("started with {:?}", settings.get());
 
-    is_over.recv().await;
+    exit_requested.recv().await;
     settings.stop_watch();
     client.close().await
 }

@@ -41,14 +41,14 @@ async fn main() -> Result<(), Box<dyn Error>> {
     let instance = Descriptor::new("greeter", &address, &address);
     let registration = client.register(instance, Duration::from_secs(15)).await?;
     println!("serving at {address}");
-    server.serve_with_incoming_shutdown(TcpIncoming::from(listener), drained(&registration)).await?;
+    server.serve_with_incoming_shutdown(TcpIncoming::from(listener), pause_on_signal(&registration)).await?;
     client.close_within(Duration::from_secs(4)).await?; // also deregisters
     println!("ended");
     Ok(())
 }
 
 /// Waits for SIGTERM or Ctrl-C. Then pauses the registration, so that no new callers find the instance.
-async fn drained(registration: &Registration) {
+async fn pause_on_signal(registration: &Registration) {
     let mut terminate = signal(SignalKind::terminate()).expect("signals can be handled");
     tokio::select! {
         _ = terminate.recv() => {}

@@ -14,14 +14,17 @@ struct Row {
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     shared: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
+    /// How many may hold the lock at once, as this contender has requested, if that is above 1.
     limit: Option<u32>,
     #[serde(skip_serializing_if = "String::is_empty")]
     identity: String,
+    /// The fencing token.
     token: i64,
     lease: String,
     host: String,
     program: String,
     pid: u32,
+    /// When the contender's session (the lease that its key is under) started.
     since: String,
 }
 

@@ -147,19 +147,19 @@ fn level(level: &Level) -> Option<LogLevel> {
 }
 
 fn format_record(level: LogLevel, event: &Event<'_>) -> LogRecord {
-    let mut text = Text::default();
+    let mut text = RecordText::default();
     event.record(&mut text);
     let message_length = text.message.text.len();
     LogRecord { level, target: event.metadata().target(), text: text.message.text + &text.fields.text, message_length }
 }
 
 #[derive(Default)]
-struct Text {
+struct RecordText {
     message: BoundedString,
     fields: BoundedString,
 }
 
-impl Visit for Text {
+impl Visit for RecordText {
     fn record_debug(&mut self, field: &Field, value: &dyn fmt::Debug) {
         // Writing fails where the string is truncated; that is not an error.
         let _ = match field.name() {

@@ -89,21 +89,21 @@ pub(super) fn parse_all(endpoints: &[String], tls_is_set: bool, problems: &mut V
     // One string may list several endpoints, with commas as in ETCDCTL_ENDPOINTS or with semicolons as in other
     // libraries. A string with an @ is not split: it is refused as a whole, and a password that contains a separator
     // must not be taken for an endpoint and printed.
-    let each = endpoints.iter().enumerate().flat_map(|(index, text)| {
-        let several = if text.contains('@') { vec![text.as_str()] } else { text.split([',', ';']).collect() };
-        several.into_iter().map(move |endpoint| (index, endpoint.trim()))
+    let indexed_endpoints = endpoints.iter().enumerate().flat_map(|(index, text)| {
+        let parts = if text.contains('@') { vec![text.as_str()] } else { text.split([',', ';']).collect() };
+        parts.into_iter().map(move |endpoint| (index, endpoint.trim()))
     });
-    for (index, endpoint) in each {
+    for (index, endpoint) in indexed_endpoints {
         match Address::parse(endpoint, tls_is_set) {
             Ok(address) if addresses.contains(&address) => {}
             Ok(address) => addresses.push(address),
             Err(why) => problems.push(format!("endpoints[{index}] {:?}: {why}", redacted(endpoint))),
         }
     }
-    let plain = addresses.iter().any(|address| !address.is_tls());
-    if tls_is_set && plain {
+    let has_http = addresses.iter().any(|address| !address.is_tls());
+    if tls_is_set && has_http {
         problems.push("endpoints: TLS is set, but there is an http:// endpoint".to_string());
-    } else if plain && addresses.iter().any(Address::is_tls) {
+    } else if has_http && addresses.iter().any(Address::is_tls) {
         problems.push("endpoints: http:// and https:// must not be mixed".to_string());
     }
     addresses

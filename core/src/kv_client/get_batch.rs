@@ -28,9 +28,9 @@ use crate::transport::CallKind;
 /// by default.
 const MAX_GETS: usize = 32;
 /// If the values of one response are larger than this in total, the next requests combine fewer gets.
-const LARGE_RESPONSE: usize = 1 << 20;
+const LARGE_RESPONSE_BYTES: usize = 1 << 20;
 /// After this many gets, the batch size is reset to its maximum.
-const REDUCED_FOR: usize = 1000;
+const GETS_UNTIL_RESET: usize = 1000;
 /// A get with less time left than this is not sent again after its combined request has timed out.
 const MIN_RETRY_TIME: Duration = Duration::from_millis(10);
 
@@ -47,12 +47,12 @@ struct State {
     /// The current maximum number of gets in one request. It is reduced when the server refuses a request.
     max_gets: usize,
     /// How many gets may still begin before the maximum is [`MAX_GETS`] again.
-    reduced_for: usize,
+    gets_until_reset: usize,
 }
 
 impl Default for State {
     fn default() -> Self {
-        Self { in_flight: 0, waiting: VecDeque::new(), last_number: 0, max_gets: MAX_GETS, reduced_for: 0 }
+        Self { in_flight: 0, waiting: VecDeque::new(), last_number: 0, max_gets: MAX_GETS, gets_until_reset: 0 }
     }
 }
 
@@ -140,7 +140,7 @@ impl GetBatcher {
             OpResult::Get(kvs) => kvs.as_slice(),
             _ => &[],
         });
-        if values.map(|kv| kv.value.len()).sum::<usize>() > LARGE_RESPONSE {
+        if values.map(|kv| kv.value.len()).sum::<usize>() > LARGE_RESPONSE_BYTES {
             self.shrink(ErrorKind::ResourceExhausted, results.len());
         }
     }
@@ -159,7 +159,7 @@ impl GetBatcher {
             _ => state.max_gets / 2,
         };
         state.max_gets = fewer.max(1);
-        state.reduced_for = REDUCED_FOR;
+        state.gets_until_reset = GETS_UNTIL_RESET;
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
@@ -180,8 +180,8 @@ impl Get {
 
     fn fail(self, error: &Error) {
         let has_time = self.deadline.remaining().is_none_or(|left| left > MIN_RETRY_TIME);
-        let is_over = error.kind() == ErrorKind::DeadlineExceeded;
-        let response = match concerns_all_gets(error) && !(is_over && has_time) {
+        let has_timed_out = error.kind() == ErrorKind::DeadlineExceeded;
+        let response = match concerns_all_gets(error) && !(has_timed_out && has_time) {
             true => GetOutcome::Result(Err(error.clone().with_key(&self.key))),
             false => GetOutcome::SendSeparately(self.key),
         };
@@ -217,8 +217,8 @@ impl<'a> InFlight<'a> {
     fn begin(get_batcher: &'a GetBatcher) -> Self {
         let mut state = get_batcher.state();
         state.in_flight += 1;
-        state.reduced_for = state.reduced_for.saturating_sub(1);
-        if state.reduced_for == 0 {
+        state.gets_until_reset = state.gets_until_reset.saturating_sub(1);
+        if state.gets_until_reset == 0 {
             state.max_gets = MAX_GETS;
         }
         Self { get_batcher, is_alone: state.in_flight == 1 }

@@ -22,7 +22,8 @@ pub(super) struct QueueEntry {
     queue: String,
     pub(super) key: String,
     presence: Presence,
-    /// None once the key is withdrawn or known to be gone.
+    /// The session (a lease shared by the client's locks with the same TTL) and the reservation of the key's name. None
+    /// once the key is withdrawn (deleted in the background) or known to be gone.
     held: Option<(Session, KeyReservation)>,
     gone: CancellationToken,
 }
@@ -65,8 +66,8 @@ impl QueueEntry {
         Ok(matches!(result.results[..], [OpResult::Delete(1..)]))
     }
 
-    /// If the key is known to be gone, leaves the session and frees the name, without waiting for the entry to be
-    /// dropped.
+    /// If the key is known to be gone, drops the reference to the session and frees the key's name, without waiting
+    /// for the entry to be dropped.
     pub(super) fn release_name_if_gone(&mut self) {
         if self.presence == Presence::Absent {
             self.held = None;

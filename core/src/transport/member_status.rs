@@ -1,4 +1,4 @@
-//! Queries each member's status. Other requests go to any member, so these have connections of their own.
+//! Queries each member's status. Other requests go to any member, so these queries have connections of their own.
 
 use std::collections::HashMap;
 use std::net::SocketAddr;
@@ -32,14 +32,14 @@ impl Transport {
         let endpoints = self.endpoints();
         let advertised: Vec<Vec<_>> = members.iter().map(|(_, urls)| self.usable_addresses(*urls)).collect();
         let others = advertised.iter().flatten().filter(|address| endpoints.iter().all(|it| it.address() != *address));
-        let places = endpoints.iter().map(|endpoint| (endpoint.address(), endpoint.target().socket()));
-        let mut asking = FuturesUnordered::new();
-        for (address, socket) in places.chain(others.map(|address| (address, None))).take(MAX_ADDRESSES) {
-            asking.push(async move { (address, self.status_at(address, socket).await) });
+        let configured = endpoints.iter().map(|endpoint| (endpoint.address(), endpoint.target().socket()));
+        let mut queries = FuturesUnordered::new();
+        for (address, socket) in configured.chain(others.map(|address| (address, None))).take(MAX_ADDRESSES) {
+            queries.push(async move { (address, self.status_at(address, socket).await) });
         }
         let (mut responses, mut failures) = (HashMap::new(), HashMap::new());
         while members.iter().any(|(id, _)| !responses.contains_key(id)) {
-            let Ok(Some((address, response))) = deadline.limit(asking.next()).await else { break };
+            let Ok(Some((address, response))) = deadline.limit(queries.next()).await else { break };
             let why = match response {
                 Ok(status) => {
                     responses.insert(status.header.as_ref().map_or(0, |header| header.member_id), status);
@@ -49,7 +49,7 @@ impl Transport {
             };
             failures.insert(address, why);
         }
-        let why_none = |addresses: &[Address]| {
+        let failure_of = |addresses: &[Address]| {
             let why = |address| format!("{address}: {}", failures.get(address).map_or("no answer", String::as_str));
             let causes: Vec<_> = addresses.iter().map(why).collect();
             if causes.is_empty() {
@@ -58,7 +58,8 @@ impl Transport {
                 causes.join("; ")
             }
         };
-        let response = |(id, addresses): (u64, &Vec<Address>)| responses.remove(&id).ok_or_else(|| why_none(addresses));
+        let response =
+            |(id, addresses): (u64, &Vec<Address>)| responses.remove(&id).ok_or_else(|| failure_of(addresses));
         members.iter().map(|(id, _)| *id).zip(&advertised).map(response).collect()
     }
 

@@ -93,8 +93,8 @@ pub(crate) fn acquisition<T: 'static>(
     if !once {
         return Box::pin(waiting);
     }
-    let taken = move || new_error(ErrorKind::DeadlineExceeded, op, "it has another owner");
-    Box::pin(async move { trying.await?.ok_or_else(taken) })
+    let has_owner_error = move || new_error(ErrorKind::DeadlineExceeded, op, "it has another owner");
+    Box::pin(async move { trying.await?.ok_or_else(has_owner_error) })
 }
 
 /// Checks the fields `once` and `reserved`, which the options of locks and elections share. Returns `once`.

@@ -30,7 +30,7 @@ class Database:
 
 
 @dataclass
-class Required:
+class RequiredSettings:
     db: Database
     shard: int
     port: int = 80
@@ -47,9 +47,9 @@ class RequiredModel(pydantic.BaseModel):
     port: int = 80
 
 
-@pytest.mark.parametrize("kind", [Required, RequiredModel])
-def test_a_missing_field_is_named_with_the_places_where_it_can_be_set(kind, config_dir, monkeypatch):
-    settings = config.Manager("app", kind, path=config_dir.path, environment=True)
+@pytest.mark.parametrize("settings_class", [RequiredSettings, RequiredModel])
+def test_a_missing_field_is_named_with_the_places_where_it_can_be_set(settings_class, config_dir, monkeypatch):
+    settings = config.Manager("app", settings_class, path=config_dir.path, environment=True)
     changes = queue.SimpleQueue()
     settings.on_change(lambda old, new: changes.put((old.shard, new.shard)))
     parser = argparse.ArgumentParser()
@@ -62,7 +62,7 @@ def test_a_missing_field_is_named_with_the_places_where_it_can_be_set(kind, conf
     monkeypatch.setenv("APP_DB_URL", "db.test")
     parser.parse_args(["--shard", "3"])
     read = settings.read()
-    assert (type(read), read.db.url, read.db.pool, read.shard) == (kind, "db.test", 5, 3)
+    assert (type(read), read.db.url, read.db.pool, read.shard) == (settings_class, "db.test", 5, 3)
     assert changes.get(timeout=30) == (3, 3)
     settings.update(lambda newest: setattr(newest, "port", 81))
     assert config_dir.file.read_text() == "db:\n  pool: 5\nport: 81\n"
@@ -179,7 +179,7 @@ def test_a_required_field_is_unavailable_until_its_source_is_back(config_dir, un
             return {"db": {"url": "db.test"}, "shard": 3}
 
     vault = Vault()
-    settings = config.Manager("app", Required, path=config_dir.path, overlays=[vault])
+    settings = config.Manager("app", RequiredSettings, path=config_dir.path, overlays=[vault])
     with pytest.raises(UnavailableError, match=r"shard is required.*Vault.*sealed"):
         settings.start_watch()
     vault.is_sealed = False

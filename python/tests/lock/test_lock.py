@@ -26,17 +26,17 @@ def test_a_lock_has_one_owner_until_it_is_unlocked(client, other_client):
 @each_api
 def test_invalid_arguments_are_refused_by_name(client):
     for key, ttl in [("", 10), (" ", 10), ("a\0b", 10), ("k", -1), ("k", float("nan"))]:
-        for take in (client.lock, client.try_lock):
+        for acquire in (client.lock, client.try_lock):
             with pytest.raises(InvalidArgumentError, match="ttl" if key == "k" else "key"):
-                take(key, ttl=ttl)
+                acquire(key, ttl=ttl)
     for limit, error in [(0, InvalidArgumentError), (-1, InvalidArgumentError), (2.0, TypeError), (True, TypeError)]:
-        for take in (client.lock, client.try_lock):
+        for acquire in (client.lock, client.try_lock):
             with pytest.raises(error, match="limit"):
-                take("k", limit=limit)
+                acquire("k", limit=limit)
 
 
 @each_api
-def test_permits_and_readers_share_a_lock_and_are_listed(client, other_client):
+def test_semaphore_holders_and_readers_share_a_lock_and_are_listed(client, other_client):
     with (
         client.lock("k", limit=2) as first,
         other_client.try_lock("k", limit=2),

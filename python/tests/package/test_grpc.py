@@ -1,4 +1,4 @@
-"""The examples for gRPC: calls continue while instances die and come."""
+"""The examples for gRPC: calls continue while instances die and new ones start."""
 
 import subprocess
 import sys
@@ -28,20 +28,20 @@ def start(etcd):
 
 
 def test_calls_continue_while_an_instance_dies_and_a_new_one_gets_its_share(start):
-    def serving():
+    def start_server():
         process = start("grpc_server")
         return process, process.stdout.readline().split()[-1]
 
-    (dies, its_address), (stays, other) = serving(), serving()
+    (killed, address_1), (survivor, address_2) = start_server(), start_server()
     client = start("grpc_client")
     assert client.stdout.readline() == "waiting for an instance\n"
-    assert {client.stdout.readline() for _ in range(2)} == {f"{each} has answered\n" for each in (its_address, other)}
-    dies.kill()
-    comes, new = serving()
-    assert client.stdout.readline() == f"{new} has answered\n"
+    assert {client.stdout.readline() for _ in range(2)} == {f"{each} has answered\n" for each in (address_1, address_2)}
+    killed.kill()
+    replacement, address_3 = start_server()
+    assert client.stdout.readline() == f"{address_3} has answered\n"
     client.terminate()
     output, stderr = client.communicate(timeout=60)
     assert output.endswith(" calls of 3 instances, 0 failed\n"), stderr
-    for process in (stays, comes):
+    for process in (survivor, replacement):
         process.terminate()
         assert process.communicate(timeout=60) == ("ended\n", "")

@@ -21,7 +21,7 @@ def test_the_types_of_the_fields_can_be_read_at_run_time(cls):
     assert typing.get_type_hints(cls).keys() >= {field.name for field in dataclasses.fields(cls)}
 
 
-PICKLED = {
+PICKLED_CLASSES_BY_MODULE = {
     "_config": "TlsConfig",
     "_errors": "ErrorKind EtcdError LostError",
     "_leases": "LeaseInfo",
@@ -37,7 +37,7 @@ PICKLED = {
 """The private modules whose names are in the pickled values of versions 0.1 and 0.2."""
 
 
-@pytest.mark.parametrize("module", PICKLED)
+@pytest.mark.parametrize("module", PICKLED_CLASSES_BY_MODULE)
 def test_values_that_earlier_versions_have_pickled_can_be_read(module):
-    for name in PICKLED[module].split():
+    for name in PICKLED_CLASSES_BY_MODULE[module].split():
         assert pickle.loads(f"cgocore_etcd.{module}\n{name}\n.".encode()) is getattr(gocore_etcd, name)

@@ -1,4 +1,4 @@
-//! Parses the header: each function with its parameters and its documentation.
+//! Parses the C header: each function with its parameters and its documentation.
 
 use crate::header::declarations;
 
@@ -63,7 +63,7 @@ pub(crate) struct Header {
     pub(crate) functions: Vec<Function>,
 }
 
-fn list(text: &str, separator: char) -> Vec<Item> {
+fn parse_items(text: &str, separator: char) -> Vec<Item> {
     text.split(separator).filter_map(Item::parse).collect()
 }
 
@@ -78,7 +78,7 @@ impl Header {
             // A function without a comment must not get the comment of the previous function.
             let doc = doc.rsplit_once("*/").map_or("", |(doc, after)| if after.trim().is_empty() { doc } else { "" });
             let doc = doc.replace('*', " ").split_whitespace().collect::<Vec<_>>().join(" ");
-            let parameters = list(parameters.trim_end_matches(')'), ',');
+            let parameters = parse_items(parameters.trim_end_matches(')'), ',');
             Function { name: name.to_owned(), returns, parameters, doc }
         });
         let functions = functions.collect();
@@ -90,14 +90,14 @@ impl Header {
         let Some((_, body)) = self.text.split_once(&format!("typedef struct {name} {{")) else { return Vec::new() };
         let body = body.split_once("\n}").expect("its end").0;
         let code: String = body.split("/*").map(|part| part.split_once("*/").map_or(part, |(_, code)| code)).collect();
-        list(&code, ';').into_iter().filter(|item| !item.name.is_empty()).collect()
+        parse_items(&code, ';').into_iter().filter(|item| !item.name.is_empty()).collect()
     }
 
     /// The return type and the parameters of a callback type.
     pub(crate) fn callback(&self, name: &str) -> Option<(String, Vec<Item>)> {
         let (before, rest) = self.text.split_once(&format!(" (*{name})("))?;
         let (_, returns) = before.rsplit_once("typedef ")?;
-        Some((returns.to_owned(), list(rest.split_once(");")?.0, ',')))
+        Some((returns.to_owned(), parse_items(rest.split_once(");")?.0, ',')))
     }
 
     pub(crate) fn has(&self, function: &str) -> bool {
@@ -115,7 +115,7 @@ impl Header {
     /// Whether the documentation says that this parameter may be NULL.
     pub(crate) fn nullable(&self, function: &Function, parameter: &str) -> bool {
         // The parser removes the `*` of an output parameter together with the asterisks of the C comment.
-        let says = |doc: &str| {
+        let allows_null = |doc: &str| {
             ["`{}` may be NULL", "`{}` (which may be NULL)", "` {}` (which may be NULL)"]
                 .iter()
                 .any(|documented| doc.contains(&documented.replace("{}", parameter)))
@@ -124,6 +124,6 @@ impl Header {
         let other = other.and_then(|rest| rest.split(['.', ' ']).next());
         let inherited = other.and_then(|name| self.functions.iter().find(|function| function.name == name));
         let always = ["err", "user_data", "user_free"].contains(&parameter);
-        always || says(&function.doc) || inherited.is_some_and(|function| says(&function.doc))
+        always || allows_null(&function.doc) || inherited.is_some_and(|function| allows_null(&function.doc))
     }
 }

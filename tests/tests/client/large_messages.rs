@@ -11,8 +11,8 @@ use crate::fixtures::{WAIT_TIMEOUT, client_of};
 const MEGABYTE: usize = 1_000_000;
 const TTL: Duration = Duration::from_secs(2);
 
-/// Eight keys of a megabyte each below `/big/`.
-async fn with_big_values(client: &Client) {
+/// Puts eight keys of a megabyte each below `/big/`.
+async fn put_big_values(client: &Client) {
     for n in 0..8 {
         client.kv().put(format!("/big/{n}"), vec![n; MEGABYTE]).await.expect("put a megabyte");
     }
@@ -43,7 +43,7 @@ async fn a_lock_of_2_s_stays_held_while_large_responses_are_read_and_large_event
         let options = WatchOptions::new().with_prefix();
         unread.push(client.raw().watch_client().watch("/big/", Some(options)).await.expect("raw watch"));
     }
-    with_big_values(&writer).await;
+    put_big_values(&writer).await;
     let start_time = Instant::now();
     while start_time.elapsed() < TTL * 2 {
         let kv = client.kv();

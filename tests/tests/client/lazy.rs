@@ -1,4 +1,4 @@
-//! With a lazy client, a program can start while etcd is unavailable.
+//! With a lazy client, which connects in the background, a program can start while etcd is unavailable.
 
 use std::time::{Duration, Instant};
 

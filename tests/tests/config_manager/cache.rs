@@ -16,7 +16,7 @@ const SHORT_TIMEOUT: Duration = Duration::from_secs(4);
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 const PREFIX: &str = "/go-core/config/app/";
 
-/// The client of a program that starts.
+/// The client of a program that starts. `lazy` connects in the background.
 async fn lazy_client(endpoint: &str, cache: &Path) -> Client {
     Client::connect(ClientConfig::new([endpoint]).lazy(true).cache_dir(cache)).await.expect("connect")
 }
@@ -57,6 +57,7 @@ async fn a_program_that_restarts_while_etcd_is_frozen_serves_with_yesterdays_con
     watched.and(synced).expect("they begin");
     assert_eq!((manager.get().as_ref(), view.instances()), (&settings("b", 81), vec![billing]));
     assert_eq!(reported.next().await, "80 -> 81");
+    // `age()` is how long the data may have been out of date.
     assert!(manager.age() >= Some(DAY) && view.age() >= DAY, "{:?} {:?}", manager.age(), view.age());
     assert!(manager.last_error().is_some());
     let ages = || client.status().watches.into_iter().filter_map(|watch| watch.age_seconds);
@@ -158,9 +159,9 @@ async fn a_source_starts_with_its_last_document_and_follows_a_deletion() {
 #[tokio::test]
 async fn a_manager_whose_overlay_was_empty_starts_at_once_and_reports_that_etcd_did_not_answer() {
     let server = Server::plain().await;
-    let (cache, home) = (tempfile::tempdir().expect("a directory"), tempfile::tempdir().expect("a directory"));
+    let (cache, config_dir) = (tempfile::tempdir().expect("a directory"), tempfile::tempdir().expect("a directory"));
     let with_overlay = |client: &Client| {
-        manager(settings("a", 80)).path(home.path()).overlay(client.config_source("app").expect("a source"))
+        manager(settings("a", 80)).path(config_dir.path()).overlay(client.config_source("app").expect("a source"))
     };
     let client = lazy_client(&server.endpoint(), cache.path()).await;
     with_overlay(&client).read().await.expect("read");

@@ -22,7 +22,7 @@ const THREADS: &str = "4";
 const LONGEST: [&str; 7] = ["c_abi", "python", "client", "demo", "languages", "interop", "lock"];
 
 /// The examples in the documentation. Cargo compiles them when they run.
-const DOC: &str = "--doc";
+const DOCTESTS: &str = "--doc";
 
 /// Runs what the command tests, and prints its output immediately.
 pub(super) fn selected(test: Command) -> (Result<()>, Failures) {
@@ -30,7 +30,7 @@ pub(super) fn selected(test: Command) -> (Result<()>, Failures) {
     eprintln!("$ {shown}");
     let mut failures = Failures::default();
     let outcome = run(test, |line| println!("{line}"));
-    (record(&shown, outcome, &mut failures), failures)
+    (record_failures(&shown, outcome, &mut failures), failures)
 }
 
 /// Builds everything, and then runs all tests: several programs in parallel. The output of each is printed when it has
@@ -42,9 +42,9 @@ pub(super) fn selected(test: Command) -> (Result<()>, Failures) {
 pub(super) fn all(with_env: impl Fn(Command) -> Command + Sync) -> Result<(Result<()>, Failures)> {
     let test = |arg: &str| command(&[arg.to_owned()]);
     let mut programs: Vec<_> = messages(&mut test("--no-run"), &[])?.iter().filter_map(program).collect();
-    let place = |name: &str| LONGEST.iter().position(|long| name.ends_with(&format!("--test {long}")));
-    programs.sort_by_key(|(name, _)| place(name).unwrap_or(LONGEST.len()));
-    programs.push((DOC.to_owned(), test(DOC)));
+    let rank = |name: &str| LONGEST.iter().position(|long| name.ends_with(&format!("--test {long}")));
+    programs.sort_by_key(|(name, _)| rank(name).unwrap_or(LONGEST.len()));
+    programs.push((DOCTESTS.to_owned(), test(DOCTESTS)));
     let waiting = Mutex::new(programs.into_iter());
     let result = Mutex::new((Ok(()), Failures::default()));
     let next = || waiting.lock().unwrap_or_else(PoisonError::into_inner).next();
@@ -58,7 +58,7 @@ pub(super) fn all(with_env: impl Fn(Command) -> Command + Sync) -> Result<(Resul
                     let mut outcome = run(command, |_| {});
                     if let Ok((status, output)) = &mut outcome
                         && !status.success()
-                        && name != DOC
+                        && name != DOCTESTS
                     {
                         output.push(format!("error: test failed, to rerun pass `{name}`"));
                     }
@@ -67,7 +67,7 @@ pub(super) fn all(with_env: impl Fn(Command) -> Command + Sync) -> Result<(Resul
                     for line in outcome.iter().flat_map(|(_, output)| output) {
                         println!("{line}");
                     }
-                    let outcome = record(&name, outcome, &mut result.1);
+                    let outcome = record_failures(&name, outcome, &mut result.1);
                     result.0 = std::mem::replace(&mut result.0, Ok(())).and(outcome);
                 }
             });
@@ -89,14 +89,14 @@ fn program(message: &Value) -> Option<(String, Command)> {
         _ => "--lib".to_owned(),
     };
     let wrapper = if cfg!(target_os = "linux") { TIMEOUT_COMMAND.as_slice() } else { &[] };
-    let words = [wrapper, &[path]].concat();
-    let mut program = Command::new(words[0]);
-    program.args(&words[1..]).current_dir(dir);
+    let argv = [wrapper, &[path]].concat();
+    let mut program = Command::new(argv[0]);
+    program.args(&argv[1..]).current_dir(dir);
     Some((format!("--package {package} {target}"), program))
 }
 
 /// Adds the failures in the output of a command, and fails if the command has failed.
-fn record(shown: &str, outcome: io::Result<(ExitStatus, Vec<String>)>, failures: &mut Failures) -> Result<()> {
+fn record_failures(shown: &str, outcome: io::Result<(ExitStatus, Vec<String>)>, failures: &mut Failures) -> Result<()> {
     let (status, output) = outcome.with_context(|| format!("`{shown}`"))?;
     output.iter().for_each(|line| failures.read_line(line));
     ensure!(status.success(), "`{shown}`: {status}");
@@ -112,7 +112,7 @@ fn run(mut command: Command, on_line: impl Fn(&str) + Send + 'static) -> io::Res
     // `command` holds the write ends of the pipe. Close them, so that the reader sees the end of the output.
     drop(command);
     let lines = Arc::new(Mutex::new(Vec::new()));
-    let (reader_done, end) = mpsc::channel::<()>();
+    let (reader_done, output_ended) = mpsc::channel::<()>();
     let collected = Arc::clone(&lines);
     thread::spawn(move || {
         let _reader_done = reader_done;
@@ -124,7 +124,7 @@ fn run(mut command: Command, on_line: impl Fn(&str) + Send + 'static) -> io::Res
     });
     let status = child.wait()?;
     // A process that a test has left behind may keep the pipe open, so wait for the end of the output for 1 s only.
-    let _ = end.recv_timeout(Duration::from_secs(1));
+    let _ = output_ended.recv_timeout(Duration::from_secs(1));
     let lines = std::mem::take(&mut *lines.lock().unwrap_or_else(PoisonError::into_inner));
     Ok((status, lines))
 }

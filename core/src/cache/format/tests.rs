@@ -2,7 +2,7 @@ use proptest::prelude::*;
 
 use super::*;
 
-fn owner() -> CacheIdentity {
+fn identity() -> CacheIdentity {
     let (cluster, prefix) = ("http://127.0.0.1:2379".to_owned(), "/a/config/b/".to_owned());
     CacheIdentity { cluster, prefix, is_managed: false }
 }
@@ -27,32 +27,32 @@ proptest! {
         change in 1..=u8::MAX,
     ) {
         let snapshot = snapshot(&values);
-        let file = encode(&owner(), snapshot.clone());
-        prop_assert_eq!(decode(&owner(), &file), Ok(snapshot));
+        let file = encode(&identity(), snapshot.clone());
+        prop_assert_eq!(decode(&identity(), &file), Ok(snapshot));
         let at = at.index(file.len());
-        prop_assert!(decode(&owner(), &file[..at]).is_err());
+        prop_assert!(decode(&identity(), &file[..at]).is_err());
         let mut damaged = file;
         damaged[at] ^= change;
-        prop_assert!(decode(&owner(), &damaged).is_err());
+        prop_assert!(decode(&identity(), &damaged).is_err());
     }
 
     #[test]
     fn arbitrary_bytes_with_a_valid_checksum_cause_no_panic(content in prop::collection::vec(any::<u8>(), 0..64)) {
         let file = [VERSION, &checksum(&content).to_le_bytes(), &content].concat();
-        prop_assert!(decode(&owner(), &file).is_err());
+        prop_assert!(decode(&identity(), &file).is_err());
     }
 }
 
 #[test]
 fn a_file_of_another_cluster_range_or_version_is_refused_with_the_reason() {
-    let file = encode(&owner(), snapshot(&[]));
-    let other = |change: fn(&mut CacheIdentity)| {
-        let mut owner = owner();
-        change(&mut owner);
-        decode(&owner, &file).unwrap_err()
+    let file = encode(&identity(), snapshot(&[]));
+    let error_after = |change: fn(&mut CacheIdentity)| {
+        let mut identity = identity();
+        change(&mut identity);
+        decode(&identity, &file).unwrap_err()
     };
-    assert!(other(|owner| owner.cluster.push('1')).contains("other endpoints"));
-    assert!(other(|owner| owner.prefix.push('1')).contains("other keys"));
-    assert!(other(|owner| owner.is_managed = true).contains("other keys"));
-    assert!(decode(&owner(), b"gocore_etcd cache 2\n...").unwrap_err().contains("another version"));
+    assert!(error_after(|identity| identity.cluster.push('1')).contains("other endpoints"));
+    assert!(error_after(|identity| identity.prefix.push('1')).contains("other keys"));
+    assert!(error_after(|identity| identity.is_managed = true).contains("other keys"));
+    assert!(decode(&identity(), b"gocore_etcd cache 2\n...").unwrap_err().contains("another version"));
 }

@@ -23,7 +23,7 @@ pub(super) struct Leaf {
     pub(super) value: Result<RawValue, YamlError>,
     /// Warnings about probable mistakes in the text.
     pub(super) warnings: Vec<YamlError>,
-    /// The keys that lead to the value, if the text names them.
+    /// The map keys that lead to the value, if a YAML comment in the text lists them: `web # ["labels","k8s.io/app"]`.
     pub(super) name: Option<Vec<String>>,
     pub(super) mod_revision: i64,
 }
@@ -137,8 +137,8 @@ pub(super) fn malformed(op: &'static str, prefix: &str, key: &[u8], error: &Yaml
     Error::new(ErrorKind::Malformed, op).with_key(key).with_detail(error.to_string())
 }
 
-/// Whether a key may belong to a nested configuration: it contains a slash, and its value has no comment that names its
-/// keys.
+/// Whether a key may belong to a nested configuration (`app/worker` below `app`): it contains a slash, and its value
+/// has no comment that lists its map keys.
 pub(super) fn may_be_nested(key: &[u8], leaf: &Leaf) -> bool {
     key.contains(&b'/') && leaf.name.is_none()
 }

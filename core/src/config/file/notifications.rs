@@ -38,7 +38,7 @@ struct ActiveWatcher {
 /// The names and directories on the path to a file.
 #[derive(Clone, PartialEq, Eq)]
 struct ResolvedPath {
-    /// The names that the path depends on.
+    /// The names that the path depends on: each symbolic link on it, and the file itself or the first missing part.
     names: BTreeSet<PathBuf>,
     /// The directories that contain these names, with device and inode, to notice when a directory was replaced by
     /// another.
@@ -60,7 +60,7 @@ impl Notifications {
     /// signal mask.
     pub(super) fn watch_path(&self, file_state: &FileState) -> bool {
         let mut state = locked(&self.state);
-        match self.try_follow(&mut state.watched, &file_state.file) {
+        match self.update_watcher(&mut state.watched, &file_state.file) {
             Ok(()) => true,
             Err(error) => {
                 state.watched = None;
@@ -72,10 +72,10 @@ impl Notifications {
         }
     }
 
-    fn try_follow(&self, watched: &mut Option<ActiveWatcher>, file: &Path) -> notify::Result<()> {
+    fn update_watcher(&self, watched: &mut Option<ActiveWatcher>, file: &Path) -> notify::Result<()> {
         // After starting a watcher, resolve the path again: it may have changed before it was watched.
         for _ in 0..3 {
-            let resolved = ResolvedPath::to(file)?;
+            let resolved = ResolvedPath::new(file)?;
             let is_current = |watched: &ActiveWatcher| {
                 watched.resolved == resolved && !watched.has_lost_directory.load(Ordering::Acquire)
             };
@@ -105,7 +105,7 @@ impl Notifications {
 }
 
 impl ResolvedPath {
-    fn to(file: &Path) -> notify::Result<Self> {
+    fn new(file: &Path) -> notify::Result<Self> {
         let names = links::paths_to_watch(file);
         let mut directories = BTreeMap::new();
         for directory in names.iter().filter_map(|name| name.parent()) {

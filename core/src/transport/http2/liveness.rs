@@ -11,9 +11,9 @@ use tower::BoxError;
 use super::check::LivenessCheck;
 use crate::time::MAX_TIMER_DELAY;
 
-/// The state of one connection. Times are nanoseconds since `began`.
+/// The state of one connection. Times are nanoseconds since `created_at`.
 pub(in crate::transport) struct Liveness {
-    began: Instant,
+    created_at: Instant,
     /// The number of requests in flight.
     in_flight: AtomicUsize,
     /// When data last arrived. This must be exact, because etcd closes a connection after a few pings that come too
@@ -33,7 +33,7 @@ struct PingTimeout;
 impl Liveness {
     pub(in crate::transport) fn new() -> Arc<Self> {
         Arc::new(Self {
-            began: Instant::now(),
+            created_at: Instant::now(),
             in_flight: AtomicUsize::new(0),
             last_received: AtomicU64::new(0),
             waiting_since: AtomicU64::new(0),
@@ -45,18 +45,18 @@ impl Liveness {
     pub(in crate::transport) fn begin_request(self: Arc<Self>) -> InFlightRequest {
         let was_answered = self.last_received() >= self.waiting_since.load(Ordering::Relaxed);
         if self.in_flight.fetch_add(1, Ordering::Relaxed) == 0 && was_answered {
-            self.waiting_since.store(self.age(), Ordering::Relaxed);
+            self.waiting_since.store(self.elapsed_nanos(), Ordering::Relaxed);
         }
         InFlightRequest(self)
     }
 
-    /// The nanoseconds since `began`.
-    fn age(&self) -> u64 {
-        self.began.elapsed().as_nanos() as u64
+    /// The nanoseconds since `created_at`.
+    fn elapsed_nanos(&self) -> u64 {
+        self.created_at.elapsed().as_nanos() as u64
     }
 
     fn mark_received(&self) {
-        self.last_received.fetch_max(self.age(), Ordering::Relaxed);
+        self.last_received.fetch_max(self.elapsed_nanos(), Ordering::Relaxed);
     }
 
     fn last_received(&self) -> u64 {
@@ -72,7 +72,7 @@ impl Liveness {
         timeout: Duration,
     ) {
         let Some(mut check) = check else { return std::future::pending().await };
-        let mut due = self.began + interval;
+        let mut due = self.created_at + interval;
         loop {
             sleep_until(due).await;
             // etcd closes a connection after a few pings without an open stream.
@@ -81,7 +81,7 @@ impl Liveness {
                 continue;
             }
             let silent_since = self.last_received().max(self.waiting_since.load(Ordering::Relaxed));
-            due = self.began + Duration::from_nanos(silent_since) + interval;
+            due = self.created_at + Duration::from_nanos(silent_since) + interval;
             if due > Instant::now() {
                 continue;
             }
@@ -95,7 +95,7 @@ impl Liveness {
         self.is_unresponsive.store(true, Ordering::Relaxed);
     }
 
-    /// Whether a check is answered in time.
+    /// Whether a check (a ping or a health request) is answered in time.
     async fn is_answered(&self, check: &mut LivenessCheck, timeout: Duration) -> Result<bool, h2::Error> {
         let mut response = pin!(check.run());
         loop {
@@ -117,9 +117,9 @@ impl Liveness {
 pub(in crate::transport) struct InFlightRequest(Arc<Liveness>);
 
 impl InFlightRequest {
-    /// Whether at most `number` requests are in flight.
-    pub(in crate::transport) fn is_within_stream_limit(&self, number: usize) -> bool {
-        self.0.in_flight.load(Ordering::Relaxed) <= number
+    /// Whether at most `limit` requests are in flight.
+    pub(in crate::transport) fn is_within_stream_limit(&self, limit: usize) -> bool {
+        self.0.in_flight.load(Ordering::Relaxed) <= limit
     }
 
     /// Records that a part of the response arrived.

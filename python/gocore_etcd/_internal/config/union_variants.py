@@ -32,10 +32,10 @@ def _find_variants(value: Any, kind: Any, path: list[str]) -> Iterator[UnionVari
             yield from _find_variants(entry, _type_of_entries(members), [*path, str(key)])
         return
     is_variant = len([member for member in members if _has_fields(member)]) > 1
-    for key, each, entry in _fields(value):
-        if is_variant and typing.get_origin(each) is Literal:
-            yield path, key, [str(_plain(choice)) for choice in typing.get_args(each)]
-        yield from _find_variants(entry, each, [*path, key])
+    for key, field_type, entry in _fields(value):
+        if is_variant and typing.get_origin(field_type) is Literal:
+            yield path, key, [str(_unwrap_enum(choice)) for choice in typing.get_args(field_type)]
+        yield from _find_variants(entry, field_type, [*path, key])
 
 
 def _type_of_entries(members: tuple[Any, ...]) -> Any:
@@ -64,5 +64,5 @@ def _fields(settings: Any) -> Iterator[tuple[str, Any, Any]]:
             yield field_key(name, info), info.annotation, getattr(settings, name, None)
 
 
-def _plain(choice: Any) -> Any:
+def _unwrap_enum(choice: Any) -> Any:
     return choice.value if isinstance(choice, enum.Enum) else choice

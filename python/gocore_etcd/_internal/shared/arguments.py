@@ -1,4 +1,7 @@
-"""Checks and converts arguments: keys, values, strings and leases."""
+"""Checks and converts arguments: keys, values, strings and leases.
+
+``op`` and ``argument`` are the names of the operation and of its argument, for error messages.
+"""
 
 from __future__ import annotations
 

@@ -29,13 +29,13 @@ pub struct Binutils {
     objcopy: Vec<OsString>,
     ar: Vec<OsString>,
     /// Whether `objcopy` can rename many sections. GNU's takes minutes for those of a debug build.
-    renames: bool,
+    can_rename_sections: bool,
     /// Where the programs find their own libraries.
     libraries: Option<PathBuf>,
 }
 
 impl Binutils {
-    /// Those of this machine, for its own architecture. `LD`, `OBJCOPY` and `AR` in the environment select others.
+    /// The tools of this machine, for its own architecture. `LD`, `OBJCOPY` and `AR` in the environment select others.
     pub fn of_machine() -> Self {
         let tool = |variable: &str, default: &str| {
             let chosen = env::var_os(variable).filter(|chosen| !chosen.is_empty());
@@ -45,12 +45,12 @@ impl Binutils {
             ld: tool("LD", "ld"),
             objcopy: tool("OBJCOPY", "objcopy"),
             ar: tool("AR", "ar"),
-            renames: false,
+            can_rename_sections: false,
             libraries: None,
         }
     }
 
-    /// Those that come with rustup and zig, for every architecture.
+    /// The tools that come with rustup and zig, for every architecture.
     ///
     /// # Errors
     /// If rustc does not print their location.
@@ -63,15 +63,15 @@ impl Binutils {
         Ok(Self {
             ld: vec![bin.join("rust-lld").into(), "-flavor".into(), "gnu".into()],
             objcopy: vec![bin.join("rust-objcopy").into()],
-            ar: words(&zig.command("ar")),
-            renames: true,
+            ar: argv_of(&zig.command("ar")),
+            can_rename_sections: true,
             libraries: Some(sysroot.join("lib")),
         })
     }
 
-    fn run(&self, words: &[OsString]) -> Command {
-        let mut command = Command::new(&words[0]);
-        command.args(&words[1..]);
+    fn command(&self, argv: &[OsString]) -> Command {
+        let mut command = Command::new(&argv[0]);
+        command.args(&argv[1..]);
         if let Some(libraries) = &self.libraries {
             command.env("LD_LIBRARY_PATH", libraries);
         }
@@ -85,41 +85,41 @@ impl Binutils {
 /// # Errors
 /// The output of the tool that failed.
 pub(crate) fn with_only_our_symbols(archive: &Path, dir: &Path, tools: &Binutils) -> Result<PathBuf> {
-    let named = || dir.display().to_string();
-    fs::create_dir_all(dir).with_context(named)?;
+    let dir_name = || dir.display().to_string();
+    fs::create_dir_all(dir).with_context(dir_name)?;
     eprintln!("gocore_etcd: hiding the internal symbols of the static library ...");
     let symbols = workspace().join("ffi/abi/symbols.txt");
     let names = fs::read_to_string(&symbols).with_context(|| symbols.display().to_string())?;
-    let [combined, object, map, renamed] =
+    let [combined, object, map, renames_file] =
         ["combined.o", "gocore_etcd.o", "sections", "renamed"].map(|name| dir.join(name));
     let output_archive = dir.join("libgocore_etcd.a");
 
     // Dissolve section groups, which would otherwise be merged with those of other libraries. Unused sections stay: if
     // they were left out here, weak symbols of the system that only they use would become ordinary ones.
-    let mut ld = tools.run(&tools.ld);
+    let mut ld = tools.command(&tools.ld);
     ld.args(["-r", "--force-group-allocation", "-o"]).arg(&combined);
     ld.args(names.lines().map(|name| format!("--undefined={name}"))).arg(archive);
     output_of(ld.arg(format!("-Map={}", map.display())))?;
-    let sections = fs::read_to_string(&map).with_context(named)?;
-    fs::write(&renamed, if tools.renames { with_common_names(&sections) } else { String::new() })
-        .with_context(named)?;
-    let mut objcopy = tools.run(&tools.objcopy);
+    let sections = fs::read_to_string(&map).with_context(dir_name)?;
+    let arguments = if tools.can_rename_sections { rename_section_arguments(&sections) } else { String::new() };
+    fs::write(&renames_file, arguments).with_context(dir_name)?;
+    let mut objcopy = tools.command(&tools.objcopy);
     objcopy.arg("--strip-debug").args(BITCODE.map(|section| format!("--remove-section={section}")));
-    objcopy.arg(format!("--keep-global-symbols={}", symbols.display())).arg(format!("@{}", renamed.display()));
+    objcopy.arg(format!("--keep-global-symbols={}", symbols.display())).arg(format!("@{}", renames_file.display()));
     objcopy.arg(&combined).arg(&object);
     output_of(&mut objcopy)?;
     // Remove the old archive, because `ar` would add to it.
     drop(fs::remove_file(&output_archive));
-    output_of(tools.run(&tools.ar).arg("rcs").arg(&output_archive).arg(&object))?;
-    for left in [combined, object, map, renamed] {
-        fs::remove_file(&left).with_context(named)?;
+    output_of(tools.command(&tools.ar).arg("rcs").arg(&output_archive).arg(&object))?;
+    for temporary in [combined, object, map, renames_file] {
+        fs::remove_file(&temporary).with_context(dir_name)?;
     }
     Ok(output_archive)
 }
 
 /// The arguments of objcopy that give the sections of all functions the same name. `map` is the linker's list of
 /// sections.
-fn with_common_names(map: &str) -> String {
+fn rename_section_arguments(map: &str) -> String {
     let sections: BTreeSet<_> = map.split_whitespace().filter(|word| word.starts_with('.')).collect();
     let common = |section: &str| {
         let name = PER_FUNCTION_SECTIONS
@@ -137,10 +137,10 @@ fn with_common_names(map: &str) -> String {
 pub(crate) fn without_debug_symbols(shared: &Path, dir: &Path, tools: &Binutils) -> Result<PathBuf> {
     fs::create_dir_all(dir).with_context(|| dir.display().to_string())?;
     let stripped = dir.join("libgocore_etcd.so");
-    output_of(tools.run(&tools.objcopy).arg("--strip-unneeded").arg(shared).arg(&stripped))?;
+    output_of(tools.command(&tools.objcopy).arg("--strip-unneeded").arg(shared).arg(&stripped))?;
     Ok(stripped)
 }
 
-fn words(command: &Command) -> Vec<OsString> {
+fn argv_of(command: &Command) -> Vec<OsString> {
     std::iter::once(command.get_program()).chain(command.get_args()).map(OsString::from).collect()
 }
