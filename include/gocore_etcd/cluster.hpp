@@ -34,8 +34,9 @@ public:
             return gocore_etcd_cluster_members_async(client_, timeout.for_request(), callback...,
                                                      detail::ErrorOut(error));
         };
-        return detail::call_async_copying_result<std::vector<Member>, gocore_etcd_member_listing, gocore_etcd_member_listing_free,
-                                 detail::copy_members>(std::forward<Handler>(handler), error, start);
+        return detail::call_async_copying_result<std::vector<Member>, gocore_etcd_member_listing,
+                                                 gocore_etcd_member_listing_free, detail::copy_members>(
+            std::forward<Handler>(handler), error, start);
     }
     /// The status of each member, sorted by name. Works without a quorum. The members are asked at the client's
     /// endpoints and at the URLs that they advertise. One that does not answer has an `error`; the call waits for it
@@ -57,7 +58,7 @@ public:
                                                     detail::ErrorOut(error));
         };
         return detail::call_async_copying_result<std::vector<MemberStatus>, gocore_etcd_member_listing,
-                                 gocore_etcd_member_listing_free, detail::copy_status>(
+                                                 gocore_etcd_member_listing_free, detail::copy_status>(
             std::forward<Handler>(handler), error, start);
     }
     /// The current revision of the store. 0 on an error.

@@ -78,7 +78,8 @@ class Manager(ManagerBase[T]):
             ``BILLING_PORT``.
         save_defaults: whether the defaults are saved if nothing is stored yet. Secrets in them, such as pydantic's
             ``SecretStr``, are never saved then, nor are values that pydantic-settings was given or has read from the
-            environment, ``.env`` or ``secrets_dir``. With either setting, writes refuse a list that has such items.
+            environment, ``.env`` or ``secrets_dir``. Whether this is True or False, writes refuse a list that has such
+            items.
         strict: whether a dict of defaults counts as a type. Then a value of another kind than its default, such as
             ``port: 80a``, is refused instead of logged, and :meth:`write` and :meth:`update` keep stored values that
             the defaults have no field for.
@@ -117,7 +118,7 @@ class Manager(ManagerBase[T]):
         """Store settings in the base, and activate them.
 
         Only the values that differ from the active settings are stored, in the newest document of the base. So what
-        others have changed since stays. If this manager has read nothing yet, all values are stored.
+        other clients have changed since stays. If this manager has read nothing yet, all values are stored.
 
         Values from overrides, environment variables and overlays still take precedence. Stored values without a field
         are kept.
@@ -128,11 +129,12 @@ class Manager(ManagerBase[T]):
                 requests apply.
 
         Raises:
-            ConflictError: another client has changed the same value since it was read, or, once, the settings have a
-                value that an overlay no longer sets. Nothing has changed; see :meth:`update`.
+            ConflictError: another client has changed the same value since it was read, or the settings have a value
+                that an overlay no longer sets (only the first such write fails). Nothing has changed; see
+                :meth:`update`.
             InvalidArgumentError: the settings were refused, or a dict omits an entry that has a default, which would
-                apply again. Also if they would store a secret or a list of another layer, or lose parts of a stored
-                list that the program has not read. Nothing has changed.
+                apply again. Also if they would store a secret or a list from outside the base, or lose parts of a
+                stored list that the program has not read. Nothing has changed.
             ReadOnlyError: and other errors of the base. The active settings stay, and ``maybe_applied`` says whether
                 the new ones may be stored.
 
@@ -200,7 +202,7 @@ def _run(calls: CallGenerator[R]) -> R:
             except EtcdError as error:
                 problem = error
             try:
-                # The steps decide whether they continue after an error.
+                # The generator decides whether it continues after an error.
                 call = calls.send(answer) if problem is None else calls.throw(problem)
             finally:
                 # Its traceback refers to this frame, see `call.convert_answer`.

@@ -22,7 +22,8 @@ pub(super) async fn run(source: &EtcdSource, name: &str) -> CliResult<()> {
         loaded => loaded?,
     };
     let before = if stored.nested().is_empty() { String::new() } else { stored.to_yaml() };
-    let file = write(&before).map_err(|error| Failure::new(failure::OTHER, format!("a temporary file: {error}")))?;
+    let file =
+        write_temp_file(&before).map_err(|error| Failure::new(failure::OTHER, format!("a temporary file: {error}")))?;
     let mut signals = Signals::listen()?;
     match edit_until_valid(&file, &before, &mut signals).await {
         Ok(None) => {
@@ -41,7 +42,7 @@ pub(super) async fn run(source: &EtcdSource, name: &str) -> CliResult<()> {
 }
 
 /// Writes a temporary file. Only its owner can read it, because the document may contain secrets.
-fn write(yaml: &str) -> io::Result<TempPath> {
+fn write_temp_file(yaml: &str) -> io::Result<TempPath> {
     let mut file = tempfile::Builder::new().prefix("gocore-etcd-").suffix(".yaml").tempfile()?;
     file.write_all(yaml.as_bytes())?;
     Ok(file.into_temp_path())
@@ -75,7 +76,7 @@ async fn edit_until_valid(path: &Path, before: &str, signals: &mut Signals) -> C
     }
 }
 
-/// Runs the editor as a shell does, because the variables may contain arguments.
+/// Runs the editor as a shell does, because `$VISUAL` and `$EDITOR` may contain arguments.
 async fn open_editor(file: &Path, signals: &mut Signals) -> CliResult<()> {
     let variable = |name| env::var(name).ok().filter(|value| !value.trim().is_empty());
     let editor = variable("VISUAL").or_else(|| variable("EDITOR")).unwrap_or_else(|| "vi".to_owned());
@@ -123,10 +124,10 @@ fn keep_edited_file(file: TempPath, before: &str, failure: Failure) -> Failure {
     if !has_text {
         return failure;
     }
-    let place = match file.keep() {
+    let kept_path = match file.keep() {
         Ok(path) => path,
         Err(error) => PathBuf::from(&error.path as &Path),
     };
     let why = if failure.why.is_empty() { "not saved" } else { &failure.why };
-    Failure::new(failure.code, format!("{why}; your text is in {}", place.display()))
+    Failure::new(failure.code, format!("{why}; your text is in {}", kept_path.display()))
 }

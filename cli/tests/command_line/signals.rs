@@ -8,6 +8,8 @@ use gocore_etcd_tests::fixtures::WAIT_TIMEOUT;
 
 use crate::shell::{Job, Shell, children};
 
+/// The exit code after the lock or leadership was lost.
+const EXIT_LOST: i32 = 76;
 const SLEEP: &str = "echo ready; exec sleep 1000";
 const CONTAINER: [&str; 4] = ["unshare", "-rpf", "--mount-proc", "--kill-child"];
 
@@ -55,7 +57,8 @@ async fn after_ctrl_c_the_program_terminates_by_sigint_unless_the_command_has_ha
 #[tokio::test]
 async fn a_signal_for_each_process_of_the_program_reaches_the_command() {
     let shell = Shell::open().await;
-    // 0 is `gocore-etcd`, 1 the watchdog, 2 the witness (the process that detects signals to the group).
+    // 0 is `gocore-etcd`, 1 the watchdog (the parent of the command), 2 the witness (the process that detects signals
+    // to the group).
     for order in [&[0, 1, 2][..], &[2, 1, 0], &[2, 0, 1], &[1, 0], &[1]] {
         for signal in [libc::SIGTERM, libc::SIGHUP] {
             let mut job = shell.start(&["lock", "a", "--", "sh", "-c", SLEEP]);
@@ -71,7 +74,7 @@ async fn a_signal_for_each_process_of_the_program_reaches_the_command() {
 }
 
 #[tokio::test]
-async fn a_leader_that_loses_while_it_shuts_down_does_not_start_again() {
+async fn a_leader_that_loses_its_leadership_while_it_shuts_down_does_not_start_again() {
     let shell = Shell::open().await;
     let script = "trap 'echo asked' TERM; sleep 1000 & echo ready; while :; do wait; done";
     let mut job = shell.start(&["lead", "boss", "--id", "me", "--", "sh", "-c", script]);
@@ -80,21 +83,21 @@ async fn a_leader_that_loses_while_it_shuts_down_does_not_start_again() {
     assert_eq!(job.line().await, "asked");
     shell.client.kv().delete(shell.client.below(["elections"])).await.unwrap();
     assert_eq!(job.line().await, "");
-    assert_eq!(job.exited().await.code(), Some(76));
+    assert_eq!(job.exited().await.code(), Some(EXIT_LOST));
 }
 
 #[tokio::test]
 async fn a_lost_lock_kills_all_processes_without_a_usable_proc() {
     let shell = Shell::open().await;
-    let hidden = ["unshare", "-rm", "sh", "-c", r#"mount -t tmpfs none /proc && exec "$@""#, "sh"];
+    let no_proc = ["unshare", "-rm", "sh", "-c", r#"mount -t tmpfs none /proc && exec "$@""#, "sh"];
     // The second has the /proc of another PID namespace.
-    for wrapper in [&hidden[..], &["unshare", "-rpf", "--kill-child"]].into_iter().filter(|wrapper| can_run(wrapper)) {
+    for wrapper in [&no_proc[..], &["unshare", "-rpf", "--kill-child"]].into_iter().filter(|wrapper| can_run(wrapper)) {
         let script = "(setsid sleep 1000 &); sh -c 'echo ready; sleep 1000; :'; :";
         let mut job = shell.start_in(wrapper, &["lock", "a", "--", "sh", "-c", script]);
         assert_eq!(job.line().await, "ready");
         shell.client.kv().delete(shell.client.below(["locks"])).await.unwrap();
         job.remaining_output().await;
-        assert_eq!(job.exited().await.code(), Some(76), "{wrapper:?}");
+        assert_eq!(job.exited().await.code(), Some(EXIT_LOST), "{wrapper:?}");
     }
 }
 
@@ -106,7 +109,7 @@ async fn a_lost_lock_kills_the_command_also_if_the_watchdog_was_stopped() {
     Job::signal(children(job.pid())[0], libc::SIGSTOP);
     shell.client.kv().delete(shell.client.below(["locks"])).await.unwrap();
     job.remaining_output().await;
-    assert_eq!(job.exited().await.code(), Some(76));
+    assert_eq!(job.exited().await.code(), Some(EXIT_LOST));
 }
 
 #[tokio::test]
@@ -147,8 +150,8 @@ async fn ctrl_c_after_the_exit_of_the_command_terminates_the_program_by_sigint()
     let shell = Shell::open().await;
     // What the command leaves behind gets SIGTERM once `gocore-etcd` knows of its exit, and then waits for a file.
     let directory = tempfile::tempdir().unwrap();
-    let left = "trap 'echo left' TERM; touch ready; until [ -e end ]; do sleep 0.05; done";
-    let script = format!(r#"cd "$0"; sh -c "{left}" & until [ -e ready ]; do sleep 0.05; done"#);
+    let leftover = "trap 'echo left' TERM; touch ready; until [ -e end ]; do sleep 0.05; done";
+    let script = format!(r#"cd "$0"; sh -c "{leftover}" & until [ -e ready ]; do sleep 0.05; done"#);
     let register = ["register", "api", "one", "10.0.0.1:80", "--grace", "1h", "--", "sh", "-c"];
     let mut job = shell.start(&[&register[..], &[&script, directory.path().to_str().unwrap()]].concat());
     assert_eq!(job.line().await, "left");

@@ -1,4 +1,4 @@
-//! One tokio runtime per process, and the thread that runs it, that is, polls its tasks, timers and I/O.
+//! One tokio runtime per process, and the driver thread that runs it, that is, polls its tasks, timers and I/O.
 //!
 //! It starts with the first client and ends after the last client has released everything. It is a current-thread
 //! runtime: request latency is lower (p50 of a get: 107 µs instead of 160 µs with a multi-thread runtime), and an

@@ -1,5 +1,5 @@
 //! Keys that live as long as their program, in a user-defined layout. They are kept in etcd by the same code as
-//! registered instances.
+//! registered service instances.
 
 use std::time::Duration;
 
@@ -47,14 +47,14 @@ impl Kv {
     ///
     /// - `key`: the full key. If it exists, it is replaced.
     /// - `value`: at most 1 MiB.
-    /// - `ttl`: how long after this process dies or loses its network others still see the key. 0 is the default of
+    /// - `ttl`: how long after this process dies or loses its network other clients see the key. 0 is the default of
     ///   15 s; anything else is rounded up to whole seconds, and the TTL that the server grants applies.
     ///
     /// If the key disappears (an outage longer than the TTL, a revoked lease, a delete), or is overwritten without a
     /// lease, it is written again with the newest value as soon as etcd answers. If another process writes it under a
     /// lease, that process keeps it, and the state becomes `Conflict`.
     ///
-    /// 2 requests, 2 proposals. [`Kv::with_timeout`] limits the whole call.
+    /// 2 requests, 2 Raft proposals. [`Kv::with_timeout`] limits the whole call.
     ///
     /// # Errors
     /// InvalidArgument for `key`, `value` or `ttl`; nothing was sent. DeadlineExceeded when etcd is unavailable.
@@ -101,9 +101,9 @@ impl Kv {
         check_key(OP, &key)?;
         let (value, ttl) = (checked_value(OP, value)?, Ttl::new(OP, ttl, DEFAULT_TTL)?);
         self.client.check_open(OP)?;
-        let plan =
+        let spec =
             PublishSpec { key_kind: KeyKind::Key, key, value, ttl, exclusive, background, has_health_check: false };
         let (client, timeout) = (self.client.clone(), self.kv_client.request_timeout());
-        Ok(Box::pin(async move { Publication::start(client, plan).wait_until_published(Some(timeout)).await }))
+        Ok(Box::pin(async move { Publication::start(client, spec).wait_until_published(Some(timeout)).await }))
     }
 }

@@ -59,8 +59,8 @@ impl StreamAffinity {
         self.0.send_modify(|state| state.keep_alives += 1);
     }
 
-    /// Records that a keep-alive stream ended at `endpoint`, or before it reached an endpoint. Others may still be open
-    /// at other endpoints.
+    /// Records that a keep-alive stream ended at `endpoint`, or before it reached an endpoint. Other keep-alive streams
+    /// may still be open at other endpoints.
     pub(super) fn keep_alive_closed(&self, endpoint: Option<EndpointId>) {
         self.0.send_modify(|state| {
             state.keep_alives = state.keep_alives.saturating_sub(1);
@@ -69,9 +69,9 @@ impl StreamAffinity {
     }
 
     /// Returns when a stream at `endpoint` should move to the preferred one: renewals are answered there, and it stayed
-    /// preferred for a pause. The pause grows with `times`, the number of moves that did not help.
-    pub(super) async fn wait_until_should_move(&self, endpoint: EndpointId, times: u32) {
-        let pause = PAUSE * 2u32.pow(times.min(MAX_DOUBLINGS));
+    /// preferred for a pause. The pause grows with `failed_moves`, the number of moves that did not help.
+    pub(super) async fn wait_until_should_move(&self, endpoint: EndpointId, failed_moves: u32) {
+        let pause = PAUSE * 2u32.pow(failed_moves.min(MAX_DOUBLINGS));
         self.wait_until_moved(endpoint, pause.mul_f64(0.5 + fastrand::f64())).await;
     }
 

@@ -39,20 +39,20 @@ pub(crate) struct Watch {
     /// Why the next snapshot is needed. None for the first one.
     resync_cause: Option<ResyncCause>,
     /// Events up to this revision are contained in a snapshot that was returned.
-    seen: i64,
+    snapshot_revision: i64,
     /// When the read of that snapshot was sent.
     requested_at: SuspendAwareInstant,
     /// Whether the consumer calls [`Staleness::snapshot_applied`].
-    applies_later: bool,
+    defers_apply: bool,
     /// The connection state that the consumer received last; None if it received none.
     connected: Option<bool>,
     /// The attempt to read the next snapshot.
     reading: PendingRead<Option<Result<SnapshotRead>>>,
     backoff: Backoff,
     /// The errors that were already returned since the last successful snapshot.
-    refused: Vec<ErrorKind>,
+    returned_errors: Vec<ErrorKind>,
     /// Lists the watch in the client's status, if the application created it.
-    listed: Option<StatusGuard>,
+    status_entry: Option<StatusGuard>,
 }
 
 /// A snapshot, when its read was sent and, if the watch had none, the feed of the changes after it.
@@ -94,31 +94,32 @@ impl Watch {
             feed: None,
             in_gap: false,
             resync_cause: None,
-            seen: 0,
+            snapshot_revision: 0,
             requested_at: SuspendAwareInstant::ZERO,
-            applies_later: false,
+            defers_apply: false,
             connected: None,
             reading: PendingRead::none(),
             backoff: Backoff::new(MIN_PAUSE, MAX_PAUSE),
-            refused: Vec::new(),
-            listed: None,
+            returned_errors: Vec::new(),
+            status_entry: None,
         }
     }
 
     /// Lists the watch in the client's status. The library's internal watches are not listed.
     pub(super) fn listed_in_status(mut self) -> Self {
         let monitor = self.watches.0.kv_client.transport().monitor();
-        self.listed = Some(monitor.add_status_entry(HoldingKind::Watch, self.target.clone()));
+        self.status_entry = Some(monitor.add_status_entry(HoldingKind::Watch, self.target.clone()));
         self
     }
 
-    /// For a consumer whose state others read. That state is current only after the consumer has called
+    /// For a consumer whose state other threads read. That state is current only after the consumer has called
     /// [`Staleness::snapshot_applied`].
     pub(crate) fn with_deferred_apply(mut self) -> Self {
-        self.applies_later = true;
+        self.defers_apply = true;
         self
     }
 
+    /// Tracks whether, and since when, the consumer may be missing changes.
     pub(crate) fn staleness(&self) -> &Staleness {
         &self.target.staleness
     }
@@ -165,18 +166,20 @@ impl Watch {
                 }
                 self.feed = feed.or(self.feed.take());
                 self.in_gap = false;
-                (self.seen, self.requested_at) = (snapshot.revision, requested_at);
+                (self.snapshot_revision, self.requested_at) = (snapshot.revision, requested_at);
                 self.target.staleness.snapshot_delivered(requested_at);
                 if self.needs_snapshot() {
                     // The feed was invalidated while this snapshot waited for the consumer.
                     self.target.staleness.snapshot_needed();
-                } else if !self.applies_later {
+                } else if !self.defers_apply {
                     self.target.staleness.snapshot_applied();
                 }
                 return Ok(Update::Resync(snapshot));
             };
             match feed.buffer.take().await {
-                BufferItem::Events { revision, changes, coalesced, is_consistent } if revision > self.seen => {
+                BufferItem::Events { revision, changes, coalesced, is_consistent }
+                    if revision > self.snapshot_revision =>
+                {
                     return Ok(Update::Events { revision, changes, coalesced, is_consistent });
                 }
                 BufferItem::Events { .. } => {}
@@ -187,7 +190,7 @@ impl Watch {
                 BufferItem::Gap => self.in_gap = true,
                 BufferItem::Invalidated(why) => {
                     self.resync_cause = Some(why);
-                    self.seen = 0;
+                    self.snapshot_revision = 0;
                     self.feed = None;
                 }
             }
@@ -215,7 +218,7 @@ impl Watch {
                 let (watches, target) = (self.watches.clone(), self.target.clone());
                 let connected = self.feed.is_none().then_some(self.connected);
                 // After an outage, many watches may need a snapshot at once.
-                let is_first = self.resync_cause.is_none() && pause.is_zero();
+                let is_initial_read = self.resync_cause.is_none() && pause.is_zero();
                 self.watches.0.tasks.spawn_with_result(async move {
                     if !pause.is_zero() {
                         tokio::time::sleep(pause).await;
@@ -225,7 +228,7 @@ impl Watch {
                     let kv_client = watches.0.kv_client.clone().with_op(RESYNC);
                     let reading = kv_client.for_each_page(range, |page| kvs.extend(page));
                     let requested_at = SuspendAwareInstant::now();
-                    let read = watches.0.tasks.request_limit(is_first).run(reading).await?;
+                    let read = watches.0.tasks.request_limit(is_initial_read).run(reading).await?;
                     let feed = connected.map(|connected| {
                         // Set before subscribing, because the new stream may report a lost connection at once.
                         target.staleness.connected();
@@ -237,7 +240,7 @@ impl Watch {
             let error = match self.reading.result(start).await {
                 Ok(Some(Ok(read))) => {
                     self.backoff.reset();
-                    self.refused.clear();
+                    self.returned_errors.clear();
                     return Ok(read);
                 }
                 Ok(Some(Err(error))) => error,
@@ -249,8 +252,8 @@ impl Watch {
                 }
             };
             let is_transient = error.is_retryable() || matches!(error.kind(), ErrorKind::Compacted | ErrorKind::Closed);
-            if !is_transient && !self.refused.contains(&error.kind()) {
-                self.refused.push(error.kind());
+            if !is_transient && !self.returned_errors.contains(&error.kind()) {
+                self.returned_errors.push(error.kind());
                 return Err(error);
             }
             tracing::debug!(%error, "reading a new snapshot failed; trying again");
@@ -259,7 +262,7 @@ impl Watch {
     }
 }
 
-/// Marks the state as stale, because others may still read the staleness after the watch has ended.
+/// Marks the state as stale, because other threads may still read the staleness after the watch has ended.
 impl Drop for Watch {
     fn drop(&mut self) {
         self.target.staleness.snapshot_needed();

@@ -1,3 +1,6 @@
+//! Tests of `Agent`, a child process that takes commands and reports events as lines of JSON, and of the cleanup after
+//! a killed test.
+
 use std::panic::AssertUnwindSafe;
 use std::process::Command;
 use std::time::{Duration, Instant};

@@ -1,4 +1,4 @@
-//! Configuration that one program saves and another loads.
+//! Configuration that one program saves and another loads. An `Agent` is such a program, controlled by JSON commands.
 
 use std::fs;
 
@@ -36,8 +36,7 @@ const VALUES: &str = r##"{
 }"##;
 
 /// Values that the Go package go-core/etcd changes when it saves them: newlines at the end of a string, floats without
-/// a fraction,
-/// -0.0, and empty maps.
+/// a fraction, -0.0, and empty maps.
 const CHANGED_BY_GO: [&str; 4] = ["lost.last_lines", "lost.float", "lost.minus_zero", "lost.map"];
 
 #[tokio::test]
@@ -155,8 +154,8 @@ async fn file_with_overlay(pair: Pair) {
     }
 }
 
-/// One program saves a document. A wrong save replaces it and records it in the history. Another program must see the
-/// rollback as one change.
+/// One program saves a document. A mistaken save replaces it and records it in the history. Another program must see
+/// the rollback as one change.
 async fn rollback(pair: Pair) {
     let dir = tempfile::tempdir().expect("a directory");
     fs::write(dir.path().join("app.yaml"), "greeting: file\nport: 80\n").expect("written");

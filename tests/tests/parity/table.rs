@@ -1,5 +1,4 @@
-//! Parses the two tables of docs/parity.md. Each cell lists names of a surface (one language's API), or the reason why
-//! it has none.
+//! Parses the two tables of docs/parity.md. Each cell lists names of one language's API, or the reason why it has none.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +9,7 @@ pub(crate) const LANGUAGES: [&str; 4] = ["Rust", "C", "C++", "Python"];
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct InvalidCell(String);
 
-/// The cell for a capability and a surface.
+/// The cell for a capability and a language.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Cell {
     /// These names.
@@ -20,7 +19,7 @@ pub(crate) enum Cell {
 }
 
 impl Cell {
-    /// Parses a cell such as "`Lock::put`, `Lock::put_with`" or "— a client is its own".
+    /// Parses a cell such as "`Lock::put`, `Lock::put_with`" or "— an argument of `Client`".
     pub(crate) fn parse(text: &str) -> Result<Self, InvalidCell> {
         let invalid = || InvalidCell(text.to_owned());
         if let Some(why) = text.strip_prefix('—') {
@@ -42,12 +41,12 @@ impl Cell {
     }
 }
 
-/// A row of a table: its subject, and a cell for each surface.
+/// A row of a table: its subject, and a cell for each language.
 #[derive(Debug)]
 pub(crate) struct Row {
     pub(crate) about: String,
     pub(crate) cells: Vec<Cell>,
-    /// The reason, in the last column of the second table.
+    /// Why the languages differ: the last column of the second table.
     pub(crate) why: Option<String>,
 }
 
@@ -81,10 +80,16 @@ pub(crate) fn matches_pattern(pattern: &str, name: &str) -> bool {
     }
 }
 
-/// The names that are in no row and match no pattern.
-pub(crate) fn missing(names: &BTreeSet<String>, surface: usize, rows: &[Row], own: &[Row]) -> Vec<String> {
-    let named: BTreeSet<&String> = rows.iter().flat_map(|row| row.cells[surface].names()).collect();
-    let patterns: Vec<&String> = own.iter().flat_map(|row| row.cells[surface].names()).collect();
+/// The names that are in none of `rows` and match no pattern of `language_specific`. `language` is an index into
+/// [`LANGUAGES`].
+pub(crate) fn missing(
+    names: &BTreeSet<String>,
+    language: usize,
+    rows: &[Row],
+    language_specific: &[Row],
+) -> Vec<String> {
+    let named: BTreeSet<&String> = rows.iter().flat_map(|row| row.cells[language].names()).collect();
+    let patterns: Vec<&String> = language_specific.iter().flat_map(|row| row.cells[language].names()).collect();
     let is_missing =
         |name: &&String| !named.contains(name) && !patterns.iter().any(|pattern| matches_pattern(pattern, name));
     names.iter().filter(is_missing).cloned().collect()

@@ -1,4 +1,5 @@
-//! The README's first command shows that the promises hold, and leaves nothing behind.
+//! The README's first command, `cargo xtask demo`, shows that the library's guarantees (promises) hold, and
+//! leaves nothing behind.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -11,7 +12,7 @@ use gocore_etcd_tests::skip::is_omitted;
 use gocore_etcd_tests::{Agent, Server, eventually};
 use tokio::time::timeout;
 
-/// For a complete run on a busy machine, which may have to build the agents first.
+/// For a complete run on a busy machine, which may have to build the demo's worker programs first.
 const TIMEOUT: Duration = Duration::from_secs(300);
 
 /// For `until_exited`: do not interrupt the demo.
@@ -29,14 +30,14 @@ fn streams(output: &Output) -> (String, String) {
     (text(&output.stdout), text(&output.stderr))
 }
 
-/// Prints the demo's lines until it exits, and passes them to `see`. Interrupts it after the line that is the
+/// Prints the demo's lines until it exits, and passes them to `on_line`. Interrupts it after the line that is the
 /// `times`-th with these words.
-async fn until_exited(demo: &mut Agent, (words, times): (&str, usize), mut see: impl AsyncFnMut(&str)) {
+async fn until_exited(demo: &mut Agent, (words, times): (&str, usize), mut on_line: impl AsyncFnMut(&str)) {
     let mut seen = 0;
     while let Some(line) = timeout(TIMEOUT, demo.next()).await.expect("the demo prints or exits in time") {
         let line = line.body.as_str().unwrap_or_default();
         println!("{line}");
-        see(line).await;
+        on_line(line).await;
         if line.contains(words) {
             seen += 1;
             if seen == times {
@@ -58,6 +59,7 @@ fn the_demo_runs_all_parts_and_every_promise_holds() {
     let observations: Vec<_> = stdout.lines().filter_map(|line| line.split_once(" observes: ")).collect();
     let leaders = observations.iter().map(|(_, observed)| *observed != "no leader");
     assert_eq!(leaders.collect::<Vec<_>>(), [false, true, true, true, true, true, false], "{stdout}");
+    // The promises that held, summed over the five parts of the demo.
     assert_eq!(stdout.matches("\n  yes ").count(), 6 + 8 + 5 + 3 + 3, "{stdout}");
 }
 
@@ -69,7 +71,7 @@ fn an_unreachable_cluster_is_reported_without_waiting() {
 }
 
 /// In each run, the test writes a stray key below the demo's prefix. A complete run reports a broken promise in every
-/// part. The other runs are interrupted when all workers are queued, and when the leader of part 2 is cut off.
+/// part. The other runs are interrupted when all workers are queued, and when the election's leader is cut off.
 #[tokio::test(flavor = "multi_thread")]
 async fn on_the_users_cluster_it_leaves_nothing_behind_however_it_ends() {
     if is_omitted("how the demo ends on a cluster of the user") {
@@ -80,7 +82,7 @@ async fn on_the_users_cluster_it_leaves_nothing_behind_however_it_ends() {
     for trigger in [(" waits as ", 4), (" drops every packet ", 2), NEVER] {
         let mut demo = Agent::spawn_command(demo(&args.each_ref().map(String::as_str)));
         let (mut workers, mut broken) = (Vec::new(), 0);
-        let see = async |line: &str| {
+        let on_line = async |line: &str| {
             if let Some((prefix, _)) =
                 line.strip_prefix("  lock ").and_then(|key| key.trim_start().split_once("/locks/"))
             {
@@ -94,7 +96,7 @@ async fn on_the_users_cluster_it_leaves_nothing_behind_however_it_ends() {
             }
             assert!(!line.contains("Every promise held"), "{line}");
         };
-        until_exited(&mut demo, trigger, see).await;
+        until_exited(&mut demo, trigger, on_line).await;
         assert!(!demo.wait(TIMEOUT).await.success());
         assert!(!workers.is_empty() && (trigger != NEVER || broken == 5), "{broken} parts have found the key");
         let soon = Duration::from_secs(10);
@@ -107,7 +109,7 @@ async fn on_the_users_cluster_it_leaves_nothing_behind_however_it_ends() {
     }
 }
 
-/// Interrupted while its etcd starts, and when the leader of part 2 is cut off. It runs without Python.
+/// Interrupted while its etcd starts, and when the leader of the election is cut off. It runs without Python.
 #[tokio::test(flavor = "multi_thread")]
 async fn on_its_private_etcd_ctrl_c_leaves_no_process_and_no_file() {
     if is_omitted("the demo on a private etcd, interrupted") {
@@ -123,10 +125,11 @@ async fn on_its_private_etcd_ctrl_c_leaves_no_process_and_no_file() {
         if trigger == NEVER {
             interrupt(&demo);
         }
-        let mut is_named = false;
-        let names = |line: &str| line.starts_with("  missing ") && line.contains("Python (there is no /no/python");
-        until_exited(&mut demo, trigger, async |line| is_named |= names(line)).await;
-        assert!(is_named || trigger == NEVER, "Python is missing");
+        let mut reports_missing = false;
+        let is_missing_python =
+            |line: &str| line.starts_with("  missing ") && line.contains("Python (there is no /no/python");
+        until_exited(&mut demo, trigger, async |line| reports_missing |= is_missing_python(line)).await;
+        assert!(reports_missing || trigger == NEVER, "Python is missing");
         assert_eq!(demo.wait(TIMEOUT).await.code(), Some(1), "it handles the signal and exits");
         // Checked without waiting, because the demo has reported that nothing is left.
         assert!(etcd.iter().all(|process| !process.exists()), "{etcd:?}");
@@ -148,11 +151,11 @@ fn a_missing_language_is_an_error_in_ci() {
 fn etcd_below(dir: &Path) -> Vec<PathBuf> {
     let processes = fs::read_dir("/proc").expect("/proc").flatten().map(|entry| entry.path());
     let data = format!("--data-dir={}", dir.display());
-    let is_it = |process: &PathBuf| {
+    let uses_data_dir = |process: &PathBuf| {
         let command = fs::read(process.join("cmdline")).unwrap_or_default();
         String::from_utf8_lossy(&command).contains(&data)
     };
-    processes.filter(is_it).collect()
+    processes.filter(uses_data_dir).collect()
 }
 
 /// Ctrl-C also reaches Go. That must not count as a failed build, after which the demo would download an etcd.

@@ -1,5 +1,5 @@
 //! Results must not depend on which thread runs the runtime. Each test has its own runtime, so that no other test waits
-//! on it.
+//! on it. The driver thread is the library's own thread, which runs the runtime when no application thread does.
 
 use std::process::Command;
 use std::sync::mpsc::{Receiver, channel};
@@ -40,17 +40,17 @@ async fn driving_thread() -> ThreadId {
 
 /// After this, the calling thread runs the runtime whenever it is the only one waiting.
 fn become_driver(runtime: &Runtime) {
-    let own = thread::current().id();
-    assert!((0..10_000).any(|_| run(runtime, driving_thread()) == own), "it never runs the runtime");
+    let this_thread = thread::current().id();
+    assert!((0..10_000).any(|_| run(runtime, driving_thread()) == this_thread), "it never runs the runtime");
 }
 
 #[test]
 fn the_only_waiting_thread_runs_the_runtime_and_the_driver_thread_takes_over_afterwards() {
     let runtime = new_runtime();
     become_driver(&runtime);
-    let own = thread::current().id();
+    let this_thread = thread::current().id();
     // This work starts while this thread runs the runtime, and finishes after the thread has stopped: immediately
-    // after, and after its turn was ended.
+    // after, and after the driver thread has taken the runtime from it.
     for millis in [0, 30] {
         let (done, ended) = channel();
         let (stop, stopped) = oneshot::channel::<()>();
@@ -63,13 +63,13 @@ fn the_only_waiting_thread_runs_the_runtime_and_the_driver_thread_takes_over_aft
             });
         });
         drop(stop);
-        assert_ne!(ended.recv_timeout(LONG).expect("the work completes"), own);
+        assert_ne!(ended.recv_timeout(LONG).expect("the work completes"), this_thread);
         become_driver(&runtime);
     }
     // The driver thread takes over again, and work that starts before that is done too.
     for _ in 0..100 {
         become_driver(&runtime);
-        assert_ne!(start(&runtime, driving_thread()).recv_timeout(LONG).expect("the work completes"), own);
+        assert_ne!(start(&runtime, driving_thread()).recv_timeout(LONG).expect("the work completes"), this_thread);
     }
 }
 
@@ -79,44 +79,44 @@ fn other_waiting_threads_continue_when_the_one_that_ran_the_runtime_has_finished
     for pause in [0, 1, 5, 20] {
         become_driver(&runtime);
         thread::scope(|scope| {
-            let (go, gone) = oneshot::channel::<()>();
-            let (came, here) = channel();
+            let (release, released) = oneshot::channel::<()>();
+            let (report_start, started) = channel();
             let first = scope.spawn(|| {
                 become_driver(&runtime);
                 run(&runtime, async move {
-                    let _ = came.send(());
-                    drop(gone.await);
+                    let _ = report_start.send(());
+                    drop(released.await);
                 });
             });
-            here.recv_timeout(LONG).expect("it runs the runtime");
-            let beside = scope.spawn(|| {
+            started.recv_timeout(LONG).expect("it runs the runtime");
+            let second = scope.spawn(|| {
                 run(&runtime, async move {
-                    drop(go);
+                    drop(release);
                     // Longer than the first thread waits.
                     tokio::time::sleep(Duration::from_millis(pause)).await;
                 });
             });
             first.join().expect("no panic");
-            beside.join().expect("no panic");
+            second.join().expect("no panic");
         });
     }
 }
 
 #[test]
-fn work_of_others_is_done_during_a_long_wait_and_after_it() {
+fn work_of_other_threads_is_done_during_a_long_wait_and_after_it() {
     let runtime = new_runtime();
     become_driver(&runtime);
-    let (go, gone) = oneshot::channel::<()>();
-    let others = runtime.clone();
+    let (release, released) = oneshot::channel::<()>();
+    let other_runtime = runtime.clone();
     let other = thread::spawn(move || {
         let served = (0..20).all(|_| {
             let pause = async { tokio::time::sleep(Duration::from_millis(5)).await };
-            start(&others, pause).recv_timeout(LONG).is_ok()
+            start(&other_runtime, pause).recv_timeout(LONG).is_ok()
         });
-        drop(go);
+        drop(release);
         served
     });
-    run(&runtime, async move { drop(gone.await) });
+    run(&runtime, async move { drop(released.await) });
     assert!(other.join().expect("no panic"));
     assert_ne!(
         start(&runtime, driving_thread()).recv_timeout(LONG).expect("the driver thread does it"),
@@ -131,16 +131,16 @@ fn work_continues_in_the_background_after_the_timeout() {
         if is_driver {
             become_driver(&runtime);
         }
-        let (go, gone) = oneshot::channel::<()>();
+        let (release, released) = oneshot::channel::<()>();
         let (done, ended) = channel();
         let work = Box::pin(async move {
-            drop(gone.await);
+            drop(released.await);
             let _ = done.send(());
         });
         let timeout = Duration::from_millis(5);
-        let came = runtime.wait_for(work, timeout, |left| ended.recv_timeout(left).is_ok());
-        assert!(!came);
-        drop(go);
+        let is_done = runtime.wait_for(work, timeout, |left| ended.recv_timeout(left).is_ok());
+        assert!(!is_done);
+        drop(release);
         ended.recv_timeout(LONG).expect("it continues");
     }
 }
@@ -150,8 +150,8 @@ fn a_thread_with_a_small_stack_never_runs_the_runtime() {
     let runtime = new_runtime();
     become_driver(&runtime);
     let small = thread::Builder::new().stack_size(256 * 1024);
-    let never_own = move || (0..50).all(|_| run(&runtime, driving_thread()) != thread::current().id());
-    assert!(small.spawn(never_own).expect("a thread").join().expect("no panic"));
+    let never_runs_it = move || (0..50).all(|_| run(&runtime, driving_thread()) != thread::current().id());
+    assert!(small.spawn(never_runs_it).expect("a thread").join().expect("no panic"));
 }
 
 #[test]
@@ -185,10 +185,11 @@ fn all_library_threads_block_the_signals_of_the_application() {
     let runtime = new_runtime();
     become_driver(&runtime);
     // The blocking pool's threads, for name lookups for example, are started by the thread that runs the runtime.
-    let blocking = run(&runtime, async { tokio::task::spawn_blocking(mask).await.expect("no panic") });
-    let driver_thread = start(&runtime, async { mask() }).recv_timeout(LONG).expect("the driver thread does it");
-    for mask in [blocking, driver_thread] {
-        let is_blocked = |signal: libc::c_int| mask & (1 << (signal - 1)) != 0;
+    let blocking = run(&runtime, async { tokio::task::spawn_blocking(blocked_signals).await.expect("no panic") });
+    let driver_thread =
+        start(&runtime, async { blocked_signals() }).recv_timeout(LONG).expect("the driver thread does it");
+    for blocked in [blocking, driver_thread] {
+        let is_blocked = |signal: libc::c_int| blocked & (1 << (signal - 1)) != 0;
         assert_eq!(
             [libc::SIGINT, libc::SIGPIPE, libc::SIGTERM, libc::SIGPROF, libc::SIGABRT, libc::SIGSEGV].map(is_blocked),
             [true, true, true, true, true, false]
@@ -199,31 +200,31 @@ fn all_library_threads_block_the_signals_of_the_application() {
 #[test]
 fn a_waiting_thread_runs_the_runtime_only_briefly_and_with_its_signals_blocked() {
     let runtime = new_runtime();
-    let (own, before) = (thread::current().id(), mask());
+    let (this_thread, before) = (thread::current().id(), blocked_signals());
     become_driver(&runtime);
     let blocks_sigterm = run(&runtime, async move {
         let mut blocks_sigterm = true;
         loop {
-            blocks_sigterm &= mask() & (1 << (libc::SIGTERM - 1)) != 0;
-            if thread::current().id() != own {
+            blocks_sigterm &= blocked_signals() & (1 << (libc::SIGTERM - 1)) != 0;
+            if thread::current().id() != this_thread {
                 return blocks_sigterm;
             }
             tokio::time::sleep(Duration::from_millis(1)).await;
         }
     });
     assert!(blocks_sigterm);
-    assert_eq!(mask(), before);
+    assert_eq!(blocked_signals(), before);
 }
 
 #[test]
 fn a_write_to_a_reset_connection_raises_no_sigpipe() {
-    let gives_none = thread::spawn(|| sigpipe_by(Socket::new)).join().expect("no panic");
-    let gives_one = thread::spawn(|| sigpipe_by(|stream| stream)).join().expect("no panic");
-    assert_eq!((gives_none, gives_one), (false, true), "such a write raises it, unless it is asked not to");
+    let with_socket = thread::spawn(|| raises_sigpipe(Socket::new)).join().expect("no panic");
+    let with_tcp_stream = thread::spawn(|| raises_sigpipe(|stream| stream)).join().expect("no panic");
+    assert_eq!((with_socket, with_tcp_stream), (false, true), "such a write raises it, unless it is asked not to");
 }
 
 /// Whether a write to a reset connection raises SIGPIPE. Leaves the signal blocked and pending in this thread.
-fn sigpipe_by<S: AsyncRead + AsyncWrite + Unpin>(make: impl FnOnce(TcpStream) -> S) -> bool {
+fn raises_sigpipe<S: AsyncRead + AsyncWrite + Unpin>(make: impl FnOnce(TcpStream) -> S) -> bool {
     block_signals();
     let runtime = Builder::new_current_thread().enable_all().build().expect("a runtime");
     runtime.block_on(async {
@@ -238,7 +239,7 @@ fn sigpipe_by<S: AsyncRead + AsyncWrite + Unpin>(make: impl FnOnce(TcpStream) ->
         let slices = [io::IoSlice::new(b"too"), io::IoSlice::new(b"late")];
         stream.write_vectored(&slices).await.expect_err("reset");
     });
-    signals("SigPnd:") & (1 << (libc::SIGPIPE - 1)) != 0
+    signal_set("SigPnd:") & (1 << (libc::SIGPIPE - 1)) != 0
 }
 
 #[test]
@@ -254,16 +255,16 @@ fn calls_that_complete_at_once_do_not_starve_other_tasks() {
 }
 
 #[test]
-fn work_has_started_when_begin_returns_and_continues_in_the_runtime() {
+fn work_has_started_when_start_inline_returns_and_continues_in_the_runtime() {
     let runtime = new_runtime();
-    let (began, waits) = channel();
-    let (go_on, gone_on) = oneshot::channel();
+    let (began, has_begun) = channel();
+    let (resume, resumed) = oneshot::channel();
     let rest = runtime.start_inline(async move {
         began.send(()).expect("waited for");
-        gone_on.await
+        resumed.await
     });
-    assert_eq!(waits.try_recv(), Ok(()));
-    go_on.send(7).expect("waited for");
+    assert_eq!(has_begun.try_recv(), Ok(()));
+    resume.send(7).expect("waited for");
     assert_eq!(run(&runtime, rest), Ok(7));
 }
 
@@ -299,12 +300,12 @@ fn a_destructor_at_the_end_of_a_thread_may_still_call() {
 }
 
 /// The signals that this thread blocks.
-fn mask() -> u64 {
-    signals("SigBlk:")
+fn blocked_signals() -> u64 {
+    signal_set("SigBlk:")
 }
 
 /// A signal set of this thread from /proc.
-fn signals(name: &str) -> u64 {
+fn signal_set(name: &str) -> u64 {
     let status = std::fs::read_to_string("/proc/thread-self/status").expect("linux");
     let set = status.lines().find_map(|line| line.strip_prefix(name)).expect("there").trim();
     u64::from_str_radix(set, 16).expect("hex")

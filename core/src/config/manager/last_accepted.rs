@@ -14,6 +14,7 @@ impl<V: Clone> SharedState<V> {
     /// None if no source has a last accepted document. Also None if a configuration is active already, unless a watch
     /// is about to start: a program that keeps its configuration needs the watch to get the corrected one.
     pub(super) async fn last_accepted(&self, starts_watch: bool) -> Option<LastAccepted> {
+        // `base` is the document of the source that the manager writes to.
         if self.active().base.is_some() && !starts_watch {
             return None;
         }

@@ -5,7 +5,7 @@ use super::*;
 struct Sample {
     struct_size: usize,
     first: i64,
-    later: i64,
+    added_later: i64,
 }
 
 // SAFETY: all fields are numbers, and the first is the size.
@@ -19,13 +19,13 @@ fn read(words: &[usize]) -> Result<Option<Sample>> {
 
 #[test]
 fn a_struct_of_an_older_program_is_filled_up_with_defaults() {
-    assert_eq!(read(&[16, 7]).expect("valid"), Some(Sample { struct_size: 16, first: 7, later: 0 }));
+    assert_eq!(read(&[16, 7]).expect("valid"), Some(Sample { struct_size: 16, first: 7, added_later: 0 }));
     assert_eq!(versioned_struct::<Sample>("test", "sample", std::ptr::null()).expect("absent"), None);
 }
 
 #[test]
 fn a_struct_of_a_newer_program_is_accepted_if_it_sets_no_unknown_field() {
-    let known = Sample { struct_size: 40, first: 7, later: 8 };
+    let known = Sample { struct_size: 40, first: 7, added_later: 8 };
     assert_eq!(read(&[40, 7, 8, 0, 0]).expect("valid"), Some(known));
     let error = read(&[40, 7, 8, 0, 1]).expect_err("unknown");
     assert_eq!(error.kind(), ErrorKind::Unsupported);

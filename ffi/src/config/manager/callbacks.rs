@@ -61,9 +61,9 @@ pub extern "C" fn gocore_etcd_config_manager_on_change(
         let inner = Arc::downgrade(&manager.inner);
         let call = move |user_data, change: Result<Change<Arc<CStr>>>| match change {
             Ok(change) => {
-                let outer = CHANGING.replace(Some(ForkGuarded::new(inner.clone())));
+                let outer = CURRENT_MANAGER.replace(Some(ForkGuarded::new(inner.clone())));
                 callback(user_data, change.old.as_ptr(), change.new.as_ptr());
-                CHANGING.set(outer);
+                CURRENT_MANAGER.set(outer);
             }
             // Only after a bug in the library. The subscription ends, and `user_free` runs.
             Err(error) => tracing::error!(%error, "changes of a configuration are no longer reported"),
@@ -74,7 +74,7 @@ pub extern "C" fn gocore_etcd_config_manager_on_change(
 
 thread_local! {
     /// The manager whose change callback runs on this thread.
-    static CHANGING: RefCell<Option<ForkGuarded<Weak<ManagerInner>>>> = const { RefCell::new(None) };
+    static CURRENT_MANAGER: RefCell<Option<ForkGuarded<Weak<ManagerInner>>>> = const { RefCell::new(None) };
 }
 
 /// Inside a callback of gocore_etcd_config_manager_on_change: reports that it could not apply the change, and `why`.
@@ -89,7 +89,7 @@ pub extern "C" fn gocore_etcd_config_manager_fail_current_change(why: *const c_c
     let op = "config.on_change";
     let reported = ffi_call_without_status(op, || {
         let why = lossy_string(op, "why", why)?;
-        let inner = CHANGING.with_borrow(|inner| inner.as_ref()?.get(op).ok()?.upgrade());
+        let inner = CURRENT_MANAGER.with_borrow(|inner| inner.as_ref()?.get(op).ok()?.upgrade());
         Ok(inner.inspect(|inner| inner.report_error(inner.engine.handler_failed(&why))).is_some())
     });
     reported.unwrap_or(false)
@@ -211,14 +211,14 @@ pub extern "C" fn gocore_etcd_config_manager_update_async(
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
     let user = Arc::new(UserData::new(user_data, user_free));
-    // `done` alone owns it: a clone that is dropped here could run `user_free` in this call, after the callback has
-    // run.
-    let shared = Arc::downgrade(&user);
+    // `done` alone owns the user data: a clone that is dropped here could run `user_free` in this call, after the
+    // callback has run.
+    let weak_user = Arc::downgrade(&user);
     let done = callback.map(|callback| CompletionCallback { callback, user });
     ffi_call_async("config.update_async", done, (ptr::null_mut(), None), err, |op| {
         let manager = handle(op, "manager", manager)?;
         let change = change.ok_or_else(|| invalid(op, "change", "must not be NULL"))?;
-        let update = manager.inner.clone().update_async(UpdateCallback { change, user: shared });
+        let update = manager.inner.clone().update_async(UpdateCallback { change, user: weak_user });
         Ok(async_call(manager, parse_timeout(op, timeout_ms)?, true, update))
     })
 }

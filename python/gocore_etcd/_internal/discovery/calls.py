@@ -51,7 +51,7 @@ def _checked_predicate(where: Callable[[Descriptor], object]) -> Callable[[Descr
 
 
 class ServiceViewBase:
-    """What blocking and asyncio views share."""
+    """What blocking and asyncio views share. A view is a local list of a service's instances, updated by a watch."""
 
     def __init__(self, client: ClientBase, name: str, keep_last: Seconds) -> None:
         # Keeps the client alive. When the client is deleted, it closes itself and warns.
@@ -177,7 +177,7 @@ class ServiceViewBase:
         return self._native.revision
 
     def keeps_last(self) -> bool:
-        """Whether etcd has no instance any more, and the list shows the last ones: see ``keep_last`` of the client."""
+        """Whether etcd has no instance any more, and the list shows the last ones, for up to ``keep_last`` seconds."""
         return self._native.keeps_last()
 
     def age(self) -> float:

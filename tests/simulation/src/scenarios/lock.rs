@@ -22,6 +22,7 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(6);
 pub(super) struct Worker {
     pub(super) client: Client,
     pub(super) name: String,
+    /// Checks that no lock has conflicting owners.
     pub(super) exclusion: Exclusion,
     pub(super) ttl: Duration,
     end: Instant,
@@ -50,8 +51,8 @@ where
     trace!("{} clients want locks with a TTL of {ttl:?}", clients.len());
     let mut running = JoinSet::new();
     for name in &clients {
-        let competing =
-            compete(world.clone(), name.clone(), exclusion.clone(), ttl, Instant::now() + fault_duration, work.clone());
+        let end = Instant::now() + fault_duration;
+        let competing = run_client_process(world.clone(), name.clone(), exclusion.clone(), ttl, end, work.clone());
         running.spawn(world.process(name).run(competing));
     }
     faults::inject(world, &clients, fault_duration).await;
@@ -60,19 +61,19 @@ where
     }
     // Keys that were left behind may block a lock for one TTL, and for a second one if etcd's leader has changed.
     sleep(Duration::from_secs(13)).await;
-    let last = world.client("last").await;
+    let final_client = world.client("last").await;
     for key in ["a", "b"] {
-        if timeout(2 * ttl + REQUEST_TIMEOUT, last.lock(key, ttl)).await.is_err() {
+        if timeout(2 * ttl + REQUEST_TIMEOUT, final_client.lock(key, ttl)).await.is_err() {
             report_violation(format!("the lock {key} has no owner, but cannot be acquired"));
         }
     }
-    last.kv().delete(Range::prefix(last.key([".gocore", "jobs"]))).await.expect("etcd is healthy");
-    last.close().await.expect("etcd is healthy");
+    final_client.kv().delete(Range::prefix(final_client.key([".gocore", "jobs"]))).await.expect("etcd is healthy");
+    final_client.close().await.expect("etcd is healthy");
     leftovers::assert_none_after_ttl(world).await;
 }
 
 /// One process with a few workers, which sometimes closes its client and connects again.
-async fn compete<F>(
+async fn run_client_process<F>(
     world: World,
     name: String,
     exclusion: Exclusion,
@@ -84,8 +85,8 @@ async fn compete<F>(
 {
     while Instant::now() < end {
         let client = world.client(&name).await;
-        let life = if random::happens(0.3) { random::millis(500..20_000) } else { Duration::MAX };
-        let until = Instant::now().checked_add(life).unwrap_or(end).min(end);
+        let client_lifetime = if random::happens(0.3) { random::millis(500..20_000) } else { Duration::MAX };
+        let until = Instant::now().checked_add(client_lifetime).unwrap_or(end).min(end);
         let mut workers = JoinSet::new();
         for number in 0..random::number(1..4) {
             let (client, exclusion) = (client.clone(), exclusion.clone());

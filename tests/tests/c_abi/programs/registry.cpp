@@ -18,7 +18,7 @@ static std::string stored_value(etcd::Client &client, const etcd::Registration &
     return entry ? entry->value : "";
 }
 
-static void described_and_changed(etcd::Client &client)
+static void test_register_update_deregister(etcd::Client &client)
 {
     const etcd::Descriptor billing{"cpp/billing", "one", "10.0.0.5:80", {{"zone", "a"}, {"version", "2"}}};
     auto registration = client.register_service(billing);
@@ -61,20 +61,20 @@ static void test_conflict(char **argv, etcd::Client &client)
     CHECK(!stored_value(client, second).empty());
 }
 
-static void without_blocking(etcd::Client &client)
+static void test_async_calls(etcd::Client &client)
 {
     Counter done, freed;
     std::optional<etcd::Registration> registration;
     const auto counted = [&](auto handler) {
-        std::shared_ptr<void> token(nullptr, [&](void *) { freed.add(); });
-        return [handler, &done, token = std::move(token)](auto &&...reported) {
+        std::shared_ptr<void> free_guard(nullptr, [&](void *) { freed.add(); });
+        return [handler, &done, free_guard = std::move(free_guard)](auto &&...reported) {
             handler(std::forward<decltype(reported)>(reported)...);
             done.add();
         };
     };
-    const auto registered = [&](std::optional<etcd::Registration> made, const etcd::Error &error) {
-        CHECK(made && !error);
-        registration = std::move(made);
+    const auto registered = [&](std::optional<etcd::Registration> result, const etcd::Error &error) {
+        CHECK(result && !error);
+        registration = std::move(result);
     };
     client.register_service_async({"cpp/billing", "async", "10.0.0.5:80"}, {}, counted(registered));
     freed.until(1);
@@ -117,7 +117,7 @@ static void test_health_check(etcd::Client &client)
     });
     std::atomic<bool> is_up{false};
     auto alive = std::make_shared<int>();
-    const std::weak_ptr<int> of_check = alive;
+    const std::weak_ptr<int> closure_lifetime = alive;
     etcd::HealthCheck health;
     health.check = [&is_up, alive = std::move(alive)] { return is_up ? true : throw std::runtime_error("no database"); };
     health.interval = 10ms;
@@ -132,7 +132,7 @@ static void test_health_check(etcd::Client &client)
         is_up = true;
         seen.until([](auto state) { return state == etcd::RegistrationState::registered; });
     }
-    CHECK(of_check.expired());
+    CHECK(closure_lifetime.expired());
 
     Recorder<etcd::RegistrationState> first;
     client.register_service_async({"cpp/checked", "two", "10.0.0.5:80"}, {0s, 60s}, {[] { return false; }},
@@ -158,9 +158,9 @@ int main(int argc, char **argv)
 {
     CHECK(argc > 1);
     auto client = etcd::Client::connect(config_of(argv));
-    described_and_changed(client);
+    test_register_update_deregister(client);
     test_conflict(argv, client);
-    without_blocking(client);
+    test_async_calls(client);
     test_health_check(client);
     test_invalid_descriptors(client);
     client.close();

@@ -8,10 +8,10 @@
 static const char LOCK[] = "threads";
 static const char CONTENDER_PREFIX[] = "/go-core/locks/threads/";
 
-/* After this many requests, a thread that is alone runs the library's I/O itself. */
+/* After this many requests, a thread that is the only one waiting runs the library's I/O itself. */
 #define WARM_UP_REQUESTS 50
 
-static void gets(gocore_etcd_client *client)
+static void send_get_requests(gocore_etcd_client *client)
 {
     int i;
     for (i = 0; i < WARM_UP_REQUESTS; i++) {
@@ -24,16 +24,16 @@ static void gets(gocore_etcd_client *client)
 static void *on_a_small_stack(void *client)
 {
     gocore_etcd_lock *lock;
-    gets(client);
+    send_get_requests(client);
     EXPECT(OK, gocore_etcd_lock_acquire(client, LOCK, NULL, 0, NULL, &lock, &err));
-    gets(client);
+    send_get_requests(client);
     EXPECT(OK, gocore_etcd_lock_unlock(lock, 0, &err));
     gocore_etcd_lock_free(lock);
     return NULL;
 }
 
 /* A thread whose stack is too small for the library's I/O can wait like any other thread. */
-static void small_stacks(gocore_etcd_client *client)
+static void test_small_stacks(gocore_etcd_client *client)
 {
     pthread_attr_t attributes;
     pthread_t thread;
@@ -49,7 +49,7 @@ static gocore_etcd_cancel_token *cancel_token;
 static void *waits_for_the_lock(void *client)
 {
     gocore_etcd_lock *lock;
-    gets(client);
+    send_get_requests(client);
     atomic_store(&started, 1);
     EXPECT(CANCELLED, gocore_etcd_lock_acquire(client, LOCK, NULL, 0, cancel_token, &lock, &err));
     CHECK(lock == NULL);
@@ -60,11 +60,11 @@ static void *waits_for_the_lock(void *client)
 
 /* A thread that is cancelled inside a call ends after the call. Other threads are not affected, and nothing is left in
  * etcd. */
-static void cancelled_threads(gocore_etcd_client *client)
+static void test_cancelled_threads(gocore_etcd_client *client)
 {
     gocore_etcd_lock *held;
     pthread_t thread;
-    void *end;
+    void *thread_result;
     EXPECT(OK, gocore_etcd_lock_acquire(client, LOCK, NULL, 0, NULL, &held, &err));
     cancel_token = gocore_etcd_cancel_token_new();
     CHECK(pthread_create(&thread, NULL, waits_for_the_lock, client) == 0);
@@ -77,13 +77,13 @@ static void cancelled_threads(gocore_etcd_client *client)
         usleep(1000);
     CHECK(pthread_cancel(thread) == 0);
     /* If the thread had ended inside the call, nobody would run the I/O, and these requests would hang. */
-    gets(client);
+    send_get_requests(client);
     gocore_etcd_cancel_token_cancel(cancel_token);
-    CHECK(pthread_join(thread, &end) == 0);
-    CHECK(end == PTHREAD_CANCELED && atomic_load(&returned));
+    CHECK(pthread_join(thread, &thread_result) == 0);
+    CHECK(thread_result == PTHREAD_CANCELED && atomic_load(&returned));
     while (count_keys(client, CONTENDER_PREFIX) > 1)
         usleep(1000);
-    gets(client);
+    send_get_requests(client);
     EXPECT(OK, gocore_etcd_lock_unlock(held, 0, &err));
     gocore_etcd_lock_free(held);
     gocore_etcd_cancel_token_free(cancel_token);
@@ -94,9 +94,9 @@ int main(int argc, char **argv)
     gocore_etcd_client *client;
     CHECK(argc == 2);
     client = connect_to(argv);
-    gets(client);
-    small_stacks(client);
-    cancelled_threads(client);
+    send_get_requests(client);
+    test_small_stacks(client);
+    test_cancelled_threads(client);
     close_and_free(client);
     return 0;
 }
