@@ -1,6 +1,6 @@
 //! Leader election: one leader at a time among the candidates for a key, in order of arrival.
 //!
-//! A candidate campaigns with an identity, which is any string by which others find it:
+//! A candidate campaigns with an identity, which is any string by which other clients find it:
 //!
 //! - [`Client::campaign`] waits until it leads; [`Client::try_campaign`] does not wait.
 //! - [`Client::candidacy`] campaigns in the background.

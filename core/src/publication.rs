@@ -1,4 +1,4 @@
-//! The handle of a key that a [`Publisher`] keeps in etcd. `kv.publish` returns it, and a registration contains one.
+//! The handle of a key that a [`Publisher`] keeps in etcd. `kv.publish` returns it, and a service registration has one.
 
 use std::fmt;
 use std::time::Duration;
@@ -28,8 +28,8 @@ pub struct Publication {
 
 impl Publication {
     /// Starts to publish in the background.
-    pub(crate) fn start(client: Client, plan: PublishSpec) -> Self {
-        Self { publisher: client.publishers().start(plan), _client: client }
+    pub(crate) fn start(client: Client, spec: PublishSpec) -> Self {
+        Self { publisher: client.publishers().start(spec), _client: client }
     }
 
     /// See [`Publisher::wait_until_published`]. If the future is dropped, so is the publication, which removes what was
@@ -48,12 +48,13 @@ impl Publication {
         self.publisher.key()
     }
 
-    /// The id of the key's current lease. It changes with each restoration, and is 0 before the first write.
+    /// The id of the key's current lease. It changes each time the key is restored after its lease was lost, and is 0
+    /// before the first write.
     pub fn lease_id(&self) -> i64 {
         self.publisher.lease_id()
     }
 
-    /// The current state, as that of a registration. It is `Registered` while the key is in etcd.
+    /// The current state, as that of a service registration. It is `Registered` while the key is in etcd.
     pub fn state(&self) -> RegistrationState {
         self.publisher.state()
     }
@@ -63,7 +64,7 @@ impl Publication {
         self.publisher.changes()
     }
 
-    /// Changes the value. The lease stays the same. 1 request, 1 proposal; none if the value is the same.
+    /// Changes the value. The lease stays the same. 1 request, 1 Raft proposal; none if the value is the same.
     ///
     /// # Errors
     /// InvalidArgument for `value`; nothing changes. DeadlineExceeded when etcd is unavailable: the value is kept and

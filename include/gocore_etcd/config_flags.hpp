@@ -36,9 +36,9 @@ inline Arguments parse_args(gocore_etcd_config_manager *manager, int argc, const
 {
     return catch_oom(error, [&] {
         const char *message = "invalid argument: flags: must not contain NUL";
-        std::vector<gocore_etcd_config_flag> c_value;
+        std::vector<gocore_etcd_config_flag> c_flags;
         for (const Flag &flag : flags)
-            c_value.push_back({c_string(flag.path, message, error), c_string(flag.description, message, error),
+            c_flags.push_back({c_string(flag.path, message, error), c_string(flag.description, message, error),
                                flag.secret, 0});
         // C changes the array, but not the strings.
         std::vector<char *> args;
@@ -46,9 +46,9 @@ inline Arguments parse_args(gocore_etcd_config_manager *manager, int argc, const
             args.push_back(const_cast<char *>(argv[n]));
         char *help = nullptr;
         if (!error)
-            gocore_etcd_config_manager_parse_args(manager, &argc, args.data(), c_value.data(), c_value.size(), &help,
+            gocore_etcd_config_manager_parse_args(manager, &argc, args.data(), c_flags.data(), c_flags.size(), &help,
                                                   ErrorOut(error));
-        const OwnedCString held(help);
+        const OwnedCString owned_help(help);
         Arguments arguments{{}, std::string(view(help))};
         if (!error && argc > 1)
             arguments.rest.assign(args.begin() + 1, args.begin() + argc);

@@ -1,4 +1,5 @@
 // The configuration of a program, stored in a YAML file or in etcd, with overlays on top. Documents are JSON strings.
+// The "base" is that file or place in etcd: the source that is written to.
 // Which values take precedence: see the section "Configuration manager" of gocore_etcd.h.
 #ifndef GOCORE_ETCD_CONFIG_MANAGER_HPP
 #define GOCORE_ETCD_CONFIG_MANAGER_HPP
@@ -36,15 +37,15 @@ struct GOCORE_ETCD_ABI_TAG ConfigManagerSettings {
     /// Values that take precedence over all others, such as those of command-line options.
     std::string overrides;
     /// Whether to use environment variables, such as BILLING_SERVER_PORT for the setting "server.port" of "billing".
-    /// ConfigManager::create also takes another start of their names.
+    /// ConfigManager::create also takes another prefix for their names.
     bool environment = false;
     /// Whether the defaults are saved if nothing is stored yet.
     bool save_defaults = true;
     /// Returns why a configuration must not be applied, or an empty string to accept it. An exception refuses it too.
-    /// It runs on the thread that reads or writes the configuration, and for the watch where handlers run, so it may
-    /// run on several threads at once.
+    /// It runs on the thread that reads or writes the configuration, and for the watch on the thread that runs
+    /// handlers, so it may run on several threads at once.
     std::function<std::string(std::string_view json)> validate;
-    /// Whether the defaults count as a type. Then a value of another kind than its default, such as "80a" for 80, is
+    /// Whether the defaults act as a schema. Then a value of another type than its default, such as "80a" for 80, is
     /// refused instead of logged, and write and update keep stored values that the defaults have no field for.
     bool strict = false;
     /// Whether the program starts with the configuration that it has accepted last, if the first read refuses the one
@@ -95,9 +96,9 @@ private:
     gocore_etcd_config_manager_settings c_value_ = GOCORE_ETCD_CONFIG_MANAGER_SETTINGS_INIT;
 };
 
-/// The program's function that changes a configuration. If it fails, it sets no draft, so that the update stores
-/// nothing.
-template <typename Change> struct Changer {
+/// The program's function that changes a configuration. If it fails, it sets no new document in `draft`, so that the
+/// update stores nothing.
+template <typename Change> struct UpdateCallback {
     Change change;
     /// Why the function has failed. Converts to false if it has not.
     Error failure = {};
@@ -115,12 +116,12 @@ template <typename Change> struct Changer {
     }
 };
 
-/// What an update that does not block calls.
+/// The two callbacks of update_async: the change, and the handler of the result.
 template <typename Change, typename Handler> struct AsyncUpdate {
-    Changer<Change> changer;
+    UpdateCallback<Change> updater;
     Handler handler;
     /// After a timeout the function may still run, so its failure is only read after a success.
-    void operator()(const Error &result) { handler(result ? result : changer.failure); }
+    void operator()(const Error &result) { handler(result ? result : updater.failure); }
 };
 
 /// Runs a change handler. An exception is logged, and becomes an error of the manager.
@@ -174,9 +175,9 @@ public:
             std::snprintf(why, why_len, "the configuration manager was destroyed");
             return false;
         }
-        const bool was_inside = std::exchange(is_inside, true);
+        const bool was_in_validator = std::exchange(is_in_validator, true);
         const bool accepted = run_validator(*running, json, why, why_len);
-        is_inside = was_inside;
+        is_in_validator = was_in_validator;
         const std::lock_guard<std::mutex> locked(mutex_);
         running.reset();
         returned_.notify_all();
@@ -189,7 +190,7 @@ public:
         std::unique_lock<std::mutex> locked(mutex_);
         const std::weak_ptr<const Validate> running = validate_;
         validate_.reset();
-        if (!is_inside)
+        if (!is_in_validator)
             returned_.wait(locked, [&] { return running.expired(); });
     }
 
@@ -201,7 +202,7 @@ private:
     }
 
     /// Whether this thread runs a validator.
-    static inline thread_local bool is_inside = false;
+    static inline thread_local bool is_in_validator = false;
 
     std::mutex mutex_;
     std::condition_variable returned_;
@@ -252,7 +253,7 @@ public:
                 return Data::of(data)->accepts(json, why, why_len);
             };
             const Shared validator = std::make_shared<detail::Validator>(settings.validate);
-            std::shared_ptr<void> closes(nullptr, [validator, pid = getpid()](void *) {
+            std::shared_ptr<void> guard(nullptr, [validator, pid = getpid()](void *) {
                 // A forked child does not have the thread that may be running the validator.
                 if (getpid() == pid)
                     validator->close();
@@ -261,7 +262,7 @@ public:
                                            detail::ErrorOut(error));
             std::optional<ConfigManager> created = detail::adopt<ConfigManager>(manager);
             if (created)
-                created->closes_validator_ = std::move(closes);
+                created->validator_guard_ = std::move(guard);
             return created;
         });
     }
@@ -330,31 +331,31 @@ public:
     /// message, and the overload without an Error rethrows the exception.
     template <typename Change> bool update(Change &&change, Timeout timeout, Error &error) const noexcept
     {
-        using Changer = detail::Changer<Change &>;
-        Changer changer{change};
+        using UpdateCallback = detail::UpdateCallback<Change &>;
+        UpdateCallback updater{change};
         const gocore_etcd_config_update_callback callback = [](void *data, const char *json,
                                                                gocore_etcd_config_draft *draft) {
-            (*static_cast<Changer *>(data))(json, draft);
+            (*static_cast<UpdateCallback *>(data))(json, draft);
         };
-        gocore_etcd_config_manager_update(handle_.get(), callback, &changer, timeout.for_request(),
+        gocore_etcd_config_manager_update(handle_.get(), callback, &updater, timeout.for_request(),
                                           detail::ErrorOut(error));
         if (!error)
-            error = changer.failure;
+            error = updater.failure;
         return !error;
     }
     /// As update, without blocking; see read_async. `change` runs where handlers do.
     template <typename Change, typename Handler>
     bool update_async(Change &&change, Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
-        using Both = detail::AsyncUpdate<std::decay_t<Change>, std::decay_t<Handler>>;
-        const gocore_etcd_config_update_callback changes = [](void *data, const char *json,
-                                                              gocore_etcd_config_draft *draft) {
-            detail::UserData<Both>::of(data).changer(json, draft);
+        using Callbacks = detail::AsyncUpdate<std::decay_t<Change>, std::decay_t<Handler>>;
+        const gocore_etcd_config_update_callback run_change = [](void *data, const char *json,
+                                                                 gocore_etcd_config_draft *draft) {
+            detail::UserData<Callbacks>::of(data).updater(json, draft);
         };
         return detail::catch_oom(error, [&] {
-            Both both{{std::forward<Change>(change)}, std::forward<Handler>(handler)};
-            return detail::call_async(std::move(both), error, [&](auto... callback) {
-                return gocore_etcd_config_manager_update_async(handle_.get(), changes, timeout.for_request(),
+            Callbacks callbacks{{std::forward<Change>(change)}, std::forward<Handler>(handler)};
+            return detail::call_async(std::move(callbacks), error, [&](auto... callback) {
+                return gocore_etcd_config_manager_update_async(handle_.get(), run_change, timeout.for_request(),
                                                                callback..., detail::ErrorOut(error));
             });
         });
@@ -448,7 +449,7 @@ public:
     template <typename Change> void update(Change &&change, Timeout timeout = {}) const
     {
         std::exception_ptr exception;
-        const auto remembering = [&](std::string_view json) -> std::string {
+        const auto change_saving_exception = [&](std::string_view json) -> std::string {
             try {
                 return change(json);
             } catch (...) {
@@ -456,7 +457,7 @@ public:
                 return {};
             }
         };
-        detail::or_throw([&](Error &error) { return update(remembering, timeout, error); });
+        detail::or_throw([&](Error &error) { return update(change_saving_exception, timeout, error); });
         if (exception)
             std::rethrow_exception(exception);
     }
@@ -521,7 +522,7 @@ public:
 
 private:
     /// Closes the validator when it is destroyed, which is after the handle.
-    std::shared_ptr<void> closes_validator_;
+    std::shared_ptr<void> validator_guard_;
     detail::Handle<gocore_etcd_config_manager, detail::stop_and_free> handle_;
 };
 

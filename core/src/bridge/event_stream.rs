@@ -1,4 +1,4 @@
-//! The events of a watch or an observation, for a consumer in C or Python.
+//! The events of a watch or of the observation of an election, for a consumer in C or Python.
 //!
 //! There is no additional buffer: events stay where the core bounds and coalesces them until the consumer takes them.
 //! The consumer takes events until none is left, and then waits until there are events again: in a task
@@ -26,6 +26,7 @@ pub struct EventStream<E> {
     state: Mutex<State<E>>,
     /// Notified when the source may have an event, whichever thread polled it last.
     woken: Arc<NotifyWaker>,
+    /// The name of the operation, for error messages.
     op: &'static str,
     /// The source may use timers and spawn tasks wherever it is polled. Dropped after the source.
     runtime: Runtime,
@@ -184,11 +185,11 @@ impl<E> State<E> {
         let Some(source) = self.source.as_mut() else { return Poll::Ready(None) };
         let mut cx = Context::from_waker(&self.waker);
         let polled = catch_unwind(AssertUnwindSafe(|| source.as_mut().poll_next(&mut cx)));
-        let (polled, over) = match polled {
+        let (polled, panicked) = match polled {
             Ok(polled) => (polled, false),
             Err(panic) => (Poll::Ready(Some(Err(panic_to_error(op, &*panic)))), true),
         };
-        if over || matches!(polled, Poll::Ready(None)) {
+        if panicked || matches!(polled, Poll::Ready(None)) {
             self.source = None;
         }
         polled

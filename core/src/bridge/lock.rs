@@ -63,7 +63,8 @@ pub fn lock_of_run(run: &Run) -> Arc<Lock> {
     run.shared_lock()
 }
 
-/// Converts a timestamp of a job or contender to milliseconds since 1970, the form that C and Python get.
+/// Converts a timestamp of a job or of a contender (a holder of a lock, or a waiter for it) to milliseconds since 1970,
+/// the form that C and Python get.
 pub fn unix_millis(time: std::time::SystemTime) -> i64 {
     time.duration_since(std::time::UNIX_EPOCH).map_or(0, |since| i64::try_from(since.as_millis()).unwrap_or(i64::MAX))
 }

@@ -11,11 +11,11 @@ use crate::watch::{Change, Update};
 
 const WAIT_FOR: &str = "kv.wait_for";
 /// A timeout this short would usually pass before the first read has found a key that exists.
-const SINGLE_READ: Duration = Duration::from_millis(1);
+const SINGLE_READ_THRESHOLD: Duration = Duration::from_millis(1);
 
 impl Kv {
     /// Writes a key unless it exists, as one atomic operation. Returns the revision of the write, or None if the key
-    /// existed and nothing was written. `lease`: the id of the key's lease, 0 for none. 1 request, 1 proposal.
+    /// existed and nothing was written. `lease`: the id of the key's lease, 0 for none. 1 request, 1 Raft proposal.
     ///
     /// # Errors
     /// As for [`Kv::put_under`]. PermissionDenied also if the user may write the key but not read it.
@@ -49,20 +49,20 @@ impl Kv {
         let key = key.into();
         check_key(WAIT_FOR, &key)?;
         self.client.check_open(WAIT_FOR)?;
-        let (found, cause) = if timeout <= SINGLE_READ {
+        let (found, cause) = if timeout <= SINGLE_READ_THRESHOLD {
             (self.get(key.clone()).await.transpose(), None)
         } else {
             let found = Deadline::after(timeout).limit(Box::pin(self.first_value(&key))).await.ok();
             (found, self.kv_client.transport().why_unavailable())
         };
-        let late = || {
+        let timed_out = || {
             let error = Error::new(ErrorKind::DeadlineExceeded, WAIT_FOR);
             Err(match cause {
                 Some(cause) => error.with_source(cause),
                 None => error.with_detail("the key has not appeared"),
             })
         };
-        found.unwrap_or_else(late).map_err(|error| error.with_op(WAIT_FOR).with_key_if_missing(&key))
+        found.unwrap_or_else(timed_out).map_err(|error| error.with_op(WAIT_FOR).with_key_if_missing(&key))
     }
 
     async fn first_value(&self, key: &[u8]) -> Result<KeyValue> {

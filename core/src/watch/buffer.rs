@@ -31,7 +31,7 @@ pub(super) enum BufferItem {
         is_consistent: bool,
     },
     Connected(bool),
-    /// A snapshot must be read once. The events after it follow.
+    /// Changes from before the start of the watch are missing. Read a snapshot once; the events after it follow.
     Gap,
     /// Events are missing. Read a snapshot and start a new watch.
     Invalidated(ResyncCause),
@@ -74,22 +74,22 @@ impl Buffer {
     /// caught up.
     pub(super) fn push(&self, changes: Vec<Change>) -> bool {
         self.target.metrics.record_received(changes.len());
-        self.change(|queue| {
+        self.update_and_wake(|queue| {
             queue.oldest_at.get_or_insert_with(|| self.target.staleness.earliest_change());
             queue.push(changes, MAX_CHANGES, MAX_BYTES)
         })
     }
 
     pub(super) fn gap(&self) {
-        self.change(|queue| queue.gap = true);
+        self.update_and_wake(|queue| queue.gap = true);
     }
 
     pub(super) fn invalidated(&self, why: ResyncCause) {
-        self.change(|queue| queue.invalidate(why));
+        self.update_and_wake(|queue| queue.invalidate(why));
     }
 
-    /// Records that changes arrive, or since when they do not. After an invalidation, the watch's next buffer records
-    /// this.
+    /// Records since when the watch is disconnected; None: it is connected. After an invalidation, the watch's next
+    /// buffer records this.
     pub(super) fn set_disconnected_since(&self, since: Option<SuspendAwareInstant>) {
         let queue = self.queue();
         match since {
@@ -100,7 +100,7 @@ impl Buffer {
     }
 
     pub(super) fn connected(&self, connected: bool) {
-        self.change(|queue| queue.connected = Some(connected).filter(|new| Some(*new) != queue.reported));
+        self.update_and_wake(|queue| queue.connected = Some(connected).filter(|new| Some(*new) != queue.reported));
     }
 
     /// Whether the consumer must read a snapshot.
@@ -109,10 +109,10 @@ impl Buffer {
         queue.gap || queue.invalidated.is_some()
     }
 
-    fn change<T>(&self, change: impl FnOnce(&mut Queue) -> T) -> T {
+    fn update_and_wake<T>(&self, update: impl FnOnce(&mut Queue) -> T) -> T {
         let mut queue = self.queue();
         let (before, was_invalidated) = (queue.changes.len(), queue.invalidated.is_some());
-        let changed = change(&mut queue);
+        let result = update(&mut queue);
         if queue.invalidated.is_some() && !was_invalidated {
             match queue.oldest_at.take() {
                 Some(since) => self.target.staleness.changes_discarded(since),
@@ -125,7 +125,7 @@ impl Buffer {
         if let Some(consumer) = consumer {
             consumer.wake();
         }
-        changed
+        result
     }
 
     fn queue(&self) -> MutexGuard<'_, Queue> {

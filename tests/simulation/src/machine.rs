@@ -1,8 +1,8 @@
 //! The clock and the random numbers of the operating system, replaced on the threads that simulate.
 //!
-//! The two functions of libc are defined here, so that every part of the program gets them: the library, h2, which ages
-//! streams by the real clock, and the hash maps of the standard library, whose order depends on random numbers. Other
-//! threads get those of the system.
+//! libc's `clock_gettime` and `getrandom` are defined here, so that every part of the program gets them: the library,
+//! h2, which ages streams by the real clock, and the hash maps of the standard library, whose order depends on random
+//! numbers. Other threads get those of the system.
 
 use std::cell::Cell;
 use std::slice;
@@ -20,25 +20,25 @@ thread_local! {
     /// The time on the clock of the runtime when the simulation began.
     static START: Cell<Option<Instant>> = const { Cell::new(None) };
     /// The simulated time that was read last, in nanoseconds.
-    static LAST: Cell<u64> = const { Cell::new(0) };
+    static LAST_NANOS: Cell<u64> = const { Cell::new(0) };
     /// Prevents recursion: tokio calls `clock_gettime` while we read its clock.
-    static IS_READING: Cell<bool> = const { Cell::new(false) };
-    static RANDOM: Cell<u64> = const { Cell::new(0) };
+    static IS_READING_CLOCK: Cell<bool> = const { Cell::new(false) };
+    static RANDOM_STATE: Cell<u64> = const { Cell::new(0) };
     /// The state of the random numbers when the clock was started.
-    static INITIAL_RANDOM: Cell<u64> = const { Cell::new(0) };
+    static INITIAL_RANDOM_STATE: Cell<u64> = const { Cell::new(0) };
 }
 
 /// From now on, this thread has the simulated clock, and random numbers that follow from `seed`. The thread must be
 /// new, because the standard library asks for random numbers once per thread.
 pub(crate) fn replace(seed: u64) {
     SIMULATES.set(true);
-    RANDOM.set(seed);
+    RANDOM_STATE.set(seed);
 }
 
 /// Resets the system's random numbers to their state at the start, so that they repeat, as in a clone of a virtual
 /// machine.
 pub(crate) fn repeat_random() {
-    RANDOM.set(INITIAL_RANDOM.get());
+    RANDOM_STATE.set(INITIAL_RANDOM_STATE.get());
 }
 
 /// Whether this thread simulates.
@@ -49,20 +49,20 @@ pub(crate) fn simulates() -> bool {
 /// Makes the simulated system clock follow the clock of the current tokio runtime.
 pub(crate) fn start_clock() {
     START.set(Some(Instant::now()));
-    INITIAL_RANDOM.set(RANDOM.get());
+    INITIAL_RANDOM_STATE.set(RANDOM_STATE.get());
 }
 
 /// The nanoseconds since the simulation began.
 pub(crate) fn nanos() -> u64 {
     if let Some(start_time) = START.get()
-        && !IS_READING.replace(true)
+        && !IS_READING_CLOCK.replace(true)
     {
         if Handle::try_current().is_ok() {
-            LAST.set((Instant::now() - start_time).as_nanos() as u64);
+            LAST_NANOS.set((Instant::now() - start_time).as_nanos() as u64);
         }
-        IS_READING.set(false);
+        IS_READING_CLOCK.set(false);
     }
-    LAST.get()
+    LAST_NANOS.get()
 }
 
 /// SAFETY: as for libc's function, `time` must be valid for a write.
@@ -73,10 +73,10 @@ unsafe extern "C" fn clock_gettime(clock: clockid_t, time: *mut timespec) -> c_i
         return unsafe { libc::syscall(libc::SYS_clock_gettime, clock as c_long, time) as c_int };
     }
     let (nanos, base) = (nanos(), if clock == libc::CLOCK_REALTIME { DATE } else { UPTIME });
-    let shown =
+    let simulated_time =
         timespec { tv_sec: (base + nanos / 1_000_000_000) as libc::time_t, tv_nsec: (nanos % 1_000_000_000) as c_long };
     // SAFETY: guaranteed by the caller.
-    unsafe { time.write(shown) };
+    unsafe { time.write(simulated_time) };
     0
 }
 
@@ -89,8 +89,8 @@ unsafe extern "C" fn getrandom(buffer: *mut c_void, length: size_t, flags: c_uin
     }
     // SAFETY: guaranteed by the caller. Bytes have no invalid values.
     let bytes = unsafe { slice::from_raw_parts_mut(buffer.cast::<u8>(), length) };
-    let mut rng = fastrand::Rng::with_seed(RANDOM.get());
+    let mut rng = fastrand::Rng::with_seed(RANDOM_STATE.get());
     rng.fill(bytes);
-    RANDOM.set(rng.u64(..));
+    RANDOM_STATE.set(rng.u64(..));
     length as ssize_t
 }

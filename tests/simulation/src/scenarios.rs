@@ -1,4 +1,4 @@
-//! What runs in the simulated world: one file per capability.
+//! What runs in the simulated world: one file per scenario, which describes it at its top.
 
 use std::time::Duration;
 
@@ -58,7 +58,7 @@ pub const ALL: &[Scenario] = &[
     Scenario { name: "history", run: |options, settings| run(options, settings, history::run) },
 ];
 
-/// Schedules that once failed: the scenario, its seed, and what was wrong. Each test run repeats them. A change of a
+/// Runs that once failed: the scenario, its seed, and what was wrong. Each test run repeats them. A change of a
 /// scenario or of the faults changes what a seed means, so only the last few are worth keeping.
 pub const REGRESSIONS: &[(&str, u64, &str)] = &[
     ("addresses", 7710, "the token expired while a load balancer kept choosing a member without a quorum"),

@@ -26,9 +26,9 @@ pub(super) async fn run(responses: &mut Responses, client: Client) {
                 responses.add(&format!("{number} put {key}"), put);
             }
             6..12 => {
-                let (words, options) = random_get_options(&mut random, revision);
+                let (label, options) = random_get_options(&mut random, revision);
                 responses.add(
-                    &format!("{number} get {key}{words}"),
+                    &format!("{number} get {key}{label}"),
                     kv.get(key, Some(options)).await.map(|got| describe_get(&got)),
                 );
             }
@@ -55,32 +55,32 @@ pub(super) async fn run(responses: &mut Responses, client: Client) {
 }
 
 fn random_get_options(random: &mut Rng, revision: i64) -> (String, GetOptions) {
-    let (mut options, mut words) = (GetOptions::new(), String::new());
+    let (mut options, mut label) = (GetOptions::new(), String::new());
     match random.u32(0..4) {
         0 => {}
-        1 => (options, words) = (options.with_from_key(), " and following".into()),
-        _ => (options, words) = (options.with_prefix(), " and below".into()),
+        1 => (options, label) = (options.with_from_key(), " and following".into()),
+        _ => (options, label) = (options.with_prefix(), " and below".into()),
     }
     if random.u32(0..3) == 0 {
         let at = random.i64((revision - 30).max(1)..revision + 2);
-        words += &format!(" at {at}");
+        label += &format!(" at {at}");
         options = options.with_revision(at);
     }
     if random.bool() {
         let targets = [SortTarget::Key, SortTarget::Create, SortTarget::Mod];
         let target = targets[random.usize(0..3)];
         let order = if random.bool() { SortOrder::Ascend } else { SortOrder::Descend };
-        words += &format!(" by {target:?} {order:?}");
+        label += &format!(" by {target:?} {order:?}");
         options = options.with_sort(target, order);
     }
     match random.u32(0..6) {
-        0 => (options, words) = (options.with_limit(2), words + " limit 2"),
-        1 => (options, words) = (options.with_keys_only(), words + " without values"),
-        2 => (options, words) = (options.with_count_only(), words + " count"),
-        3 => (options, words) = (options.with_max_create_revision(revision / 2), words + " oldest half"),
+        0 => (options, label) = (options.with_limit(2), label + " limit 2"),
+        1 => (options, label) = (options.with_keys_only(), label + " without values"),
+        2 => (options, label) = (options.with_count_only(), label + " count"),
+        3 => (options, label) = (options.with_max_create_revision(revision / 2), label + " oldest half"),
         _ => {}
     }
-    (words, options)
+    (label, options)
 }
 
 fn describe_get(got: &GetResponse) -> (Vec<String>, i64, bool) {
@@ -102,11 +102,11 @@ fn transaction(random: &mut Rng, revision: i64, depth: u32) -> Txn {
 fn compare(random: &mut Rng, revision: i64) -> Compare {
     let key = KEYS[random.usize(0..KEYS.len())];
     let cmp = [CompareOp::Equal, CompareOp::Greater, CompareOp::Less, CompareOp::NotEqual][random.usize(0..4)];
-    let near = random.i64((revision - 10).max(0)..revision + 2);
+    let nearby_revision = random.i64((revision - 10).max(0)..revision + 2);
     let compare = match random.u32(0..5) {
         0 => Compare::version(key, cmp, random.i64(0..3)),
-        1 => Compare::create_revision(key, cmp, if random.bool() { 0 } else { near }),
-        2 => Compare::mod_revision(key, cmp, near),
+        1 => Compare::create_revision(key, cmp, if random.bool() { 0 } else { nearby_revision }),
+        2 => Compare::mod_revision(key, cmp, nearby_revision),
         3 => Compare::value(key, cmp, random.u32(0..600).to_string()),
         _ => Compare::lease(key, cmp, 0),
     };

@@ -16,12 +16,12 @@ pub(super) async fn run(responses: &mut Responses, client: Client) {
     }
     for id in [7, 8, 99] {
         let options = LeaseTimeToLiveOptions::new().with_keys();
-        let lived = leases.time_to_live(id, Some(options)).await.map(|lived| {
-            let mut keys: Vec<_> = lived.keys().iter().map(|key| String::from_utf8_lossy(key).into_owned()).collect();
+        let info = leases.time_to_live(id, Some(options)).await.map(|info| {
+            let mut keys: Vec<_> = info.keys().iter().map(|key| String::from_utf8_lossy(key).into_owned()).collect();
             keys.sort();
-            (lived.granted_ttl(), lived.ttl() > 0, keys)
+            (info.granted_ttl(), info.ttl() > 0, keys)
         });
-        responses.add(&format!("time to live of {id}"), lived);
+        responses.add(&format!("time to live of {id}"), info);
     }
     let renewed = leases.keep_alive(8).await.map(|(keeper, _)| keeper.id());
     responses.add("renew 8", renewed);

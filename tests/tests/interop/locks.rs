@@ -1,4 +1,6 @@
-//! Locks for which programs of both libraries contend.
+//! Locks for which programs of this library and of the Go package go-core/etcd contend.
+//!
+//! An `Agent` is such a program: a child process that takes JSON commands.
 
 use std::time::Duration;
 
@@ -12,12 +14,12 @@ use tokio::time::timeout;
 use crate::runner::{self, EXPIRY_TIMEOUT, LONG_TTL, Pair, SHORT_TTL, Scenario, WAIT_TIMEOUT, is_go, request, send};
 
 const SCENARIOS: &[Scenario] = &[
-    ("they come in turn", |pair| in_turn(pair).boxed_local()),
+    ("they come in turn", |pair| acquire_in_arrival_order(pair).boxed_local()),
     ("a try disturbs no waiter", |pair| try_lock_while_held(pair).boxed_local()),
-    ("a longer name is another lock", |pair| longer_name(pair).boxed_local()),
+    ("a longer name is another lock", |pair| nested_lock_name(pair).boxed_local()),
     ("the holder is killed", |pair| holder_killed(pair).boxed_local()),
     ("the holder is cut off", |pair| holder_cut_off(pair).boxed_local()),
-    ("two contenders of one client", |pair| two_of_one_client(pair).boxed_local()),
+    ("two contenders of one client", |pair| two_contenders_of_one_client(pair).boxed_local()),
 ];
 
 #[tokio::test]
@@ -55,14 +57,14 @@ async fn acquired_and_released(agent: &mut Agent, released: Duration) -> Duratio
 
 /// Four programs hold the lock one at a time, in order of arrival. Then all of them increment a counter under the lock,
 /// and no update is lost.
-async fn in_turn(pair: Pair) {
+async fn acquire_in_arrival_order(pair: Pair) {
     let mut agents = Vec::new();
     for program in [pair.first, pair.second, pair.first, pair.second] {
         agents.push(pair.start(program).await);
     }
-    for (before, agent) in agents.iter_mut().enumerate() {
+    for (ahead, agent) in agents.iter_mut().enumerate() {
         send_lock(agent, LONG_TTL);
-        pair.until_keys("locks/k", before + 1).await;
+        pair.until_keys("locks/k", ahead + 1).await;
     }
     let mut released = Duration::ZERO;
     for agent in &mut agents {
@@ -130,7 +132,7 @@ async fn writes_since(pair: &Pair, revision: i64) -> usize {
 }
 
 /// The Go package mistakes the holder of the lock `k/inner` for a contender for `k`.
-async fn longer_name(pair: Pair) {
+async fn nested_lock_name(pair: Pair) {
     let (mut first, mut second) = (pair.start(pair.first).await, pair.start(pair.second).await);
     let ttl_ms = LONG_TTL.as_millis() as u64;
     request(&mut first, json!({"do": "lock", "key": "k/inner", "ttl_ms": ttl_ms}), "acquired").await;
@@ -159,6 +161,7 @@ async fn holder_cut_off(pair: Pair) {
     let acquired = fixtures::event_time(&waiter.expect("acquired", EXPIRY_TIMEOUT).await);
     assert!(acquired > cut_off, "acquired while the holder was healthy");
     let lost = fixtures::event_time(&holder.expect("lost", EXPIRY_TIMEOUT).await);
+    // The lease fixes are bug fixes in etcd 3.4.38, 3.5.23 and 3.6.5, without which any lock can fail.
     if lost > acquired && !pair.server.etcd().has_lease_fixes() {
         return not_checked("a holder that is cut off", "this etcd lacks the lease fixes");
     }
@@ -166,7 +169,7 @@ async fn holder_cut_off(pair: Pair) {
 }
 
 /// The keys of both contenders have the same lease, which never happens in the Go package.
-async fn two_of_one_client(pair: Pair) {
+async fn two_contenders_of_one_client(pair: Pair) {
     let config = ClientConfig::new([pair.server.endpoint()]).prefix(&pair.prefix);
     let client = Client::connect(config).await.expect("connect");
     let go = if is_go(pair.first) { pair.first } else { pair.second };

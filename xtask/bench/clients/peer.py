@@ -1,4 +1,7 @@
-"""The benchmark process for other packages: ``peer.py ENDPOINT PACKAGE``. See worker.c for the protocol; no locks."""
+"""The benchmark process for other Python clients of etcd: ``peer.py ENDPOINT PACKAGE``.
+
+See worker.c for the commands and their numbers. The command ``lock`` is not supported.
+"""
 
 from __future__ import annotations
 
@@ -16,12 +19,12 @@ if TYPE_CHECKING:
 
 async def run_commands(get: Callable[[], Awaitable[object]]) -> None:
     """Run the commands with a package that uses asyncio."""
-    for what, number in commands():
-        took: list[int] = []
+    for command, number in commands():
+        durations_ns: list[int] = []
         until = time.perf_counter_ns() + number * 1_000_000
-        at_once = AT_ONCE if what == "gets" else 1
-        await asyncio.gather(*(repeat(get, until, took) for _ in range(at_once)))
-        answer(took)
+        at_once = AT_ONCE if command == "gets" else 1
+        await asyncio.gather(*(repeat(get, until, durations_ns) for _ in range(at_once)))
+        answer(durations_ns)
 
 
 async def etcetra(host: str, port: int) -> None:
@@ -66,26 +69,26 @@ def etcd3(host: str, port: int) -> None:
     def have_arrived() -> bool:
         return seen >= wanted
 
-    for what, number in commands():
-        took: list[int] = []
-        if what == "watch":
+    for command, number in commands():
+        durations_ns: list[int] = []
+        if command == "watch":
             client.add_watch_prefix_callback(prefix(number), handle)
-        elif what == "events":
+        elif command == "events":
             start = time.process_time_ns()
             with changed:
                 wanted = number
                 changed.wait_for(have_arrived)
                 seen = 0
-            took = [time.process_time_ns() - start]
+            durations_ns = [time.process_time_ns() - start]
         else:
             until = time.perf_counter_ns() + number * 1_000_000
             start = time.perf_counter_ns()
             while start < until:
                 client.get(KEY)
                 ended = time.perf_counter_ns()
-                took.append(ended - start)
+                durations_ns.append(ended - start)
                 start = ended
-        answer(took)
+        answer(durations_ns)
 
 
 def main() -> None:

@@ -19,7 +19,7 @@ use crate::paths::workspace;
 pub const THIRD_PARTY: &str = "THIRD_PARTY_LICENSES";
 
 /// Files with licences and notices start with one of these, in any case.
-const PREFIXES: [&str; 6] = ["licen", "copying", "copyright", "notice", "unlicense", "authors"];
+const LICENCE_FILE_PREFIXES: [&str; 6] = ["licen", "copying", "copyright", "notice", "unlicense", "authors"];
 
 /// The licences of all crates that cargo links into this package of the workspace for a target such as
 /// `aarch64-apple-darwin`, and of the standard library. Each text appears once, with the names of the packages that use
@@ -39,7 +39,7 @@ pub fn third_party(package: &str, target: &str) -> Result<String> {
     let linked: BTreeSet<_> = linked.lines().map(|line| line.split(" (").next().unwrap_or_default()).collect();
     for name in linked {
         let package = known.get(name).with_context(|| format!("cargo metadata has no {name}"))?;
-        if package.is_ours {
+        if package.is_in_workspace {
             continue;
         }
         // If a package lacks the text, another package from the same repository may have it.
@@ -49,7 +49,7 @@ pub fn third_party(package: &str, target: &str) -> Result<String> {
             .chain(siblings)
             .map(Package::texts)
             .find(|texts| !texts.as_ref().is_ok_and(Vec::is_empty));
-        let found = found.or_else(|| apache(package, known.values()).map(|text| Ok(vec![text])));
+        let found = found.or_else(|| apache_text(package, known.values()).map(|text| Ok(vec![text])));
         for text in found.with_context(|| format!("{name} ({}) has no licence text", package.licence))?? {
             texts.entry(text).or_default().push(format!("{name} ({})", package.licence));
         }
@@ -66,7 +66,7 @@ pub fn third_party(package: &str, target: &str) -> Result<String> {
 
 /// The Apache licence, if it is among those that `package` may be used under. Its terms name no author, so the copy of
 /// any other package will do.
-fn apache<'a>(package: &Package, others: impl Iterator<Item = &'a Package>) -> Option<String> {
+fn apache_text<'a>(package: &Package, others: impl Iterator<Item = &'a Package>) -> Option<String> {
     const END: &str = "END OF TERMS AND CONDITIONS";
     package.licence.split(" OR ").find(|licence| *licence == "Apache-2.0")?;
     let is_apache = |text: &String| text.trim_start().starts_with("Apache License") && text.contains("Version 2.0");
@@ -77,7 +77,7 @@ fn apache<'a>(package: &Package, others: impl Iterator<Item = &'a Package>) -> O
 struct Package {
     licence: String,
     repository: Option<String>,
-    is_ours: bool,
+    is_in_workspace: bool,
     sources: PathBuf,
 }
 
@@ -88,7 +88,7 @@ impl Package {
         let package = Self {
             licence: field("license"),
             repository: metadata["repository"].as_str().map(str::to_owned),
-            is_ours: metadata["source"].is_null(),
+            is_in_workspace: metadata["source"].is_null(),
             sources: PathBuf::from(field("manifest_path")).parent().map(Path::to_owned).unwrap_or_default(),
         };
         (format!("{} v{}", field("name"), field("version")), package)
@@ -110,7 +110,7 @@ fn collect(folder: &Path, texts: &mut Vec<String>) -> std::io::Result<()> {
         let (path, name) = (entry.path(), entry.file_name().to_string_lossy().to_lowercase());
         if entry.file_type()?.is_dir() {
             collect(&path, texts)?;
-        } else if PREFIXES.iter().any(|prefix| name.starts_with(prefix)) && !name.ends_with(".rs") {
+        } else if LICENCE_FILE_PREFIXES.iter().any(|prefix| name.starts_with(prefix)) && !name.ends_with(".rs") {
             texts.push(normalized(&String::from_utf8_lossy(&fs::read(path)?)));
         }
     }

@@ -1,7 +1,7 @@
-//! Enters a queue: puts the contender's key once, also if responses are lost.
+//! Enters the queue of a lock or election: puts the contender's key once, also if responses are lost.
 //!
-//! The fence is the mod revision of the session's record. Raising it makes all earlier transactions of the session fail
-//! (see [`crate::lock_session`]).
+//! The fence is the mod revision of the session's record, a key under the session's lease. Raising it makes all earlier
+//! transactions of the session fail (see [`crate::lock_session`]).
 
 use super::{EnterResult, QueueEntry};
 use crate::error::{Error, ErrorKind, Result};
@@ -33,11 +33,11 @@ impl QueueEntry {
                 return Err(session.lost_error(request.op, request.key));
             }
             let txn = self.enter_txn(session, fence, request);
-            let before = std::mem::replace(&mut self.presence, Presence::Unknown);
+            let previous_presence = std::mem::replace(&mut self.presence, Presence::Unknown);
             let result = match attempt.commit(txn, CallKind::Write).await {
                 Ok(result) => result,
                 Err(error) if !error.maybe_applied() => {
-                    self.presence = before;
+                    self.presence = previous_presence;
                     if error.is_retryable() && !deadline.has_passed() {
                         // No endpoint could be reached within the short timeout.
                         attempt = kv_client.clone().with_deadline(deadline);
@@ -51,7 +51,7 @@ impl QueueEntry {
                     let found = kv_client.get(self.key.as_str().into()).await;
                     let lease = self.session()?.lease().id();
                     match found.map(|found| found.filter(|found| found.lease == lease)) {
-                        Ok(None) => self.presence = before,
+                        Ok(None) => self.presence = previous_presence,
                         Ok(Some(mine)) => {
                             self.presence = Presence::CreatedAt(mine.create_revision);
                             return Ok(EnterResult { revision: mine.create_revision, before: None });
@@ -110,7 +110,7 @@ impl QueueEntry {
     }
 
     /// Handles a transaction whose conditions did not hold. If our key already exists, returns its create revision. If
-    /// the fence or the name has changed, returns None: try again.
+    /// the fence or our key's name has changed, returns None: try again.
     fn handle_failed_compare(
         &mut self,
         fence: i64,
@@ -131,7 +131,7 @@ impl QueueEntry {
             Some(mine) if mine.lease == lease && record.mod_revision == fence => Ok(Some(mine.create_revision)),
             Some(mine) if mine.lease != lease => {
                 self.presence = Presence::Absent;
-                self.take_another_name(request);
+                self.reserve_another_key(request);
                 Ok(None)
             }
             // Another contender of this session has raised the fence.
@@ -161,7 +161,7 @@ impl QueueEntry {
 
     /// Another client wrote a key with our name that is not under our lease. The name is not reused until the session
     /// ends.
-    fn take_another_name(&mut self, request: AcquireRequest<'_>) {
+    fn reserve_another_key(&mut self, request: AcquireRequest<'_>) {
         if let Some((session, name)) = &mut self.held {
             let another = session.reserve_key(&request.mode.key_prefix(&self.queue));
             std::mem::replace(name, another).keep_reserved();

@@ -2,6 +2,7 @@ use super::{KeyState, Ownership, Precondition};
 use crate::kv_client::KeyValue;
 use crate::watch::{Change, Snapshot, Update};
 
+/// The ids of our lease and of the lease of another process.
 const OURS: i64 = 7;
 const THEIRS: i64 = 8;
 
@@ -28,13 +29,13 @@ fn registered() -> Ownership {
 
 #[test]
 fn the_first_registration_replaces_whatever_is_there_unless_it_is_exclusive() {
-    let mut newer = Ownership::new(false);
-    newer.record_lease(OURS);
-    assert_eq!(newer.precondition(), Precondition::Unconditional);
-    newer.record_lost_response();
-    assert_eq!(newer.precondition(), Precondition::Absent, "it looks before it writes once more");
-    assert_eq!(newer.on_failed_compare(Some(key("b", 4, THEIRS)), b"a", OURS), KeyState::Outdated);
-    assert_eq!(newer.precondition(), Precondition::ModRevision(4));
+    let mut replacing = Ownership::new(false);
+    replacing.record_lease(OURS);
+    assert_eq!(replacing.precondition(), Precondition::Unconditional);
+    replacing.record_lost_response();
+    assert_eq!(replacing.precondition(), Precondition::Absent, "it looks before it writes once more");
+    assert_eq!(replacing.on_failed_compare(Some(key("b", 4, THEIRS)), b"a", OURS), KeyState::Outdated);
+    assert_eq!(replacing.precondition(), Precondition::ModRevision(4));
 
     let mut exclusive = Ownership::new(true);
     exclusive.record_lease(OURS);
@@ -55,9 +56,9 @@ fn a_write_whose_response_was_lost_is_recognised() {
 
 #[test]
 fn only_a_foreign_lease_is_a_conflict() {
-    let own = |value, revision| events(Change::put(key(value, revision, OURS)));
-    assert_eq!(registered().on_update(own("a", 12)), KeyState::Ours(12));
-    assert_eq!(registered().on_update(own("late", 12)), KeyState::Outdated, "an older write that arrived late");
+    let our_put = |value, revision| events(Change::put(key(value, revision, OURS)));
+    assert_eq!(registered().on_update(our_put("a", 12)), KeyState::Ours(12));
+    assert_eq!(registered().on_update(our_put("late", 12)), KeyState::Outdated, "an older write that arrived late");
     assert_eq!(registered().on_update(events(Change::put(key("a", 12, THEIRS)))), taken("a"));
     assert_eq!(registered().on_update(events(Change::put(key("old", 9, THEIRS)))), KeyState::Ours(10), "from before");
 }
@@ -73,7 +74,7 @@ fn a_deleted_key_is_written_again_only_if_it_is_still_absent() {
 }
 
 #[test]
-fn the_key_has_ended_with_its_lease() {
+fn the_key_counts_as_deleted_when_its_lease_is_gone() {
     let mut ownership = registered();
     ownership.record_lease_gone();
     assert_eq!(ownership.precondition(), Precondition::Absent, "one request writes it again");
@@ -108,10 +109,10 @@ fn after_a_restored_backup_an_older_owner_is_replaced() {
 
 #[test]
 fn a_key_that_was_overwritten_without_a_lease_is_restored() {
-    let by_hand = |value, revision| events(Change::put(key(value, revision, 0)));
+    let put_without_lease = |value, revision| events(Change::put(key(value, revision, 0)));
     for value in ["a", "b", ""] {
         let mut ownership = registered();
-        assert_eq!(ownership.on_update(by_hand(value, 15)), KeyState::Outdated, "{value:?}");
+        assert_eq!(ownership.on_update(put_without_lease(value, 15)), KeyState::Outdated, "{value:?}");
         assert_eq!(ownership.precondition(), Precondition::ModRevision(15));
         let mut refused = registered();
         assert_eq!(refused.on_failed_compare(Some(key(value, 15, 0)), b"a", OURS), KeyState::Outdated, "{value:?}");

@@ -1,4 +1,4 @@
-"""How a manager reads, validates and writes settings: sequences of calls, for the blocking API and asyncio.
+"""How a ConfigManager reads, validates and writes settings: sequences of calls, for the blocking API and asyncio.
 
 A candidate is a merged document that becomes the active configuration if it can be converted and is valid.
 """
@@ -44,7 +44,7 @@ class ActiveSettings(Generic[T]):
     overriding_lists: Sequence[str] = ()
     """The paths of the lists that are from the environment, although the sources have others."""
     merged: Document | None = None
-    """The merged layers that the settings were read from. None for the defaults."""
+    """The merged layers (sources, environment, overrides) that the settings were read from. None for the defaults."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,10 +87,11 @@ class ManagerCalls(Generic[T]):
         yield from self._read(RemainingTimeout(request_timeout_ns("config.read", timeout)))
         return self.get()
 
-    def _read(self, left: RemainingTimeout, *, watches: bool = False, waits: bool = False) -> CallGenerator[None]:
+    def _read(self, time_left: RemainingTimeout, *, watches: bool = False, waits: bool = False) -> CallGenerator[None]:
+        """Read all sources. ``watches``: then start a watch. ``waits``: also try again after a retryable error."""
         op, native = "config.read", self._native
-        candidate = yield Call(op, lambda: _native.config_read(native, left(), watches, waits), keep_result)
-        yield from self._accept_or_refuse(candidate, left)
+        candidate = yield Call(op, lambda: _native.config_read(native, time_left(), watches, waits), keep_result)
+        yield from self._accept_or_refuse(candidate, time_left)
 
     def _write_calls(self, settings: T, timeout: Timeout) -> CallGenerator[None]:
         yield from self._store(
@@ -100,25 +101,26 @@ class ManagerCalls(Generic[T]):
     def _update_calls(self, change: Callable[[T], T | None], timeout: Timeout) -> CallGenerator[T]:
         if not callable(change) or is_async(change):
             raise TypeError("change must be a plain function")
-        left = RemainingTimeout(request_timeout_ns("config.update", timeout))
+        time_left = RemainingTimeout(request_timeout_ns("config.update", timeout))
         while True:
-            yield from self._read(left)
+            yield from self._read(time_left)
             snapshot = self._native.snapshot()
             settings = copy.deepcopy(snapshot.value.settings)
             changed = change(settings)
             with suppress(ConflictError):
-                yield from self._store(settings if changed is None else changed, left, snapshot, is_strict=True)
+                yield from self._store(settings if changed is None else changed, time_left, snapshot, is_strict=True)
                 return self.get()
             # A conflict means that another client has made progress, so this loop terminates.
 
     def _store(
         self,
         settings: T,
-        left: RemainingTimeout,
+        time_left: RemainingTimeout,
         snapshot: ConfigSnapshot,
         *,
         is_strict: bool = False,
     ) -> CallGenerator[None]:
+        """Write settings. ``is_strict``: it is a conflict even if another client has stored the same new value."""
         op, native = "config.write", self._native
         self._converter.check_type("settings", settings)
         written = Document(settings)
@@ -128,15 +130,15 @@ class ManagerCalls(Generic[T]):
             if written.get(path) != snapshot.value.document.get(path):
                 raise invalid(op, "settings", f'the list "{path}" is set by the environment, and is never stored')
         candidate = yield Call(
-            op, lambda: _native.config_write(native, left(), written, snapshot, is_strict), keep_result
+            op, lambda: _native.config_write(native, time_left(), written, snapshot, is_strict), keep_result
         )
-        yield from self._accept_or_refuse(candidate, left, _Write(settings, written, snapshot.value.document))
+        yield from self._accept_or_refuse(candidate, time_left, _Write(settings, written, snapshot.value.document))
         self._converter.template = settings
 
     def _accept_or_refuse(
         self,
         candidate: ConfigCandidate,
-        left: RemainingTimeout = NO_TOTAL_TIMEOUT,
+        time_left: RemainingTimeout = NO_TOTAL_TIMEOUT,
         write: _Write[T] | None = None,
     ) -> CallGenerator[None]:
         """Activate the candidate, or refuse it and raise the reason."""
@@ -150,7 +152,7 @@ class ManagerCalls(Generic[T]):
             document = accepted.document
             yield Call(
                 "config.write",
-                lambda: _native.config_accept(candidate, left(), document, accepted),
+                lambda: _native.config_accept(candidate, time_left(), document, accepted),
                 discard_result,
             )
             return
@@ -160,7 +162,7 @@ class ManagerCalls(Generic[T]):
         try:
             if not isinstance(refusal, _native.ConfigCandidate):
                 raise refusal from cause
-            yield from self._accept_or_refuse(refusal, left)
+            yield from self._accept_or_refuse(refusal, time_left)
         finally:
             # Their tracebacks refer to this frame, see `call.convert_answer`.
             del cause, refusal
@@ -177,6 +179,7 @@ class ManagerCalls(Generic[T]):
         return accepted
 
     def _convert_and_validate(self, document: Document, template: T | None) -> ActiveSettings[T]:
+        """Convert a document to valid settings. Fields that documents exclude are taken from ``template``."""
         settings = self._converter.to_settings(document, template)
         if self._validate is not None and check_predicate_result(self._validate(settings)) is False:
             raise ValueError("the validator gave no reason")

@@ -1,4 +1,7 @@
-"""Starts the library's threads with the first client, and closes everything at program exit."""
+"""Starts the library's threads with the first client, and closes everything at program exit.
+
+An answer is the result or error of an operation of the Rust extension module. The dispatcher passes each to its waiter.
+"""
 
 from __future__ import annotations
 
@@ -56,12 +59,12 @@ dispatch.after_fork(_reset_after_fork)
 
 def start_threads(op: str) -> None:
     """Start the threads that a client or another source of answers needs, unless they are already running."""
-    state, answers = _state, dispatch.state_unless_exiting(op)
+    state, dispatcher = _state, dispatch.state_unless_exiting(op)
     with state.lock:
         if state.thread is None:
             lazy.import_all()
             # Set only after the thread has started. If that fails, the next call must try again.
-            state.thread = threads.start(partial(dispatch.run, answers), "gocore-etcd-dispatch")
+            state.thread = threads.start(partial(dispatch.run, dispatcher), "gocore-etcd-dispatch")
             children.before_exit(shut_down)
         if state.log is None:
             state.log = _log.Reader()
@@ -69,8 +72,8 @@ def start_threads(op: str) -> None:
 
 def add_client(client: Closable) -> None:
     """Register a client, to be closed at program exit unless the application closes it before."""
-    clients, number = _state.clients, id(client)
-    clients[number] = weakref.ref(client, lambda _: clients.pop(number, None))
+    clients, client_id = _state.clients, id(client)
+    clients[client_id] = weakref.ref(client, lambda _: clients.pop(client_id, None))
 
 
 def remove_client(client: Closable) -> None:
@@ -90,20 +93,20 @@ def close_in_background(client: Closable) -> None:
         _begin_close(_state, client)
 
 
-def warn_unclosed(client: Closable, shown: str) -> None:
-    """Warn that the application has not closed a client. ``shown`` is its ``repr`` from before it was closed."""
-    warnings.warn(f"unclosed {shown}", ResourceWarning, source=client, stacklevel=2)
+def warn_unclosed(client: Closable, client_repr: str) -> None:
+    """Warn that the application has not closed a client. ``client_repr`` is its ``repr`` from before it was closed."""
+    warnings.warn(f"unclosed {client_repr}", ResourceWarning, source=client, stacklevel=2)
 
 
 def _begin_close(state: _State, client: Closable) -> None:
-    closed = _CloseWaiter(state.closing)
-    state.closing.add(closed)
+    waiter = _CloseWaiter(state.closing)
+    state.closing.add(waiter)
     process = dispatch.process_state()
     try:
-        process.post(client._begin_close(), closed)  # noqa: SLF001
+        process.post(client._begin_close(), waiter)  # noqa: SLF001
     except BaseException:  # from a signal handler, for example: then the operation continues without a waiter
-        process.forget(closed.number)
-        state.closing.discard(closed)
+        process.forget(waiter.number)
+        state.closing.discard(waiter)
         raise
 
 
@@ -127,27 +130,27 @@ class _CloseWaiter(dispatch.Waiter):
 def shut_down() -> None:
     """Close all clients and end the threads, at program exit."""
     # This runs after the application's non-daemon threads have ended. Until then they may use their clients.
-    state, answers = _state, dispatch.process_state()
-    if answers.is_exiting:
+    state, dispatcher = _state, dispatch.process_state()
+    if dispatcher.is_exiting:
         return
     until = monotonic() + EXIT_TIMEOUT
 
-    def left() -> float:
+    def seconds_left() -> float:
         return max(0.1, until - monotonic())
 
     # The callbacks run even if the rest is interrupted, for instance by Ctrl-C. Otherwise a thread could be notified
     # later and return to a finalized interpreter.
     with ExitStack() as ending:
-        answers.is_exiting = True
+        dispatcher.is_exiting = True
         if (log := state.log) is not None:
-            ending.callback(lambda: log.stop(left()))
+            ending.callback(lambda: log.stop(seconds_left()))
         if (thread := state.thread) is not None:
-            ending.callback(lambda: thread.join(left()))
-        ending.callback(answers.queue.close)
-        answers.queue.abandon_waiters()
+            ending.callback(lambda: thread.join(seconds_left()))
+        ending.callback(dispatcher.queue.close)
+        dispatcher.queue.abandon_waiters()
         unclosed = _close_all(state, until)
-    for client, shown in unclosed:
-        warn_unclosed(client, shown)
+    for client, client_repr in unclosed:
+        warn_unclosed(client, client_repr)
 
 
 def _close_all(state: _State, until: float) -> list[tuple[Closable, str]]:
@@ -160,6 +163,6 @@ def _close_all(state: _State, until: float) -> list[tuple[Closable, str]]:
     unclosed = [(client, repr(client)) for client in clients if not client._closing]  # noqa: SLF001
     for client in clients:
         _begin_close(state, client)
-    for closed in list(state.closing):
-        closed.wait(until)
+    for waiter in list(state.closing):
+        waiter.wait(until)
     return unclosed

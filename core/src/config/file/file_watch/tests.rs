@@ -10,7 +10,7 @@ fn watch() -> FileWatch {
     FileWatch::new(FileSource::new("/nowhere", "test").unwrap())
 }
 
-fn port(port: i64) -> Result<Document> {
+fn with_port(port: i64) -> Result<Document> {
     Ok(Document::new(Map::from([("Server".to_owned(), Value::Map(Map::from([("port".to_owned(), port.into())])))])))
 }
 
@@ -21,19 +21,19 @@ fn failed(kind: ErrorKind) -> Result<Document> {
 #[tokio::test(start_paused = true)]
 async fn only_what_differs_is_reported_and_an_error_once() {
     let mut watch = watch();
-    let first = watch.evaluate(port(1)).unwrap().unwrap();
-    assert_eq!(first.document.unwrap(), port(1).unwrap());
+    let first = watch.evaluate(with_port(1)).unwrap().unwrap();
+    assert_eq!(first.document.unwrap(), with_port(1).unwrap());
     assert_eq!(first.changed, ["server.port"]);
-    assert!(watch.evaluate(port(1)).is_none());
+    assert!(watch.evaluate(with_port(1)).is_none());
     assert_eq!(watch.evaluate(failed(ErrorKind::Malformed)).unwrap().unwrap_err().kind(), ErrorKind::Malformed);
     assert!(watch.evaluate(failed(ErrorKind::Malformed)).is_none());
     // The document from before the error is reported again, because it is valid again.
-    assert_eq!(watch.evaluate(port(1)).unwrap().unwrap().changed, [""; 0]);
-    assert_eq!(watch.evaluate(port(2)).unwrap().unwrap().changed, ["server.port"]);
+    assert_eq!(watch.evaluate(with_port(1)).unwrap().unwrap().changed, [""; 0]);
+    assert_eq!(watch.evaluate(with_port(2)).unwrap().unwrap().changed, ["server.port"]);
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_value_that_is_written_in_another_way_has_changed() {
+async fn a_value_with_another_yaml_spelling_counts_as_changed() {
     let mut watch = watch();
     assert!(watch.evaluate(Document::from_yaml("{v: 1.10, l: [01], same: NO}")).is_some());
     let change = watch.evaluate(Document::from_yaml("{v: 1.1, l: [1], same: NO}"));
@@ -43,11 +43,11 @@ async fn a_value_that_is_written_in_another_way_has_changed() {
 #[tokio::test(start_paused = true)]
 async fn a_file_counts_as_deleted_only_if_it_stays_missing() {
     let mut watch = watch();
-    assert!(watch.evaluate(port(1)).is_some());
+    assert!(watch.evaluate(with_port(1)).is_some());
     assert!(watch.evaluate(failed(ErrorKind::NotFound)).is_none());
     assert!(watch.due <= Instant::now() + DELETION_DELAY, "it is read again soon");
     tokio::time::advance(DELETION_DELAY / 2).await;
-    assert!(watch.evaluate(port(1)).is_none(), "it was being replaced");
+    assert!(watch.evaluate(with_port(1)).is_none(), "it was being replaced");
     assert!(watch.evaluate(failed(ErrorKind::NotFound)).is_none());
     tokio::time::advance(DELETION_DELAY + Duration::from_millis(1)).await;
     let gone = watch.evaluate(failed(ErrorKind::NotFound)).unwrap().unwrap();

@@ -5,33 +5,33 @@ use super::slots::Slot;
 use crate::config::value::Map;
 
 impl Editor<'_> {
-    /// Changes the entries or items of a block.
-    pub(super) fn edit_block(&mut self, slots: &[Slot<'_>], parts: &[EntryEdit<'_>]) -> Option<()> {
+    /// Changes the entries or items of a block. `slots` are their positions in the text.
+    pub(super) fn edit_block(&mut self, slots: &[Slot<'_>], edits: &[EntryEdit<'_>]) -> Option<()> {
         let first = slots.first()?;
         let column = self.column(first.start);
-        let stays = parts.iter().any(|part| matches!(part, EntryEdit::Change(..)));
-        if !stays && !self.begins_line(first.start) {
+        let keeps_an_entry = edits.iter().any(|edit| matches!(edit, EntryEdit::Change(..)));
+        if !keeps_an_entry && !self.begins_line(first.start) {
             return None;
         }
         let mut above: Option<&Slot<'_>> = None;
         // Whether the lines above, from the `-` of the whole map or list on, were removed.
-        let mut is_joined = false;
-        for (at, part) in parts.iter().enumerate() {
-            match part {
+        let mut is_after_dash = false;
+        for (at, edit) in edits.iter().enumerate() {
+            match edit {
                 EntryEdit::Change(slot, old, new) => {
                     self.edit_value(slot, old, new, column, false)?;
-                    (above, is_joined) = (Some(*slot), false);
+                    (above, is_after_dash) = (Some(*slot), false);
                 }
-                EntryEdit::Remove(slot) if is_joined || !self.begins_line(slot.start) => {
-                    let next = match parts.get(at + 1)? {
+                EntryEdit::Remove(slot) if is_after_dash || !self.begins_line(slot.start) => {
+                    let next = match edits.get(at + 1)? {
                         EntryEdit::Change(next, ..) | EntryEdit::Remove(next) => next.start,
                         EntryEdit::Insert(..) => return None,
                     };
                     // The next entry moves up, unless there is a comment above it.
                     let end = self.next_line(slot.end);
-                    let is_next = self.text.get(end..next)?.trim().is_empty();
-                    self.replace_range(slot.start..if is_next { next } else { self.line_end(slot.end) }, "");
-                    (above, is_joined) = (Some(*slot), is_next);
+                    let next_moves_up = self.text.get(end..next)?.trim().is_empty();
+                    self.replace_range(slot.start..if next_moves_up { next } else { self.line_end(slot.end) }, "");
+                    (above, is_after_dash) = (Some(*slot), next_moves_up);
                 }
                 EntryEdit::Remove(slot) => {
                     self.remove_lines(slot);
