@@ -1,12 +1,12 @@
 //! What all other modules share. It uses none of them.
 //!
-//! - [`version`], [`error`], [`cancel`], [`subscription`], [`log`]: sections of the header
+//! - [`version`], [`error`], [`cancel`], [`subscription`], [`log`]: sections of the C header
 //! - `args`: checks the arguments that C passes and converts them to Rust types
 //! - `out`: passes results to C, and frees them
 //! - `entry_point`: the start of every function (panic guard, signal mask, error output), and how a blocking call waits
 //! - `executor`: the threads that run callbacks, and dispatching
 //! - `background`: the runtime behind a handle, where its callbacks run, and what closing waits for
-//! - `callback`: completions and subscriptions
+//! - `callback`: callbacks that run once with a result, and those of subscriptions
 //! - `client_shared`, `request`: the client behind a handle, and a request with it
 //! - `releasable`: objects that are held until they are released
 //! - [`lock_like`]: what locks and leaderships have in common

@@ -31,7 +31,7 @@ use crate::descriptor::{self, gocore_etcd_descriptor};
 use crate::registry::registration::{HealthCheckCallbacks, gocore_etcd_registration};
 
 /// The size of the buffer for the reason of a failed check.
-const MAX_WHY: usize = 512;
+const REASON_BUFFER_SIZE: usize = 512;
 
 /// How long a failed call to register waits for a health check that is still running.
 const CHECK_END_TIMEOUT: Duration = Duration::from_secs(1);
@@ -47,8 +47,8 @@ pub type gocore_etcd_health_check =
 pub struct gocore_etcd_register_options {
     /// Set by GOCORE_ETCD_REGISTER_OPTIONS_INIT.
     pub struct_size: usize,
-    /// How long after this process dies or loses its network others still see the instance. 0 is the default of 15 s;
-    /// anything else is rounded up to whole seconds, and what the server grants counts.
+    /// How long after this process dies or loses its network other clients still see the instance. 0 is the default of
+    /// 15 s; anything else is rounded up to whole seconds, and what the server grants counts.
     pub ttl_ms: i64,
     /// 1: refuse an id that is already registered, with ALREADY_EXISTS. 0: take it over.
     pub exclusive: i32,
@@ -81,7 +81,7 @@ pub struct gocore_etcd_register_options {
     pub reserved_3: i32,
 }
 
-// SAFETY: repr(C), begins with the size; numbers.
+// SAFETY: repr(C), begins with the size; its fields are numbers and nullable pointers.
 unsafe impl VersionedStruct for gocore_etcd_register_options {
     const FIRST_SIZE: usize = std::mem::offset_of!(Self, reserved) + size_of::<i32>();
 }
@@ -136,14 +136,14 @@ impl Options {
         if let Some((function, requests)) = callback {
             let call = move |user_data, request: Result<CheckRequest>| {
                 let Ok(request) = request else { return };
-                let mut why = [0_u8; MAX_WHY];
+                let mut why = [0_u8; REASON_BUFFER_SIZE];
                 // The last byte stays NUL.
-                let passes = function(user_data, why.as_mut_ptr().cast(), MAX_WHY - 1);
+                let passes = function(user_data, why.as_mut_ptr().cast(), REASON_BUFFER_SIZE - 1);
                 let why = CStr::from_bytes_until_nul(&why).unwrap_or_default().to_string_lossy();
                 let why = match why.len() {
                     0 => "it returned false".to_owned(),
                     // The last word may be a URL that was cut before the `@` that marks its password.
-                    full if full >= MAX_WHY - 2 => match why.rsplit_once("://") {
+                    full if full >= REASON_BUFFER_SIZE - 2 => match why.rsplit_once("://") {
                         Some((kept, url)) if !url.contains(' ') => format!("{kept}://…"),
                         _ => why.into_owned(),
                     },
@@ -152,12 +152,12 @@ impl Options {
                 let _blocked = BlockedSignals::new();
                 request.reply(if passes { Ok(()) } else { Err(why) });
             };
-            let keep = |subscriber: Arc<Subscriber>| {
-                // Its time behind other callbacks would count towards its timeout.
+            let store_subscriber = |subscriber: Arc<Subscriber>| {
+                // Time spent queued behind other callbacks would count towards the check's timeout.
                 subscriber.make_urgent();
                 check = Some(HealthCheckCallbacks(subscriber));
             };
-            subscribe(op, client, requests, self.check_user, call, keep)?;
+            subscribe(op, client, requests, self.check_user, call, store_subscriber)?;
         }
         Ok(PreparedRegistration { key, work, check })
     }

@@ -39,7 +39,7 @@ pub(crate) struct OnceArguments {
     #[arg(long)]
     retry: bool,
     #[command(flatten)]
-    times: TimingFlags,
+    timing: TimingFlags,
     /// The command and its arguments
     #[arg(last = true, required = true)]
     command: Vec<OsString>,
@@ -56,22 +56,22 @@ fn due_time(text: &str) -> Result<SystemTime, String> {
 
 impl OnceArguments {
     pub(crate) fn watchdog_options(&self) -> CliResult<Options> {
-        self.times.watchdog_options(DEFAULT_LOCK_TTL)
+        self.timing.watchdog_options(DEFAULT_LOCK_TTL)
     }
 
     pub(crate) fn connect_mode(&self) -> ConnectMode {
-        self.times.connect_mode(None)
+        self.timing.connect_mode(None)
     }
 
     pub(crate) async fn run(self, client: &Client, supervisor: &mut Supervisor) -> CliResult<ExitCode> {
         print_warnings();
-        let Self { name, every, due, retry, times, command } = self;
+        let Self { name, every, due, retry, timing, command } = self;
         let schedule = due.map_or_else(|| OnceOptions::every(every.unwrap_or_default()), OnceOptions::due);
-        let options = schedule.ttl(times.ttl(DEFAULT_LOCK_TTL)).retry(retry);
+        let options = schedule.ttl(timing.ttl(DEFAULT_LOCK_TTL)).retry(retry);
         let starting = async { Ok(client.once_with(&name, options).await?) };
         let Some(run) = supervisor.interruptible(starting).await? else { return Ok(ExitCode::SUCCESS) };
 
-        let variables = vec![token_variable(&run), ("GOCORE_ETCD_JOB_DUE".to_owned(), Some(date(run.due())))];
+        let variables = vec![token_variable(&run), ("GOCORE_ETCD_JOB_DUE".to_owned(), Some(format_utc(run.due())))];
         let outcome = supervisor.run_under_lock(Program { command, variables, log: None }, &*run).await;
         let recorded = match &outcome {
             Ok(Outcome::Lost { .. }) => return Err(lock_lost(client, &name, &run)),
@@ -134,26 +134,26 @@ fn row(Job { name, due, state, reason, attempt, host, started, duration, .. }: J
         result += &format!(" (attempt {attempt})");
     }
     let duration = duration.map(|duration| humantime::format_duration(duration).to_string()).unwrap_or_default();
-    [name, date(due), host, humantime::format_rfc3339_seconds(started).to_string(), duration, result]
+    [name, format_utc(due), host, humantime::format_rfc3339_seconds(started).to_string(), duration, result]
 }
 
 fn to_json(job: &Job) -> serde_json::Value {
     json!({
         "name": job.name,
-        "due": date(job.due),
+        "due": format_utc(job.due),
         "state": job.state.as_str(),
         "reason": job.reason,
         "attempt": job.attempt,
         "host": job.host,
         "pid": job.pid,
-        "started": date(job.started),
+        "started": format_utc(job.started),
         "duration": job.duration.map(|duration| duration.as_secs_f64()),
         "token": job.token,
     })
 }
 
 /// A time in UTC, with milliseconds if it has any.
-fn date(time: SystemTime) -> String {
+fn format_utc(time: SystemTime) -> String {
     humantime::format_rfc3339_millis(time).to_string().replace(".000Z", "Z")
 }
 
@@ -161,13 +161,13 @@ fn date(time: SystemTime) -> String {
 fn print_warnings() {
     let log = tracing_subscriber::fmt().with_env_filter(EnvFilter::new("gocore_etcd_core::lock::job=warn"));
     // This fails if -v has already installed a subscriber, whose log includes these warnings.
-    drop(log.without_time().with_level(false).with_target(false).with_writer(|| Messages).try_init());
+    drop(log.without_time().with_level(false).with_target(false).with_writer(|| MessageWriter).try_init());
 }
 
 /// A log writer that prints each write as one message of this program.
-struct Messages;
+struct MessageWriter;
 
-impl io::Write for Messages {
+impl io::Write for MessageWriter {
     fn write(&mut self, line: &[u8]) -> io::Result<usize> {
         print_message(String::from_utf8_lossy(line).trim());
         Ok(line.len())

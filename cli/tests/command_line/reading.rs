@@ -80,7 +80,7 @@ async fn what_others_wrote_never_controls_the_terminal() {
     let instance = Descriptor::new("api", format!("id{evil}"), "a:1").with_metadata(format!("k{evil}"), evil);
     let _instance = shell.client.register(instance, TTL).await.unwrap();
     let _leads = shell.client.campaign("boss", &format!("me{evil}"), TTL).await.unwrap();
-    // A record and an instance that no program of ours has written.
+    // A session record (which names the host of a lock holder) and an instance that no program of ours has written.
     let record = shell.client.key([".gocore", "sessions", "0"]);
     shell.client.kv().put(record, format!("{{\"host\": \"{evil}\", \"since\": 18446744073709551615}}")).await.unwrap();
     shell.client.kv().put(shell.client.key(["locks", evil, "0"]), evil).await.unwrap();

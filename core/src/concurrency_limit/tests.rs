@@ -17,7 +17,7 @@ fn an_outage_reduces_the_limit_to_one_and_successes_restore_it() {
     while state.limit > 1 {
         let started: Vec<u32> = std::iter::from_fn(|| state.begin()).collect();
         assert_eq!(started.len() as u32, state.limit);
-        // All of them fail, which is one failure.
+        // All of them fail, which counts as one failure.
         pauses.push(started.iter().filter_map(|reductions| state.ended(*reductions, true)).max().expect("a pause"));
         started.iter().for_each(|_| {
             state.left();
@@ -47,8 +47,8 @@ fn concurrent_failures_reduce_the_limit_once() {
 struct Running<'a>(&'a AtomicU32);
 
 impl<'a> Running<'a> {
-    fn begin(running: &'a AtomicU32, most: &AtomicU32) -> Self {
-        most.fetch_max(running.fetch_add(1, Ordering::Relaxed) + 1, Ordering::Relaxed);
+    fn begin(running: &'a AtomicU32, peak: &AtomicU32) -> Self {
+        peak.fetch_max(running.fetch_add(1, Ordering::Relaxed) + 1, Ordering::Relaxed);
         Self(running)
     }
 }
@@ -85,13 +85,13 @@ proptest! {
 #[tokio::test(start_paused = true)]
 async fn all_work_gets_a_permit_even_if_some_fails_or_is_dropped() {
     let limit = Arc::new(ConcurrencyLimit::new(MAX));
-    let (running, most) = (Arc::new(AtomicU32::new(0)), Arc::new(AtomicU32::new(0)));
+    let (running, peak) = (Arc::new(AtomicU32::new(0)), Arc::new(AtomicU32::new(0)));
     let tasks: Vec<_> = (0..500_u32)
         .map(|number| {
-            let (limit, running, most) = (limit.clone(), running.clone(), most.clone());
+            let (limit, running, peak) = (limit.clone(), running.clone(), peak.clone());
             tokio::spawn(async move {
                 let work = async {
-                    let _running = Running::begin(&running, &most);
+                    let _running = Running::begin(&running, &peak);
                     tokio::time::sleep(Duration::from_millis(10)).await;
                     if number % 50 == 7 { Err(Error::new(ErrorKind::Unavailable, "test")) } else { Ok(()) }
                 };
@@ -104,6 +104,6 @@ async fn all_work_gets_a_permit_even_if_some_fails_or_is_dropped() {
     for (number, task) in (0_u32..).zip(tasks) {
         assert!(task.await.expect("no panic") || number % 9 == 8, "{number} got no permit");
     }
-    assert_eq!(most.load(Ordering::Relaxed), MAX);
+    assert_eq!(peak.load(Ordering::Relaxed), MAX);
     assert_eq!(locked(&limit.state).in_flight, 0);
 }

@@ -47,7 +47,7 @@ impl StatusSource for StatusEntry {
     }
 
     fn state(&self) -> &'static str {
-        match self.state.over.load(Ordering::Acquire) {
+        match self.state.released_or_deleted.load(Ordering::Acquire) {
             true if self.state.released.load(Ordering::Acquire) => "released",
             true => "lost",
             false => self.lease.state(),
@@ -59,7 +59,7 @@ impl StatusSource for StatusEntry {
 #[derive(Debug)]
 struct OwnershipState {
     /// Whether it was released or its key was deleted.
-    over: AtomicBool,
+    released_or_deleted: AtomicBool,
     /// Whether the key was deleted by another client before the lease expired.
     key_gone: AtomicBool,
     /// Whether it was released while it was held.
@@ -78,7 +78,7 @@ impl OwnershipState {
 
     /// Records that the key is gone. If the ownership has already ended or the lease is lost, that is the reason, and
     /// not a delete by another client.
-    fn key_gone(&self, lease: &Lease) {
+    fn mark_key_gone(&self, lease: &Lease) {
         if !self.ended.is_cancelled() && lease.is_held() {
             self.key_gone.store(true, Ordering::Release);
         }
@@ -86,7 +86,7 @@ impl OwnershipState {
     }
 
     fn end(&self) {
-        self.over.store(true, Ordering::Release);
+        self.released_or_deleted.store(true, Ordering::Release);
         self.ended.cancel();
     }
 
@@ -106,7 +106,7 @@ struct Release {
 }
 
 impl Owner {
-    /// The owner, once its contender is first in the queue. `revision` is the create revision of its key.
+    /// The owner, once its entry is first in the queue. `revision` is the create revision of its key.
     ///
     /// # Errors
     /// `Lost` if the lease was lost by then.
@@ -120,7 +120,7 @@ impl Owner {
         let contenders = entry.contenders.clone();
         let ended = lease.lost_token().child_token();
         let state = Arc::new(OwnershipState {
-            over: AtomicBool::new(false),
+            released_or_deleted: AtomicBool::new(false),
             key_gone: AtomicBool::new(false),
             released: AtomicBool::new(false),
             ended,
@@ -131,10 +131,10 @@ impl Owner {
         let holding = StatusEntry { key: key.to_owned(), state: state.clone(), lease: lease.clone() };
         let _status_guard = monitor.add_status_entry(kind, Arc::new(holding));
         let watching = watch_own_key(state.clone(), lease.clone(), watches.clone(), contender.clone(), revision);
-        let (ending, losing) = (state.clone(), lease.clone());
+        let (task_state, task_lease) = (state.clone(), lease.clone());
         tasks.spawn(async move {
             watching.await;
-            if let Some(reason) = ending.loss_reason(&losing) {
+            if let Some(reason) = task_state.loss_reason(&task_lease) {
                 monitor.metrics().record_loss(kind, reason);
             }
         });
@@ -164,7 +164,7 @@ impl Owner {
     }
 
     pub(crate) fn is_held(&self) -> bool {
-        !self.state.over.load(Ordering::Acquire) && self.lease.is_held()
+        !self.state.released_or_deleted.load(Ordering::Acquire) && self.lease.is_held()
     }
 
     /// How long it stays held if etcd confirms no further renewal. Zero once it has ended.
@@ -197,6 +197,7 @@ impl Owner {
         if self.is_held() { None } else { self.state.loss_reason(&self.lease) }
     }
 
+    /// A condition for transactions that is true while the owner's key exists.
     pub(crate) fn guard(&self) -> Guard {
         Guard(Compare::create_revision(self.contender.as_str(), Cmp::Equal, self.revision))
     }
@@ -218,7 +219,7 @@ impl Owner {
     /// Call this when etcd has reported that the key is gone or belongs to another contender. The ownership is then
     /// lost.
     pub(crate) fn mark_key_gone(&self) {
-        self.state.key_gone(&self.lease);
+        self.state.mark_key_gone(&self.lease);
     }
 
     /// Ends the ownership locally. The key must still be deleted, by releasing or dropping the owner.
@@ -272,10 +273,10 @@ impl Owner {
                 false => (deadline.min(Deadline::after(FIRST_WRITE_TIMEOUT)), CallKind::Write),
                 true => (deadline, CallKind::Repeatable),
             };
-            let left = entry.leave(&kv_client.clone().with_deadline(until), kind).await;
+            let deletion = entry.leave(&kv_client.clone().with_deadline(until), kind).await;
             entry.release_name_if_gone();
-            let error = match left {
-                Ok(there) if there || uncertain => return release.result.insert(Ok(())).clone(),
+            let error = match deletion {
+                Ok(key_existed) if key_existed || uncertain => return release.result.insert(Ok(())).clone(),
                 Ok(_) => {
                     self.state.key_gone.store(true, Ordering::Release);
                     return release.result.insert(Err(self.lost_error(op))).clone();
@@ -331,7 +332,7 @@ async fn watch_own_key(state: Arc<OwnershipState>, lease: Lease, watches: Watche
         biased;
         () = state.ended.cancelled() => {}
         () = gone => {
-            state.key_gone(&lease);
+            state.mark_key_gone(&lease);
             tracing::warn!(key, "our key was deleted by another client: lost");
         }
     }

@@ -1,5 +1,7 @@
 //! Deletes the keys of a session's contenders, also those that exist again after etcd was restored from a backup.
 //!
+//! A contender is an entry in the queue of a lock or election. The contenders of a session share its lease.
+//!
 //! A contender that was released after the backup exists again in the restored cluster, under a lease that is still
 //! renewed. It would block others for as long as the session lives. So whenever the session has reconnected, it
 //! compares the keys of its lease with the names that are in use. The store's revision would not always show a restore,
@@ -29,8 +31,8 @@ pub(crate) fn delete_unless_recreated(key: &str, revision: i64) -> Txn {
 }
 
 impl Session {
-    /// Deletes `key` if it is under this session's lease. Call this after raising the fence, so that no earlier request
-    /// can put the key again.
+    /// Deletes `key` if it is under this session's lease. Call this after raising the fence (the mod revision of the
+    /// session's record, which each contender's put requires), so that no earlier request can put the key again.
     ///
     /// # Errors
     /// The errors of a read, of a transaction and of [`State::delete_key`].
@@ -43,11 +45,11 @@ impl State {
     /// Deletes `key` if it is under this session's lease. Returns whether it was under that lease.
     ///
     /// # Errors
-    /// `Unavailable` if the read shows the store before the revision `seen`. Before 3.4.42, 3.5.28 and 3.6.9, etcd may
+    /// `Unavailable` if the read shows the store before `min_revision`. Before 3.4.42, 3.5.28 and 3.6.9, etcd may
     /// answer with old data after a change of its leader, in which the key does not exist yet.
-    async fn delete_key(&self, kv_client: &KvClient, key: &str, seen: i64) -> Result<bool> {
+    async fn delete_key(&self, kv_client: &KvClient, key: &str, min_revision: i64) -> Result<bool> {
         let mut found = kv_client.list(Range::key(key)).await?;
-        if found.revision < seen {
+        if found.revision < min_revision {
             let error = Error::new(ErrorKind::Unavailable, kv_client.op()).with_key(key);
             return Err(error.with_detail("the server answered with old data"));
         }

@@ -15,6 +15,7 @@ use crate::time::unix_seconds;
 pub(crate) enum HoldingKind {
     Lock,
     Leadership,
+    /// A registered instance of a service.
     Instance,
     Lease,
     Watch,
@@ -40,7 +41,7 @@ pub(crate) trait StatusSource: Send + Sync {
 
     fn state(&self) -> &'static str;
 
-    /// How old the last known state may be. None for what is held.
+    /// How old the last known state may be. None for what is held and not watched.
     fn age(&self) -> Option<Duration> {
         None
     }
@@ -52,13 +53,14 @@ pub(super) struct StatusEntries(Mutex<Entries>);
 /// In the order in which they began.
 #[derive(Debug, Default)]
 struct Entries {
-    last: u64,
+    last_number: u64,
     entries: BTreeMap<u64, Entry>,
 }
 
 #[derive(Clone)]
 struct Entry {
     kind: HoldingKind,
+    /// When the entry was added, in seconds since 1970.
     since: u64,
     holding: Arc<dyn StatusSource>,
 }
@@ -95,8 +97,8 @@ impl StatusGuard {
         let entry = Entry { kind, since: unix_seconds(), holding };
         let number = {
             let mut status_entries = locked(&monitor.0.status_entries.0);
-            status_entries.last += 1;
-            let number = status_entries.last;
+            status_entries.last_number += 1;
+            let number = status_entries.last_number;
             status_entries.entries.insert(number, entry);
             number
         };

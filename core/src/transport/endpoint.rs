@@ -52,7 +52,7 @@ pub(super) struct Endpoint {
     wake: Notify,
     has_answered: AtomicBool,
     /// The start time of the last successful probe, in nanoseconds of the clock of [`SuspendAwareInstant`].
-    alive: AtomicU64,
+    last_alive_nanos: AtomicU64,
     /// The cause of the last failed probe.
     failure: Mutex<Option<Failure>>,
     removed: CancellationToken,
@@ -61,6 +61,7 @@ pub(super) struct Endpoint {
 impl Endpoint {
     pub(super) fn new(id: EndpointId, address: Address, target: Arc<Target>, shared: Arc<SharedState>) -> Arc<Self> {
         let health = Health::new();
+        // The endpoints vote with their cluster ids on which cluster the client uses.
         shared.cluster.update_vote(|vote| {
             vote.add(id.0);
             vote.set_socket(id.0, target.socket());
@@ -77,7 +78,7 @@ impl Endpoint {
             shared,
             wake: Notify::new(),
             has_answered: AtomicBool::new(false),
-            alive: AtomicU64::new(0),
+            last_alive_nanos: AtomicU64::new(0),
             failure: Mutex::new(None),
             removed: CancellationToken::new(),
         })
@@ -103,7 +104,7 @@ impl Endpoint {
     }
 
     /// The IP address, if the host is a name that was looked up.
-    fn looked_up(&self) -> Option<IpAddr> {
+    fn resolved_ip(&self) -> Option<IpAddr> {
         let is_name = self.address.host().parse::<IpAddr>().is_err() && !cfg!(simulation);
         self.target().socket().filter(|_| is_name).map(|socket| socket.ip())
     }
@@ -129,7 +130,7 @@ impl Endpoint {
 
     /// Whether the endpoint has answered a probe that began after `time`.
     pub(super) fn was_alive_after(&self, time: SuspendAwareInstant) -> bool {
-        SuspendAwareInstant::from_nanos(self.alive.load(Ordering::Relaxed)) >= time
+        SuspendAwareInstant::from_nanos(self.last_alive_nanos.load(Ordering::Relaxed)) >= time
     }
 
     /// Why the last probe failed; None if it succeeded.
@@ -141,7 +142,7 @@ impl Endpoint {
     pub(super) fn status(&self, in_use: Option<EndpointId>) -> EndpointStatus {
         EndpointStatus {
             address: self.address.to_string(),
-            ip: self.looked_up().map(|ip| ip.to_string()),
+            ip: self.resolved_ip().map(|ip| ip.to_string()),
             cluster_id: self.shared.cluster.reported_by(self.id.0).map(|id| format!("{id:x}")),
             state: self.state().name(),
             in_use: in_use == Some(self.id),
@@ -165,15 +166,15 @@ impl Endpoint {
 
     /// Records what a request observed. Cheap, and never blocks.
     pub(super) fn report(&self, signal: HealthSignal) {
-        let (change, is_due) = {
+        let (change, probe_time_changed) = {
             let mut health = locked(&self.health);
             let due = health.due();
             let change = health.report(signal, SuspendAwareInstant::now());
-            self.publish(health.state());
+            self.publish_state(health.state());
             (change, health.due() != due)
         };
         self.apply_change(change, "no connection");
-        if is_due {
+        if probe_time_changed {
             self.wake.notify_one();
         }
     }
@@ -209,7 +210,7 @@ impl Endpoint {
         {
             // Requests that end later no longer change the state.
             let _health = locked(&self.health);
-            self.publish(HealthState::Down);
+            self.publish_state(HealthState::Down);
             self.removed.cancel();
         }
         self.connections().abandoned.cancel();
@@ -218,6 +219,7 @@ impl Endpoint {
     /// Probes the endpoint whenever a probe is due, until the endpoint is removed.
     pub(super) async fn run_probes(self: Arc<Self>) {
         loop {
+            // An epoch ends when the client switches to a cluster that has replaced the previous one.
             let mut epoch = self.shared.cluster.epoch();
             tokio::select! {
                 biased;
@@ -279,13 +281,13 @@ impl Endpoint {
             (verdict != Verdict::Alive).then(|| Failure { message: self.describe_failure(&cause), is_permanent });
         if verdict == Verdict::Alive {
             self.has_answered.store(true, Ordering::Relaxed);
-            self.alive.store(started.as_nanos(), Ordering::Relaxed);
+            self.last_alive_nanos.store(started.as_nanos(), Ordering::Relaxed);
         }
         let change = {
             let mut health = locked(&self.health);
             let has_alternative = self.shared.has_other_healthy(health.state());
             let change = health.apply_verdict(verdict, SuspendAwareInstant::now(), fastrand::f64(), has_alternative);
-            self.publish(health.state());
+            self.publish_state(health.state());
             change
         };
         self.apply_change(change, &cause);
@@ -294,7 +296,7 @@ impl Endpoint {
 
     /// Makes the health state visible to requests. Must be called with the health lock held, so that the newest state
     /// is stored last.
-    fn publish(&self, state: HealthState) {
+    fn publish_state(&self, state: HealthState) {
         if self.removed.is_cancelled() {
             return;
         }
@@ -315,7 +317,7 @@ impl Endpoint {
             Change::None => {}
             Change::Recovered => tracing::info!(endpoint = %self, "an endpoint works again and is used"),
             // Many names have an address at which etcd does not listen, such as `::1` for `localhost`.
-            Change::MarkedDown if self.looked_up().is_some() && !self.has_answered.load(Ordering::Relaxed) => {
+            Change::MarkedDown if self.resolved_ip().is_some() && !self.has_answered.load(Ordering::Relaxed) => {
                 tracing::info!(endpoint = %self, why, "an address of a name is not used until it works")
             }
             Change::MarkedDown | Change::Disconnect => {
@@ -338,7 +340,7 @@ impl Endpoint {
 /// The configured address. For a host name, also the IP address.
 impl fmt::Display for Endpoint {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.looked_up() {
+        match self.resolved_ip() {
             Some(ip) => write!(f, "{} ({ip})", self.address),
             None => self.address.fmt(f),
         }

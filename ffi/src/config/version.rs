@@ -12,7 +12,8 @@ use gocore_etcd_core::config::ConfigVersion;
 use crate::common::args::getter;
 use crate::common::out;
 
-/// The recorded versions of a configuration, the oldest first.
+/// The recorded versions of a configuration, the oldest first. "Changes by others" are those of programs that record
+/// no history.
 ///
 /// Ownership: freed with gocore_etcd_config_history_free. Threads: any number may read it at once.
 pub struct gocore_etcd_config_history(Vec<Entry>);
@@ -37,7 +38,7 @@ impl From<Vec<ConfigVersion>> for gocore_etcd_config_history {
     }
 }
 
-fn number<T: Default + Copy>(
+fn scalar_field<T: Default + Copy>(
     history: *const gocore_etcd_config_history,
     index: usize,
     field: fn(&ConfigVersion) -> T,
@@ -45,7 +46,11 @@ fn number<T: Default + Copy>(
     getter(history, T::default(), |history| history.0.get(index).map(|entry| field(&entry.version)).unwrap_or_default())
 }
 
-fn text(history: *const gocore_etcd_config_history, index: usize, field: fn(&Entry) -> &CString) -> *const c_char {
+fn text_field(
+    history: *const gocore_etcd_config_history,
+    index: usize,
+    field: fn(&Entry) -> &CString,
+) -> *const c_char {
     getter(history, ptr::null(), |history| history.0.get(index).map_or(ptr::null(), |entry| field(entry).as_ptr()))
 }
 
@@ -63,7 +68,7 @@ pub extern "C" fn gocore_etcd_config_history_len(history: *const gocore_etcd_con
 /// Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_history_version(history: *const gocore_etcd_config_history, index: usize) -> i64 {
-    number(history, index, |version| version.version)
+    scalar_field(history, index, |version| version.version)
 }
 
 /// The revision of the save at `index`. For changes by others, that of their newest value.
@@ -72,7 +77,7 @@ pub extern "C" fn gocore_etcd_config_history_version(history: *const gocore_etcd
 /// Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_history_revision(history: *const gocore_etcd_config_history, index: usize) -> i64 {
-    number(history, index, |version| version.revision)
+    scalar_field(history, index, |version| version.revision)
 }
 
 /// When the version at `index` was recorded, in seconds since 1970, by the clock of the recording host.
@@ -81,21 +86,21 @@ pub extern "C" fn gocore_etcd_config_history_revision(history: *const gocore_etc
 /// Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_history_time(history: *const gocore_etcd_config_history, index: usize) -> i64 {
-    number(history, index, |version| {
+    scalar_field(history, index, |version| {
         version.time.duration_since(SystemTime::UNIX_EPOCH).map_or(0, |since| since.as_secs() as i64)
     })
 }
 
-/// The size of the copy at `index`, in bytes. 0 for a deletion.
+/// The size of the stored content of the version at `index`, in bytes. 0 for a deletion.
 ///
 /// Ownership: borrows `history`; returns 0 if it is NULL or `index` is beyond the last. Threads: any. Errors: none.
 /// Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_history_size(history: *const gocore_etcd_config_history, index: usize) -> u64 {
-    number(history, index, |version| version.size)
+    scalar_field(history, index, |version| version.size)
 }
 
-/// Whether programs without a history wrote the version at `index`, with one or several changes.
+/// Whether programs that record no history wrote the version at `index`, with one or several changes.
 ///
 /// Ownership: borrows `history`; returns 0 if it is NULL or `index` is beyond the last. Threads: any. Errors: none.
 /// Since 0.3.
@@ -104,7 +109,7 @@ pub extern "C" fn gocore_etcd_config_history_by_others(
     history: *const gocore_etcd_config_history,
     index: usize,
 ) -> bool {
-    number(history, index, |version| version.by_others)
+    scalar_field(history, index, |version| version.by_others)
 }
 
 /// The etcd user who saved the version at `index`, or the login name if there was none. "" for changes by others.
@@ -116,7 +121,7 @@ pub extern "C" fn gocore_etcd_config_history_user(
     history: *const gocore_etcd_config_history,
     index: usize,
 ) -> *const c_char {
-    text(history, index, |entry| &entry.user)
+    text_field(history, index, |entry| &entry.user)
 }
 
 /// The host that saved the version at `index`. "" for changes by others.
@@ -128,7 +133,7 @@ pub extern "C" fn gocore_etcd_config_history_host(
     history: *const gocore_etcd_config_history,
     index: usize,
 ) -> *const c_char {
-    text(history, index, |entry| &entry.host)
+    text_field(history, index, |entry| &entry.host)
 }
 
 /// What was done at `index`, as a human-readable string such as "save" or "rollback to version 3". "damaged" for an
@@ -141,7 +146,7 @@ pub extern "C" fn gocore_etcd_config_history_action(
     history: *const gocore_etcd_config_history,
     index: usize,
 ) -> *const c_char {
-    text(history, index, |entry| &entry.action)
+    text_field(history, index, |entry| &entry.action)
 }
 
 /// The message of the save at `index`; may be "".
@@ -153,7 +158,7 @@ pub extern "C" fn gocore_etcd_config_history_message(
     history: *const gocore_etcd_config_history,
     index: usize,
 ) -> *const c_char {
-    text(history, index, |entry| &entry.message)
+    text_field(history, index, |entry| &entry.message)
 }
 
 /// Frees a list of versions. NULL is allowed.

@@ -109,7 +109,7 @@ def test_a_view_lists_and_picks_instances(client, put, remove):
         assert picked[:3] == picked[3:]
         assert sorted(picked[:3]) == ["0", "1", "2"]
         assert view.revision == client.discover("shop").revision
-        assert 0 <= view.age() < 60
+        assert 0 <= view.age() < 60  # How many seconds the list may be out of date.
         assert repr(view) == "<gocore_etcd.ServiceView 'shop'>"
 
 
@@ -171,10 +171,11 @@ def test_invalid_arguments_are_refused_by_name(client):
 @each_api
 def test_a_view_may_keep_the_last_instances(client, put, remove):
     put(instance(1))
-    with client.service_view("shop", keep_last=60) as keeps:
-        keeps.wait_synced(1, timeout=60)
-        assert not keeps.keeps_last()
+    # When no instance is left in etcd, the view shows the last ones for `keep_last` seconds.
+    with client.service_view("shop", keep_last=60) as view:
+        view.wait_synced(1, timeout=60)
+        assert not view.keeps_last()
         remove(instance(1))
-        while not keeps.keeps_last():
+        while not view.keeps_last():
             time.sleep(0.001)
-        assert keeps.instances() == [instance(1)]
+        assert view.instances() == [instance(1)]

@@ -24,17 +24,17 @@ fn has_own_hosts() -> bool {
         return true;
     }
     let (hosts, test) = (NamedTempFile::new().expect("a file"), thread::current().name().expect("a test").to_owned());
-    let private = || {
+    let in_mount_namespace = || {
         let mut command = Command::new("unshare");
         command.args(["-rm", "sh", "-c", r#"mount --bind "$0" /etc/hosts && exec "$@""#]).arg(hosts.path());
         command.env(HOSTS, hosts.path()).env("RESOLV_MULTI", "on");
         command
     };
-    if !private().arg("true").output().is_ok_and(|output| output.status.success()) {
+    if !in_mount_namespace().arg("true").output().is_ok_and(|output| output.status.success()) {
         skip_unsupported(&test, "needs a mount namespace");
         return false;
     }
-    let output = private().arg(env::current_exe().expect("this program")).args(["--exact", &test]).output();
+    let output = in_mount_namespace().arg(env::current_exe().expect("this program")).args(["--exact", &test]).output();
     let output = output.expect("unshare runs");
     let text = String::from_utf8_lossy(&output.stdout) + String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success() && text.contains("1 passed"), "{text}");
@@ -49,7 +49,7 @@ fn resolve_to(numbers: &[u8]) {
 
 /// Forwards `127.0.0.11`, `127.0.0.12`, … to the members, all on the same port. Returns an endpoint with the host name
 /// and that port.
-async fn listen_for(members: &[SocketAddr]) -> (String, Vec<JoinSet<()>>) {
+async fn forward_to_members(members: &[SocketAddr]) -> (String, Vec<JoinSet<()>>) {
     let (mut port, mut running) = (0, Vec::new());
     for (n, member) in (11..).zip(members) {
         let (address, listener) = round_robin(([127, 0, 0, n], port).into(), vec![*member]).await;
@@ -80,7 +80,7 @@ async fn each_address_has_its_own_health_and_the_name_is_looked_up_again_after_f
     let pki = Pki::new();
     let server = Server::start(ServerOptions::new().tls(&pki)).await;
     let members = [(); 3].map(|()| Proxy::start(server.address()));
-    let (name, _listeners) = listen_for(&members.each_ref().map(Proxy::address)).await;
+    let (name, _listeners) = forward_to_members(&members.each_ref().map(Proxy::address)).await;
     resolve_to(&[11, 12]);
     let client = connect_with(ClientConfig::new([name]).tls(TlsConfig::new().ca(pki.ca.cert.as_bytes()))).await;
     until_states(&client, &[("127.0.0.11", "healthy"), ("127.0.0.12", "healthy")]).await;
@@ -102,7 +102,7 @@ async fn a_client_starts_although_the_first_address_is_a_learner() {
     }
     let voter = Server::plain().await;
     let learner = voter.add_learner().await;
-    let (name, _listeners) = listen_for(&[&learner, &voter, &learner].map(Server::address)).await;
+    let (name, _listeners) = forward_to_members(&[&learner, &voter, &learner].map(Server::address)).await;
     resolve_to(&[11, 12, 13]);
     let client = connect_with(ClientConfig::new([name])).await;
     until_states(&client, &[("127.0.0.11", "down"), ("127.0.0.12", "healthy"), ("127.0.0.13", "down")]).await;
@@ -114,8 +114,9 @@ async fn behind_one_name_one_bad_member_costs_no_lock_and_no_instance() {
         return;
     }
     let mut cluster = Cluster::start(3).await;
-    let (name, _listeners) = listen_for(&cluster.addresses()).await;
+    let (name, _listeners) = forward_to_members(&cluster.addresses()).await;
     resolve_to(&[11, 12, 13]);
+    // Each holder is a client with a lock, a registered instance and a watch.
     let mut holders = Vec::new();
     for number in 0..12 {
         holders.push(Holder::start(number.to_string(), ClientConfig::new([&name])).await);

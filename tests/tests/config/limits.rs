@@ -8,13 +8,13 @@ use gocore_etcd_tests::{Etcd, Server, ServerOptions, not_run};
 
 use crate::fixtures::{PREFIX, expect_error, json, leaves, server_with_source, stored};
 
-/// A document of `count` leaves, with paths and values of these lengths.
+/// A document of `count` leaves (values that are not maps), with paths and values of these lengths.
 fn large_document(count: usize, path: usize, value: usize) -> Document {
     let leaf = |n: usize| (format!("{n:0path$}"), Value::from("x".repeat(value)));
     Document::new((0..count).map(leaf).collect::<Map>())
 }
 
-fn assert_names_limit(error: &Error, at_least: usize) {
+fn assert_reports_size_and_limit(error: &Error, at_least: usize) {
     let text = error.to_string();
     let size = text.split("the request has ").nth(1).and_then(|rest| rest.split(' ').next());
     let size: usize = size.and_then(|size| size.parse().ok()).unwrap_or_else(|| panic!("no size: {text}"));
@@ -31,16 +31,16 @@ async fn what_is_too_large_changes_nothing_and_reports_how_large_it_is() {
     // etcd itself refuses the first document, its gRPC server the other.
     let refused =
         expect_error(ErrorKind::ResourceExhausted, source.save_if(&large_document(2, 10, 1_000_000), revision).await);
-    assert_names_limit(&refused, 2_000_000);
+    assert_reports_size_and_limit(&refused, 2_000_000);
     let refused = expect_error(ErrorKind::ResourceExhausted, source.save(&large_document(3, 10, 1_000_000)).await);
-    assert_names_limit(&refused, 3_000_000);
+    assert_reports_size_and_limit(&refused, 3_000_000);
     assert_eq!(stored(&client).await, before);
     source.save(&json(r#"{"a": 1}"#)).await.expect("the source still works");
 }
 
 /// A new source also deletes all unknown keys between those that it saves, so its request is larger than the document.
 #[tokio::test]
-async fn what_etcd_has_room_for_is_saved_whatever_the_source_knows() {
+async fn a_document_that_fits_is_saved_even_if_the_source_does_not_know_the_stored_keys() {
     let (_server, client, source) = server_with_source().await;
     client.kv().put(format!("{PREFIX}more"), "1").await.expect("put");
     let document = large_document(4000, 250, 10);

@@ -10,6 +10,7 @@ use tokio::time::timeout;
 use crate::fixtures::{WAIT_TIMEOUT, client, client_of};
 use crate::lock_or_election::Kind;
 
+/// The key that records the last run of the job named "job".
 const RECORD: &str = "/go-core/.gocore/jobs/job";
 
 fn due(seconds: u64) -> OnceOptions {
@@ -110,13 +111,13 @@ async fn only_a_retry_repeats_a_failed_or_interrupted_run() {
 async fn a_record_far_in_the_future_or_malformed_is_an_error_with_the_command_that_resets_it() {
     let server = Server::plain().await;
     let client = client_of(&server).await;
-    let ahead = async |seconds| {
+    let once_after_run_due_in = async |seconds| {
         let run = once(&client, OnceOptions::due(SystemTime::now() + Duration::from_secs(seconds))).await;
         run.expect("a later period").finish().await.expect("finish");
         client.once("job", Duration::from_secs(1)).await
     };
-    assert!(ahead(100).await.expect("clocks may differ a little").is_none());
-    let error = ahead(3600).await.expect_err("a wrong clock").to_string();
+    assert!(once_after_run_due_in(100).await.expect("clocks may differ a little").is_none());
+    let error = once_after_run_due_in(3600).await.expect_err("a wrong clock").to_string();
     let host = client.jobs().await.expect("jobs").remove(0).host;
     assert!(error.contains(&format!("host {host}")) && error.contains("`gocore-etcd jobs --reset job`"), "{error}");
     client.kv().put(RECORD, "[").await.expect("put");

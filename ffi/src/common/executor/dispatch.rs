@@ -154,10 +154,10 @@ impl Queue {
     pub(crate) fn abandon(&self) {
         let mut state = self.lock();
         state.abandoned = true;
-        let left = std::mem::take(&mut state.jobs);
+        let queued_jobs = std::mem::take(&mut state.jobs);
         drop(state);
         self.wake();
-        left.into_iter().for_each(pool::push);
+        queued_jobs.into_iter().for_each(pool::push);
     }
 
     fn pop(&self, state: &mut State) -> Option<Job> {

@@ -27,10 +27,10 @@ pub type gocore_etcd_config_watch_callback = Option<
 /// change. `*subscription` is the subscription.
 ///
 /// If the callback was slow or etcd was unavailable, documents may be skipped, but not the newest one. A deletion is
-/// reported after nothing was stored for 1 s, because the Go package deletes the old document before it writes the new
-/// one. While etcd is unavailable, the watch waits. Any other problem is reported once; the last document remains
-/// valid, and the watch continues: MALFORMED for each value that cannot be parsed, with its key, line and column;
-/// PERMISSION_DENIED and similar errors.
+/// reported after nothing was stored for 1 s, because the Go package go-core/etcd deletes the old document before it
+/// writes the new one. While etcd is unavailable, the watch waits. Any other problem is reported once; the last
+/// document remains valid, and the watch continues: MALFORMED for each value that cannot be parsed, with its key, line
+/// and column; PERMISSION_DENIED and similar errors.
 ///
 /// The watch continues after gocore_etcd_config_source_free, until the subscription is cancelled or freed.
 /// gocore_etcd_client_close ends it, and no callback begins after that. `user_free` runs when the watch has ended.
@@ -117,9 +117,9 @@ pub extern "C" fn gocore_etcd_config_source_load_async(
 ) -> gocore_etcd_status {
     ffi_call_async("config.load_async", callback, (user_data, user_free), err, |op| {
         let source = handle(op, "source", source)?;
-        let (limited, timeout) = source.with_timeout(parse_timeout(op, timeout_ms)?);
-        let (wait, key) = ((timeout, CancelToken::new()), limited.name().to_owned());
-        let work = async move { limited.load().await };
+        let (timed_source, timeout) = source.with_timeout(parse_timeout(op, timeout_ms)?);
+        let (wait, key) = ((timeout, CancelToken::new()), timed_source.name().to_owned());
+        let work = async move { timed_source.load().await };
         let owner = source.background.clone();
         Ok(AsyncCall { owner, wait, key, writes: false, work, convert: |document, _| document })
     })

@@ -1,4 +1,4 @@
-"""The flags of a configuration in an argparse parser. The core names them and converts their values."""
+"""The flags of a configuration in an argparse parser. The Rust core names them and converts their values."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 
 class _ExactName(str):
-    """The name of a flag that cannot be abbreviated, as in the other languages.
+    """The name of a flag that cannot be abbreviated, as in the library's other languages.
 
     argparse looks for abbreviations with ``startswith``. Otherwise ``--t 5`` would set ``--timeout``, or its error
     would list ``--tls=true``, and each new field could make an abbreviation of the program's own flags ambiguous.
@@ -56,7 +56,7 @@ def add_flags(
     descriptions: list[tuple[str, str]],
     secrets: list[str],
 ) -> None:
-    """Add a group with the flags of a manager."""
+    """Add a group with the flags of a configuration manager."""
     group = parser.add_argument_group("settings")
     for flag in manager.flags(descriptions, secrets):
         name, placeholder, description = flag.usage()
@@ -69,5 +69,5 @@ def add_flags(
         if placeholder:
             group.add_argument(_ExactName(name), metavar=placeholder, **options)
         else:
-            # As in the other languages, a boolean never takes the next argument.
+            # As in the library's other languages, a boolean never takes the next argument.
             group.add_argument(*map(_ExactName, [name, f"{name}=true", f"{name}=false"]), nargs=0, **options)

@@ -46,7 +46,7 @@ class KvBase:
 
     def _get(self, key: Key, revision: int, serializable: bool, timeout: Timeout) -> Call[KeyValue | None]:
         op, native = "kv.get", self._native
-        wanted, at, nanos = (
+        wanted, at_revision, nanos = (
             key_bytes(op, "key", key),
             check_revision(op, "revision", revision),
             request_timeout_ns(op, timeout),
@@ -55,9 +55,10 @@ class KvBase:
             raise TypeError(f"serializable must be bool, not {type(serializable).__name__}")
 
         def start() -> _native.Operation:
-            return _native.kv_get(native, nanos, wanted, at, serializable)
+            return _native.kv_get(native, nanos, wanted, at_revision, serializable)
 
-        return Call(op, start, keep_result, batchable=at == 0 and not serializable)
+        # Batchable: an event loop may collect such reads and start them together, which is faster.
+        return Call(op, start, keep_result, batchable=at_revision == 0 and not serializable)
 
     def _list(self, range: Range, timeout: Timeout) -> Call[Listing]:  # noqa: A002
         if not isinstance(range, Range):
@@ -93,17 +94,18 @@ class KvBase:
 
     def _publish(  # noqa: PLR0917
         self,
-        make: Callable[[ClientBase, _native.Publication], P],
+        wrap_publication: Callable[[ClientBase, _native.Publication], P],
         key: Key,
         value: Value,
         ttl: Seconds,
         flags: tuple[bool, bool],
         timeout: Timeout,
     ) -> Call[P]:
+        """``flags`` is ``(exclusive, background)``."""
         op, native = "kv.publish", self._native
         wanted, content, nanos = key_bytes(op, "key", key), value_bytes("value", value), request_timeout_ns(op, timeout)
         start = partial(_native.kv_publish, native, nanos, wanted, content, nanoseconds(op, "ttl", ttl), flags)
-        return Call(op, start, partial(make, self._client))
+        return Call(op, start, partial(wrap_publication, self._client))
 
     def _delete_with_prev(self, key: Key | Range, timeout: Timeout) -> Call[Listing]:
         op, native = "kv.delete_with_prev", self._native

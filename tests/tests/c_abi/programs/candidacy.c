@@ -1,9 +1,10 @@
 /* Candidacies, which campaign in the background and report each state. */
 #include "electing.h"
 
+/* The recorded callbacks of the first and the second candidacy. */
 static struct record one, two;
 
-/* Records the place of a candidate that waits, and the token of one that leads. */
+/* Records the number of candidates ahead of one that waits, and the fencing token of one that leads. */
 static void on_state(void *user_data, int32_t state, uint64_t place, int64_t token, const gocore_etcd_error *problem)
 {
     CHECK(problem == NULL && (token != 0) == (state == GOCORE_ETCD_CANDIDACY_LEADING));
@@ -19,7 +20,7 @@ static gocore_etcd_candidacy *start_candidacy(gocore_etcd_client *client, const 
     return candidacy;
 }
 
-static void until_second(const gocore_etcd_candidacy *candidacy)
+static void wait_until_second_in_queue(const gocore_etcd_candidacy *candidacy)
 {
     while (gocore_etcd_candidacy_place(candidacy) != 1)
         usleep(1000);
@@ -38,7 +39,7 @@ static void waits_leads_loses_and_resigns(gocore_etcd_client *client)
     CHECK(gocore_etcd_candidacy_state(first) == GOCORE_ETCD_CANDIDACY_LEADING && gocore_etcd_candidacy_is_leader(first));
     CHECK(gocore_etcd_candidacy_token(first) == token && gocore_etcd_candidacy_place(first) == 0);
     second = start_candidacy(client, "c/candidacy", &two);
-    until_second(second);
+    wait_until_second_in_queue(second);
 
     /* Each call returns its own handle of the leadership. Freeing one does not end the leadership. */
     again = gocore_etcd_candidacy_leadership(first);
@@ -49,7 +50,7 @@ static void waits_leads_loses_and_resigns(gocore_etcd_client *client)
     /* When its key is deleted, the candidate queues again, behind the other one. */
     delete_leader_key(client, CONTENDER_PREFIX("c/candidacy"));
     CHECK(wait_for_state(&two, GOCORE_ETCD_CANDIDACY_LEADING).number > token);
-    until_second(first);
+    wait_until_second_in_queue(first);
     wait_for_state(&one, GOCORE_ETCD_CANDIDACY_WAITING);
     for (lost = 0; one.calls[lost].state != GOCORE_ETCD_CANDIDACY_LOST; lost++)
         CHECK(lost + 1 < one.called);
@@ -106,7 +107,7 @@ static void test_slow_callback(gocore_etcd_client *client)
     CHECK(!gocore_etcd_candidacy_is_leader(candidacy));
     wait_for_result(&two, GOCORE_ETCD_STATUS_OK);
     EXPECT(OK, gocore_etcd_candidacy_cancel_wait(candidacy, 0, &err));
-    check_not_started(&one);
+    check_not_started(&one); /* user_data was freed, and no callback has run. */
     gocore_etcd_candidacy_free(candidacy);
 }
 

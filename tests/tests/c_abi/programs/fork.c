@@ -1,6 +1,6 @@
 /* After a fork, the parent's handles fail with WRONG_CONTEXT in the child, and freeing them releases nothing. New
  * clients work there. The parent is not affected. The program forks while other threads are inside the library, in the
- * work of a run, and in a callback that it dispatches. */
+ * work of gocore_etcd_election_run, and in a callback that it dispatches. */
 #include "record.h"
 
 #include <poll.h>
@@ -13,9 +13,9 @@ static gocore_etcd_lock *lock;
 static gocore_etcd_leadership *leadership;
 static gocore_etcd_candidacy *candidacy;
 static gocore_etcd_registration *registration;
-static gocore_etcd_config_source *source, *file;
+static gocore_etcd_config_source *source, *file_source;
 static gocore_etcd_config_manager *manager;
-static gocore_etcd_subscription *watch, *running;
+static gocore_etcd_subscription *watch, *election_run;
 static gocore_etcd_cancel_token *token;
 static int stop, freed, updates;
 
@@ -44,8 +44,8 @@ static void in_the_child(void)
     const int freed_before = freed, updates_before = updates;
     gocore_etcd_kv_entry *entry;
     gocore_etcd_lock *other = (gocore_etcd_lock *)&err_garbage;
-    gocore_etcd_client *own;
-    gocore_etcd_subscription *seen;
+    gocore_etcd_client *child_client;
+    gocore_etcd_subscription *child_watch;
     char *json;
 
     EXPECT(WRONG_CONTEXT, gocore_etcd_kv_get(client, "/fork", 5, NULL, 0, &entry, &err));
@@ -62,7 +62,7 @@ static void in_the_child(void)
     CHECK(gocore_etcd_registration_state(registration) == 0 && gocore_etcd_registration_info(registration) == NULL);
     CHECK(strcmp(gocore_etcd_registration_key(registration), "/go-core/services/f/parent") == 0);
     EXPECT(WRONG_CONTEXT, gocore_etcd_config_source_load(source, 0, &json, NULL, &err));
-    EXPECT(WRONG_CONTEXT, gocore_etcd_config_source_save(file, "{}", NULL, 0, NULL, &err));
+    EXPECT(WRONG_CONTEXT, gocore_etcd_config_source_save(file_source, "{}", NULL, 0, NULL, &err));
     EXPECT(WRONG_CONTEXT, gocore_etcd_config_manager_read(manager, 0, &err));
     CHECK(gocore_etcd_config_manager_get(manager) == NULL && gocore_etcd_config_manager_last_error(manager) == NULL);
     EXPECT(WRONG_CONTEXT, gocore_etcd_client_close(client, 0, &err));
@@ -70,11 +70,11 @@ static void in_the_child(void)
     gocore_etcd_cancel_token_cancel(token);
     gocore_etcd_cancel_token_free(token);
     gocore_etcd_subscription_free(watch);
-    gocore_etcd_subscription_free(running);
+    gocore_etcd_subscription_free(election_run);
     gocore_etcd_config_manager_reset(manager);
     gocore_etcd_config_manager_free(manager);
     gocore_etcd_config_source_free(source);
-    gocore_etcd_config_source_free(file);
+    gocore_etcd_config_source_free(file_source);
     gocore_etcd_registration_free(registration);
     gocore_etcd_candidacy_free(candidacy);
     gocore_etcd_leadership_free(leadership);
@@ -83,20 +83,20 @@ static void in_the_child(void)
     CHECK(freed == freed_before);
 
     /* A new file source needs no client. */
-    EXPECT(OK, gocore_etcd_config_source_open_file("/nowhere", "forked", &file, &err));
-    EXPECT(NOT_FOUND, gocore_etcd_config_source_load(file, 20000, &json, NULL, &err));
-    gocore_etcd_config_source_free(file);
+    EXPECT(OK, gocore_etcd_config_source_open_file("/nowhere", "forked", &file_source, &err));
+    EXPECT(NOT_FOUND, gocore_etcd_config_source_load(file_source, 20000, &json, NULL, &err));
+    gocore_etcd_config_source_free(file_source);
     /* A new client has its own callbacks, whatever the parent's threads were doing during the fork. */
-    own = connect_to(arguments);
-    NO_ERROR(NOT_ACQUIRED, gocore_etcd_lock_try_acquire(own, "f", NULL, 0, &other, &err));
-    EXPECT(OK, gocore_etcd_kv_watch(own, "/fork", 5, NULL, on_update, NULL, NULL, &seen, &err));
+    child_client = connect_to(arguments);
+    NO_ERROR(NOT_ACQUIRED, gocore_etcd_lock_try_acquire(child_client, "f", NULL, 0, &other, &err));
+    EXPECT(OK, gocore_etcd_kv_watch(child_client, "/fork", 5, NULL, on_update, NULL, NULL, &child_watch, &err));
     until_updated(updates_before);
-    gocore_etcd_subscription_free(seen);
-    close_and_free(own);
+    gocore_etcd_subscription_free(child_watch);
+    close_and_free(child_client);
 }
 
 /* Ends a child that hangs. SIGALRM must be unblocked, because the library's threads block it. */
-static void limit_child(void)
+static void set_child_timeout(void)
 {
     sigset_t none;
     sigemptyset(&none);
@@ -104,7 +104,7 @@ static void limit_child(void)
     alarm(60);
 }
 
-static void succeeds(pid_t child)
+static void expect_child_success(pid_t child)
 {
     int status;
     CHECK(child > 0 && waitpid(child, &status, 0) == child);
@@ -115,33 +115,35 @@ static void fork_once(void)
 {
     pid_t child = fork();
     if (child == 0) {
-        limit_child();
+        set_child_timeout();
         in_the_child();
         exit(0);
     }
-    succeeds(child);
+    expect_child_success(child);
 }
 
-static int started, stopped;
+/* 0: the work waits; 1: it may fork; 2: it has forked. */
+static int work_phase;
+static int stopped;
 
 /* The work forks. In the second child, it even returns to the library. */
-static int32_t on_start(void *user_data, gocore_etcd_leadership *led)
+static int32_t on_start(void *user_data, gocore_etcd_leadership *work_leadership)
 {
     pid_t child;
     (void)user_data;
     /* The handles that the child uses are all there when the test has begun. */
-    while (!__atomic_load_n(&started, __ATOMIC_SEQ_CST))
+    while (!__atomic_load_n(&work_phase, __ATOMIC_SEQ_CST))
         usleep(1000);
     fork_once();
     child = fork();
     if (child == 0) {
-        limit_child();
+        set_child_timeout();
         return GOCORE_ETCD_RUN_AGAIN;
     }
     /* This thread was the only one of the child, so the child ends with it. */
-    succeeds(child);
-    CHECK(gocore_etcd_leadership_is_leader(led));
-    __atomic_store_n(&started, 2, __ATOMIC_SEQ_CST);
+    expect_child_success(child);
+    CHECK(gocore_etcd_leadership_is_leader(work_leadership));
+    __atomic_store_n(&work_phase, 2, __ATOMIC_SEQ_CST);
     while (!__atomic_load_n(&stopped, __ATOMIC_SEQ_CST))
         usleep(1000);
     return GOCORE_ETCD_RUN_AGAIN;
@@ -168,15 +170,16 @@ static void hold_one_of_each(void)
     instance.address = "here";
     EXPECT(OK, gocore_etcd_registry_register(client, &instance, NULL, 0, &registration, &err));
     EXPECT(OK, gocore_etcd_config_source_open(client, "fork", NULL, &source, &err));
-    EXPECT(OK, gocore_etcd_config_source_open_file("/nowhere", "fork", &file, &err));
+    EXPECT(OK, gocore_etcd_config_source_open_file("/nowhere", "fork", &file_source, &err));
     settings.source = source;
     EXPECT(OK, gocore_etcd_config_manager_new(&settings, NULL, NULL, count_free, &manager, &err));
     EXPECT(OK, gocore_etcd_config_manager_start_watch(manager, 0, &err));
     EXPECT(OK, gocore_etcd_kv_watch(client, "/fork", 5, NULL, on_update, NULL, count_free, &watch, &err));
-    EXPECT(OK, gocore_etcd_election_run(client, "f3", "parent", NULL, on_start, on_stop, NULL, count_free, &running, &err));
+    EXPECT(OK, gocore_etcd_election_run(client, "f3", "parent", NULL, on_start, on_stop, NULL, count_free,
+                                        &election_run, &err));
 }
 
-static void *busy(void *argument)
+static void *put_until_stopped(void *argument)
 {
     (void)argument;
     while (!__atomic_load_n(&stop, __ATOMIC_SEQ_CST)) {
@@ -186,36 +189,38 @@ static void *busy(void *argument)
     return NULL;
 }
 
-static int ran, returned;
+static int callbacks_run, dispatch_frees;
 
-static void on_returned(void *user_data)
+static void count_dispatch_free(void *user_data)
 {
     (void)user_data;
-    returned++;
+    dispatch_frees++;
 }
 
-static void forks(void *user_data, gocore_etcd_status status, gocore_etcd_lock *got, gocore_etcd_error *problem)
+static void on_acquired_fork(void *user_data, gocore_etcd_status status, gocore_etcd_lock *acquired,
+                             gocore_etcd_error *problem)
 {
     pid_t *child = user_data;
     CHECK(status == GOCORE_ETCD_STATUS_OK && problem == NULL);
-    ran++;
+    callbacks_run++;
     *child = fork();
     if (*child == 0)
-        limit_child();
-    gocore_etcd_lock_free(got);
+        set_child_timeout();
+    gocore_etcd_lock_free(acquired);
 }
 
-static void runs(void *user_data, gocore_etcd_status status, gocore_etcd_lock *got, gocore_etcd_error *problem)
+static void on_acquired(void *user_data, gocore_etcd_status status, gocore_etcd_lock *acquired,
+                        gocore_etcd_error *problem)
 {
     (void)user_data;
     CHECK(status == GOCORE_ETCD_STATUS_OK && problem == NULL);
-    ran++;
-    gocore_etcd_lock_free(got);
+    callbacks_run++;
+    gocore_etcd_lock_free(acquired);
 }
 
 /* A dispatched callback forks. In the child, nothing more is dispatched, and no user_data is freed, because it belongs
  * to the parent. The parent's queue and descriptor are not affected. */
-static void while_dispatching(void)
+static void test_fork_in_dispatched_callback(void)
 {
     gocore_etcd_client *dispatching = connect_with(arguments, GOCORE_ETCD_CALLBACKS_DISPATCH);
     struct pollfd readable = {gocore_etcd_client_dispatch_fd(dispatching), POLLIN, 0};
@@ -223,24 +228,25 @@ static void while_dispatching(void)
     pid_t child = -1;
     size_t count;
 
-    EXPECT(OK, gocore_etcd_lock_acquire_async(dispatching, "fd/0", NULL, 0, NULL, forks, &child, on_returned, &err));
+    EXPECT(OK, gocore_etcd_lock_acquire_async(dispatching, "fd/0", NULL, 0, NULL, on_acquired_fork, &child,
+                                              count_dispatch_free, &err));
     CHECK(poll(&readable, 1, 30000) == 1);
-    EXPECT(OK, gocore_etcd_lock_acquire_async(dispatching, "fd/1", NULL, 0, NULL, runs, NULL, NULL, &err));
+    EXPECT(OK, gocore_etcd_lock_acquire_async(dispatching, "fd/1", NULL, 0, NULL, on_acquired, NULL, NULL, &err));
     /* When this call returns, the previous response has most likely arrived too, so that two callbacks are due. */
     EXPECT(OK, gocore_etcd_lock_acquire(dispatching, "fd/after", NULL, 20000, NULL, &after, &err));
     gocore_etcd_lock_free(after);
     EXPECT(OK, gocore_etcd_client_dispatch(dispatching, 0, 0, &count, &err));
     if (child == 0)
-        exit(ran == 1 && count == 1 && returned == 0 ? 0 : 1);
-    succeeds(child);
-    CHECK(returned == 1);
-    while (ran < 2)
+        exit(callbacks_run == 1 && count == 1 && dispatch_frees == 0 ? 0 : 1);
+    expect_child_success(child);
+    CHECK(dispatch_frees == 1);
+    while (callbacks_run < 2)
         EXPECT(OK, gocore_etcd_client_dispatch(dispatching, 0, 20000, &count, &err));
     CHECK(poll(&readable, 1, 0) == 0);
-    EXPECT(OK, gocore_etcd_lock_acquire_async(dispatching, "fd/1", NULL, 0, NULL, runs, NULL, NULL, &err));
+    EXPECT(OK, gocore_etcd_lock_acquire_async(dispatching, "fd/1", NULL, 0, NULL, on_acquired, NULL, NULL, &err));
     CHECK(poll(&readable, 1, 30000) == 1);
     EXPECT(OK, gocore_etcd_client_dispatch(dispatching, 0, 0, &count, &err));
-    CHECK(count == 1 && ran == 3);
+    CHECK(count == 1 && callbacks_run == 3);
     close_and_free(dispatching);
 }
 
@@ -251,19 +257,19 @@ int main(int argc, char **argv)
 
     CHECK(argc > 1);
     arguments = argv;
-    while_dispatching();
+    test_fork_in_dispatched_callback();
     client = connect_to(argv);
     hold_one_of_each();
     for (n = 0; n < 3; n++)
-        CHECK(pthread_create(&threads[n], NULL, busy, NULL) == 0);
+        CHECK(pthread_create(&threads[n], NULL, put_until_stopped, NULL) == 0);
     for (n = 0; n < 10; n++) {
         usleep(3000);
         fork_once();
     }
-    __atomic_store_n(&started, 1, __ATOMIC_SEQ_CST);
-    while (__atomic_load_n(&started, __ATOMIC_SEQ_CST) == 1)
+    __atomic_store_n(&work_phase, 1, __ATOMIC_SEQ_CST);
+    while (__atomic_load_n(&work_phase, __ATOMIC_SEQ_CST) == 1)
         usleep(1000);
-    EXPECT(OK, gocore_etcd_subscription_cancel_wait(running, 0, &err));
+    EXPECT(OK, gocore_etcd_subscription_cancel_wait(election_run, 0, &err));
     CHECK(stopped == 1 && freed == 1);
     __atomic_store_n(&stop, 1, __ATOMIC_SEQ_CST);
     for (n = 0; n < 3; n++)
@@ -279,10 +285,10 @@ int main(int argc, char **argv)
     EXPECT(OK, gocore_etcd_client_close(client, 0, &err));
     gocore_etcd_cancel_token_free(token);
     gocore_etcd_subscription_free(watch);
-    gocore_etcd_subscription_free(running);
+    gocore_etcd_subscription_free(election_run);
     gocore_etcd_config_manager_free(manager);
     gocore_etcd_config_source_free(source);
-    gocore_etcd_config_source_free(file);
+    gocore_etcd_config_source_free(file_source);
     gocore_etcd_registration_free(registration);
     gocore_etcd_candidacy_free(candidacy);
     gocore_etcd_leadership_free(leadership);
