@@ -44,8 +44,8 @@ static void on_event(void *user_data, const gocore_etcd_service_event *event)
         sem_post(&seen->none_left);
 }
 
-/* A live list of the instances. Reading it sends no request. */
-static int pick(gocore_etcd_client *client)
+/* Picks an instance (round robin) from a view: a live list of the instances. Reading it sends no request. */
+static int pick_instance(gocore_etcd_client *client)
 {
     gocore_etcd_service_view *view;
     gocore_etcd_instance *instance;
@@ -67,8 +67,8 @@ static int pick(gocore_etcd_client *client)
     return EXIT_SUCCESS;
 }
 
-/* The same as events. The first ones are the current instances. */
-static int follow(gocore_etcd_client *client)
+/* Receives the changes of the instances as events. The first events report the current instances. */
+static int watch_instances(gocore_etcd_client *client)
 {
     struct seen seen = {0};
     gocore_etcd_subscription *subscription;
@@ -100,9 +100,9 @@ int main(int argc, char **argv)
     config.endpoints_len = argc > 1 ? (size_t)(argc - 1) : 1;
     if (gocore_etcd_client_connect(&config, &client, &err) != GOCORE_ETCD_STATUS_OK)
         return failed(err);
-    code = pick(client);
+    code = pick_instance(client);
     if (code == EXIT_SUCCESS)
-        code = follow(client);
+        code = watch_instances(client);
     if (gocore_etcd_client_close(client, 0, &err) != GOCORE_ETCD_STATUS_OK)
         code = failed(err);
     gocore_etcd_client_free(client);

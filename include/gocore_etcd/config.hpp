@@ -37,7 +37,7 @@ struct Config {
 
 /// Further settings of a client, for Client::connect_with. Empty fields select the default.
 struct ConnectOptions {
-    /// See Client::connect.
+    /// A directory for the last known instances of services and configurations. See Client::connect.
     std::string cache_dir;
     /// A file with the user's password, in place of Config::password. It is read again whenever the client
     /// authenticates, so the password can change while the client runs.
@@ -79,7 +79,7 @@ public:
         c_value_.password =
             optional_c_string(config.password, "invalid argument: config.password: must not contain NUL", error);
         if (config.tls)
-            use(*config.tls, error);
+            set_tls(*config.tls, error);
         c_value_.dial_timeout_ms = config.dial_timeout.count();
         c_value_.request_timeout_ms = config.request_timeout.count();
         c_value_.auto_sync_interval_ms = config.auto_sync_interval.count();
@@ -94,9 +94,9 @@ public:
     const gocore_etcd_client_config *get() const noexcept { return &c_value_; }
 
 private:
-    void use(const Tls &tls, Error &error) noexcept
+    void set_tls(const Tls &tls, Error &error) noexcept
     {
-        const auto pem = [](const std::string &given, const void *&to, size_t &len) {
+        const auto set_pem = [](const std::string &given, const void *&to, size_t &len) {
             to = given.empty() ? nullptr : given.data();
             len = given.size();
         };
@@ -108,9 +108,9 @@ private:
             optional_c_string(tls.key_file, "invalid argument: config.tls.key_file: must not contain NUL", error);
         tls_.server_name =
             optional_c_string(tls.server_name, "invalid argument: config.tls.server_name: must not contain NUL", error);
-        pem(tls.ca_pem, tls_.ca_pem, tls_.ca_pem_len);
-        pem(tls.cert_pem, tls_.cert_pem, tls_.cert_pem_len);
-        pem(tls.key_pem, tls_.key_pem, tls_.key_pem_len);
+        set_pem(tls.ca_pem, tls_.ca_pem, tls_.ca_pem_len);
+        set_pem(tls.cert_pem, tls_.cert_pem, tls_.cert_pem_len);
+        set_pem(tls.key_pem, tls_.key_pem, tls_.key_pem_len);
         c_value_.tls = &tls_;
     }
 

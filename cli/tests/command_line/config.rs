@@ -1,4 +1,7 @@
 //! `gocore-etcd config`
+//!
+//! Exit codes: 64 wrong usage, 65 malformed data, 66 not found, 70 any other error, 75 a newer document was saved.
+//! A nested configuration is one whose name continues that of another, such as `app/eu` below `app`.
 
 mod history;
 
@@ -76,7 +79,7 @@ async fn an_exported_file_can_be_read_by_its_owner_only() {
 }
 
 #[tokio::test]
-async fn nothing_at_all_does_not_replace_a_configuration() {
+async fn an_empty_file_does_not_replace_a_configuration() {
     let shell = Shell::open().await.set("VISUAL", "");
     assert_success(&shell.run(&["config", "set", "app", "port", "1"]).await);
     let folder = tempfile::tempdir().unwrap();
@@ -207,7 +210,7 @@ async fn forty_values_that_are_set_at_once_are_all_stored() {
 }
 
 #[tokio::test]
-async fn delete_takes_a_nested_configuration_only_if_asked_to() {
+async fn delete_removes_a_nested_configuration_only_if_asked_to() {
     let shell = Shell::open().await;
     let run = async |arguments: &[&str]| shell.run(&[&["config"], arguments].concat()).await;
     for name in ["app", "app/eu", "apple"] {
@@ -288,14 +291,14 @@ async fn json_output_names_the_values_whose_written_form_it_changes() {
     assert_success(
         &run(&["set", "app", "a", "{zip: 01234, port: 80, up: true, rate: 1.5, tags: [x, 1.10, NO]}"]).await,
     );
-    let named = async |arguments: &[&str]| {
+    let paths_in_warnings = async |arguments: &[&str]| {
         let get = run(&[&["get", "app"], arguments].concat()).await;
         assert!(get.code == 0 && !get.err.contains("1234"), "{get:?}");
         get.err.lines().map(|line| line.split(": ").nth(2).unwrap().to_owned()).collect::<Vec<_>>()
     };
-    assert_eq!(named(&["--json"]).await, ["a.tags.1", "a.tags.2", "a.zip"]);
-    assert_eq!(named(&["a.zip", "--json"]).await, ["a.zip"]);
-    assert!(named(&["a.port", "--json"]).await.is_empty() && named(&[]).await.is_empty());
+    assert_eq!(paths_in_warnings(&["--json"]).await, ["a.tags.1", "a.tags.2", "a.zip"]);
+    assert_eq!(paths_in_warnings(&["a.zip", "--json"]).await, ["a.zip"]);
+    assert!(paths_in_warnings(&["a.port", "--json"]).await.is_empty() && paths_in_warnings(&[]).await.is_empty());
 }
 
 #[tokio::test]

@@ -1,4 +1,6 @@
 //! `gocore-etcd lock` and `lead`: the command runs only while the lock is held, and none of its processes survives it.
+//!
+//! Exit codes: 70 an error without a code of its own, 75 another client holds the lock, 76 the lock was lost.
 
 use std::fs;
 use std::time::Duration;
@@ -12,7 +14,7 @@ use crate::shell::{Job, Shell, children};
 /// Starts a daemon that has left the session, prints `ready`, and waits. The daemon keeps standard output open.
 const WITH_DAEMON: &str = "trap 'echo asked; exit 5' TERM; (setsid sleep 1000 &) ; echo ready; sleep 1000 & wait";
 
-async fn waiting_for_lock(shell: &Shell) -> usize {
+async fn lock_key_count(shell: &Shell) -> usize {
     shell.client.kv().list(Range::prefix(shell.client.key(["locks"]))).await.unwrap().kvs.len()
 }
 
@@ -26,7 +28,7 @@ fn exists(pid: i32) -> bool {
 }
 
 #[tokio::test]
-async fn the_command_has_the_token_and_its_exit_code_is_passed_on() {
+async fn the_command_has_the_fencing_token_and_its_exit_code_is_passed_on() {
     let shell = Shell::open().await.set("MINE", "passed");
     let script = "echo $GOCORE_ETCD_LOCK_TOKEN $MINE; cat; exit 7";
     let finished = shell.run(&["lock", "a", "--", "sh", "-c", script]).await;
@@ -34,18 +36,18 @@ async fn the_command_has_the_token_and_its_exit_code_is_passed_on() {
     assert!(token.parse::<i64>().unwrap() > 1 && rest == "passed\n", "{finished:?}");
     assert_eq!((finished.code, finished.err.as_str()), (7, ""));
     assert_eq!(shell.run(&["lock", "a", "--", "sh", "-c", "kill -9 $$"]).await.code, 128 + 9);
-    assert_eq!(waiting_for_lock(&shell).await, 0);
+    assert_eq!(lock_key_count(&shell).await, 0);
 }
 
 #[tokio::test]
-async fn a_taken_lock_is_75_after_the_timeout() {
+async fn a_taken_lock_gives_exit_code_75_after_the_timeout() {
     let shell = Shell::open().await;
     let _held = shell.client.lock("a", Duration::from_secs(10)).await.unwrap();
     for limit in ["0", "200ms"] {
         let finished = shell.run(&["lock", "a", "--timeout", limit, "--", "echo", "started"]).await;
         assert_eq!((finished.code, finished.out.as_str()), (75, ""), "{finished:?}");
     }
-    assert_eq!(waiting_for_lock(&shell).await, 1);
+    assert_eq!(lock_key_count(&shell).await, 1);
 }
 
 #[tokio::test]
@@ -73,6 +75,7 @@ async fn all_processes_are_killed_when_the_key_is_deleted() {
 #[tokio::test]
 async fn all_processes_are_killed_when_gocore_etcd_or_its_watchdog_is_killed() {
     let shell = Shell::open().await;
+    // The watchdog is the child process of `gocore-etcd` that supervises the command.
     // Two locks, because the first one stays until its TTL expires.
     for (lock, kill_watchdog) in [("a", false), ("b", true)] {
         let mut job = shell.start(&["lock", lock, "--", "sh", "-c", WITH_DAEMON]);
@@ -120,7 +123,7 @@ async fn signals_are_passed_on_once_and_the_lock_waits_for_the_exit() {
     Job::signal(job.pid(), libc::SIGTERM);
     assert_eq!(job.remaining_output().await, "end\n");
     assert_eq!(job.exited().await.code(), Some(3));
-    assert_eq!(waiting_for_lock(&shell).await, 0);
+    assert_eq!(lock_key_count(&shell).await, 0);
 }
 
 #[tokio::test]
@@ -140,7 +143,7 @@ async fn a_signal_after_the_exit_of_the_command_does_not_stop_the_release() {
     assert!(early.is_err(), "it waits for etcd: {early:?}");
     proxy.pass();
     assert_eq!(job.exited().await.code(), Some(128 + 9));
-    assert_eq!(waiting_for_lock(&shell).await, 0);
+    assert_eq!(lock_key_count(&shell).await, 0);
 }
 
 #[tokio::test]
@@ -150,7 +153,7 @@ async fn waiting_continues_after_an_outage_that_is_longer_than_the_ttl() {
     let owner = shell.client.key(["locks", "a", "1"]);
     shell.client.kv().put(&*owner, "").await.unwrap();
     let mut job = shell.start(&["lock", "a", "--ttl", "2", "--", "echo", "started"]);
-    // Its key alone would not show that it has received etcd's response. It watches its session and the owner.
+    // The job's key alone would not show that it has received etcd's response. It watches its session and the owner.
     let is_waiting = async || (shell.server.metrics().await.watchers() >= 2).then_some(());
     eventually(WAIT_TIMEOUT, "it waits", is_waiting).await;
     proxy.cut();
@@ -170,12 +173,12 @@ async fn a_signal_while_waiting_leaves_the_queue() {
     let shell = Shell::open().await;
     let _held = shell.client.lock("a", Duration::from_secs(10)).await.unwrap();
     let mut job = shell.start(&["lock", "a", "--", "echo", "started"]);
-    let queued = async || (waiting_for_lock(&shell).await == 2).then_some(());
+    let queued = async || (lock_key_count(&shell).await == 2).then_some(());
     eventually(WAIT_TIMEOUT, "it waits", queued).await;
     Job::signal(job.pid(), libc::SIGTERM);
     assert_eq!(job.remaining_output().await, "");
     assert_eq!(job.exited().await.code(), Some(128 + 15));
-    assert_eq!(waiting_for_lock(&shell).await, 1);
+    assert_eq!(lock_key_count(&shell).await, 1);
 }
 
 #[tokio::test]

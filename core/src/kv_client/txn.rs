@@ -186,6 +186,7 @@ pub struct Txn {
     compares: Vec<Compare>,
     then: Vec<Op>,
     otherwise: Vec<Op>,
+    /// How many of `compares` are a [`Guard`]: the condition that a lock or leadership is still held.
     guards: usize,
 }
 

@@ -31,14 +31,15 @@ struct AdvertisedAddresses {
 impl Transport {
     /// Lists the members every `interval`, until the task is dropped.
     pub(super) async fn follow_members(self, interval: Duration, timeout: Duration) {
-        let mut foreign = HashSet::new();
+        let mut other_clusters = HashSet::new();
         let mut is_refused = false;
         loop {
             tokio::time::sleep(jittered(interval)).await;
-            match self.advertised(Deadline::after(timeout)).await {
+            match self.list_advertised(Deadline::after(timeout)).await {
                 Ok(advertised) => {
                     is_refused = false;
-                    let addresses = self.confirmed(advertised, Deadline::after(timeout), &mut foreign).await;
+                    let addresses =
+                        self.confirm_cluster(advertised, Deadline::after(timeout), &mut other_clusters).await;
                     self.update_endpoints(addresses);
                 }
                 Err(error) if error.is_retryable() => tracing::debug!(%error, "the members could not be listed"),
@@ -56,7 +57,7 @@ impl Transport {
     }
 
     /// The advertised addresses that this client can use.
-    async fn advertised(&self, deadline: Deadline) -> Result<AdvertisedAddresses> {
+    async fn list_advertised(&self, deadline: Deadline) -> Result<AdvertisedAddresses> {
         let call = Call { op: "client.sync", key: &[], deadline, kind: CallKind::Read, sent: None };
         let list = self.call(call, &MemberListRequest { linearizable: true }).await?;
         let urls = list.members.iter().filter(|member| !member.is_learner).flat_map(|member| &member.client_ur_ls);
@@ -79,12 +80,12 @@ impl Transport {
 
     /// The advertised addresses at which members of this cluster respond. Those already in use are not queried. A
     /// member that advertises `localhost` leads clients on other machines to whatever etcd runs there. Logs one warning
-    /// for each address of another cluster; `foreign` remembers these addresses.
-    async fn confirmed(
+    /// for each address of another cluster; `other_clusters` remembers these addresses.
+    async fn confirm_cluster(
         &self,
         AdvertisedAddresses { cluster_id, mut addresses }: AdvertisedAddresses,
         deadline: Deadline,
-        foreign: &mut HashSet<Address>,
+        other_clusters: &mut HashSet<Address>,
     ) -> HashSet<Address> {
         let known = self.endpoints();
         let mut responses = JoinSet::new();
@@ -99,10 +100,10 @@ impl Transport {
         }
         while let Some(response) = responses.join_next().await {
             // Without a response, the address is queried again at the next synchronization.
-            let Ok((address, Ok(Some(other)))) = response else { continue };
-            if other == cluster_id || other == 0 || cluster_id == 0 {
+            let Ok((address, Ok(Some(its_id)))) = response else { continue };
+            if its_id == cluster_id || its_id == 0 || cluster_id == 0 {
                 addresses.insert(address);
-            } else if foreign.insert(address.clone()) {
+            } else if other_clusters.insert(address.clone()) {
                 tracing::warn!(endpoint = %address, "not used: another cluster answers at this advertised address");
             }
         }

@@ -152,7 +152,7 @@ pub extern "C" fn gocore_etcd_contender_holds(contender: *const gocore_etcd_cont
     getter(contender, false, |contender| contender.value.holds)
 }
 
-/// Whether it shares the lock with others: a reader, or a contender with a limit above 1.
+/// Whether it shares the lock with other holders: a reader, or a contender whose limit of holders is above 1.
 ///
 /// Ownership: borrows `contender`; returns false if it is NULL. Threads: any. Errors: none. Since 0.3.
 #[unsafe(no_mangle)]
@@ -160,7 +160,7 @@ pub extern "C" fn gocore_etcd_contender_shared(contender: *const gocore_etcd_con
     getter(contender, false, |contender| contender.value.shared)
 }
 
-/// The limit that it has asked for, if that is above 1. Otherwise 0.
+/// The limit of simultaneous holders that it has asked for, if that is above 1. Otherwise 0.
 ///
 /// Ownership: borrows `contender`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
 #[unsafe(no_mangle)]
@@ -197,8 +197,8 @@ pub extern "C" fn gocore_etcd_contender_lease(contender: *const gocore_etcd_cont
     getter(contender, 0, |contender| contender.value.lease)
 }
 
-/// The host name of its process. Empty if it is unknown, as for programs that use the Go package. `*len` (which may be
-/// NULL) is its length.
+/// The host name of its process. Empty if it is unknown, as for programs that use the Go package go-core/etcd. `*len`
+/// (which may be NULL) is its length.
 ///
 /// Ownership: a UTF-8 string that lives as long as the listing of `contender`; NULL and 0 if `contender` is NULL.
 /// Threads: any. Errors: none. Since 0.3.

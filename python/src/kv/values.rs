@@ -15,16 +15,16 @@ macro_rules! value {
     (
         $(#[doc = $doc:literal])+
         $name:ident $(($subclass:ident))? {
-            $( $(#[doc = $about:literal])+ $field:ident: $type:ty = $shown:literal, )+
+            $( $(#[doc = $field_doc:literal])+ $field:ident: $type:ty = $python_type:literal, )+
         }
         $($more:tt)*
     ) => {
         $(#[doc = $doc])+
         #[pyclass(frozen, get_all, module = "gocore_etcd" $(, $subclass)?)]
-        pub(crate) struct $name { $( $(#[doc = $about])+ pub(crate) $field: $type, )+ }
+        pub(crate) struct $name { $( $(#[doc = $field_doc])+ pub(crate) $field: $type, )+ }
 
         impl $name {
-            const FIELDS: &[(&'static str, &'static str)] = &[$( (stringify!($field), $shown) ),+];
+            const FIELDS: &[(&'static str, &'static str)] = &[$( (stringify!($field), $python_type) ),+];
         }
 
         methods! {
@@ -71,7 +71,7 @@ macro_rules! methods {
             }
 
             fn __hash__(slf: &Bound<'_, Self>) -> PyResult<isize> {
-                contents(slf, Self::FIELDS)?.hash()
+                field_values(slf, Self::FIELDS)?.hash()
             }
 
             fn __repr__(slf: &Bound<'_, Self>) -> PyResult<String> {
@@ -79,7 +79,7 @@ macro_rules! methods {
             }
 
             fn __reduce__<'py>(slf: &Bound<'py, Self>) -> PyResult<(Bound<'py, PyAny>, Bound<'py, PyTuple>)> {
-                Ok((slf.get_type().into_any(), contents(slf, Self::FIELDS)?))
+                Ok((slf.get_type().into_any(), field_values(slf, Self::FIELDS)?))
             }
 
             #[pyo3(signature = (**changes))]
@@ -247,16 +247,16 @@ pub(crate) fn new_gc_untracked<T: PyClass>(py: Python<'_>, value: impl Into<PyCl
 type Fields = [(&'static str, &'static str)];
 
 /// Returns the fields of a value as a tuple.
-fn contents<'py>(value: &Bound<'py, PyAny>, fields: &Fields) -> PyResult<Bound<'py, PyTuple>> {
-    let contents: Vec<_> = fields.iter().map(|(name, _)| value.getattr(*name)).collect::<PyResult<_>>()?;
-    PyTuple::new(value.py(), contents)
+fn field_values<'py>(value: &Bound<'py, PyAny>, fields: &Fields) -> PyResult<Bound<'py, PyTuple>> {
+    let field_values: Vec<_> = fields.iter().map(|(name, _)| value.getattr(*name)).collect::<PyResult<_>>()?;
+    PyTuple::new(value.py(), field_values)
 }
 
 fn equal<'py>(value: &Bound<'py, PyAny>, other: &Bound<'py, PyAny>, fields: &Fields) -> PyResult<Bound<'py, PyAny>> {
     if !other.get_type().is(value.get_type()) {
         return Ok(value.py().NotImplemented().into_bound(value.py()));
     }
-    contents(value, fields)?.rich_compare(contents(other, fields)?, CompareOp::Eq)
+    field_values(value, fields)?.rich_compare(field_values(other, fields)?, CompareOp::Eq)
 }
 
 /// Formats a value as the `repr` of a dataclass.

@@ -46,7 +46,7 @@ def test_what_is_below_a_key_does_not_include_its_neighbours(client, run_with_ai
     run_with_aio_client(scenario)
 
 
-def test_the_default_prefix_is_that_of_go(endpoint):
+def test_the_default_prefix_is_that_of_the_go_package(endpoint):
     with Client(endpoint) as client:
         assert client.prefix == "/go-core"
 
@@ -80,13 +80,13 @@ WRONG_TYPES = {
 @pytest.mark.parametrize("name", WRONG_TYPES)
 @pytest.mark.parametrize("client", [Client, aio.Client])
 def test_a_setting_of_a_wrong_type_is_refused_with_its_name_and_the_right_type(client, name):
-    values, right = WRONG_TYPES[name]
+    values, expected_type = WRONG_TYPES[name]
     for value in values:
         setting, _, part = name.partition(".")
         arguments = {"endpoints": "127.0.0.1:1", setting: TlsConfig(**{part: value}) if part else value}
         with pytest.raises(TypeError) as caught:
             client(**arguments)
-        assert str(caught.value) == f"{name} must be {right}, not {type(value).__name__}"
+        assert str(caught.value) == f"{name} must be {expected_type}, not {type(value).__name__}"
 
 
 def test_every_setting_is_tried_with_a_wrong_type():
@@ -164,7 +164,7 @@ def test_closing_a_client_ends_what_it_has_and_every_later_call_fails(api, endpo
         lambda: registration.update(address="late"),
         lambda: view.wait_synced(1),
         source.load,
-        # Twice, because each iteration must say so.
+        # Twice, because each iteration must raise the error.
         *(partial(list, each) for each in watches * 2),
     ):
         with pytest.raises(ClosedError):

@@ -60,8 +60,8 @@ print("done")
 @pytest.mark.parametrize(("package", "first"), [("gevent", "the patch"), ("eventlet", "the package")])
 def test_a_call_of_a_greenlet_lets_the_others_run(script, other_client, package, first):
     imports = [PATCHES[package], IMPORT] if first == "the patch" else [IMPORT, PATCHES[package]]
-    probe = f"try:\n    import {package}\nexcept ImportError:\n    sys.exit(77)"
-    code, out, err = script.run("\n".join([probe, *imports, SCENARIO]), "-W", "ignore", within=120)
+    exit_if_missing = f"try:\n    import {package}\nexcept ImportError:\n    sys.exit(77)"
+    code, out, err = script.run("\n".join([exit_if_missing, *imports, SCENARIO]), "-W", "ignore", within=120)
     if code == 77:
         pytest.skip(f"there is no {package} for this Python")
     assert (code, out.split()) == (0, ["limit", "done"]), err

@@ -13,12 +13,12 @@ from gocore_etcd import EtcdError, MalformedError
 from gocore_etcd._internal.shared import threads
 from support.helpers import RUN_ALL
 
-MOMENTS = 30 if RUN_ALL else 12
+INTERRUPT_ROUNDS = 30 if RUN_ALL else 12
 WAIT_TIMEOUT = 10.0
 """How soon Ctrl-C must be noticed in the best of three attempts, in seconds. The machine may be busy."""
 
 
-def _interrupt(delay, sent):
+def _sigint_timer(delay, sent):
     """Create a timer that sends SIGINT to this process from another thread."""
 
     def send():
@@ -28,7 +28,7 @@ def _interrupt(delay, sent):
     return threading.Timer(delay, send)
 
 
-WAITS = {
+BLOCKING_CALLS = {
     "lock": lambda client: client.lock("k", ttl=30),
     "watch": lambda client: list(client.kv.watch("/k")),
     "campaign": lambda client: client.campaign("k", "me", ttl=30),
@@ -36,7 +36,7 @@ WAITS = {
 }
 
 
-@pytest.mark.parametrize("wait", WAITS.values(), ids=WAITS)
+@pytest.mark.parametrize("wait", BLOCKING_CALLS.values(), ids=BLOCKING_CALLS)
 def test_a_wait_notices_ctrl_c_and_leaves_nothing_in_etcd(  # noqa: PLR0917
     client, other_client, lock_queue, election_queue, until, wait
 ):
@@ -44,21 +44,21 @@ def test_a_wait_notices_ctrl_c_and_leaves_nothing_in_etcd(  # noqa: PLR0917
     with other_client.lock("k", ttl=30), other_client.campaign("k", "other", ttl=30):
         for delay in (0.01, 0.1, 0.1):
             sent = []
-            timer = _interrupt(delay, sent)
-            with pytest.raises(KeyboardInterrupt) as kept:
+            timer = _sigint_timer(delay, sent)
+            with pytest.raises(KeyboardInterrupt) as caught:
                 timer.start()
                 wait(client)
             latencies.append(time.monotonic() - sent[0])
             timer.join()
-            # This must happen although `kept` refers to the traceback, and so to the frame that waited.
+            # This must happen although `caught` refers to the traceback, and so to the frame that waited.
             until(lambda: len(lock_queue("k")) == len(election_queue("k")) == 1)
-            del kept
+            del caught
     assert min(latencies) < WAIT_TIMEOUT
     assert client.kv.get("/none") is None
 
 
 def test_ctrl_c_ends_the_leader_s_work_and_resigns(client, election_queue):
-    timer = _interrupt(0.1, [])
+    timer = _sigint_timer(0.1, [])
 
     @client.run_as_leader("k", "me", ttl=30)
     def work(leadership):
@@ -75,7 +75,7 @@ def test_ctrl_c_ends_the_wait_for_a_close_and_another_call_waits_for_it(proxied,
     client, proxy = proxied
     kept = client.lock("kept", ttl=60)
     proxy.pause()
-    timer = _interrupt(0.1, [])
+    timer = _sigint_timer(0.1, [])
     with pytest.raises(KeyboardInterrupt):
         timer.start()
         client.close()
@@ -89,8 +89,8 @@ def test_ctrl_c_ends_the_wait_for_a_close_and_another_call_waits_for_it(proxied,
 
 
 def test_ctrl_c_at_any_moment_leaks_no_lock(client, other_client):
-    for moment in range(MOMENTS):
-        timer = _interrupt(moment * 0.012 / MOMENTS, [])
+    for moment in range(INTERRUPT_ROUNDS):
+        timer = _sigint_timer(moment * 0.012 / INTERRUPT_ROUNDS, [])
         with contextlib.suppress(KeyboardInterrupt):
             timer.start()
             client.lock("k", ttl=30).unlock()
@@ -121,10 +121,10 @@ def test_ctrl_c_while_an_error_is_raised_does_not_replace_it(client, monkeypatch
     client.kv.put(client.key("elections", "k", "foreign"), b"\xff")
     signals = [signal.SIGINT] if at == "as it is made" else [signal.SIGINT, None]
 
-    def interrupted(error, *args, **facts):
+    def interrupted(error, *args, **kwargs):
         if signals and (number := signals.pop()):
             signal.raise_signal(number)
-        EtcdError.__init__(error, *args, **facts)
+        EtcdError.__init__(error, *args, **kwargs)
 
     monkeypatch.setattr(MalformedError, "__init__", interrupted)
     with client.observe("k") as leaders:

@@ -4,7 +4,7 @@ use gocore_etcd_core::{Client, ErrorKind, EtcdSource};
 
 use crate::fixtures::{PREFIX, expect_error, leaves, server_with_source, stored};
 
-/// A source that has not seen anything yet.
+/// A source of the configuration `app` that has not loaded or saved anything yet.
 fn new_source(client: &Client) -> EtcdSource {
     client.config_source("app").expect("source")
 }
@@ -13,6 +13,7 @@ fn new_source(client: &Client) -> EtcdSource {
 async fn a_conditional_save_is_refused_whatever_somebody_else_has_done() {
     let (_server, client, source) = server_with_source().await;
     let kv = client.kv();
+    // A save compares at most 100 leaves (values that are not maps) one by one.
     for size in [3, 101] {
         for change in ["nothing", "elsewhere", "put", "create", "delete", "save", "save the same"] {
             let revision = source.save(&leaves(size, 1)).await.expect("save");

@@ -42,15 +42,15 @@ async fn a_restored_server_has_the_data_of_the_backup_and_a_reset_one_is_another
         let header = eventually(WAIT_TIMEOUT, "a put", put).await.take_header().unwrap();
         (header.cluster_id(), header.revision())
     };
-    let then = put("k").await;
+    let (first_cluster, first_revision) = put("k").await;
     let backup = server.back_up();
     server.restart().await;
-    assert_eq!(put("later").await, (then.0, then.1 + 1));
+    assert_eq!(put("later").await, (first_cluster, first_revision + 1));
     server.restore(backup);
     server.restart().await;
-    assert_eq!(put("k").await, (then.0, then.1 + 1), "as if nothing had been put");
+    assert_eq!(put("k").await, (first_cluster, first_revision + 1), "as if nothing had been put");
     server.reset_as_new_cluster();
     server.restart().await;
     let (cluster, revision) = put("k").await;
-    assert!(cluster != then.0 && revision == 2);
+    assert!(cluster != first_cluster && revision == 2);
 }

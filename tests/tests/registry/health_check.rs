@@ -47,16 +47,16 @@ async fn an_instance_is_listed_from_its_first_passing_check_until_enough_have_fa
     let registration = ours
         .register_checked_in_background(billing("a:1"), LONG_TTL, options, check.failure_threshold(2))
         .expect("register");
-    let mut next = async || requests.recv().await.expect("another check");
-    let first = next().await;
+    let mut next_check = async || requests.recv().await.expect("another check");
+    let first = next_check().await;
     assert_eq!((stored(&etcd).await, registration.state()), (None, RegistrationState::Recovering));
     first.send(Err("starting")).expect("in time");
     until_state(&registration, RegistrationState::Paused).await;
-    next().await.send(Ok(())).expect("in time");
+    next_check().await.send(Ok(())).expect("in time");
     until_registered_with_other_lease(&etcd, "a:1", 0).await;
 
-    next().await.send(Err("busy")).expect("in time");
-    let second = next().await;
+    next_check().await.send(Err("busy")).expect("in time");
+    let second = next_check().await;
     registration.resume().await.expect("etcd has the newest state");
     assert!(stored(&etcd).await.is_some(), "one failure is not enough");
     drop(second);
@@ -65,8 +65,8 @@ async fn an_instance_is_listed_from_its_first_passing_check_until_enough_have_fa
     assert_eq!(stored(&etcd).await, None, "the check fails");
 
     registration.pause().await.expect("pause");
-    next().await.send(Ok(())).expect("in time");
-    let mut running = next().await;
+    next_check().await.send(Ok(())).expect("in time");
+    let mut running = next_check().await;
     registration.pause().await.expect("etcd has the newest state");
     assert_eq!(stored(&etcd).await, None, "the owner has paused it");
     registration.resume().await.expect("resume");

@@ -1,4 +1,4 @@
-//! Decides what a watch reports, and when. Does no I/O.
+//! Decides what a watch on a configuration reports, and when. Does no I/O.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -28,10 +28,11 @@ pub(super) struct Tracker {
     changed: bool,
     /// When a deletion is reported, unless something is stored again by then.
     deletion_due: Option<Deadline>,
-    /// The last reported document with flat paths. `Some(None)` means that a deletion was reported.
+    /// The last reported document: its leaves (values that are not maps) by dotted path. `Some(None)` means that a
+    /// deletion was reported.
     reported: Option<Option<Map>>,
-    /// Whether the watch was refused since the last report.
-    was_refused: bool,
+    /// Whether the watch has failed since the last report.
+    watch_failed: bool,
     /// The malformed values that were reported, with their mod revisions.
     reported_errors: BTreeMap<Vec<u8>, i64>,
 }
@@ -46,7 +47,7 @@ impl Tracker {
             changed: false,
             deletion_due: None,
             reported: None,
-            was_refused: false,
+            watch_failed: false,
             reported_errors: BTreeMap::new(),
         }
     }
@@ -67,7 +68,7 @@ impl Tracker {
                 // After a compaction the values may be the same as before. After a restore the revision is lower, which
                 // callers need to know for conditional saves.
                 let restored = stored.revision < self.stored.revision;
-                let must_report = self.reported.is_none() || self.was_refused;
+                let must_report = self.reported.is_none() || self.watch_failed;
                 self.changed |= must_report || restored || stored.leaves != self.stored.leaves;
                 self.stored = stored;
                 self.consistent = true;
@@ -89,8 +90,8 @@ impl Tracker {
                 self.consistent = is_consistent;
             }
         }
-        let is_reported = self.reported == Some(None) && !self.was_refused;
-        let is_deleted = self.consistent && self.stored.leaves.is_empty() && !is_reported;
+        let is_deletion_reported = self.reported == Some(None) && !self.watch_failed;
+        let is_deleted = self.consistent && self.stored.leaves.is_empty() && !is_deletion_reported;
         let due = self.deletion_due.unwrap_or_else(|| Deadline::after(DELETION_DELAY));
         self.deletion_due = is_deleted.then_some(due);
         self.consistent.then_some(&self.stored)
@@ -135,7 +136,7 @@ impl Tracker {
     /// The watch could not read the configuration. When it can again, the next report shows that, even if nothing has
     /// changed.
     pub(super) fn on_watch_error(&mut self) {
-        self.was_refused = true;
+        self.watch_failed = true;
     }
 
     fn report(&mut self, leaves: Option<Map>) -> ConfigChange {
@@ -143,7 +144,7 @@ impl Tracker {
         let before = self.reported.as_ref().and_then(Option::as_ref).unwrap_or(&none);
         let changed = changed_paths(before, leaves.as_ref().unwrap_or(&none));
         self.reported = Some(leaves);
-        self.was_refused = false;
+        self.watch_failed = false;
         ConfigChange { document: None, revision: self.stored.revision, changed }
     }
 

@@ -28,7 +28,7 @@ pub struct Candidate<V> {
     document: Document,
     /// The merged document without the defaults of untagged enums, if there are any.
     without_defaults: Option<RawMap>,
-    /// The document of the base in it.
+    /// The document of the base that was merged into `document`.
     base: Arc<RawMap>,
     /// The revisions of the documents of all sources.
     revisions: Vec<i64>,
@@ -37,7 +37,7 @@ pub struct Candidate<V> {
     /// What to offer if it is refused.
     fallback: Option<LastAccepted>,
     /// If it is such a fallback: why the newest configuration was refused, and how old this one is.
-    replaces: Option<(Error, Duration)>,
+    fallback_cause: Option<(Error, Duration)>,
 }
 
 impl<V: Clone + Send + Sync + 'static> Candidate<V> {
@@ -51,7 +51,7 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
         candidate.check_types()
     }
 
-    /// As [`Candidate::merge`] without an edit, for [`Candidate::fall_back`].
+    /// As [`Candidate::merge`] without an edit. `fallback` is what [`Candidate::fall_back`] offers after a refusal.
     pub(super) fn read(shared: &Arc<SharedState<V>>, fallback: Option<LastAccepted>) -> Result<Self> {
         let candidate = Self::merge_unchecked(shared, &mut shared.layers(), None)?;
         Self { fallback, ..candidate }.check_types()
@@ -80,7 +80,7 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
             base,
             edit,
             fallback: None,
-            replaces: None,
+            fallback_cause: None,
         })
     }
 
@@ -105,7 +105,7 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
     ///
     /// [`Engine::write`]: super::engine::Engine::write
     pub async fn accept(self, document: Document, value: V) -> Result<()> {
-        let Self { shared, mut generation, document: merged, base, mut revisions, edit, replaces, .. } = self;
+        let Self { shared, mut generation, document: merged, base, mut revisions, edit, fallback_cause, .. } = self;
         let saving = match &edit {
             Some(edit) => {
                 if let Some(path) = edit.restored_default(document.nested()) {
@@ -116,6 +116,7 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
                 let saved = shared.save(edit).await.map_err(|error| error.with_op(WRITE))?;
                 let mut layers = shared.layers();
                 if layers.epoch() != generation.epoch {
+                    // The manager was reset meanwhile.
                     return Ok(());
                 }
                 generation = layers.on_save(&saved);
@@ -125,10 +126,10 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
             None => None,
         };
         let (document, merged, base) = (document.nested().clone(), merged.raw(), Some(base));
-        warn(&shared, &merged, &document);
+        warn_of_mistakes(&shared, &merged, &document);
         shared.activate(ActiveConfig { generation, document, merged, base, value });
         drop(saving);
-        if let Some((error, age)) = replaces {
+        if let Some((error, age)) = fallback_cause {
             tracing::warn!(%error, ?age, "starting with the last accepted configuration");
             if shared.active().generation == generation {
                 shared.layers().on_fallback(error, age);
@@ -143,7 +144,7 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
     /// restart, which the caller must decide on too.
     ///
     /// # Errors
-    /// That of the refusal if there is none, or if it may not be used.
+    /// That of the refusal if there is no such earlier configuration, or if it may not be used.
     pub fn fall_back(mut self, why: impl Into<Box<dyn StdError + Send + Sync>>) -> Result<Self> {
         let Some(documents) = self.fallback.take() else { return Err(self.refuse(why)) };
         let (shared, refused, epoch) = (Arc::clone(&self.shared), self.document.raw(), self.generation.epoch);
@@ -155,7 +156,7 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
             return Err(error);
         }
         let age = documents.iter().flatten().filter_map(Document::age).max().unwrap_or_default();
-        Self { replaces: Some((error, age)), ..next }.check_types()
+        Self { fallback_cause: Some((error, age)), ..next }.check_types()
     }
 
     /// Names each required value that is missing, and where it can be set.
@@ -181,7 +182,7 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
     /// [`Engine::last_error`]: super::engine::Engine::last_error
     /// [`Engine::write`]: super::engine::Engine::write
     pub fn refuse(self, why: impl Into<Box<dyn StdError + Send + Sync>>) -> Error {
-        if let Some((error, _)) = self.replaces {
+        if let Some((error, _)) = self.fallback_cause {
             tracing::warn!(why = %why.into(), "the last accepted configuration is refused too");
             return error;
         }
@@ -217,7 +218,7 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
 
 /// Logs what is probably a mistake in an accepted configuration, once. `accepted` is `merged` as the caller has
 /// converted it.
-fn warn<V: Clone>(shared: &SharedState<V>, merged: &RawMap, accepted: &Map) {
+fn warn_of_mistakes<V: Clone>(shared: &SharedState<V>, merged: &RawMap, accepted: &Map) {
     let settings = shared.settings();
     let mut warnings = settings.mismatches(merged).tolerated;
     if !settings.overrides.nested().is_empty() {

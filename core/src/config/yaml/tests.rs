@@ -7,10 +7,10 @@ use crate::config::flatten::MAX_DEPTH;
 use crate::config::value::tests::{any_document, any_value};
 use crate::config::value::{Map, Value};
 
-/// Texts with the results of yaml.v2 2.4, written as `notation` writes them.
+/// Texts with the results of Go's package yaml.v2 2.4, written as `typed_notation` writes them.
 const VECTORS: &str = include_str!("../../../../tests/data/yaml_v2_vectors.json");
 
-fn notation(value: &Value) -> String {
+fn typed_notation(value: &Value) -> String {
     let quoted = |text: &str| format!("str:{}", serde_json::to_string(text).unwrap());
     match value {
         Value::Null => "null".to_owned(),
@@ -20,20 +20,20 @@ fn notation(value: &Value) -> String {
         Value::Float(value) if value.is_finite() => format!("float:{:016x}", value.to_bits()),
         Value::Float(value) => format!("float:{value}").to_lowercase(),
         Value::Text(text) => quoted(text),
-        Value::List(items) => format!("[{}]", items.iter().map(notation).collect::<Vec<_>>().join(", ")),
+        Value::List(items) => format!("[{}]", items.iter().map(typed_notation).collect::<Vec<_>>().join(", ")),
         Value::Map(entries) => {
-            let entries = entries.iter().map(|(key, value)| format!("{} => {}", quoted(key), notation(value)));
+            let entries = entries.iter().map(|(key, value)| format!("{} => {}", quoted(key), typed_notation(value)));
             format!("{{{}}}", entries.collect::<Vec<_>>().join(", "))
         }
     }
 }
 
 fn read(text: &str) -> String {
-    parse(text).map_or_else(|_| "ERROR".to_owned(), |value| notation(&value))
+    parse(text).map_or_else(|_| "ERROR".to_owned(), |value| typed_notation(&value))
 }
 
 /// What yaml.v2 refuses, because YAML 1.1 did not have it.
-const NEWER: [(&str, &str); 6] = [
+const YAML_1_2_ONLY: [(&str, &str); 6] = [
     ("%YAML 1.2\n--- yes\n", "bool:true"),
     ("\"\\ud83d\\ude00\"", "str:\"😀\""),
     ("\"http:\\/\\/a\"", "str:\"http://a\""),
@@ -44,7 +44,7 @@ const NEWER: [(&str, &str); 6] = [
 
 #[test]
 fn json_and_yaml_1_2_are_read() {
-    for (text, value) in NEWER {
+    for (text, value) in YAML_1_2_ONLY {
         assert_eq!(read(text), value, "{text:?}");
     }
     for text in ["%YAML 1.3\n--- a", "%YAML 2.0\n--- a", "\"\\ud83d\"", "\"\\ud83dx\"", "\"\\ude00\\ud83d\""] {
@@ -56,7 +56,7 @@ fn json_and_yaml_1_2_are_read() {
 fn every_text_is_read_as_yaml_v2_reads_it() {
     let mut rows: Vec<BTreeMap<String, String>> = serde_json::from_str(VECTORS).unwrap();
     assert_eq!(rows.len(), 986);
-    rows.retain(|row| row["out"] != "ERROR" || NEWER.iter().all(|(newer, _)| row["in"] != *newer));
+    rows.retain(|row| row["out"] != "ERROR" || YAML_1_2_ONLY.iter().all(|(newer, _)| row["in"] != *newer));
     let wrong = rows.iter().filter(|row| read(&row["in"]) != row["out"]);
     let wrong: Vec<_> =
         wrong.map(|row| format!("{:?}\n  is {}\n not {}", row["in"], row["out"], read(&row["in"]))).collect();
@@ -158,28 +158,28 @@ fn an_error_names_the_place_and_no_value() {
 
 #[test]
 fn hostile_inputs_are_refused() {
-    let what = |text: &str| parse(text).unwrap_err().what;
+    let error_of = |text: &str| parse(text).unwrap_err().what;
     for nested in ["[".repeat(10 << 20), "{".repeat(1 << 20), "- ".repeat(1 << 20), "? ".repeat(1 << 20)] {
-        assert!(["recursion limit exceeded", "nested too deeply"].contains(&what(&nested).as_str()));
+        assert!(["recursion limit exceeded", "nested too deeply"].contains(&error_of(&nested).as_str()));
     }
-    assert_eq!(what(&"a".repeat(17 << 20)), "the text is longer than 16 MiB");
+    assert_eq!(error_of(&"a".repeat(17 << 20)), "the text is longer than 16 MiB");
     assert!(read::Tree::read("[1, 2, 3]", 4).is_ok());
     assert!(read::Tree::read("[1, 2, 3]", 3).is_err_and(|error| error.what == "too many values"));
 
     // Each line has nine times as many values as the one before.
     let bomb: String =
         (1..12).map(|i| format!("a{i}: &a{i} [{}]\n", vec![format!("*a{}", i - 1); 9].join(", "))).collect();
-    assert_eq!(what(&format!("a0: &a0 x\n{bomb}")), "aliases make the document too large");
+    assert_eq!(error_of(&format!("a0: &a0 x\n{bomb}")), "aliases make the document too large");
     let long_text = format!("- &a {}\n{}", "x".repeat(1 << 20), "- *a\n".repeat(1000));
-    assert_eq!(what(&long_text), "aliases make the document too large");
+    assert_eq!(error_of(&long_text), "aliases make the document too large");
     let deep: String = (1..100).map(|i| format!("a{i}: &a{i} [*a{}]\n", i - 1)).collect();
-    assert_eq!(what(&format!("a0: &a0 x\n{deep}")), "nested too deeply");
-    assert_eq!(what("&a [*a]"), "an anchor contains itself");
+    assert_eq!(error_of(&format!("a0: &a0 x\n{deep}")), "nested too deeply");
+    assert_eq!(error_of("&a [*a]"), "an anchor contains itself");
 
     let merges: String = (1..40).map(|i| format!("- &a{i} {{<<: [*a{0}, *a{0}]}}\n", i - 1)).collect();
-    assert_eq!(what(&format!("- &a0 {{}}\n{merges}")), "aliases make the document too large");
+    assert_eq!(error_of(&format!("- &a0 {{}}\n{merges}")), "aliases make the document too large");
     let chain: String = (1..2_000).map(|i| format!("- &a{i} {{<<: *a{}}}\n", i - 1)).collect();
-    assert_eq!(what(&format!("- &a0 {{}}\n{chain}")), "nested too deeply");
+    assert_eq!(error_of(&format!("- &a0 {{}}\n{chain}")), "nested too deeply");
 }
 
 #[test]

@@ -20,7 +20,7 @@ type RecordedChange = (i64, Vec<u8>, Option<Vec<u8>>);
 pub struct History(Arc<Mutex<Vec<(RecordedChange, Instant)>>>);
 
 impl History {
-    /// Records what happens in this world from now on.
+    /// Records the changes in the simulated cluster of `world` from now on.
     pub fn new(world: &World) -> Self {
         let history = Self::default();
         let recorded = Arc::clone(&history.0);
@@ -97,12 +97,12 @@ impl WatchCheck {
                     report_violation(format!("{} got a snapshot that etcd never had, at {revision}", self.name));
                 }
             }
-            WatchUpdate::Changes { revision, changes, coalesced } => self.changes(revision, changes, coalesced),
+            WatchUpdate::Changes { revision, changes, coalesced } => self.check_changes(revision, changes, coalesced),
             _ => {}
         }
     }
 
-    fn changes(&mut self, revision: i64, changes: Vec<Change>, coalesced: bool) {
+    fn check_changes(&mut self, revision: i64, changes: Vec<Change>, coalesced: bool) {
         if revision <= self.seen {
             return report_violation(format!("{} reported revision {revision} again, after {}", self.name, self.seen));
         }

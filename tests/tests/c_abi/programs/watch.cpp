@@ -27,7 +27,7 @@ public:
         updates_.push_back(update);
         changed_.notify_all();
     }
-    std::vector<etcd::WatchUpdate> until(size_t updates)
+    std::vector<etcd::WatchUpdate> wait_for_updates(size_t updates)
     {
         std::unique_lock<std::mutex> held(mutex_);
         CHECK(changed_.wait_for(held, 60s, [&] { return updates_.size() >= updates; }));
@@ -56,10 +56,10 @@ static std::vector<etcd::WatchUpdate> collect_updates(char **argv)
         replica(update);
         throw std::runtime_error("what a handler throws goes no further, and the watch goes on");
     });
-    replica.until(1);
+    replica.wait_for_updates(1);
     const auto put = kv.put("/pp/b", "two");
     kv.remove("/pp/a");
-    const auto updates = replica.until(3);
+    const auto updates = replica.wait_for_updates(3);
     CHECK((replica.keys() == std::map<std::string, std::string>{{"/pp/b", "two"}}));
     CHECK(updates[1].revision() == put && updates[1].entry(0).version == 1 && !updates[1].coalesced());
     CHECK(thrown_by([&] { return kv.watch("", [](const etcd::WatchUpdate &) {}); }) ==
@@ -82,7 +82,7 @@ static void test_copies(std::vector<etcd::WatchUpdate> updates)
     CHECK(updates[2].size() == 0 && updates[2].key(0).empty() && updates[2].revision() == 0);
 }
 
-static void from_a_revision(etcd::Client &client)
+static void test_start_revision(etcd::Client &client)
 {
     auto kv = client.kv();
     const auto first = kv.put("/pp/from", "one");
@@ -92,14 +92,14 @@ static void from_a_revision(etcd::Client &client)
     options.prev_kv = true;
     Replica replica;
     const auto subscription = kv.watch("/pp/from", options, [&](const etcd::WatchUpdate &update) { replica(update); });
-    const auto update = replica.until(1).front();
+    const auto update = replica.wait_for_updates(1).front();
     CHECK(update.kind() == etcd::UpdateKind::changes && update.value(0) == "two" && update.prev_kv(0)->value == "one");
     CHECK(!update.prev_kv(1));
 }
 
-/// Starts subscriptions whose handlers end themselves. `start(handler)` subscribes, `change()` causes another call. A
+/// Starts subscriptions whose handlers cancel them. `start(handler)` subscribes, `change()` causes another call. A
 /// second subscription of the same kind shows when the change has arrived.
-template <typename Start, typename Change> void ends_itself(Start start, Change change)
+template <typename Start, typename Change> void check_self_cancel(Start start, Change change)
 {
     for (int round = 0; round < 5; ++round) {
         Counter ended, others;
@@ -120,35 +120,36 @@ template <typename Start, typename Change> void ends_itself(Start start, Change 
     }
 }
 
-/// Also before the program has stored the subscription. The handler never runs again.
+/// A handler can cancel its subscription, even before the program has stored it. The handler never runs again.
 static void handlers_end_their_subscriptions(etcd::Client &client)
 {
     int changes = 0;
     const auto put = [&](const std::string &key) { client.kv().put(key, std::to_string(++changes)); };
 
     CHECK(!etcd::Subscription::cancel_current());
-    ends_itself([&](auto handler) { return client.kv().watch("/cancel/key", handler); }, [&] { put("/cancel/key"); });
+    check_self_cancel([&](auto handler) { return client.kv().watch("/cancel/key", handler); },
+                      [&] { put("/cancel/key"); });
 
     const auto instance = client.register_service({"cancel", "one", "10.0.0.5:80"});
-    const auto again = [&] { client.register_service({"cancel", "two", "10.0.0.6:80"}).deregister(); };
-    ends_itself([&](auto handler) { return client.watch_service("cancel", handler); }, again);
+    const auto change_service = [&] { client.register_service({"cancel", "two", "10.0.0.6:80"}).deregister(); };
+    check_self_cancel([&](auto handler) { return client.watch_service("cancel", handler); }, change_service);
     const auto view = client.service_view("cancel");
-    ends_itself([&](auto handler) { return view.on_change(handler); }, again);
+    check_self_cancel([&](auto handler) { return view.on_change(handler); }, change_service);
 
-    const auto leads = [&] { client.campaign("cancel", std::to_string(++changes)).resign(); };
-    ends_itself([&](auto handler) { return client.observe("cancel", handler); }, leads);
+    const auto change_leader = [&] { client.campaign("cancel", std::to_string(++changes)).resign(); };
+    check_self_cancel([&](auto handler) { return client.observe("cancel", handler); }, change_leader);
 
     auto source = client.config_source("cancel");
     const auto save = [&] { source.save("{\"changes\": " + std::to_string(++changes) + "}"); };
     save();
-    ends_itself([&](auto handler) { return source.watch(handler); }, save);
+    check_self_cancel([&](auto handler) { return source.watch(handler); }, save);
 }
 
 int main(int, char **argv)
 {
     test_copies(collect_updates(argv));
     auto client = etcd::Client::connect(config_of(argv));
-    from_a_revision(client);
+    test_start_revision(client);
     handlers_end_their_subscriptions(client);
     client.close();
     return 0;

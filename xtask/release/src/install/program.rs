@@ -8,8 +8,8 @@ use super::Target;
 use crate::platform::Platform;
 use crate::program::NAME;
 
-/// Where bash, zsh and fish look for the completion of a program, and the content of that file. The program prints the
-/// rest, so the completion fits its version.
+/// Where bash, zsh and fish look for the completion of a program, and the content of that file. The file only asks the
+/// program for the completion script, so the completion fits its version.
 const COMPLETIONS: [(&str, &str); 3] = [
     ("bash-completion/completions/gocore-etcd", "eval \"$(gocore-etcd completion bash)\"\n"),
     (
