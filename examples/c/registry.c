@@ -38,7 +38,7 @@ static void on_state(void *user_data, int32_t state)
     fflush(stdout);
 }
 
-static int run(gocore_etcd_client *client, const sigset_t *ends)
+static int run(gocore_etcd_client *client, const sigset_t *stop_signals)
 {
     const gocore_etcd_metadata metadata[] = {{"version", "1.4.2"}};
     gocore_etcd_descriptor instance = GOCORE_ETCD_DESCRIPTOR_INIT;
@@ -59,7 +59,7 @@ static int run(gocore_etcd_client *client, const sigset_t *ends)
 
     if (gocore_etcd_registration_on_state(registration, on_state, NULL, NULL, &subscription, &err) ==
         GOCORE_ETCD_STATUS_OK)
-        sigwait(ends, &signal); /* the program serves until then */
+        sigwait(stop_signals, &signal); /* the program serves until then */
     else
         code = failed(err);
     gocore_etcd_subscription_free(subscription);
@@ -73,22 +73,22 @@ int main(int argc, char **argv)
     gocore_etcd_client_config config = GOCORE_ETCD_CLIENT_CONFIG_INIT;
     gocore_etcd_client *client;
     gocore_etcd_error *err;
-    sigset_t ends;
+    sigset_t stop_signals;
     int code;
 
     /* Blocked signals do not end the program. sigwait receives them. */
-    sigemptyset(&ends);
-    sigaddset(&ends, SIGTERM);
-    sigaddset(&ends, SIGINT);
-    sigprocmask(SIG_BLOCK, &ends, NULL);
+    sigemptyset(&stop_signals);
+    sigaddset(&stop_signals, SIGTERM);
+    sigaddset(&stop_signals, SIGINT);
+    sigprocmask(SIG_BLOCK, &stop_signals, NULL);
 
     config.endpoints = argc > 1 ? (const char *const *)(argv + 1) : local;
     config.endpoints_len = argc > 1 ? (size_t)(argc - 1) : 1;
     if (gocore_etcd_client_connect(&config, &client, &err) != GOCORE_ETCD_STATUS_OK)
         return failed(err);
-    code = run(client, &ends);
+    code = run(client, &stop_signals);
     /* This also deregisters. With the timeout, the program exits in time while etcd is unavailable: 10 s after
-     * SIGTERM, containers are killed. Others then see the instance until its TTL expires. */
+     * SIGTERM, containers are killed. Other programs then see the instance until its TTL expires. */
     if (gocore_etcd_client_close(client, 4000, &err) == GOCORE_ETCD_STATUS_OK)
         puts("deregistered");
     else

@@ -27,16 +27,16 @@ async def follow() -> None:
             print(f"a request would go to {instance.address}", flush=True)
 
         # The changes, one by one. The current instances come first.
-        instances = 0
+        instance_count = 0
         async with client.watch_service("billing") as events:
             async for event in events:
                 print(f"{event.type.capitalize()} {event.info.id} at {event.info.address}", flush=True)
                 match event.type:
                     case ServiceEventType.ADDED:
-                        instances += 1
+                        instance_count += 1
                     case ServiceEventType.REMOVED:
-                        instances -= 1
-                if instances == 0:
+                        instance_count -= 1
+                if instance_count == 0:
                     break
 
 

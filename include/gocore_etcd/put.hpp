@@ -1,4 +1,4 @@
-// Options for writing one key, with or without a guard.
+// Options for writing one key, with or without a lock or leadership that guards the write.
 #ifndef GOCORE_ETCD_PUT_HPP
 #define GOCORE_ETCD_PUT_HPP
 
@@ -28,9 +28,9 @@ inline gocore_etcd_put_options to_c(const PutOptions &options) noexcept
 template <typename Write>
 int64_t put(std::string_view key, std::string_view value, const PutOptions &options, Write &&write) noexcept
 {
-    const gocore_etcd_put_options given = to_c(options);
+    const gocore_etcd_put_options c_options = to_c(options);
     int64_t revision = 0;
-    write(key.data(), key.size(), value.data(), value.size(), &given, options.timeout.for_request(), &revision);
+    write(key.data(), key.size(), value.data(), value.size(), &c_options, options.timeout.for_request(), &revision);
     return revision;
 }
 

@@ -1,4 +1,5 @@
-//! The messages between `gocore-etcd` and the watchdog: one JSON value a line.
+//! The messages between `gocore-etcd` and the watchdog, the process that terminates a command when its lock is lost:
+//! one JSON value a line.
 
 use std::ffi::OsString;
 use std::path::PathBuf;
@@ -21,6 +22,7 @@ pub(crate) struct Program {
 #[derive(Debug, Deserialize, Serialize)]
 pub(super) enum Request {
     Start { program: Program, held_until: Option<u64> },
+    /// The lock is held until this time.
     HeldUntil(u64),
     Signal(i32),
     Kill,
@@ -31,7 +33,8 @@ pub(super) enum Request {
 pub(super) enum Report {
     /// The command has exited. `Ended` follows.
     Exited,
-    /// No process is left. The command's status, as `wait` returns it.
+    /// No process is left. The command's status, as `wait` returns it. `lost`: whether the watchdog terminated the
+    /// command because the lock was lost or about to expire.
     Ended { status: i32, lost: bool },
     /// Why the command could not be started, and the exit code for that.
     NotStarted { code: u8, why: String },

@@ -29,7 +29,7 @@ pub(crate) enum ResponseOrCached<T> {
     Cached(Cached),
 }
 
-/// Gives a load, a watch or a view the last known state if etcd's first response does not come in time.
+/// Gives a configuration load or watch, or a service view, the last known state if etcd's first response is late.
 #[derive(Debug)]
 pub(crate) struct CacheFallback {
     /// None if there is no cache, and after a response.
@@ -41,7 +41,7 @@ pub(crate) struct CacheFallback {
 }
 
 impl CacheFallback {
-    /// Only a lazy client starts while etcd is unavailable.
+    /// Only a lazy client, which connects in the background, starts while etcd is unavailable.
     pub(super) fn new(range: Option<Handle>) -> Self {
         let range = range.filter(|range| range.directory.is_lazy);
         let due = range.as_ref().map_or(Deadline::NEVER, |range| {
@@ -143,8 +143,8 @@ fn newest_file(handle: &Handle) -> Result<Option<Cached>, String> {
     }
 }
 
-/// What a manager has accepted last. None once etcd has answered, unless `after_a_response` allows it. Blocks on disk
-/// I/O.
+/// What a configuration manager has accepted last. None once etcd has answered, unless `after_a_response` allows it.
+/// Blocks on disk I/O.
 pub(super) fn last_accepted(handle: &Handle, after_a_response: bool) -> Result<Option<Cached>, String> {
     let is_allowed = match *locked(&handle.range.newest) {
         LatestResponse::Nothing => handle.directory.is_lazy,

@@ -14,24 +14,24 @@ pub struct Change {
 /// The changes that turn `old` into `new`, sorted by path. A list is one value. No path is a prefix of another.
 pub(crate) fn difference(old: &Map, new: &Map) -> Vec<Change> {
     let mut changes = Vec::new();
-    add(&mut Vec::new(), old, new, &mut changes);
+    collect_changes(&mut Vec::new(), old, new, &mut changes);
     changes
 }
 
-fn add(above: &mut Vec<String>, old: &Map, new: &Map, changes: &mut Vec<Change>) {
+fn collect_changes(path: &mut Vec<String>, old: &Map, new: &Map, changes: &mut Vec<Change>) {
     let removed = old.keys().filter(|key| !new.contains_key(*key));
     let mut keys: Vec<&String> = new.keys().chain(removed).collect();
     keys.sort_unstable();
     for key in keys {
-        above.push(key.clone());
+        path.push(key.clone());
         match (old.get(key), new.get(key)) {
             (old, new) if old == new => {}
             (Some(Value::Map(old)), Some(Value::Map(new))) if !old.is_empty() && !new.is_empty() => {
-                add(above, old, new, changes);
+                collect_changes(path, old, new, changes);
             }
-            (_, new) => changes.push(Change { path: above.clone(), value: new.cloned() }),
+            (_, new) => changes.push(Change { path: path.clone(), value: new.cloned() }),
         }
-        above.pop();
+        path.pop();
     }
 }
 

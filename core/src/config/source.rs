@@ -85,8 +85,8 @@ pub trait Source: Send + Sync {
         None
     }
 
-    /// Returns this source in the form that a manager uses. The manager calls [`Source::approve`] for each document
-    /// that may be cached for a start without the store. None if the source keeps nothing.
+    /// Returns this source in the form that a configuration manager uses. The manager calls [`Source::approve`] for
+    /// each document that may be cached for a start without the store. None if the source caches nothing.
     #[doc(hidden)]
     fn managed(&self) -> Option<Arc<dyn Source>> {
         None

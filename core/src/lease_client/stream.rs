@@ -27,7 +27,7 @@ use crate::tasks::Tasks;
 use crate::time::{Deadline, SuspendAwareInstant, jittered, sleep_until};
 use crate::transport::{KeepAlive, KeepAliveResponse, TokenVersion, Transport};
 
-/// How long a connection, or a new token, may take before the next attempt.
+/// How long a connection, or a new auth token, may take before the next attempt.
 const OPEN_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// How late etcd's gRPC proxy answers the first renewal of a lease on a stream: it sends renewals twice a second.
@@ -50,6 +50,7 @@ pub(super) enum Command {
 pub(super) struct KeepAliveTask {
     transport: Transport,
     commands: mpsc::UnboundedReceiver<Command>,
+    /// The number of leases on this stream, plus the commands that are still queued.
     load: Arc<AtomicUsize>,
     tasks: Tasks,
     renewals: Renewals,
@@ -134,14 +135,14 @@ impl KeepAliveTask {
                 }
                 Err(error) => Err(error),
             };
-            self.after(ended, token).await;
+            self.handle_stream_end(ended, token).await;
         }
     }
 
     /// Serves one stream until it ends, or until there is nothing left to renew.
     async fn serve(&mut self, stream: &mut KeepAlive) -> Result<()> {
         let grpc_proxy = stream.grpc_proxy();
-        let mut invalidated = pin!(later_read_answered(self.transport.clone(), self.failures));
+        let mut read_answered = pin!(later_read_answered(self.transport.clone(), self.failures));
         while !self.renewals.is_empty() {
             let is_proxy = grpc_proxy.is_detected();
             self.renewals.set_response_delay(if is_proxy { PROXY_DELAY } else { Duration::ZERO });
@@ -151,8 +152,8 @@ impl KeepAliveTask {
                 return Err(give_up(stream));
             }
             while let Some(id) = self.renewals.next_to_send(now) {
-                // The queue has room for a whole window. If it is full, the stream is dead, and reading from it reports
-                // that.
+                // The queue has room for all renewals that may be in flight. If it is full, the stream is dead, and
+                // reading from it reports that.
                 stream.requests.try_send(id).unwrap_or_default();
             }
             self.update_load();
@@ -169,7 +170,7 @@ impl KeepAliveTask {
                         return Ok(());
                     }
                 }
-                () = &mut invalidated, if self.failures > 0 && self.renewals.has_in_flight() && !is_proxy => {
+                () = &mut read_answered, if self.failures > 0 && self.renewals.has_in_flight() && !is_proxy => {
                     return Err(give_up(stream));
                 }
                 // The next renewal is due earlier.
@@ -178,7 +179,7 @@ impl KeepAliveTask {
                     Some(command) => self.handle(command),
                     None => return Ok(()),
                 },
-                () = wake(self.renewals.wake_at()) => {}
+                () = sleep_until_or_forever(self.renewals.wake_at()) => {}
             }
         }
         self.update_load();
@@ -198,7 +199,7 @@ impl KeepAliveTask {
     }
 
     /// Schedules the renewals in flight again. Pauses if streams in a row ended without a response.
-    async fn after(&mut self, ended: Result<()>, token: TokenVersion) {
+    async fn handle_stream_end(&mut self, ended: Result<()>, token: TokenVersion) {
         let Err(error) = ended else { return };
         tracing::debug!(target: LOG, %error, leases = self.renewals.len(), "keep-alive stream ended");
         let transient = [ErrorKind::Unavailable, ErrorKind::DeadlineExceeded, ErrorKind::Unauthenticated];
@@ -236,7 +237,7 @@ impl KeepAliveTask {
             self.expire(SuspendAwareInstant::now());
             tokio::select! {
                 output = &mut work => return output,
-                () = wake(self.renewals.next_deadline()) => {}
+                () = sleep_until_or_forever(self.renewals.next_deadline()) => {}
                 Some(command) = self.commands.recv() => self.handle(command),
             }
         }
@@ -271,7 +272,7 @@ impl KeepAliveTask {
         }
     }
 
-    /// Updates the number of leases, from which others see whether this stream has room.
+    /// Updates the number of leases, from which the lease client sees whether this stream has room.
     fn update_load(&self) {
         self.load.store(self.renewals.len() + self.commands.len(), Ordering::Relaxed);
     }
@@ -310,7 +311,7 @@ async fn later_read_answered(transport: Transport, failures: u32) {
     }
 }
 
-async fn wake(at: Option<SuspendAwareInstant>) {
+async fn sleep_until_or_forever(at: Option<SuspendAwareInstant>) {
     match at {
         Some(at) => sleep_until(at).await,
         None => std::future::pending().await,

@@ -29,7 +29,7 @@ pub(super) enum RetryAction {
     None,
     /// Retry, after a pause or at another endpoint.
     Retry,
-    /// Renew the token, then retry.
+    /// Renew the auth token, then retry.
     NewToken,
 }
 
@@ -53,7 +53,7 @@ impl ErrorClass {
 }
 
 /// A temporary failure after which it is unknown whether the request was applied.
-const UNKNOWN: ErrorClass = ErrorClass::new(ErrorKind::Unavailable, SendOutcome::Unknown, RetryAction::Retry);
+const MAYBE_APPLIED: ErrorClass = ErrorClass::new(ErrorKind::Unavailable, SendOutcome::Unknown, RetryAction::Retry);
 /// A temporary refusal: nothing was applied, and a retry may succeed.
 const REFUSED_FOR_NOW: ErrorClass = ErrorClass::new(ErrorKind::Unavailable, SendOutcome::Refused, RetryAction::Retry);
 const STALE_TOKEN: ErrorClass =
@@ -70,11 +70,11 @@ const MESSAGES: &[(&str, ErrorClass)] = &[
     ("revision of auth store is old", STALE_TOKEN),
     ("user name is empty", STALE_TOKEN),
     // The request was proposed, and its outcome is unknown. For a read that does not matter.
-    ("etcdserver: request timed out", UNKNOWN),
-    ("etcdserver: leader changed", UNKNOWN),
-    ("etcdserver: server stopped", UNKNOWN),
+    ("etcdserver: request timed out", MAYBE_APPLIED),
+    ("etcdserver: leader changed", MAYBE_APPLIED),
+    ("etcdserver: server stopped", MAYBE_APPLIED),
     // Errors of raft and the lessor, for which etcd has no code. Raft stopped while it was receiving the proposal.
-    ("raft: stopped", UNKNOWN),
+    ("raft: stopped", MAYBE_APPLIED),
     // The leader is transferring its leadership, or was removed. Raft refuses the proposal before it appends anything.
     ("raft proposal dropped", REFUSED_FOR_NOW),
     // A former leader reports this when it renews a lease although it is no longer the leader.
@@ -132,7 +132,7 @@ fn by_message(text: &str) -> Option<ErrorClass> {
     MESSAGES.iter().find(|(message, _)| text.contains(message)).map(|&(_, class)| class)
 }
 
-/// Whether the message says that the token must be renewed. A watch has this message in its cancel reason.
+/// Whether the message says that the auth token must be renewed. A watch has this message in its cancel reason.
 pub(super) fn is_stale_token(text: &str) -> bool {
     by_message(text) == Some(STALE_TOKEN)
 }
@@ -150,7 +150,8 @@ pub(super) fn is_auth_disabled(text: &str) -> bool {
 
 /// Whether the member cannot serve because of the state of its cluster, so that another member may be able to.
 pub(super) fn is_leader_error(text: &str) -> bool {
-    text.contains("etcdserver: ") && by_message(text).is_some_and(|class| class == UNKNOWN || class == REFUSED_FOR_NOW)
+    text.contains("etcdserver: ")
+        && by_message(text).is_some_and(|class| class == MAYBE_APPLIED || class == REFUSED_FOR_NOW)
 }
 
 /// A description of the size limit that the request has exceeded, if it was refused because of its size.
@@ -196,7 +197,7 @@ fn by_status(code: Code, text: &str) -> ErrorClass {
         return class;
     }
     match code {
-        _ if is_code_of_proxy(code, text) => UNKNOWN,
+        _ if is_code_of_proxy(code, text) => MAYBE_APPLIED,
         Code::InvalidArgument | Code::OutOfRange => ErrorClass::refused(ErrorKind::InvalidArgument),
         Code::NotFound => ErrorClass::refused(ErrorKind::NotFound),
         Code::AlreadyExists => ErrorClass::refused(ErrorKind::AlreadyExists),
@@ -206,7 +207,7 @@ fn by_status(code: Code, text: &str) -> ErrorClass {
         Code::ResourceExhausted => {
             ErrorClass::new(ErrorKind::ResourceExhausted, SendOutcome::Unknown, RetryAction::None)
         }
-        Code::Unavailable | Code::Cancelled | Code::DeadlineExceeded | Code::Aborted => UNKNOWN,
+        Code::Unavailable | Code::Cancelled | Code::DeadlineExceeded | Code::Aborted => MAYBE_APPLIED,
         Code::Ok | Code::Unknown | Code::Internal | Code::DataLoss => {
             ErrorClass::new(ErrorKind::Internal, SendOutcome::Unknown, RetryAction::None)
         }
@@ -223,7 +224,11 @@ pub(super) fn classify(status: &Status) -> ErrorClass {
 }
 
 fn by_source(source: &(dyn StdError + 'static)) -> ErrorClass {
-    if failure::is_unsent(source) { ErrorClass { outcome: SendOutcome::NeverSent, ..UNKNOWN } } else { UNKNOWN }
+    if failure::is_unsent(source) {
+        ErrorClass { outcome: SendOutcome::NeverSent, ..MAYBE_APPLIED }
+    } else {
+        MAYBE_APPLIED
+    }
 }
 
 /// The error as users see it.

@@ -47,7 +47,7 @@ class Etcd:
         program = find()
         self._members = {member.endpoint: member for member in (Member(f"etcd-{n + 1}") for n in range(members))}
         flags = {"initial-cluster": ",".join(member.peer for member in self._members.values())}
-        if members == 1:  # It elects itself sooner, and leases may be shorter.
+        if members == 1:  # A single member elects itself sooner, and leases may be shorter.
             flags |= {"heartbeat-interval": "50", "election-timeout": "500"}
         for member in self._members.values():
             member.configure(program, flags)
@@ -142,7 +142,7 @@ class Etcd:
         for name in ("lease", "lease_id", "id"):  # of a key that was read, a registration, and a lease
             if isinstance(number := getattr(holder, name, None), int):
                 return number
-        token = getattr(holder, "token", None)  # of a lock or a leadership
+        token = getattr(holder, "token", None)  # the fencing token of a lock or a leadership
         key = holder if token is None else holder.key
         if not isinstance(key, str | bytes):
             raise TypeError(f"lease must be a lease, something that has one, or a key, not {type(holder).__name__}")

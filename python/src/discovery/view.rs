@@ -49,8 +49,8 @@ impl ServiceView {
                 filter.map_or(Ok(true), |filter| filter.call1((descriptor_to_py(py, instance.clone())?,))?.is_truthy())
             };
             // After an exception, which is raised in the end, no further instance matters.
-            let first = raised.take();
-            let (accepted, error) = match first {
+            let earlier_error = raised.take();
+            let (accepted, error) = match earlier_error {
                 Some(error) => (false, Some(error)),
                 None => accepts().map_or_else(|error| (false, Some(error)), |accepted| (accepted, None)),
             };
@@ -71,7 +71,7 @@ impl ServiceView {
         Ok(call.map(|call| ServiceCall(ForkGuarded::new(call))))
     }
 
-    /// Reports whether a call of an instance has succeeded. A closed view needs no reports, and the call may have
+    /// Reports whether a request to an instance has succeeded. A closed view needs no reports, and the request may have
     /// outlived it.
     fn report(&self, name: &str, id: &str, address: &str, succeeded: bool) {
         let Ok(view) = self.0.get() else { return };
@@ -90,6 +90,7 @@ impl ServiceView {
         Ok(self.0.view(py)?.revision())
     }
 
+    /// Whether etcd has no instance of the service any more, and the list still shows the last ones.
     fn keeps_last(&self, py: Python<'_>) -> PyResult<bool> {
         Ok(self.0.view(py)?.keeps_last())
     }
@@ -105,7 +106,7 @@ impl ServiceView {
     }
 }
 
-/// A call of one instance.
+/// A request that the program sends to the instance that was picked.
 #[pyclass(frozen, module = "gocore_etcd._native")]
 pub(crate) struct ServiceCall(ForkGuarded<gocore_etcd_core::ServiceCall>);
 
@@ -122,7 +123,7 @@ impl ServiceCall {
     }
 }
 
-/// Starts a view of a service.
+/// Starts a view of a service. `keep_last`: for how many nanoseconds it keeps the last instances after all are gone.
 #[pyfunction]
 pub(crate) fn discovery_view(py: Python<'_>, client: &Client, name: &str, keep_last: u64) -> PyResult<ServiceView> {
     catch_errors(py, OP, || {

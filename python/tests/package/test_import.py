@@ -19,7 +19,7 @@ LAZY_MODULES = {
 """The modules with dataclasses, each of which takes a millisecond."""
 
 
-def python(code):
+def run_python(code):
     run = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=False)
     assert run.returncode == 0, run.stderr
     return run.stdout.split()
@@ -28,7 +28,7 @@ def python(code):
 @pytest.mark.parametrize("statement", ALLOWED_IMPORTS)
 def test_the_import_loads_only_what_is_fast(statement):
     before = f"import sys, {ALLOWED_IMPORTS[statement]}; known = set(sys.modules)"
-    loaded = python(f"{before}; {statement}; print(*set(sys.modules) - known)")
+    loaded = run_python(f"{before}; {statement}; print(*set(sys.modules) - known)")
     assert [name for name in loaded if not name.startswith("gocore_etcd")] == []
     assert LAZY_MODULES.isdisjoint(loaded)
 
@@ -60,13 +60,13 @@ def test_every_name_is_there_from_the_start():
     names = [*gocore_etcd.__all__, "config"]
     assert set(names) <= set(dir(gocore_etcd))
     begin = "import gocore_etcd, sys; listed = dir(gocore_etcd); assert set(gocore_etcd.__all__) <= set(listed)"
-    assert python(f"{begin}; print(*(name for name in listed if not hasattr(gocore_etcd, name)))") == []
-    python("from gocore_etcd import *; Range, Kv, AGAIN, LostError")
+    assert run_python(f"{begin}; print(*(name for name in listed if not hasattr(gocore_etcd, name)))") == []
+    run_python("from gocore_etcd import *; Range, Kv, AGAIN, LostError")
 
 
 def test_each_name_can_be_the_first_that_is_used():
     # Each is the first in a child of its own.
-    python("""
+    run_python("""
 import os, gocore_etcd
 for name in ["Range", "Descriptor", "TlsConfig", "Leading", "Instances", "ConfigChange", "config"]:
     if os.fork() == 0:

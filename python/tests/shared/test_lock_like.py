@@ -60,7 +60,7 @@ def test_a_wait_that_times_out_leaves_the_queue(client, other_client, take, unti
 
 
 @each_api_and_kind
-def test_a_block_of_a_lost_one_raises_with_the_exception_of_the_body_as_context(client, take, delete_owner_key):
+def test_with_raises_after_a_loss_with_the_exception_of_the_body_as_context(client, take, delete_owner_key):
     with pytest.raises(LostError, match=r"(lock\.unlock|election\.resign).*key=") as caught, take(client) as held:
         delete_owner_key(held)
         assert held.wait_lost(timeout=60)

@@ -32,7 +32,7 @@ class NumberOrText:
     value: int | str = 0
 
 
-def leave_a_lost_lock(client, delete_owner_key):
+def exit_the_block_of_a_lost_lock(client, delete_owner_key):
     with client.lock("k", ttl=10) as lock:
         delete_owner_key(lock)
         lock.wait_lost()
@@ -66,25 +66,25 @@ def give_defaults_of_a_wrong_type(_client, _):
     config.Manager("app", Number("a"))
 
 
-def give_defaults_of_none_of_two_types(_client, _):
+def give_wrong_default_for_optional_field(_client, _):
     config.Manager("app", NumberOrNone("a"))
 
 
-def give_defaults_of_the_second_of_two_types(_client, _):
+def give_wrong_default_for_union_field(_client, _):
     config.Manager("app", NumberOrText(1.5))
 
 
 @pytest.mark.parametrize(
     "call",
     [
-        leave_a_lost_lock,
+        exit_the_block_of_a_lost_lock,
         unlock_a_lost_lock,
         read_an_unreadable_leader,
         campaign_without_a_name,
         write_refused_settings,
         give_defaults_of_a_wrong_type,
-        give_defaults_of_none_of_two_types,
-        give_defaults_of_the_second_of_two_types,
+        give_wrong_default_for_optional_field,
+        give_wrong_default_for_union_field,
     ],
     ids=lambda call: call.__name__,
 )

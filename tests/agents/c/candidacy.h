@@ -34,7 +34,7 @@ struct async_call {
     pthread_t thread;
     int started, done;
     gocore_etcd_leadership *leadership;
-    const char *journal;
+    const char *journal; /* the key to which each leader writes its fencing token */
     char text[1100];
 };
 
@@ -65,7 +65,7 @@ static inline int is_idle(struct async_call *async_call)
     return 1;
 }
 
-static inline void begin(struct async_call *async_call, void *(*work)(void *))
+static inline void start_async_call(struct async_call *async_call, void *(*work)(void *))
 {
     async_call->started = pthread_create(&async_call->thread, NULL, work, async_call) == 0;
 }
@@ -76,15 +76,15 @@ struct candidate {
     gocore_etcd_candidacy *candidacy;
 };
 
-/* Reports from when until when this process believed that it led. Each check counts with a time read before it, so that
- * a pause in between never makes the belief look longer. Continues to write after the loss, so that etcd must
- * decide. */
+/* Reports from when until when this process believed that it led. The time is read before each check, so that a
+ * pause in between never makes the belief look longer. Continues to write after the loss, so that etcd must refuse
+ * the writes. */
 static inline void lead(const struct candidate *candidate, gocore_etcd_leadership *leadership)
 {
     struct async_call writing, proclaiming;
     long long token = gocore_etcd_leadership_token(leadership), from = now(), until = from;
     struct timespec pause = {0, 1000000};
-    int turn, late = 0;
+    int turn, turns_since_loss = 0;
 
     if (!gocore_etcd_leadership_is_leader(leadership))
         return;
@@ -96,20 +96,20 @@ static inline void lead(const struct candidate *candidate, gocore_etcd_leadershi
     EMIT("{\"event\":\"leading\",\"identity\":%s,\"token\":%lld,\"at_ns\":%lld}", json_quoted(candidate->identity),
          token,
          from);
-    for (turn = 0; late < 100; turn++) {
+    for (turn = 0; turns_since_loss < 100; turn++) {
         long long moment = now();
-        if (late == 0 && gocore_etcd_leadership_is_leader(leadership))
+        if (turns_since_loss == 0 && gocore_etcd_leadership_is_leader(leadership))
             until = moment;
         else
-            late++;
-        if (turn % 20 == 0 || late == 1) {
+            turns_since_loss++;
+        if (turn % 20 == 0 || turns_since_loss == 1) {
             EMIT("{\"event\":\"believes\",\"token\":%lld,\"from_ns\":%lld,\"until_ns\":%lld}", token, from, until);
             if (is_idle(&writing))
-                begin(&writing, write_journal);
+                start_async_call(&writing, write_journal);
         }
         if (turn % 200 == 199 && is_idle(&proclaiming)) {
             snprintf(proclaiming.text, sizeof proclaiming.text, "%s#%d", candidate->identity, turn);
-            begin(&proclaiming, proclaim);
+            start_async_call(&proclaiming, proclaim);
         }
         nanosleep(&pause, NULL);
     }

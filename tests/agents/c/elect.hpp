@@ -25,8 +25,8 @@ public:
             emit(R"({"event":"leads","leads":)", leadership_.is_leader() ? "true" : "false", R"(,"at_ns":)", now(), "}");
         } else if (what == "lead_put") {
             // Leadership::put would refuse locally after a loss. Here etcd must decide.
-            const auto plan = etcd::Txn().guarded_by(leadership_).then(etcd::Op::put(key, string_field(line, "value")));
-            emit(R"({"event":"written","revision":)", client_.kv().commit(plan).revision, "}");
+            const auto txn = etcd::Txn().guarded_by(leadership_).then(etcd::Op::put(key, string_field(line, "value")));
+            emit(R"({"event":"written","revision":)", client_.kv().commit(txn).revision, "}");
         } else if ((what == "proclaim" || what == "resign") && leadership_.get() == nullptr) {
             emit(R"({"event":"failed","do":")", what, R"(","kind":"Unknown","message":"no leadership"})");
         } else if (what == "proclaim") {
@@ -73,24 +73,25 @@ private:
                const std::string &journal)
     {
         // The handler may be called before `candidacy_` is set, so it waits for this.
-        auto known = std::make_shared<std::promise<void>>();
-        const auto is_known = known->get_future().share();
+        auto candidacy_set = std::make_shared<std::promise<void>>();
+        const auto candidacy_is_set = candidacy_set->get_future().share();
         candidacy_ = client_.candidacy(
             key, identity, options,
-            [this, identity, journal, is_known](const etcd::CandidacyState &state, const etcd::Error &problem) {
+            [this, identity, journal, candidacy_is_set](const etcd::CandidacyState &state, const etcd::Error &problem) {
                 if (problem)
                     return emit_failure("candidacy", problem);
-                is_known.wait();
+                candidacy_is_set.wait();
                 const auto leadership = candidacy_.leadership();
                 if (state.standing == etcd::Standing::leading && leadership)
                     lead(*leadership, identity, journal);
             });
-        known->set_value();
+        candidacy_set->set_value();
     }
 
-    /// Reports from when until when this process believed that it led, like `lead` in tests/src/bin/agent/main.rs. Each
-    /// check counts with a time read before it, so that a pause in between never makes the belief look longer.
-    /// Continues to write after the loss, so that etcd must decide.
+    /// Reports from when until when this process believed that it led, like `lead` in tests/src/bin/agent/main.rs. The
+    /// time is read before each check, so that a pause in between never makes the belief look longer.
+    /// Continues to write after the loss, so that etcd must refuse the writes. `journal` is the key to which each
+    /// leader writes its fencing token.
     void lead(const etcd::Leadership &leadership, const std::string &identity, const std::string &journal)
     {
         const auto token = leadership.token();
@@ -106,13 +107,13 @@ private:
         const auto is_idle = [](const std::future<void> &work) {
             return !work.valid() || work.wait_for(std::chrono::seconds(0)) == std::future_status::ready;
         };
-        for (int turn = 0, late = 0; late < 100; ++turn) {
+        for (int turn = 0, turns_since_loss = 0; turns_since_loss < 100; ++turn) {
             const auto moment = now();
-            if (late == 0 && leadership.is_leader())
+            if (turns_since_loss == 0 && leadership.is_leader())
                 until = moment;
             else
-                ++late;
-            if (turn % 20 == 0 || late == 1) {
+                ++turns_since_loss;
+            if (turn % 20 == 0 || turns_since_loss == 1) {
                 emit(R"({"event":"believes","token":)", token, R"(,"from_ns":)", from, R"(,"until_ns":)", until, "}");
                 if (is_idle(writing))
                     writing = std::async(std::launch::async, [&] {

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from gocore_etcd.aio import Watch
 
 
-async def events(watch: Watch[WatchUpdate], wanted: int) -> int:
+async def cpu_time_for_changes(watch: Watch[WatchUpdate], wanted: int) -> int:
     """Wait for this many changes, and return the processor time used meanwhile."""
     seen, start = 0, time.process_time_ns()
     while seen < wanted:
@@ -36,21 +36,21 @@ async def main() -> None:
         async def lock() -> None:
             await (await client.lock("async", ttl=60)).unlock()
 
-        works: dict[str, Callable[[], Awaitable[object]]] = {"get": lambda: kv.get(KEY), "lock": lock}
-        for what, number in commands():
-            took: list[int] = []
+        operations: dict[str, Callable[[], Awaitable[object]]] = {"get": lambda: kv.get(KEY), "lock": lock}
+        for command, number in commands():
+            durations_ns: list[int] = []
             until = time.perf_counter_ns() + number * 1_000_000
-            if what == "watch":
+            if command == "watch":
                 watch = kv.watch(Range.prefix(prefix(number)))
                 while not isinstance(await anext(watch), Snapshot):
                     pass
-            elif what == "events" and watch is not None:
-                took = [await events(watch, number)]
-            elif what == "gets":
-                await asyncio.gather(*(repeat(works["get"], until, took) for _ in range(AT_ONCE)))
+            elif command == "events" and watch is not None:
+                durations_ns = [await cpu_time_for_changes(watch, number)]
+            elif command == "gets":
+                await asyncio.gather(*(repeat(operations["get"], until, durations_ns) for _ in range(AT_ONCE)))
             else:
-                await repeat(works[what], until, took)
-            answer(took)
+                await repeat(operations[command], until, durations_ns)
+            answer(durations_ns)
 
 
 asyncio.run(main())

@@ -1,5 +1,5 @@
-//! The steps that the lock part and the election part share: a worker starts, contends, waits, acquires, writes and
-//! releases.
+//! The steps that the demo's lock part and election part share: a worker process starts, contends, waits, acquires,
+//! writes and releases.
 
 use std::time::Duration;
 
@@ -18,7 +18,7 @@ use super::workers::{Workers, number, time};
 /// The shortest TTL that etcd grants with its default timing. It keeps the demo short.
 pub(crate) const TTL: Duration = Duration::from_secs(2);
 
-/// The state of a part.
+/// The state of one part of the demo.
 pub(crate) struct Scenario<'a> {
     pub(crate) environment: &'a Environment,
     pub(crate) workers: &'a mut Workers,
@@ -39,6 +39,7 @@ pub(crate) struct Scenario<'a> {
 /// A successful acquisition.
 pub(crate) struct Acquisition {
     pub(crate) worker: usize,
+    /// The fencing token.
     pub(crate) token: i64,
     pub(crate) since: Duration,
 }
@@ -81,8 +82,8 @@ impl<'a> Scenario<'a> {
         let process = self.workers.start(&self.environment.prefix, endpoints);
         let pid = process.pid();
         process.expect_event("connected").await?;
-        let by = if endpoints == self.environment.endpoints { "" } else { "the proxy on " };
-        let message = format!("is process {pid}, connected to {by}{}", endpoints.join(", "));
+        let via = if endpoints == self.environment.endpoints { "" } else { "the proxy on " };
+        let message = format!("is process {pid}, connected to {via}{}", endpoints.join(", "));
         self.output.now(Actor::Worker(worker)).print(message);
         Ok(())
     }
@@ -203,10 +204,10 @@ impl<'a> Scenario<'a> {
         format!("…{}", key.strip_prefix(&self.key).unwrap_or(key))
     }
 
-    /// Finishes the part: closes all workers and adds the promises about the whole part to the verdict. Returns the
-    /// workers' remaining events.
+    /// Finishes the part: closes all workers and records in the verdict whether the guarantees about the whole part
+    /// held. Returns the workers' remaining events.
     pub(crate) async fn finish(&mut self) -> Result<Vec<Vec<Event>>> {
-        self.acquisitions.sort_by_key(|turn| turn.since);
+        self.acquisitions.sort_by_key(|acquisition| acquisition.since);
         let acquisitions: Vec<_> =
             self.acquisitions.iter().map(|Acquisition { worker, token, .. }| (*worker, *token)).collect();
         let names: Vec<_> = acquisitions.iter().map(|(worker, _)| self.name(*worker)).collect();

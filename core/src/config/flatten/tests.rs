@@ -10,13 +10,14 @@ fn read(leaves: &Leaves) -> Map {
     unflatten(leaves.iter().map(leaf)).values()
 }
 
-/// As [`read`], for leaves without names.
+/// As [`read`], for leaves without names. A leaf's name is the list of map keys that lead to it, if splitting its
+/// lower-case dotted path would give other keys.
 fn read_unnamed(leaves: impl IntoIterator<Item = (String, Value)>) -> Map {
     unflatten(leaves.into_iter().map(|(path, value)| (path, None, (&value).into()))).values()
 }
 
 /// Documents with few different keys, some of which start with others.
-fn any_names() -> impl Strategy<Value = Map> {
+fn any_document_with_dotted_keys() -> impl Strategy<Value = Map> {
     let key = "[aB]{1,2}(\\.[aB]{0,1}){0,2}";
     let leaf = prop_oneof![(0..3i64).prop_map(Value::from), Just(Value::Null), Just(Map::new().into())];
     let inner =
@@ -26,7 +27,9 @@ fn any_names() -> impl Strategy<Value = Map> {
 
 proptest! {
     #[test]
-    fn a_document_round_trips_through_its_leaves_or_is_refused(root in prop_oneof![any_document(), any_names()]) {
+    fn a_document_round_trips_through_its_leaves_or_is_refused(
+        root in prop_oneof![any_document(), any_document_with_dotted_keys()]
+    ) {
         if let Ok(leaves) = flatten("test", &root, None) {
             prop_assert_eq!(read(&leaves), root);
         }
@@ -133,7 +136,7 @@ fn a_document_nested_too_deeply_is_refused() {
 }
 
 #[test]
-fn a_value_and_others_below_its_path_are_all_read_unless_it_is_empty() {
+fn a_value_and_values_below_its_path_are_all_read_unless_it_is_empty() {
     let x = map([("m", map([("x", 1.into())]).into())]);
     let both = |value: Value| map([("m", value), ("m.x", 1.into())]);
     for (beside, expected) in [

@@ -67,7 +67,7 @@ impl Client {
     /// Lists the last run of each job of [`Client::once`], sorted by name. A record that cannot be read is omitted,
     /// with a warning in the log.
     ///
-    /// 1 request and no proposal, and 1 request for each run without a result.
+    /// 1 request and no raft proposal, and 1 request for each run without a result.
     ///
     /// # Errors
     /// Unavailable, DeadlineExceeded, PermissionDenied, Unauthenticated, Closed.

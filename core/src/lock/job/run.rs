@@ -1,4 +1,4 @@
-//! A run of a job, from its claim until its result is recorded.
+//! A run of a job, from the record of its start in etcd until its result is recorded.
 
 use std::fmt;
 use std::ops::Deref;
@@ -23,8 +23,8 @@ const MAX_REASON: usize = 200;
 pub struct Run {
     lock: Arc<Lock>,
     store: JobStore,
-    claim: Record,
-    /// The mod revision of the record that started this run (`claim`).
+    start_record: Record,
+    /// The mod revision of the record that started this run.
     revision: i64,
     started: SuspendAwareInstant,
     result_state: tokio::sync::Mutex<ResultState>,
@@ -55,25 +55,26 @@ impl Drop for AbandonOnDrop<'_> {
 }
 
 impl Run {
-    pub(super) fn new(store: JobStore, owner: Owner, claim: Record, revision: i64) -> Self {
+    pub(super) fn new(store: JobStore, owner: Owner, start_record: Record, revision: i64) -> Self {
         let lock = Arc::new(Lock::new(owner, store.client.clone()));
-        Self { lock, store, claim, revision, started: SuspendAwareInstant::now(), result_state: Default::default() }
+        let started = SuspendAwareInstant::now();
+        Self { lock, store, start_record, revision, started, result_state: Default::default() }
     }
 
     /// The due time that this run is for.
     pub fn due(&self) -> SystemTime {
-        from_unix_millis(self.claim.due)
+        from_unix_millis(self.start_record.due)
     }
 
     /// 1 for the first run of this due time, and more for [retries](super::OnceOptions::retry).
     pub fn attempt(&self) -> u32 {
-        self.claim.attempt
+        self.start_record.attempt
     }
 
     /// Records that the run has succeeded, and releases the lock. Idempotent: the result of the first call of `finish`
     /// or [`Run::fail`] is the one that counts.
     ///
-    /// 2 requests, 2 proposals.
+    /// 2 requests, 2 raft proposals.
     ///
     /// # Errors
     /// Lost if the lock was lost or released before. Unavailable or DeadlineExceeded if etcd is unavailable; the lock
@@ -103,7 +104,7 @@ impl Run {
         if !result_state.is_recorded {
             let duration = u64::try_from(self.started.elapsed().as_millis()).unwrap_or(u64::MAX);
             let end = result_state.end.get_or_insert(RunResult { duration, failure }).clone();
-            let record = Record { end: Some(end), ..self.claim.clone() };
+            let record = Record { end: Some(end), ..self.start_record.clone() };
             let mut abandon_on_drop = AbandonOnDrop(Some(self));
             if let ReplaceOutcome::Changed(_) = self.store.replace(op, owner, self.revision, &record, deadline).await? {
                 // Another run may have started. The release below reports it if the lock was lost.

@@ -72,10 +72,10 @@ pub extern "C" fn gocore_etcd_registration_update_async(
         let (update, timeout) = (read_update(op, update)?, parse_timeout(op, timeout_ms)?);
         let updated = checked_update(&registration.held, update)?;
         // If the handle is freed meanwhile, the instance is deregistered only after the change.
-        let kept = registration.clone();
+        let keep_registered = registration.clone();
         let work = async move {
             let updated = updated.await;
-            drop(kept);
+            drop(keep_registered);
             updated
         };
         Ok(releasable::async_write(op, &registration.client, registration.held.key(), timeout, work))
@@ -152,8 +152,8 @@ pub extern "C" fn gocore_etcd_registration_deregister_async(
 ) -> gocore_etcd_status {
     ffi_call_async("registration.deregister_async", callback, (user_data, user_free), err, |op| {
         let registration = handle(op, "registration", registration)?;
-        let (ended, timeout) = (registration.held.clone(), parse_timeout(op, timeout_ms)?);
-        let work = async move { ended.deregister().await };
+        let (to_deregister, timeout) = (registration.held.clone(), parse_timeout(op, timeout_ms)?);
+        let work = async move { to_deregister.deregister().await };
         Ok(releasable::async_write(op, &registration.client, registration.held.key(), timeout, work))
     })
 }

@@ -34,10 +34,11 @@ static void on_put(void *user_data, gocore_etcd_status status, int64_t revision,
     record_result(user_data, status, revision, prev_kv, err);
 }
 
-#define RECORD &done, on_free, &err
+/* The last arguments of an asynchronous call whose callback records its result in `done`. */
+#define RECORD_ARGS &done, on_free, &err
 
 /* Checks the value of an entry and frees it. */
-static void has_value(gocore_etcd_kv_entry *entry, const char *expected)
+static void check_value_and_free(gocore_etcd_kv_entry *entry, const char *expected)
 {
     size_t len;
     const uint8_t *value = gocore_etcd_kv_entry_value(entry, &len);
@@ -45,7 +46,7 @@ static void has_value(gocore_etcd_kv_entry *entry, const char *expected)
     gocore_etcd_kv_entry_free(entry);
 }
 
-static void one_key(gocore_etcd_client *client)
+static void test_get_and_put(gocore_etcd_client *client)
 {
     gocore_etcd_kv_entry *entry = (gocore_etcd_kv_entry *)&err_garbage;
     gocore_etcd_get_options past = GOCORE_ETCD_GET_OPTIONS_INIT;
@@ -56,7 +57,7 @@ static void one_key(gocore_etcd_client *client)
 
     EXPECT(OK, gocore_etcd_kv_get(client, "/c/a", 4, NULL, 0, &entry, &err));
     CHECK(entry == NULL);
-    EXPECT(OK, gocore_etcd_kv_get_async(client, "/c/a", 4, NULL, 0, on_entry, RECORD));
+    EXPECT(OK, gocore_etcd_kv_get_async(client, "/c/a", 4, NULL, 0, on_entry, RECORD_ARGS));
     CHECK(wait_for_result(&done, GOCORE_ETCD_STATUS_OK).object == NULL);
     past.revision = put(client, "/c/a", "one");
     EXPECT(OK, gocore_etcd_kv_get(client, "/c/a", 4, NULL, 5000, &entry, &err));
@@ -65,54 +66,54 @@ static void one_key(gocore_etcd_client *client)
     CHECK(gocore_etcd_kv_entry_version(entry) == 1 && gocore_etcd_kv_entry_lease(entry) == 0);
     CHECK(gocore_etcd_kv_entry_create_revision(entry) == past.revision);
     CHECK(gocore_etcd_kv_entry_mod_revision(entry) == past.revision);
-    has_value(entry, "one");
+    check_value_and_free(entry, "one");
 
-    EXPECT(OK, gocore_etcd_kv_put_async(client, "/c/a", 4, "", 0, NULL, 5000, on_revision, RECORD));
+    EXPECT(OK, gocore_etcd_kv_put_async(client, "/c/a", 4, "", 0, NULL, 5000, on_revision, RECORD_ARGS));
     CHECK(wait_for_result(&done, GOCORE_ETCD_STATUS_OK).number > past.revision);
     EXPECT(OK, gocore_etcd_kv_get(client, "/c/a", 4, NULL, GOCORE_ETCD_WAIT_FOREVER, &entry, &err));
-    has_value(entry, "");
+    check_value_and_free(entry, "");
     past.serializable = 1;
-    EXPECT(OK, gocore_etcd_kv_get_async(client, "/c/a", 4, &past, 0, on_entry, RECORD));
-    has_value(wait_for_result(&done, GOCORE_ETCD_STATUS_OK).object, "one");
+    EXPECT(OK, gocore_etcd_kv_get_async(client, "/c/a", 4, &past, 0, on_entry, RECORD_ARGS));
+    check_value_and_free(wait_for_result(&done, GOCORE_ETCD_STATUS_OK).object, "one");
     leased.lease = 77;
-    EXPECT(OK, gocore_etcd_kv_put_async(client, "/c/a", 4, "no", 2, &leased, 0, on_revision, RECORD));
+    EXPECT(OK, gocore_etcd_kv_put_async(client, "/c/a", 4, "no", 2, &leased, 0, on_revision, RECORD_ARGS));
     wait_for_result(&done, GOCORE_ETCD_STATUS_NOT_FOUND);
 
     /* Writes that return what was there before. */
     EXPECT(OK, gocore_etcd_kv_put_with_prev(client, "/c/b", 4, "two", 3, NULL, 0, NULL, &entry, &err));
     CHECK(entry == NULL);
     EXPECT(OK, gocore_etcd_kv_put_with_prev(client, "/c/b", 4, "three", 5, NULL, 0, &past.revision, &entry, &err));
-    has_value(entry, "two");
-    EXPECT(OK, gocore_etcd_kv_put_with_prev_async(client, "/c/b", 4, "four", 4, NULL, 0, on_put, RECORD));
+    check_value_and_free(entry, "two");
+    EXPECT(OK, gocore_etcd_kv_put_with_prev_async(client, "/c/b", 4, "four", 4, NULL, 0, on_put, RECORD_ARGS));
     put_call = wait_for_result(&done, GOCORE_ETCD_STATUS_OK);
     CHECK(put_call.number > past.revision);
-    has_value(put_call.object, "three");
+    check_value_and_free(put_call.object, "three");
 }
 
 static void test_delete(gocore_etcd_client *client)
 {
-    gocore_etcd_range_options below = GOCORE_ETCD_RANGE_OPTIONS_INIT;
+    gocore_etcd_range_options by_prefix = GOCORE_ETCD_RANGE_OPTIONS_INIT;
     gocore_etcd_kv_listing *listing;
     uint64_t deleted = 7;
-    below.scope = GOCORE_ETCD_SCOPE_PREFIX;
+    by_prefix.scope = GOCORE_ETCD_SCOPE_PREFIX;
     EXPECT(OK, gocore_etcd_kv_delete(client, "/c/a", 4, NULL, 0, &deleted, &err));
     CHECK(deleted == 1);
     /* The error and the optional outputs may be NULL. */
     CHECK(gocore_etcd_kv_delete(client, "/c/a", 4, NULL, 0, NULL, NULL) == GOCORE_ETCD_STATUS_OK);
     CHECK(gocore_etcd_kv_delete(client, "", 0, NULL, 0, NULL, NULL) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
-    EXPECT(OK, gocore_etcd_kv_delete_with_prev(client, "/c/", 3, &below, 0, &listing, &err));
+    EXPECT(OK, gocore_etcd_kv_delete_with_prev(client, "/c/", 3, &by_prefix, 0, &listing, &err));
     CHECK(gocore_etcd_kv_listing_len(listing) == 1 && gocore_etcd_kv_listing_revision(listing) > 0);
     gocore_etcd_kv_listing_free(listing);
-    EXPECT(OK, gocore_etcd_kv_delete_with_prev_async(client, "/c/", 3, &below, 0, on_listing, RECORD));
+    EXPECT(OK, gocore_etcd_kv_delete_with_prev_async(client, "/c/", 3, &by_prefix, 0, on_listing, RECORD_ARGS));
     listing = wait_for_result(&done, GOCORE_ETCD_STATUS_OK).object;
     CHECK(gocore_etcd_kv_listing_len(listing) == 0);
     gocore_etcd_kv_listing_free(listing);
     put(client, "/c/a", "");
-    EXPECT(OK, gocore_etcd_kv_delete_async(client, "/c/", 3, &below, 0, on_deleted, RECORD));
+    EXPECT(OK, gocore_etcd_kv_delete_async(client, "/c/", 3, &by_prefix, 0, on_deleted, RECORD_ARGS));
     CHECK(wait_for_result(&done, GOCORE_ETCD_STATUS_OK).number == 1);
 }
 
-static void transactions(gocore_etcd_client *client)
+static void test_transactions(gocore_etcd_client *client)
 {
     gocore_etcd_txn txn = GOCORE_ETCD_TXN_INIT, inner = GOCORE_ETCD_TXN_INIT;
     gocore_etcd_range_options all = GOCORE_ETCD_RANGE_OPTIONS_INIT;
@@ -163,7 +164,7 @@ static void transactions(gocore_etcd_client *client)
     gocore_etcd_txn_result_free(result);
 
     /* Now the key exists, so the other branch follows. */
-    EXPECT(OK, gocore_etcd_kv_txn_async(client, &txn, 0, on_txn, RECORD));
+    EXPECT(OK, gocore_etcd_kv_txn_async(client, &txn, 0, on_txn, RECORD_ARGS));
     result = wait_for_result(&done, GOCORE_ETCD_STATUS_OK).object;
     CHECK(!gocore_etcd_txn_result_succeeded(result) && gocore_etcd_txn_result_entries_len(result, 0) == 2);
     entry = gocore_etcd_txn_result_entry(result, 0, 0);
@@ -189,7 +190,7 @@ static void transactions(gocore_etcd_client *client)
     CHECK(result == NULL);
 }
 
-static void names(gocore_etcd_client *client)
+static void test_versions_and_key_building(gocore_etcd_client *client)
 {
     const char *parts[] = {"/a/", "", "b"};
     char *key;
@@ -213,10 +214,10 @@ int main(int argc, char **argv)
     CHECK(argc > 1);
     client = connect_to(argv);
     record_init(&done);
-    names(client);
-    one_key(client);
+    test_versions_and_key_building(client);
+    test_get_and_put(client);
     test_delete(client);
-    transactions(client);
+    test_transactions(client);
     EXPECT(OK, gocore_etcd_client_close(client, 0, &err));
     EXPECT(OK, gocore_etcd_client_close(client, 1000, &err));
     EXPECT(CLOSED, gocore_etcd_kv_get(client, "k", 1, NULL, 0, &entry, &err));
