@@ -1,6 +1,6 @@
 //! What the simulation in `tests/simulation` replaces. Compiled only with `--cfg simulation`.
 //!
-//! Everything here belongs to one thread, because each simulated world runs on one.
+//! Everything here belongs to one thread, because each simulated world (clients, network and etcd) runs on one.
 
 use std::cell::RefCell;
 use std::fmt;
@@ -36,10 +36,10 @@ thread_local! {
 
 /// A simulated process, which can be frozen alone. Clones are the same one.
 #[derive(Clone, Default)]
-pub struct Process(Arc<Mutex<Schedule>>);
+pub struct Process(Arc<Mutex<FreezeState>>);
 
 #[derive(Default)]
-struct Schedule {
+struct FreezeState {
     is_frozen: bool,
     /// When the process was thawed last.
     thawed: Option<Instant>,
@@ -53,7 +53,7 @@ impl Process {
         PROCESS.with_borrow(Clone::clone)
     }
 
-    /// Runs `task` in this process, as the tasks of clients that it creates.
+    /// Runs `task` in this process. The tasks of clients that it creates run there too.
     pub async fn run<T>(self, task: impl Future<Output = T>) -> T {
         InProcess { process: Some(self), task: Box::pin(task) }.await
     }
@@ -63,9 +63,9 @@ impl Process {
         locked(&self.0).is_frozen = true;
         tokio::time::sleep(duration).await;
         let woken = {
-            let mut schedule = locked(&self.0);
-            (schedule.is_frozen, schedule.thawed) = (false, Some(Instant::now()));
-            std::mem::take(&mut schedule.woken)
+            let mut state = locked(&self.0);
+            (state.is_frozen, state.thawed) = (false, Some(Instant::now()));
+            std::mem::take(&mut state.woken)
         };
         woken.into_iter().for_each(Waker::wake);
     }
@@ -87,15 +87,15 @@ impl<F: Future> Future for InProcess<F> {
 
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<F::Output> {
         if let Some(process) = &self.process {
-            let mut schedule = locked(&process.0);
-            if schedule.is_frozen {
-                schedule.woken.push(cx.waker().clone());
+            let mut state = locked(&process.0);
+            if state.is_frozen {
+                state.woken.push(cx.waker().clone());
                 return Poll::Pending;
             }
         }
-        let interrupted = PROCESS.replace(self.process.clone());
+        let previous_process = PROCESS.replace(self.process.clone());
         let result = self.task.as_mut().poll(cx);
-        PROCESS.set(interrupted);
+        PROCESS.set(previous_process);
         result
     }
 }

@@ -33,10 +33,10 @@ static bool validate(void *user_data, const char *json, char *why, size_t why_le
 /* The callbacks run in gocore_etcd_client_dispatch, on the thread that calls it. */
 static void on_change(void *user_data, const char *old_json, const char *new_json)
 {
-    bool *is_over = user_data;
+    bool *should_exit = user_data;
     printf("%s is now %s\n", old_json, new_json);
     fflush(stdout);
-    *is_over = strstr(new_json, "\"end\":true") != NULL;
+    *should_exit = strstr(new_json, "\"end\":true") != NULL;
 }
 
 static void on_error(void *user_data, const gocore_etcd_error *problem)
@@ -46,15 +46,16 @@ static void on_error(void *user_data, const gocore_etcd_error *problem)
     fflush(stdout);
 }
 
-static int follow(gocore_etcd_client *client, gocore_etcd_config_manager *manager)
+static int print_changes(gocore_etcd_client *client, gocore_etcd_config_manager *manager)
 {
     gocore_etcd_subscription *changes = NULL, *errors = NULL;
     gocore_etcd_error *err;
-    bool is_over = false;
+    bool should_exit = false;
     int code = EXIT_SUCCESS;
     char *json;
 
-    if (gocore_etcd_config_manager_on_change(manager, on_change, &is_over, NULL, &changes, &err) != GOCORE_ETCD_STATUS_OK ||
+    if (gocore_etcd_config_manager_on_change(manager, on_change, &should_exit, NULL, &changes, &err) !=
+            GOCORE_ETCD_STATUS_OK ||
         gocore_etcd_config_manager_on_error(manager, on_error, NULL, NULL, &errors, &err) != GOCORE_ETCD_STATUS_OK ||
         gocore_etcd_config_manager_start_watch(manager, 0, &err) != GOCORE_ETCD_STATUS_OK) {
         code = failed(err);
@@ -64,7 +65,7 @@ static int follow(gocore_etcd_client *client, gocore_etcd_config_manager *manage
         fflush(stdout);
         gocore_etcd_string_free(json);
     }
-    while (code == EXIT_SUCCESS && !is_over)
+    while (code == EXIT_SUCCESS && !should_exit)
         if (gocore_etcd_client_dispatch(client, 0, GOCORE_ETCD_WAIT_FOREVER, NULL, &err) != GOCORE_ETCD_STATUS_OK)
             code = failed(err);
     gocore_etcd_subscription_free(changes);
@@ -84,7 +85,7 @@ static int run(gocore_etcd_client *client)
 
     if (gocore_etcd_config_source_open(client, "billing", NULL, &overlay, &err) != GOCORE_ETCD_STATUS_OK)
         return failed(err);
-    overlays[0] = overlay;
+    overlays[0] = overlay; /* its values override those of the file */
     settings.name = "billing";
     settings.overlays = overlays;
     settings.overlays_len = 1;
@@ -94,7 +95,7 @@ static int run(gocore_etcd_client *client)
     gocore_etcd_config_source_free(overlay);
     if (status != GOCORE_ETCD_STATUS_OK)
         return failed(err);
-    code = follow(client, manager);
+    code = print_changes(client, manager);
     gocore_etcd_config_manager_free(manager);
     return code;
 }
@@ -110,7 +111,7 @@ int main(int argc, char **argv)
     config.endpoints = argc > 1 ? (const char *const *)(argv + 1) : local;
     config.endpoints_len = argc > 1 ? (size_t)(argc - 1) : 1;
     config.callbacks = GOCORE_ETCD_CALLBACKS_DISPATCH;
-    config.lazy = 1;
+    config.lazy = 1; /* connecting does not wait for etcd */
     if (gocore_etcd_client_connect(&config, &client, &err) != GOCORE_ETCD_STATUS_OK)
         return failed(err);
     code = run(client);

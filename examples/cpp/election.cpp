@@ -23,14 +23,14 @@ public:
         std::printf("leading with fencing token %lld\n", static_cast<long long>(leadership.token()));
         {
             std::unique_lock<std::mutex> held(mutex_);
-            const auto to_stop = [&] { return stopped_ >= leadership.token(); };
-            if (changed_.wait_for(held, std::chrono::seconds(1), to_stop)) {
+            const auto should_stop = [&] { return stopped_token_ >= leadership.token(); };
+            if (changed_.wait_for(held, std::chrono::seconds(1), should_stop)) {
                 std::puts("asked to stop");
                 return etcd::Run::again;
             }
         }
-        // etcd refuses this write if another client leads by the time it arrives. Then this throws, and the run
-        // campaigns again.
+        // etcd refuses this write if another client leads by the time it arrives. Then this throws, and
+        // run_as_leader campaigns again.
         const auto revision = leadership.put(key_, "all is well");
         std::printf("the report was written at revision %lld\n", static_cast<long long>(revision));
         written_.set_value();
@@ -39,7 +39,7 @@ public:
     void stop(int64_t token)
     {
         const std::lock_guard<std::mutex> held(mutex_);
-        stopped_ = token;
+        stopped_token_ = token;
         changed_.notify_all();
     }
     void wait() { written_.get_future().wait(); }
@@ -48,7 +48,7 @@ private:
     std::string key_;
     std::mutex mutex_;
     std::condition_variable changed_;
-    int64_t stopped_ = 0;
+    int64_t stopped_token_ = 0;
     std::promise<void> written_;
 };
 
@@ -82,7 +82,7 @@ int main(int argc, char **argv)
             config.endpoints = {"127.0.0.1:2379"};
         auto client = etcd::Client::connect(config);
         run(client);
-        // The run has ended, so the leadership was released.
+        // run_as_leader has ended, so the leadership was released.
         client.close();
         std::puts("resigned");
         return 0;

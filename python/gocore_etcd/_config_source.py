@@ -37,21 +37,21 @@ class ConfigVersion:
     version: int
     """Counts from 1."""
     revision: int
-    """The revision of the save. For changes by others, that of their newest value."""
+    """The revision of the save. If ``by_others`` is true, that of the newest value."""
     time: datetime
     """When it was recorded, in UTC, by the clock of the recording host."""
     user: str
-    """The etcd user, or the login name if there was none. Empty for changes by others."""
+    """The etcd user, or the login name if there was none. Empty if ``by_others`` is true."""
     host: str
-    """The host name. Empty for changes by others."""
+    """The host name. Empty if ``by_others`` is true."""
     action: str
     """The operation, such as ``save`` or ``rollback to version 3``; ``damaged`` if the entry is unreadable."""
     message: str
     """The message of the save; may be empty."""
     by_others: bool
-    """Whether programs without a history wrote this state, with one or several changes."""
+    """Whether programs that record no history wrote this state, with one or several changes."""
     size: int
-    """The size of the copy in bytes; 0 for a deletion."""
+    """The size of this version's stored content in bytes; 0 for a deletion."""
 
 
 def convert_versions(versions: list[tuple[Any, ...]]) -> list[ConfigVersion]:

@@ -1,5 +1,5 @@
-//! Helpers that many tests share: clients of this library, checks with a plain client, and futures that are dropped
-//! early.
+//! Helpers that many tests share: clients of this library, checks with a plain client (etcd-client), and futures that
+//! are dropped early.
 
 use std::future::poll_fn;
 use std::pin::pin;
@@ -20,7 +20,7 @@ pub const WAIT_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// The time after which a future that cannot complete is dropped.
 pub const SHORT_WAIT: Duration = Duration::from_millis(150);
-/// The maximum number of polls of an attempt.
+/// The maximum number of polls of an attempt in [`dropped_at_every_await`].
 pub const MAX_POLLS: u32 = 40;
 
 /// Connects a client of this library.
@@ -99,7 +99,7 @@ pub async fn watch_deletion(etcd: &etcd_client::Client, prefix: &str) -> JoinHan
     })
 }
 
-/// The time that an agent has reported for an event.
+/// The time that an agent (a test program in another process) has reported for an event.
 ///
 /// # Panics
 /// If the event has no time.

@@ -46,27 +46,27 @@ fn to_nanoseconds(number: &str, unit: u128) -> Option<u128> {
     }
     let fraction = fraction.get(..MAX_FRACTION_DIGITS).unwrap_or(fraction);
     let value = |digits: &str| if digits.is_empty() { Some(0) } else { digits.parse::<u128>().ok() };
-    let part = value(fraction)? * unit / 10_u128.pow(u32::try_from(fraction.len()).ok()?);
-    value(whole)?.checked_mul(unit)?.checked_add(part)
+    let fraction_nanoseconds = value(fraction)? * unit / 10_u128.pow(u32::try_from(fraction.len()).ok()?);
+    value(whole)?.checked_mul(unit)?.checked_add(fraction_nanoseconds)
 }
 
 /// The string that Go's `Duration.String` returns.
 pub fn format_duration(nanoseconds: i128) -> String {
     let (sign, total) = (if nanoseconds < 0 { "-" } else { "" }, nanoseconds.unsigned_abs());
     let (hours, minutes) = (total / (3600 * SECOND), total / (60 * SECOND) % 60);
-    let seconds = decimal(total % (60 * SECOND), SECOND);
+    let seconds = format_in_unit(total % (60 * SECOND), SECOND);
     match total {
         0 => "0s".to_owned(),
         1..MICROSECOND => format!("{sign}{total}ns"),
-        MICROSECOND..MILLISECOND => format!("{sign}{}\u{b5}s", decimal(total, MICROSECOND)),
-        MILLISECOND..SECOND => format!("{sign}{}ms", decimal(total, MILLISECOND)),
+        MICROSECOND..MILLISECOND => format!("{sign}{}\u{b5}s", format_in_unit(total, MICROSECOND)),
+        MILLISECOND..SECOND => format!("{sign}{}ms", format_in_unit(total, MILLISECOND)),
         _ if hours > 0 => format!("{sign}{hours}h{minutes}m{seconds}s"),
         _ if minutes > 0 => format!("{sign}{minutes}m{seconds}s"),
         _ => format!("{sign}{seconds}s"),
     }
 }
 
-fn decimal(value: u128, unit: u128) -> String {
+fn format_in_unit(value: u128, unit: u128) -> String {
     let text = format!("{}.{:0width$}", value / unit, value % unit, width = unit.ilog10() as usize);
     text.trim_end_matches('0').trim_end_matches('.').to_owned()
 }

@@ -1,4 +1,6 @@
-//! The instances that a pick's options accept, and the selection among them. No I/O, and no lock.
+//! The service instances that a caller's `PickOptions` accept, and the selection among them. No I/O, and no lock.
+//!
+//! An instance is avoided for a while after a call to it has failed.
 
 use std::cell::LazyCell;
 use std::hash::Hasher;
@@ -30,9 +32,9 @@ pub(super) struct Candidates {
 struct Group {
     positions: Vec<usize>,
     /// The sum of the weights up to and including each instance. Empty if the shares are equal.
-    sums: Vec<f64>,
+    weight_sums: Vec<f64>,
     /// Identifies the group's round-robin position.
-    number: u64,
+    set_id: u64,
 }
 
 impl Candidates {
@@ -73,7 +75,7 @@ impl Candidates {
     /// The instance for this key, without those that are avoided. If all are, the one whose failure is the oldest. So
     /// calls that fail go through all instances, and find a healthy one.
     pub(super) fn pick_by_key<'a>(&self, instances: &'a Instances, key: &str) -> Option<&'a ListedInstance> {
-        let usable = self.tiers.iter().find_map(|tier| tier.usable_for(instances, key));
+        let usable = self.tiers.iter().find_map(|tier| tier.usable_for_key(instances, key));
         usable.or_else(|| self.all.members(instances).min_by_key(|instance| instance.health().retry_at()))
     }
 }
@@ -86,12 +88,12 @@ impl Group {
             sum += instance.weight();
             sum
         };
-        let sums = if weighted { members().map(add).collect() } else { Vec::new() };
-        Self { number: round_robin::set_id(members()), positions, sums }
+        let weight_sums = if weighted { members().map(add).collect() } else { Vec::new() };
+        Self { set_id: round_robin::set_id(members()), positions, weight_sums }
     }
 
     fn is_weighted(&self) -> bool {
-        !self.sums.is_empty()
+        !self.weight_sums.is_empty()
     }
 
     fn members<'a>(&self, instances: &'a Instances) -> impl Iterator<Item = &'a ListedInstance> {
@@ -101,11 +103,11 @@ impl Group {
     /// The next instance in round-robin order, avoided or not.
     fn next<'a>(&self, instances: &'a Instances, round_robin: &RoundRobin) -> Option<&'a ListedInstance> {
         let last = self.positions.len().checked_sub(1)?;
-        let turn = round_robin.next_in(self.number);
-        let chosen = self.sums.last().map_or(turn % self.positions.len(), |total| {
+        let turn = round_robin.next_in(self.set_id);
+        let chosen = self.weight_sums.last().map_or(turn % self.positions.len(), |total| {
             // The multiples of the golden ratio spread evenly between 0 and 1, however many of them there are.
             let point = to_unit_interval((turn as u64).wrapping_mul(GOLDEN_RATIO)) * total;
-            self.sums.partition_point(|sum| *sum <= point).min(last)
+            self.weight_sums.partition_point(|sum| *sum <= point).min(last)
         });
         Some(&instances[self.positions[chosen]])
     }
@@ -127,7 +129,7 @@ impl Group {
     }
 
     /// Each instance gets a score for the key, and the highest one wins (weighted rendezvous hashing).
-    fn usable_for<'a>(&self, instances: &'a Instances, key: &str) -> Option<&'a ListedInstance> {
+    fn usable_for_key<'a>(&self, instances: &'a Instances, key: &str) -> Option<&'a ListedInstance> {
         let now = LazyCell::new(SuspendAwareInstant::now);
         let weight = |instance: &ListedInstance| if self.is_weighted() { instance.weight() } else { 1.0 };
         loop {

@@ -18,16 +18,17 @@ const MAX_WATCHED_KEYS: usize = 32;
 /// request.
 pub(super) struct BlockerWatches<'a> {
     watches: &'a Watches,
+    /// The key prefix of the queue.
     queue: &'a str,
     /// The create revision of the contender's own key.
-    mine: i64,
+    own_revision: i64,
     /// Each future completes when its key is gone.
     open: Vec<(KeyValue, BoxFuture<'a, ()>)>,
 }
 
 impl<'a> BlockerWatches<'a> {
-    pub(super) fn new(watches: &'a Watches, queue: &'a str, mine: i64) -> Self {
-        Self { watches, queue, mine, open: Vec::new() }
+    pub(super) fn new(watches: &'a Watches, queue: &'a str, own_revision: i64) -> Self {
+        Self { watches, queue, own_revision, open: Vec::new() }
     }
 
     /// Waits until a blocker may have left, so that the queue must be read again. `blockers` is not empty, and was read
@@ -37,7 +38,7 @@ impl<'a> BlockerWatches<'a> {
             self.open.clear();
             let limit = blockers.len();
             drop(blockers);
-            return Box::pin(self.fewer_predecessors_than(limit)).await;
+            return Box::pin(self.wait_for_fewer_predecessors(limit)).await;
         }
         self.open.retain(|(watched, _)| blockers.contains(watched));
         for blocker in blockers {
@@ -54,11 +55,11 @@ impl<'a> BlockerWatches<'a> {
     }
 
     /// Watches the whole queue until fewer than `limit` predecessors are left. 1 request for its snapshot.
-    async fn fewer_predecessors_than(&mut self, limit: usize) {
+    async fn wait_for_fewer_predecessors(&mut self, limit: usize) {
         let mut watch = self.watches.snapshot_and_watch(Range::prefix(self.queue));
-        let (queue, mine) = (self.queue, self.mine);
+        let (queue, own_revision) = (self.queue, self.own_revision);
         let is_predecessor =
-            |kv: &KeyValue| kv.create_revision < mine && direct_child_name(queue.as_bytes(), &kv.key).is_some();
+            |kv: &KeyValue| kv.create_revision < own_revision && direct_child_name(queue.as_bytes(), &kv.key).is_some();
         let mut predecessors = HashMap::new();
         loop {
             match watch.next().await {
@@ -68,7 +69,8 @@ impl<'a> BlockerWatches<'a> {
                 }
                 Update::Events { changes, .. } => {
                     for change in changes {
-                        // A put with another create revision means that the key was deleted: coalescing hid that.
+                        // A put with another create revision means that the key was deleted: the watch has
+                        // merged the deletion and the put into one change.
                         let created = predecessors.get(change.key());
                         if !matches!(&change, Change::Put { kv, .. } if created == Some(&kv.create_revision)) {
                             predecessors.remove(change.key());

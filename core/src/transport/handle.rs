@@ -25,7 +25,7 @@ pub(super) struct Inner {
     /// The id of the next endpoint that is added.
     pub(super) next_id: AtomicU32,
     pub(super) uses_tls: bool,
-    /// The timeout of a token renewal, which is independent of the callers that wait for it.
+    /// The timeout of an auth token renewal, which is independent of the callers that wait for it.
     pub(super) renewal_timeout: Duration,
     pub(super) tasks: Tasks,
 }
@@ -36,13 +36,13 @@ impl Transport {
         self.0.raw.clone()
     }
 
-    /// The version of the token that requests carry now. Save it when opening a stream, for
+    /// The version of the auth token that requests carry now. Save it when opening a stream, for
     /// [`refresh_token`](Self::refresh_token).
     pub(crate) fn token_version(&self) -> TokenVersion {
         self.0.router.shared.tokens.current().version
     }
 
-    /// Whether requests carry a token: there is a user with a password, and etcd requires users.
+    /// Whether requests carry an auth token: there is a user with a password, and etcd requires users.
     pub(crate) fn has_token(&self) -> bool {
         self.0.router.shared.tokens.current().header.is_some()
     }
@@ -70,8 +70,8 @@ impl Transport {
     }
 
     pub(crate) fn endpoint_status(&self) -> Vec<EndpointStatus> {
-        let in_use = self.0.router.picker.affinity.endpoint();
-        self.endpoints().iter().map(|endpoint| endpoint.status(in_use)).collect()
+        let stream_endpoint = self.0.router.picker.affinity.endpoint();
+        self.endpoints().iter().map(|endpoint| endpoint.status(stream_endpoint)).collect()
     }
 
     /// The name of the etcd user, if the client has one.
@@ -100,7 +100,7 @@ impl Transport {
         self.0.router.picker.all()
     }
 
-    /// Creates endpoints with their probe tasks, and starts using them.
+    /// Creates endpoints with the tasks that probe their health, and starts using them.
     pub(super) fn add_endpoints(&self, targets: impl Iterator<Item = (Address, Arc<Target>)>) -> Vec<Arc<Endpoint>> {
         let create = |(address, target)| {
             let id = EndpointId(self.0.next_id.fetch_add(1, Ordering::Relaxed));

@@ -20,10 +20,10 @@ pub(crate) fn without_gil<T: Send>(
     wait: impl FnOnce() -> T + Send,
     on_exit: impl FnOnce(T) + Send,
 ) -> T {
-    let own = gate.clone();
+    let gate_clone = gate.clone();
     let waited = py.detach(move || {
         let waited = wait();
-        if own.enter() {
+        if gate_clone.enter() {
             return waited;
         }
         on_exit(waited);

@@ -44,27 +44,27 @@ def test_both_have_the_same_methods_with_the_same_parameters(name):
     _assert_same(name, getattr(gocore_etcd, name), getattr(aio, name))
 
 
-def _assert_same(name, blocking, awaited):
-    assert _public(blocking) == _public(awaited)
+def _assert_same(name, blocking, aio_class):
+    assert _public(blocking) == _public(aio_class)
     for method in sorted(_public(blocking) | {"__init__"}):
-        sync_method, async_method = getattr(blocking, method), getattr(awaited, method)
+        sync_method, async_method = getattr(blocking, method), getattr(aio_class, method)
         if isinstance(sync_method, property):
             assert isinstance(async_method, property)
             continue
         assert inspect.signature(sync_method).parameters == inspect.signature(async_method).parameters, method
-        same = sync_method is async_method  # inherited by both: it does not wait
-        known = same or method == "__init__" or (name, method) in AWAITED_OR_ENTERED | NEVER_WAITS
-        assert known or inspect.iscoroutinefunction(async_method), method
+        is_shared = sync_method is async_method  # inherited by both: it does not wait
+        exempt = is_shared or method == "__init__" or (name, method) in AWAITED_OR_ENTERED | NEVER_WAITS
+        assert exempt or inspect.iscoroutinefunction(async_method), method
         assert method == "__init__" or (sync_method.__doc__ and async_method.__doc__), method
 
 
 def test_context_managers_are_asynchronous_ones_in_asyncio():
     for name in aio.__all__:
-        blocking, awaited = getattr(gocore_etcd, name), getattr(aio, name)
-        assert hasattr(blocking, "__enter__") == hasattr(awaited, "__aenter__")
-        assert hasattr(blocking, "__next__") == hasattr(awaited, "__anext__")
-        assert not hasattr(awaited, "__enter__"), "a blocking with in asyncio would block"
-        assert not hasattr(awaited, "__next__")
+        blocking, aio_class = getattr(gocore_etcd, name), getattr(aio, name)
+        assert hasattr(blocking, "__enter__") == hasattr(aio_class, "__aenter__")
+        assert hasattr(blocking, "__next__") == hasattr(aio_class, "__anext__")
+        assert not hasattr(aio_class, "__enter__"), "a blocking with in asyncio would block"
+        assert not hasattr(aio_class, "__next__")
 
 
 def test_every_class_that_blocks_has_one_for_asyncio():

@@ -19,12 +19,12 @@ def thread_shortage(monkeypatch):
     either."""
     thread_shortage, start = threading.Event(), threading.Thread.start
 
-    def start_if_there_is_one(thread):
+    def start_unless_shortage(thread):
         if thread_shortage.is_set() and thread.name == "gocore-etcd-handler":
             raise RuntimeError("can't start new thread")
         start(thread)
 
-    monkeypatch.setattr(threading.Thread, "start", start_if_there_is_one)
+    monkeypatch.setattr(threading.Thread, "start", start_unless_shortage)
     monkeypatch.setattr(_pool, "_current", _pool.Pool())
     return thread_shortage
 
@@ -109,18 +109,18 @@ def test_a_handler_that_cannot_run_is_refused(client, handler, why):
 
 
 def test_an_interrupted_start_leaves_no_subscription(client, call_with_interrupt, until):
-    begins = (handlers.Subscription.begin, handlers.Subscription._wait, handlers.IN_THREAD.start)
-    begins = {each.__code__ for each in begins}
-    received, kept, waiting = [[]], [], set(dispatch._state.waiting)
+    startup_code = (handlers.Subscription.begin, handlers.Subscription._wait, handlers.IN_THREAD.start)
+    startup_code = {each.__code__ for each in startup_code}
+    received, interrupts, waiters_before = [[]], [], set(dispatch._state.waiting)
     for step in interrupt_points():
         subscription, interrupt = call_with_interrupt(
-            lambda: client.observe("k", received[-1].append), step, lambda code: code in begins
+            lambda: client.observe("k", received[-1].append), step, lambda code: code in startup_code
         )
         if subscription is not None:
             break
         received.append([])
         # The interrupt keeps its traceback, which refers to the unfinished subscription.
-        kept.append(interrupt)
+        interrupts.append(interrupt)
     assert step > 20, "it was interrupted in the middle"
     counts = [len(each) for each in received]
     with subscription, client.campaign("k", "me") as leadership:
@@ -130,13 +130,13 @@ def test_an_interrupted_start_leaves_no_subscription(client, call_with_interrupt
         time.sleep(0.1)
     # Not checked for the last bytecodes, which return the subscription to the caller: no signal handler can run there.
     assert [len(each) for each in received[:-4]] == counts[:-4]
-    until(lambda: len(set(dispatch._state.waiting) - waiting) <= 3, "the end of all others that wait")
+    until(lambda: len(set(dispatch._state.waiting) - waiters_before) <= 3, "the end of all others that wait")
 
 
 def test_an_event_that_follows_soon_reaches_a_handler_without_the_dispatcher(client, monkeypatch, until):
     pool, received, posted, post = _pool.Pool(), queue.SimpleQueue(), [], dispatch.State.post
 
-    def count(process, operation, waiter):
+    def record_post(process, operation, waiter):
         # Slow requests use the dispatcher too.
         if not isinstance(waiter, call.LockWaiter):
             posted.append(waiter)
@@ -144,7 +144,7 @@ def test_an_event_that_follows_soon_reaches_a_handler_without_the_dispatcher(cli
 
     monkeypatch.setattr(_pool, "_current", pool)
     monkeypatch.setattr(_pool, "NEXT_EVENT_WAIT_NS", 3600 * 10**9)
-    monkeypatch.setattr(dispatch.State, "post", count)
+    monkeypatch.setattr(dispatch.State, "post", record_post)
     with client.kv.watch(client.key("k"), received.put):
         assert isinstance(received.get(timeout=60), Snapshot)
         for _ in range(3):

@@ -4,7 +4,7 @@
 //! A schedule is one run: a scenario with the faults and the order of tasks that its seed gives.
 //!
 //! # Layout
-//! - `world`: one simulated world on a thread of its own; `command`: the command line
+//! - `world`: one run's clients, network and etcd, on a thread of its own; `command`: the command line
 //! - `machine`: the clock and the random numbers of the operating system; `random`: the random numbers of the world
 //! - `network`: connections in memory; `balancer`: one address for several members; `faults`: what goes wrong, drawn
 //!   from the seed

@@ -1,4 +1,4 @@
-//! A client uses one cluster, whatever answers at its endpoints.
+//! A client uses one cluster, whatever answers at its endpoints. A stray member is one of another cluster.
 
 use std::time::Duration;
 
@@ -27,7 +27,7 @@ async fn write_often(client: &Client) {
     }
 }
 
-async fn until_refused(client: &Client, id: &str) {
+async fn until_cluster_refused(client: &Client, id: &str) {
     let names_it = |failure: &String| failure.contains("another cluster") && failure.contains(id);
     let failure = async || client.status().endpoints.into_iter().filter_map(|endpoint| endpoint.failure).find(names_it);
     eventually(WAIT_TIMEOUT, "the status names the other cluster", failure).await;
@@ -60,7 +60,7 @@ async fn the_majority_decides_although_the_stray_member_answers_first_and_etcd_h
     let auth = ours.auth().expect("users");
     let client = connect_with(as_user(endpoints, auth).prefix(&auth.prefix)).await;
     write_often(&client).await;
-    until_refused(&client, &id).await;
+    until_cluster_refused(&client, &id).await;
     assert_eq!(log.lines(&["a connection is refused", &id]).len(), 1, "{}", log.text());
     let after = stray.metrics().await;
     for method in ["Authenticate", "Range", "Put"] {
@@ -71,15 +71,15 @@ async fn the_majority_decides_although_the_stray_member_answers_first_and_etcd_h
 #[tokio::test]
 async fn a_member_that_comes_back_as_its_own_cluster_gets_no_write_also_while_the_others_are_unavailable() {
     let (ours, stray) = tokio::join!(Server::plain(), Server::plain());
-    let (address, member) = round_robin(([127, 0, 0, 1], 0).into(), vec![ours.address()]).await;
+    let (address, balancer) = round_robin(([127, 0, 0, 1], 0).into(), vec![ours.address()]).await;
     let other = Proxy::start(ours.address());
     let client = client([address.to_string(), other.endpoint()]).await;
     let lock = client.lock("job", LONG_TTL).await.expect("lock");
-    { member }.shutdown().await;
+    { balancer }.shutdown().await;
     let _stray = round_robin(address, vec![stray.address()]).await;
     let reads = async || client.kv().get("/k").await.ok().filter(|_| client.status().endpoints[0].state == "down");
     eventually(WAIT_TIMEOUT, "the client notices it", reads).await;
-    until_refused(&client, &cluster_id(&stray).await).await;
+    until_cluster_refused(&client, &cluster_id(&stray).await).await;
     write_often(&client).await;
 
     other.cut();

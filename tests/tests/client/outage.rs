@@ -75,13 +75,13 @@ async fn a_member_that_is_killed_frozen_or_cut_off_costs_no_read_and_only_writes
             fault.inject(&mut cluster, victim);
             let kv = ours.kv().with_timeout(Duration::from_secs(1));
             // Calls go to all usable members in turn.
-            let others = async || {
+            let ten_puts_succeed = async || {
                 for _ in 0..10 {
                     kv.put("/k", "v").await.ok()?;
                 }
                 Some(())
             };
-            eventually(2 * WAIT_TIMEOUT, "only the other members are used", others).await;
+            eventually(2 * WAIT_TIMEOUT, "only the other members are used", ten_puts_succeed).await;
             fault.end(&mut cluster, victim).await;
         })
         .await;
@@ -108,11 +108,11 @@ async fn without_a_quorum_calls_end_at_their_deadline_and_a_serializable_read_is
     let ours = client(cluster.endpoints()).await;
     let kv = ours.kv().with_timeout(TIMEOUT);
     let revision = kv.put("/k", "before").await.expect("put");
-    let left = cluster.follower().await;
+    let survivor = cluster.follower().await;
     let applied =
-        async || (cluster.client(left).await.kv_client().get("/k", None).await.ok()?.count() == 1).then_some(());
+        async || (cluster.client(survivor).await.kv_client().get("/k", None).await.ok()?.count() == 1).then_some(());
     eventually(WAIT_TIMEOUT, "this member has the write", applied).await;
-    let others = [(left + 1) % 3, (left + 2) % 3];
+    let others = [(survivor + 1) % 3, (survivor + 2) % 3];
     others.iter().for_each(|member| cluster.freeze(*member));
     let start_time = Instant::now();
     let config = ClientConfig::new(cluster.endpoints()).dial_timeout(TIMEOUT);

@@ -71,10 +71,10 @@ async fn write(kv: Kv, key: String, stopped: Arc<AtomicBool>) -> (i64, i64) {
 async fn writes_and_leaders_survive_a_leadership_transfer_and_no_write_is_applied_twice() {
     let cluster = Cluster::start_with(ClusterOptions::new(3).peer_delay(PEER_DELAY)).await;
     let ours = client(cluster.direct_endpoints()).await;
-    let mut runs = JoinSet::new();
+    let mut leader_tasks = JoinSet::new();
     for n in 0..4 {
         let (ours, key) = (ours.clone(), format!("run{n}"));
-        runs.spawn(async move {
+        leader_tasks.spawn(async move {
             let again = |_: Arc<Leadership>| async { ControlFlow::<()>::Continue(()) };
             ours.run_as_leader(&key, "me", TTL, again).await
         });
@@ -85,16 +85,16 @@ async fn writes_and_leaders_survive_a_leadership_transfer_and_no_write_is_applie
     let writers: Vec<_> = (0..8).map(|n| tokio::spawn(write(kv.clone(), key(n), stopped.clone()))).collect();
     tokio::select! {
         () = transfer_repeatedly(&cluster, 20) => {}
-        ended = runs.join_next() => panic!("{:?}", ended.expect("a run").expect("no panic")),
+        ended = leader_tasks.join_next() => panic!("{:?}", ended.expect("a run").expect("no panic")),
     }
     stopped.store(true, Ordering::Relaxed);
-    let mut all = 0;
+    let mut total_applied = 0;
     for (n, writer) in (0..).zip(writers) {
         let (applied, unknown) = writer.await.expect("every write succeeds, or may have been applied");
         let version = ours.kv().get(key(n)).await.expect("get").map_or(0, |written| written.version);
         println!("{applied} writes, {unknown} with an unknown outcome, version {version}");
         assert!((applied..=applied + unknown).contains(&version));
-        all += applied;
+        total_applied += applied;
     }
-    assert!(all > 0);
+    assert!(total_applied > 0);
 }

@@ -1,4 +1,4 @@
-//! Managers whose defaults are JSON.
+//! Configuration managers whose defaults are JSON. A strict one refuses values of another kind than their default.
 
 use gocore_etcd_core::ErrorKind;
 use gocore_etcd_core::config::Manager;
@@ -28,7 +28,7 @@ async fn a_map_for_a_number_is_refused_during_a_watch_and_other_kinds_only_if_st
 }
 
 #[tokio::test]
-async fn a_strict_update_keeps_values_without_a_field_and_stores_none_of_another_kind() {
+async fn a_strict_update_keeps_values_without_a_default_and_stores_none_of_another_kind() {
     for (strict, expected) in [(true, "port: 81\npool: 64\nlabels: {}\n"), (false, "port: 81\nlabels: {}\n")] {
         let directory = Directory::with("port: 80\npool: 64\nlabels: {a: b}\n");
         let manager = manager(&directory, strict);

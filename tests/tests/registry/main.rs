@@ -1,4 +1,5 @@
-//! Registrations in a real etcd: an instance stays until its owner deregisters it, and comes back if it is removed.
+//! Registrations in a real etcd: a service instance stays until its owner deregisters it, and comes back if it is
+//! removed.
 
 mod basics;
 mod conflict;

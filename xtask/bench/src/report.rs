@@ -15,7 +15,7 @@ const GO_PUT: Duration = Duration::from_micros(600);
 /// A target: the upper limit for our median.
 #[derive(Clone, Copy)]
 pub(crate) enum Target {
-    /// This multiple of the plain client's median.
+    /// This multiple of the median of the plain client, the etcd-client crate.
     OfPlain(f64),
     /// This duration.
     Absolute(Duration),
@@ -36,6 +36,7 @@ pub(crate) struct Row {
     plain: Samples,
     /// What the plain client does instead, if it does not have the operation.
     instead: Option<&'static str>,
+    /// The requests that the operation needs at least, such as "2 puts", and their median.
     lower_bound: Option<(&'static str, Duration)>,
     target: Option<Target>,
 }
@@ -94,9 +95,12 @@ impl Row {
 /// The results of a run.
 pub(crate) struct Report {
     pub(crate) etcd: String,
+    /// How long each row was measured.
     pub(crate) time: Duration,
     pub(crate) rows: Vec<Row>,
+    /// Operations that were measured at two sizes of data.
     pub(crate) scalings: Vec<Scaling>,
+    /// The same operations through each of our languages and through other Python packages.
     pub(crate) surfaces: Vec<Table>,
 }
 
@@ -119,7 +123,7 @@ impl fmt::Display for Report {
         writeln!(f, "{} s a row, the sides in turns of 0.1 s; times in milliseconds\n", self.time.as_secs())?;
         let (ours, plain) = ("gocore_etcd", "plain etcd-client");
         writeln!(f, "{:22} {ours:^24}   {plain:^24}", "")?;
-        writeln!(f, "{:22} {SIDE}   {SIDE}   {:>5}   {:>6}  {:3}   lower bound", "", "ratio", "target", "met")?;
+        writeln!(f, "{:22} {COLUMNS}   {COLUMNS}   {:>5}   {:>6}  {:3}   lower bound", "", "ratio", "target", "met")?;
         for row in &self.rows {
             write!(f, "{:22} ", row.name)?;
             for side in [&row.ours, &row.plain] {
@@ -152,7 +156,7 @@ impl fmt::Display for Report {
     }
 }
 
-const SIDE: &str = "    p50     p99     rate";
+const COLUMNS: &str = "    p50     p99     rate";
 
 fn ratio_of(a: Duration, b: Duration) -> f64 {
     a.as_secs_f64() / b.as_secs_f64()

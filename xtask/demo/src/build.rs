@@ -1,4 +1,4 @@
-//! Builds the agent programs, one per language, if they are missing or stale.
+//! Builds the agents (test programs that take commands as JSON), one per language, if they are missing or stale.
 
 use std::env;
 use std::path::PathBuf;
@@ -20,9 +20,9 @@ pub(crate) fn programs() -> Result<Programs> {
 /// The Rust agent, the C library and `gocore-etcd`. Cargo has built them beside this program, for `cargo xtask demo` or
 /// for the tests.
 pub(crate) fn files() -> Result<[PathBuf; 3]> {
-    let own = env::current_exe()?;
+    let this_program = env::current_exe()?;
     let library = format!("deps/libgocore_etcd.{}", env::consts::DLL_EXTENSION);
-    let files = ["agent", &library, "gocore-etcd"].map(|name| own.with_file_name(name));
+    let files = ["agent", &library, "gocore-etcd"].map(|name| this_program.with_file_name(name));
     match files.iter().find(|file| !file.exists()) {
         Some(missing) => Err(anyhow!("{} is missing: `cargo xtask setup` builds it", missing.display())),
         None => Ok(files),

@@ -1,4 +1,4 @@
-//! The etcd server of the demo. It is checked by a plain client whose connection is never interrupted.
+//! The etcd server of the demo. It is checked through etcd-client, whose connection is never interrupted.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
@@ -34,11 +34,11 @@ pub(crate) struct Environment {
     /// The directory in which programs cache what they need to start without etcd. Removed after they have exited.
     pub(crate) cache: TempDir,
     client: Client,
-    /// The last field, so that the clients are dropped first.
+    /// The etcd that the demo has started itself, if any. The last field, so that the clients are dropped first.
     private: Option<Server>,
 }
 
-/// A contender's key in etcd.
+/// The key in etcd of a contender: a worker that holds a lock or leadership, or waits for it.
 pub(crate) struct Contender {
     pub(crate) key: String,
     pub(crate) revision: i64,
@@ -82,9 +82,9 @@ impl Environment {
     }
 
     /// The contenders in the queue, in order of arrival.
-    pub(crate) async fn queue(&self, contest: &str) -> Result<Vec<Contender>> {
+    pub(crate) async fn queue(&self, contest_key: &str) -> Result<Vec<Contender>> {
         let options = GetOptions::new().with_prefix().with_sort(SortTarget::Create, SortOrder::Ascend);
-        let response = self.client.kv_client().get(format!("{contest}/"), Some(options)).await.context("etcd")?;
+        let response = self.client.kv_client().get(format!("{contest_key}/"), Some(options)).await.context("etcd")?;
         let contender = |kv: &etcd_client::KeyValue| Contender {
             key: String::from_utf8_lossy(kv.key()).into_owned(),
             revision: kv.create_revision(),
@@ -129,10 +129,10 @@ impl Environment {
     }
 
     /// Watches for deletions of contenders, from now on.
-    pub(crate) async fn deletions(&self, contest: &str) -> Result<Deletions> {
+    pub(crate) async fn deletions(&self, contest_key: &str) -> Result<Deletions> {
         let options = WatchOptions::new().with_prefix();
         let mut stream =
-            self.client.watch_client().watch(format!("{contest}/"), Some(options)).await.context("etcd")?;
+            self.client.watch_client().watch(format!("{contest_key}/"), Some(options)).await.context("etcd")?;
         let (sender, seen) = mpsc::unbounded_channel();
         tokio::spawn(async move {
             while let Ok(Some(response)) = stream.message().await {
@@ -213,7 +213,7 @@ impl Environment {
         Ok(())
     }
 
-    /// Adds to the verdict whether the part has left anything in etcd.
+    /// Adds to the verdict whether this part of the demo has left anything in etcd.
     pub(crate) async fn nothing_is_left(&self, verdict: &mut Verdict) -> Result<()> {
         let remaining = self.remaining().await?;
         let seen = if remaining.is_empty() { "no key, no lease".to_owned() } else { remaining.join(", ") };

@@ -26,6 +26,7 @@ pub(crate) struct Workers {
     workers: Vec<Worker>,
 }
 
+/// A worker's name and program, which stay the same when its process is replaced.
 struct Role {
     name: String,
     program: Program,
@@ -59,7 +60,7 @@ impl Workers {
     pub(crate) fn start(&mut self, prefix: &str, endpoints: &[String]) -> &mut Worker {
         let Role { name, program } = &self.roles[self.workers.len()];
         let agent = program.start(prefix, endpoints);
-        self.workers.push(Worker { name: name.clone(), agent, killed: false, waiting: VecDeque::new() });
+        self.workers.push(Worker { name: name.clone(), agent, killed: false, unread: VecDeque::new() });
         self.worker(self.workers.len() - 1)
     }
 
@@ -78,7 +79,7 @@ impl Workers {
     fn worker_with_cache(&self, index: usize, prefix: &str, endpoints: &[String], cache: &Path) -> Worker {
         let Role { name, program } = &self.roles[index];
         let agent = program.start_with_cache(prefix, endpoints, cache);
-        Worker { name: name.clone(), agent, killed: false, waiting: VecDeque::new() }
+        Worker { name: name.clone(), agent, killed: false, unread: VecDeque::new() }
     }
 
     /// The worker with this number, from 0.
@@ -122,7 +123,7 @@ pub(crate) struct Worker {
     agent: Agent,
     killed: bool,
     /// Events that arrived while another one was expected.
-    waiting: VecDeque<Event>,
+    unread: VecDeque<Event>,
 }
 
 impl Worker {
@@ -143,7 +144,7 @@ impl Worker {
 
     /// Waits for the event `name`. Returns an error if the worker reports a failure instead.
     pub(crate) async fn expect_event(&mut self, name: &str) -> Result<Event> {
-        let event = self.first(&[name, "failed"]).await?;
+        let event = self.first_event(&[name, "failed"]).await?;
         if event.name() != name {
             let (what, why) = (text(&event, "do"), text(&event, "message"));
             bail!("{} failed at `{what}`: {why}", self.name);
@@ -153,7 +154,7 @@ impl Worker {
 
     /// Waits for the result of a write that needs the lock or leadership. A failure is a valid result.
     pub(crate) async fn outcome_of_write(&mut self) -> Result<Event> {
-        self.first(&["written", "failed"]).await
+        self.first_event(&["written", "failed"]).await
     }
 
     /// Waits until the worker has closed and exited. Returns its remaining events.
@@ -164,23 +165,23 @@ impl Worker {
         let end = Instant::now() + TIMEOUT;
         loop {
             match timeout_at(end, self.agent.next()).await {
-                Ok(Some(event)) => self.waiting.push_back(event),
-                Ok(None) => return Ok(self.waiting.drain(..).collect()),
+                Ok(Some(event)) => self.unread.push_back(event),
+                Ok(None) => return Ok(self.unread.drain(..).collect()),
                 Err(_) => bail!("{} has closed but does not exit within {TIMEOUT:?}", self.name),
             }
         }
     }
 
     /// Waits for the first event with one of these names. Other events are kept for later.
-    async fn first(&mut self, names: &[&str]) -> Result<Event> {
-        if let Some(at) = self.waiting.iter().position(|event| names.contains(&event.name())) {
-            return Ok(self.waiting.remove(at).expect("the position is valid"));
+    async fn first_event(&mut self, names: &[&str]) -> Result<Event> {
+        if let Some(at) = self.unread.iter().position(|event| names.contains(&event.name())) {
+            return Ok(self.unread.remove(at).expect("the position is valid"));
         }
         let (end, name) = (Instant::now() + TIMEOUT, &self.name);
         loop {
             match timeout_at(end, self.agent.next()).await {
                 Ok(Some(event)) if names.contains(&event.name()) => return Ok(event),
-                Ok(Some(event)) => self.waiting.push_back(event),
+                Ok(Some(event)) => self.unread.push_back(event),
                 Ok(None) => bail!("{name} exited without `{}`", names[0]),
                 Err(_) => bail!("{name} did not report `{}` within {TIMEOUT:?}", names[0]),
             }

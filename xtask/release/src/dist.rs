@@ -45,24 +45,24 @@ pub fn make(platforms: &[Platform], profile: &str, out: &Path) -> Result<Vec<Pat
         }
         eprintln!("gocore_etcd: packing the sdist and the crate ...");
         python::sdist(staged)?;
-        rust(staged)
+        package_crate(staged)
     })
 }
 
 /// Lets `build` fill an empty directory, and moves its files to `out` with their checksums. So the checksums list no
 /// file of an earlier build, and a build that fails changes nothing.
 fn into_directory(out: &Path, build: impl FnOnce(&Path) -> Result<()>) -> Result<Vec<PathBuf>> {
-    let named = || out.display().to_string();
+    let out_path = || out.display().to_string();
     let earlier = fs::read(out.join(SUMS)).unwrap_or_default();
     if !String::from_utf8_lossy(&earlier).lines().all(|line| line.contains("gocore")) {
         bail!("{} has the checksums of other files: choose another directory", out.join(SUMS).display());
     }
-    fs::create_dir_all(out).with_context(named)?;
+    fs::create_dir_all(out).with_context(out_path)?;
     // The path must be absolute, because the tools run in other directories.
-    let staged = tempfile::tempdir_in(std::path::absolute(out).with_context(named)?).with_context(named)?;
+    let staged = tempfile::tempdir_in(std::path::absolute(out).with_context(out_path)?).with_context(out_path)?;
     build(staged.path())?;
     let moved = |name: OsString| fs::rename(staged.path().join(&name), out.join(&name)).map(|()| out.join(name));
-    sums(staged.path())?.into_iter().map(moved).collect::<Result<_, _>>().with_context(named)
+    write_sums(staged.path())?.into_iter().map(moved).collect::<Result<_, _>>().with_context(out_path)
 }
 
 /// The name of the C library's archive without its suffix. The archive contains one directory of this name.
@@ -86,7 +86,7 @@ fn archive(library: &Library, program: &Path, platform: Platform, out: &Path) ->
 }
 
 /// Packages the Rust crate into `out`.
-fn rust(out: &Path) -> Result<()> {
+fn package_crate(out: &Path) -> Result<()> {
     output_of(&mut cargo(&["package", "--locked", "--package", "gocore-etcd-core", "--no-verify", "--allow-dirty"]))?;
     let name = format!("gocore-etcd-core-{VERSION}.crate");
     let made = target().join("package").join(&name);
@@ -94,14 +94,14 @@ fn rust(out: &Path) -> Result<()> {
 }
 
 /// Writes the checksums of all files, and returns their names.
-fn sums(out: &Path) -> Result<Vec<OsString>> {
-    let named = || out.display().to_string();
+fn write_sums(out: &Path) -> Result<Vec<OsString>> {
+    let out_path = || out.display().to_string();
     let entries: std::io::Result<Vec<_>> =
-        fs::read_dir(out).with_context(named)?.map(|entry| Ok(entry?.file_name())).collect();
-    let mut names = entries.with_context(named)?;
+        fs::read_dir(out).with_context(out_path)?.map(|entry| Ok(entry?.file_name())).collect();
+    let mut names = entries.with_context(out_path)?;
     names.sort_unstable();
     let sums = output_of(Command::new("sha256sum").current_dir(out).args(&names))?;
-    fs::write(out.join(SUMS), sums).with_context(named)?;
+    fs::write(out.join(SUMS), sums).with_context(out_path)?;
     names.push(SUMS.into());
     Ok(names)
 }

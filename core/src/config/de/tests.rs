@@ -11,7 +11,7 @@ fn read<T: DeserializeOwned>(json: &str) -> Result<T, String> {
     Document::from_json(json).unwrap().to().map_err(|error| error.to_string())
 }
 
-/// As [`read`], for a document that was stored in etcd without the names of its keys.
+/// As [`read`], for a document that was stored in etcd as dotted paths alone, without the original key names.
 fn read_stored<T: DeserializeOwned>(json: &str) -> Result<T, String> {
     let leaves =
         Document::from_json(json).unwrap().flat().into_iter().map(|(path, value)| (path, None, (&value).into()));
@@ -170,7 +170,7 @@ fn keys_with_dots_are_not_split_where_the_values_are_structures_lists_or_enums()
 }
 
 #[test]
-fn keys_are_read_as_the_type_of_the_map_has_them() {
+fn keys_are_converted_to_the_key_type_of_the_map() {
     assert_eq!(read::<HashMap<u16, bool>>(r#"{"80":true}"#).unwrap(), HashMap::from([(80, true)]));
     assert!(read::<HashMap<u16, bool>>(r#"{"x":true}"#).is_err());
 }

@@ -13,7 +13,7 @@ use crate::transport::endpoint::EndpointId;
 use crate::transport::http2::failure::ConnectError;
 use crate::transport::router::never_sent;
 
-fn caused(source: impl std::error::Error + Send + Sync + 'static) -> Status {
+fn status_caused_by(source: impl std::error::Error + Send + Sync + 'static) -> Status {
     Status::from_error(Box::new(source))
 }
 
@@ -108,7 +108,7 @@ fn the_servers_message_decides_and_not_its_code() {
 #[test]
 fn what_was_never_sent_is_known_by_its_source() {
     let refused = std::io::Error::from(std::io::ErrorKind::ConnectionRefused);
-    let connect = caused(ConnectError::from(BoxError::from(refused)));
+    let connect = status_caused_by(ConnectError::from(BoxError::from(refused)));
     let unreachable = Status::from_error(never_sent(&[(EndpointId(0), "http://a:1: Connection refused".to_string())]));
     for error in [connect, unreachable] {
         assert_eq!(classify(&error).outcome, SendOutcome::NeverSent);
@@ -119,10 +119,10 @@ fn what_was_never_sent_is_known_by_its_source() {
 
 #[test]
 fn a_lost_connection_has_an_unknown_outcome_whatever_its_code() {
-    let broken = caused(std::io::Error::from(std::io::ErrorKind::BrokenPipe));
+    let broken = status_caused_by(std::io::Error::from(std::io::ErrorKind::BrokenPipe));
     assert_eq!(classify(&broken).outcome, SendOutcome::Unknown);
     // The message of a source does not come from the server. It may contain a host name, which can be anything.
-    let odd = caused(std::io::Error::other("etcdserver: permission denied"));
+    let odd = status_caused_by(std::io::Error::other("etcdserver: permission denied"));
     assert_eq!(classify(&odd).kind, K::Unavailable);
 }
 
@@ -147,9 +147,9 @@ fn only_a_message_from_etcd_proves_that_it_serves_requests() {
 
 #[test]
 fn no_entry_is_hidden_by_an_earlier_one() {
-    for (index, (words, _)) in MESSAGES.iter().enumerate() {
-        let first = MESSAGES.iter().position(|(earlier, _)| words.contains(earlier));
-        assert_eq!(first, Some(index), "{words}");
+    for (index, (message, _)) in MESSAGES.iter().enumerate() {
+        let first = MESSAGES.iter().position(|(earlier, _)| message.contains(earlier));
+        assert_eq!(first, Some(index), "{message}");
     }
 }
 
@@ -171,7 +171,7 @@ proptest! {
         let code = Code::from(code);
         let class_of_text = classify(&Status::new(code, text.as_str()));
         if class_of_text.action != RetryAction::None && class_of_text.outcome != SendOutcome::Unknown {
-            prop_assert!(MESSAGES.iter().any(|(words, class)| text.contains(words) && *class == class_of_text));
+            prop_assert!(MESSAGES.iter().any(|(message, class)| text.contains(message) && *class == class_of_text));
         }
     }
 }

@@ -6,7 +6,7 @@
 //! etcd does not answer a progress request if the stream has no watch, if one of its watches is catching up, or if one
 //! starts after the store's revision (`progressIfSync`). The last is true of every new watch until the next write. In
 //! these cases the stream gets the creation of a watch on an empty range, which etcd always refuses. That is not the
-//! default check, because etcd before 3.7 logs a warning for it once the stream's token has expired.
+//! default check, because etcd before 3.7 logs a warning for it once the stream's auth token has expired.
 //!
 //! Neither check is sent to etcd's gRPC proxy: old versions crash on a progress request (etcd #14151).
 
@@ -27,7 +27,7 @@ pub(super) const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
 pub(super) enum CheckKind {
     Progress,
     EmptyWatch,
-    /// A creation is in flight, so nothing more is sent.
+    /// The creation of a watch is in flight, so nothing more is sent.
     PendingCreation,
     /// A linearizable read at the stream's endpoint.
     Probe,
@@ -59,10 +59,10 @@ pub(super) struct Heartbeat {
     /// When to call [`Heartbeat::tick`].
     due: SuspendAwareInstant,
     /// The highest start revision of a watch on this stream, and the highest revision that its server has reported.
-    highest_start: i64,
+    highest_start_revision: i64,
     revision: i64,
     /// How many refusals of empty watches are still to come.
-    refusals: u32,
+    pending_refusals: u32,
 }
 
 impl Heartbeat {
@@ -71,9 +71,9 @@ impl Heartbeat {
             last_activity: now,
             pending_check: None,
             due: now.plus(INTERVAL),
-            highest_start: 0,
+            highest_start_revision: 0,
             revision: 0,
-            refusals: 0,
+            pending_refusals: 0,
         }
     }
 
@@ -92,7 +92,7 @@ impl Heartbeat {
     }
 
     pub(super) fn creation_sent(&mut self, start_revision: i64) {
-        self.highest_start = self.highest_start.max(start_revision);
+        self.highest_start_revision = self.highest_start_revision.max(start_revision);
     }
 
     pub(super) fn record_activity(&mut self, at: SuspendAwareInstant) {
@@ -104,9 +104,9 @@ impl Heartbeat {
     pub(super) fn answered(&mut self, revision: i64, is_refusal: bool, now: SuspendAwareInstant) -> bool {
         self.record_activity(now);
         self.revision = self.revision.max(revision);
-        let is_ours = is_refusal && self.refusals > 0;
-        self.refusals -= u32::from(is_ours);
-        is_ours
+        let is_check_refusal = is_refusal && self.pending_refusals > 0;
+        self.pending_refusals -= u32::from(is_check_refusal);
+        is_check_refusal
     }
 
     pub(super) fn tick(&mut self, server: Server, now: SuspendAwareInstant) -> Action {
@@ -124,10 +124,10 @@ impl Heartbeat {
         let check_kind = match server {
             Server { is_etcd: false, .. } => CheckKind::Probe,
             Server { is_creating: true, .. } => CheckKind::PendingCreation,
-            Server { has_watches: true, .. } if self.highest_start <= self.revision => CheckKind::Progress,
+            Server { has_watches: true, .. } if self.highest_start_revision <= self.revision => CheckKind::Progress,
             Server { .. } => CheckKind::EmptyWatch,
         };
-        self.refusals += u32::from(check_kind == CheckKind::EmptyWatch);
+        self.pending_refusals += u32::from(check_kind == CheckKind::EmptyWatch);
         (self.pending_check, self.due) = (Some((check_kind, now)), now.plus(timeout));
         Action::Check(check_kind)
     }

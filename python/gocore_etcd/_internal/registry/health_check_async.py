@@ -17,7 +17,7 @@ class HealthCheck(health_check.HealthCheck):
     """A health check that runs in the event loop. The function may be ``async def``."""
 
     async def _run(self, request: CheckRequest) -> None:
-        # The core reports the timeout. This timeout only cancels the function, so that the next check can start.
+        # The Rust library reports the timeout. This one only cancels the function, so that the next check can start.
         deadline = asyncio.timeout(self._timeout / NANOS_PER_SECOND)
         try:
             result = self._call()

@@ -1,4 +1,7 @@
-"""A call, and the blocking way to wait for its answer. ``call_async.py`` contains the one for asyncio."""
+"""A call, and the blocking way to wait for its answer. ``call_async.py`` contains the one for asyncio.
+
+An answer is the result or error of an operation of the native (Rust) extension module.
+"""
 
 from __future__ import annotations
 
@@ -88,7 +91,7 @@ def native_wait_ns() -> int:
 
 
 class LockWaiter(dispatch.Waiter):
-    """A thread that waits for its answer on a Python lock, which the dispatcher releases.
+    """A thread that waits for its answer on a Python lock, which the dispatcher thread releases.
 
     Such a wait notices Ctrl-C at once (0.3 ms measured). A daemon thread can safely stay in it when the interpreter
     exits.
@@ -115,24 +118,24 @@ def run_sync(call: Call[T]) -> T:
     """Start a call and block until it ends, without running any other code on this thread.
 
     The thread first waits in native code. If no other thread is waiting, it runs the tokio runtime itself. Most
-    requests are answered in that time, without waking another thread. Longer waits, for instance for other owners,
+    requests are answered in that time, without waking another thread. Longer waits, for instance for a lock,
     continue in a `LockWaiter`.
     """
-    process = dispatch.state_for_blocking_call(call.op)
+    process_state = dispatch.state_for_blocking_call(call.op)
     operation, waiter = None, None
     try:
         operation = call.start()
-        answer = process.queue.wait(operation, native_wait_ns())
+        answer = process_state.queue.wait(operation, native_wait_ns())
         if answer is None:
             waiter = LockWaiter()
-            process.post(operation, waiter)
+            process_state.post(operation, waiter)
             # Like all threads that wait when the program exits, this one then never returns.
             waiter.wait()
             answer = waiter.answer
         return convert_answer(call.finish, answer)
     except BaseException as error:  # from the answer, a signal (such as KeyboardInterrupt) or the start
         if waiter is not None:
-            process.forget(waiter.number)
+            process_state.forget(waiter.number)
         if operation is not None and call.cancellable:
             operation.cancel()
         # The traceback refers to this frame and to those of the functions called. They must not keep alive an answer

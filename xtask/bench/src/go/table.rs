@@ -1,4 +1,4 @@
-//! The table of results: medians of all rounds, and the ratio ours ÷ Go's.
+//! The table of results: medians of all rounds, and the ratio of this library's to the Go package's.
 
 use std::fmt::Write as _;
 use std::fs;
@@ -19,7 +19,7 @@ pub(super) struct Line {
     metric: &'static Metric,
     /// For ours and for Go's: the median and the 99th percentile of each round.
     rounds: [Vec<[f64; 2]>; 2],
-    /// False if a round has so few samples that the 99th percentile would be the slowest.
+    /// False if a round has so few samples that the 99th percentile would be the slowest sample.
     has_percentile: bool,
 }
 
@@ -28,7 +28,7 @@ impl Line {
         Line { metric, rounds: [Vec::new(), Vec::new()], has_percentile: false }
     }
 
-    /// Adds the samples of one side in one round.
+    /// Adds the samples of one side (0: ours, 1: Go's) in one round.
     pub(super) fn add(&mut self, side: usize, mut samples: Vec<f64>) {
         self.has_percentile = samples.len() >= 100;
         samples.sort_unstable_by(f64::total_cmp);
@@ -36,9 +36,9 @@ impl Line {
     }
 
     /// Ours, Go's and their ratio, for the median (0) or the 99th percentile (1).
-    fn compared(&self, which: usize) -> ([f64; 2], f64) {
+    fn compared(&self, statistic: usize) -> ([f64; 2], f64) {
         let [ours, go] = self.rounds.each_ref().map(|rounds| {
-            let mut rounds: Vec<_> = rounds.iter().map(|round| round[which]).collect();
+            let mut rounds: Vec<_> = rounds.iter().map(|round| round[statistic]).collect();
             rounds.sort_unstable_by(f64::total_cmp);
             // The median. For an even number of rounds, this is the mean of the two middle values.
             (quantile(&rounds, 0.4999) + quantile(&rounds, 0.5001)) / 2.0
@@ -48,11 +48,11 @@ impl Line {
 
     /// Ours, Go's and their ratio, first for the median, then for the 99th percentile.
     fn cells(&self) -> [String; 6] {
-        let cells = |which| {
-            if which == 1 && !self.has_percentile {
+        let cells = |statistic| {
+            if statistic == 1 && !self.has_percentile {
                 return [const { String::new() }; 3];
             }
-            let (sides, ratio) = self.compared(which);
+            let (sides, ratio) = self.compared(statistic);
             let [ours, go] = sides.map(|value| self.metric.unit.text(value));
             [ours, go, format!("{ratio:.2}")]
         };
@@ -62,10 +62,10 @@ impl Line {
 
     fn targets(&self) -> String {
         let mut text = String::new();
-        for (which, target) in self.metric.targets.iter().enumerate() {
+        for (statistic, target) in self.metric.targets.iter().enumerate() {
             let Some(target) = target else { continue };
-            let met = if self.compared(which).1 <= *target { "met" } else { "MISSED" };
-            let _ = write!(text, "  {} ≤ {target} {met}", ["p50", "p99"][which]);
+            let met = if self.compared(statistic).1 <= *target { "met" } else { "MISSED" };
+            let _ = write!(text, "  {} ≤ {target} {met}", ["p50", "p99"][statistic]);
         }
         text
     }
