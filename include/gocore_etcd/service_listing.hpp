@@ -7,7 +7,7 @@
 #if __cplusplus >= 201703L
 GOCORE_ETCD_BEGIN
 
-/// An entry of a service that is not a valid instance.
+/// A key below a service's prefix whose value is not a valid instance.
 struct Problem {
     std::string key = {};
     /// Why it cannot be read: MALFORMED.

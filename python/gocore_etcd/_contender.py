@@ -16,9 +16,9 @@ class Contender:
     holds: bool
     """Whether it holds the lock or leads. False if it waits."""
     shared: bool
-    """Whether it shares the lock with others: a reader, or a contender with a limit above 1."""
+    """Whether it shares the lock with other holders: a reader, or a contender with a limit above 1."""
     limit: int | None
-    """The limit that it has asked for, if that is above 1."""
+    """The maximum number of simultaneous holders that it has asked for, if that is above 1."""
     identity: str
     """The identity that a candidate campaigns with. Empty for locks."""
     token: int

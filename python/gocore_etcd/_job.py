@@ -14,7 +14,7 @@ class Job:
     name: str
     """The name of the job."""
     due: datetime
-    """The due time of the run."""
+    """The time for which the run was scheduled."""
     state: Literal["running", "succeeded", "failed", "interrupted"]
     """Whether it is in progress, and otherwise its result. An interrupted run has lost its lock without a result."""
     reason: str

@@ -21,16 +21,16 @@ const AMBIGUOUS: &str = "has stored fields or items that the program does not kn
     and it is not clear where they belong after this change: change one item at a time, remove and add items in \
     separate writes, or load and save the source itself";
 
-/// The values that a program changes. Values that it does not change stay as others have stored them.
+/// The values that a program changes. Values that it does not change stay as other clients have stored them.
 #[derive(Clone, Debug)]
 pub struct Edit {
     pub(super) leaves: Vec<LeafEdit>,
     /// The stored document from which the program's configuration came. None if it has read none: then its values
-    /// replace all others.
+    /// replace all stored ones.
     pub(super) known: Option<Arc<Map>>,
     /// The whole document, for the case that nothing is stored.
     pub(super) whole_document: Map,
-    /// The merged layers above the stored document.
+    /// The merged layers that override the stored document: overlays, the environment, flags and overrides.
     pub(super) upper: Map,
     /// The values that the program has from these layers or from secret defaults.
     pub(super) from_other_layers: Map,
@@ -38,7 +38,8 @@ pub struct Edit {
     pub(super) is_strict: bool,
 }
 
-/// A leaf that the program changes, in its own spelling.
+/// A single value (a leaf of the document) that the program changes. The path is in the program's spelling: stored keys
+/// may differ from it in case, `_` and `-`.
 #[derive(Clone, Debug)]
 pub(super) struct LeafEdit {
     pub(super) change: Change,
@@ -51,9 +52,9 @@ pub(super) struct LeafEdit {
 impl LeafEdit {
     /// Whether this new entry would overwrite a stored one that the program has read under another spelling, and keeps.
     pub(super) fn replaces_other_spelling(&self, before: &Map, wanted: &Map, stored: &Map) -> bool {
-        let (place, now) = locate(stored, &self.change.path, true);
+        let (stored_path, now) = locate(stored, &self.change.path, true);
         let is_same_entry =
-            |read: &[String]| value_at(wanted, read).is_some() && locate(stored, read, false).0 == place;
+            |read: &[String]| value_at(wanted, read).is_some() && locate(stored, read, false).0 == stored_path;
         self.is_new && now.is_some() && find(before, &self.change.path).is_some_and(|(read, _)| is_same_entry(&read))
     }
 
@@ -62,7 +63,8 @@ impl LeafEdit {
         self.change.value.is_none().then_some(&self.change.path)
     }
 
-    /// For a program whose defaults count as its type: fields of list items that the defaults lack are unknown to it.
+    /// For a program whose defaults define its schema (`Manager::strict`): fields of list items that the defaults lack
+    /// are unknown to it.
     pub(super) fn hide_unknown_fields(&mut self, defaults: &Map) {
         if let (Some(Value::List(items)), Some(defaults)) = (&self.change.value, list_at(defaults, &self.change.path)) {
             hide_unknown_fields(&mut self.items_before, defaults, items);
@@ -77,13 +79,13 @@ impl Edit {
     /// Conflict if one of the values was changed since the program received it. InvalidArgument for a change
     /// of a list that would lose stored values, or store values of another layer.
     pub fn changes(&self, stored: Option<&Map>) -> Result<Vec<Change>> {
-        self.leaves.iter().try_for_each(|leaf| self.check_foreign_list(leaf))?;
+        self.leaves.iter().try_for_each(|leaf| self.check_list_from_other_layer(leaf))?;
         let Some(stored) = stored else { return Ok(difference(&Map::new(), &self.whole_document)) };
         let mut wanted = stored.clone();
         let written = MapsInChanges::of(self.leaves.iter().filter_map(|leaf| leaf.change.value.as_ref()));
         for leaf in &self.leaves {
             let LeafEdit { change: Change { path, value }, is_new, .. } = leaf;
-            let (place, now) = locate(stored, path, *is_new);
+            let (stored_path, now) = locate(stored, path, *is_new);
             if let Some(known) = &self.known {
                 let is_same = !self.is_strict && now == value.as_ref();
                 if locate(known, path, *is_new).1 != now && !is_same {
@@ -94,14 +96,14 @@ impl Edit {
             let was_read = self.known.is_some() && find(&self.from_other_layers, path).is_none();
             let value = if was_read { with_unknown_fields(leaf, now, &written) } else { Ok(value.clone()) };
             let value = value.map_err(|AmbiguousChange| refused_list(path, AMBIGUOUS))?;
-            set(&mut wanted, &place, value.as_ref());
+            set(&mut wanted, &stored_path, value.as_ref());
         }
         Ok(difference(stored, &wanted))
     }
 
     /// Refuses the change of a list that the program has from another layer, if it would store values of that layer or
     /// lose the stored items that the layer hides.
-    fn check_foreign_list(&self, leaf: &LeafEdit) -> Result<()> {
+    fn check_list_from_other_layer(&self, leaf: &LeafEdit) -> Result<()> {
         let Change { path, value } = &leaf.change;
         if find(&self.from_other_layers, path).is_none() {
             return Ok(());
@@ -118,8 +120,8 @@ impl Edit {
         Ok(())
     }
 
-    /// Returns a value that the program has removed, and has again in `result`, the merged configuration in its type:
-    /// the defaults have it.
+    /// Returns the path of a value that the program has removed, but that the defaults bring back in `result`, the
+    /// merged configuration after conversion to the program's type.
     pub(super) fn restored_default(&self, result: &Map) -> Option<String> {
         let restored_default = |path: &[String], value: Option<&Value>| {
             let is_there = value_at(result, path).is_some_and(|now| value.is_none() || !now.is_null());
@@ -177,8 +179,8 @@ fn merged_item(
                 if leaf.replaces_other_spelling(before, item, stored) {
                     return Err(AmbiguousChange);
                 }
-                let (place, now) = locate(stored, &leaf.change.path, leaf.is_new);
-                set(&mut merged, &place, with_unknown_fields(&leaf, now, written)?.as_ref());
+                let (stored_path, now) = locate(stored, &leaf.change.path, leaf.is_new);
+                set(&mut merged, &stored_path, with_unknown_fields(&leaf, now, written)?.as_ref());
             }
             Ok(merged.into())
         }
@@ -230,16 +232,16 @@ fn add_leaf_edits(above: &mut Vec<String>, before: Option<&Map>, wanted: &Map, f
 /// Where a value of the program is or belongs in a stored document, and what is there. A new entry is put in the map
 /// that the program means, in the program's spelling.
 fn locate<'a>(stored: &'a Map, path: &[String], is_new: bool) -> (Vec<String>, Option<&'a Value>) {
-    if !is_new && let Some((place, value)) = find(stored, path) {
-        return (place, Some(value));
+    if !is_new && let Some((stored_path, value)) = find(stored, path) {
+        return (stored_path, Some(value));
     }
     let above = (1..path.len()).rev().find_map(|length| {
-        let (place, _) = find(stored, &path[..length]).filter(|(_, value)| value.as_map().is_some())?;
-        Some([&place[..], &path[length..]].concat())
+        let (stored_path, _) = find(stored, &path[..length]).filter(|(_, value)| value.as_map().is_some())?;
+        Some([&stored_path[..], &path[length..]].concat())
     });
-    let place = above.unwrap_or_else(|| path.to_vec());
-    let value = value_at(stored, &place);
-    (place, value)
+    let stored_path = above.unwrap_or_else(|| path.to_vec());
+    let value = value_at(stored, &stored_path);
+    (stored_path, value)
 }
 
 /// Finds a value without regard to case, `_`, `-` and to where the path is divided into keys. An exact match wins.
@@ -247,10 +249,10 @@ pub(super) fn find<'a>(map: &'a Map, path: &[String]) -> Option<(Vec<String>, &'
     if let Some(value) = value_at(map, path) {
         return Some((path.to_vec(), value));
     }
-    let mut place = Vec::new();
-    let value = find_similar(map, &normalize_name(&path.join(".")), &mut place)?;
-    place.reverse();
-    Some((place, value))
+    let mut stored_path = Vec::new();
+    let value = find_similar(map, &normalize_name(&path.join(".")), &mut stored_path)?;
+    stored_path.reverse();
+    Some((stored_path, value))
 }
 
 fn list_at<'a>(map: &'a Map, path: &[String]) -> Option<&'a [Value]> {
@@ -263,13 +265,13 @@ pub(super) fn value_at<'a>(map: &'a Map, path: &[String]) -> Option<&'a Value> {
     if rest.is_empty() { Some(value) } else { value_at(value.as_map()?, rest) }
 }
 
-fn find_similar<'a>(map: &'a Map, path: &str, place: &mut Vec<String>) -> Option<&'a Value> {
+fn find_similar<'a>(map: &'a Map, path: &str, stored_path: &mut Vec<String>) -> Option<&'a Value> {
     let (key, value) =
         map.iter().find_map(|(key, value)| match path.strip_prefix(normalize_name(key).as_str())? {
             "" => Some((key, value)),
-            rest => Some((key, find_similar(value.as_map()?, rest.strip_prefix('.')?, place)?)),
+            rest => Some((key, find_similar(value.as_map()?, rest.strip_prefix('.')?, stored_path)?)),
         })?;
-    place.push(key.clone());
+    stored_path.push(key.clone());
     Some(value)
 }
 

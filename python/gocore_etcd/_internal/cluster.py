@@ -1,4 +1,4 @@
-"""Calls for the cluster, and raw calls."""
+"""Calls for the cluster, and raw calls: any unary gRPC method of etcd, with serialized messages."""
 
 from __future__ import annotations
 

@@ -15,7 +15,7 @@ EXAMPLES = Path(__file__).parents[3] / "examples" / "python"
 
 
 class Example:
-    """An example that runs."""
+    """The running process of an example."""
 
     def __init__(self, name, endpoint, folder):
         # It fails if Python warns of anything, for example of an unclosed client.
@@ -31,19 +31,19 @@ class Example:
             self._lines.put(line.rstrip("\n").split(" with ")[0])
         self._lines.put(None)
 
-    def line(self):
+    def next_line(self):
         """Return the next line, without the text after " with ", or None at the end."""
         return self._lines.get(timeout=60)
 
-    def rest(self):
+    def remaining_lines(self):
         """Wait until it exits with code 0, and return the other lines."""
-        lines = list(iter(self.line, None))
+        lines = list(iter(self.next_line, None))
         stderr = self.process.stderr.read().splitlines()
         assert self.process.wait(60) == 0, stderr
         # In development mode, asyncio reports every step of more than 100 ms. That only depends on the machine. The log
         # also reports the invalid configuration that the test writes.
-        known = ("Executing <", "gocore_etcd: the active configuration stays ")
-        assert [line for line in stderr if not line.startswith(known)] == []
+        expected_prefixes = ("Executing <", "gocore_etcd: the active configuration stays ")
+        assert [line for line in stderr if not line.startswith(expected_prefixes)] == []
         return lines
 
     def terminate(self):
@@ -76,7 +76,7 @@ def sync_and_async(name):
 
 @sync_and_async("lock")
 def test_lock(start, name):
-    output = start(name).rest()
+    output = start(name).remaining_lines()
     assert output[:2] == ["waiting for the lock", "holding /go-core/locks/jobs/report"]
     assert output[2].startswith("the report was written at revision ")
     assert output[3:] == ["unlocked"]
@@ -84,7 +84,7 @@ def test_lock(start, name):
 
 @sync_and_async("job")
 def test_job(start, name):
-    assert start(name).rest() == ["exporting as one of 1", "finished"]
+    assert start(name).remaining_lines() == ["exporting as one of 1", "finished"]
 
 
 @sync_and_async("election")
@@ -92,7 +92,7 @@ def test_election(start, name):
     # Leader and observer are connected only by etcd. The leader resigns after a second, which may be too short for the
     # observer on a busy machine.
     for _ in range(5):
-        output = start(name).rest()
+        output = start(name).remaining_lines()
         if any(line.endswith(" leads") for line in output):
             break
     else:
@@ -111,7 +111,7 @@ def test_watch(start, name, endpoint, etcd_client, until):
     kv.put("/go-core/flags/new", "on")
     kv.delete("/go-core/flags/old")
     kv.put("/go-core/flags/end", "")
-    output = example.rest()
+    output = example.remaining_lines()
     changes = ["/go-core/flags/new = on", "/go-core/flags/old is gone", "/go-core/flags/end = "]
     assert [line for line in output if "/flags/" in line] == changes
     assert "flags: 1" in output
@@ -120,12 +120,12 @@ def test_watch(start, name, endpoint, etcd_client, until):
 @pytest.mark.parametrize(("name", "instance"), [("discovery", "registry"), ("discovery_async", "registry_async")])
 def test_discovery_follows_an_instance_until_it_has_gone(start, name, instance, endpoint, until):
     finder, serving = start(name), start(instance)
-    # The watches on the instance's own key, of the finder's view and of its events.
+    # Three watches: the instance's on its own key, and the finder's for its service view and for its events.
     until(lambda: watcher_count(endpoint) == 3)
     serving.terminate()
-    output = serving.rest()
+    output = serving.remaining_lines()
     assert (output[0], output[-1]) == ("registered as /go-core/services/billing/billing-1", "deregistered")
-    assert finder.rest() == [
+    assert finder.remaining_lines() == [
         "waiting for an instance",
         "a request would go to 10.0.0.5:8080",
         "Added billing-1 at 10.0.0.5:8080",
@@ -142,18 +142,18 @@ def test_a_configuration_follows_its_file_and_etcd(start, name, etcd_client, tmp
         return f"Settings(host='{host}', port={port}, end={end})"
 
     example, file = start(name), tmp_path / "billing.yaml"
-    assert example.line() == "started"
+    assert example.next_line() == "started"
     assert "port: 8080" in file.read_text()
     put("port", "8081")
-    assert example.line() == f"{settings('localhost', 8080)} is now {settings('localhost', 8081)}"
+    assert example.next_line() == f"{settings('localhost', 8080)} is now {settings('localhost', 8081)}"
     file.write_text("host: here\nport: 80\n")
-    assert example.line() == f"{settings('localhost', 8081)} is now {settings('here', 8081)}"
+    assert example.next_line() == f"{settings('localhost', 8081)} is now {settings('here', 8081)}"
     put("port", "0")
-    refused = example.line()
+    refused = example.next_line()
     assert refused.startswith("nothing changes: ")
     assert "port: must not be 0" in refused
     put("port", "8082")
-    assert example.line() == f"{settings('here', 8081)} is now {settings('here', 8082)}"
+    assert example.next_line() == f"{settings('here', 8081)} is now {settings('here', 8082)}"
     put("end", "true")
-    assert example.line() == f"{settings('here', 8082)} is now {settings('here', 8082, 'True')}"
-    assert example.rest() == []
+    assert example.next_line() == f"{settings('here', 8082)} is now {settings('here', 8082, 'True')}"
+    assert example.remaining_lines() == []

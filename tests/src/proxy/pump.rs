@@ -1,4 +1,4 @@
-//! Forwards the bytes of a connection when the gate allows it.
+//! Forwards the bytes of a connection when the gate, which holds the proxy's current fault mode, allows it.
 
 use std::collections::VecDeque;
 use std::future::pending;
@@ -14,7 +14,7 @@ use tokio::time::{Instant, sleep_until};
 use super::{Gate, Shared, Source};
 
 /// The maximum number of bytes that are buffered per direction. This is enough for a delayed connection at full speed.
-const IN_FLIGHT: usize = 4 << 20;
+const MAX_BUFFERED: usize = 4 << 20;
 const CHUNK: usize = 64 << 10;
 
 /// The direction of a byte.
@@ -37,18 +37,18 @@ pub(super) async fn forward_both_ways(
 ) -> io::Result<()> {
     // The client and the target decide whether to delay small packets. The proxy must not add a delay.
     let _ = client.set_nodelay(true).and(target.set_nodelay(true));
-    let (client_out, mut client_in) = client.into_split();
-    let (target_out, mut target_in) = target.into_split();
+    let (from_client, mut to_client) = client.into_split();
+    let (from_target, mut to_target) = target.into_split();
     let pump = |direction, counter| {
         let gate = shared.gate.subscribe();
         Pump { gate, direction, source, epoch, counter, queue: Queue::default() }
     };
-    let requests = pump(Direction::Request, &shared.request_bytes).run(&client_out, &mut target_in);
-    let responses = pump(Direction::Response, &shared.response_bytes).run(&target_out, &mut client_in);
+    let requests = pump(Direction::Request, &shared.request_bytes).run(&from_client, &mut to_target);
+    let responses = pump(Direction::Response, &shared.response_bytes).run(&from_target, &mut to_client);
     let ended = tokio::try_join!(requests, responses);
     if ended.is_err() {
         // Reset both sides. Dropping the halves would close them normally.
-        for half in [client_in, target_in] {
+        for half in [to_client, to_target] {
             let _ = half.as_ref().set_zero_linger();
             half.forget();
         }
@@ -59,7 +59,9 @@ pub(super) async fn forward_both_ways(
 struct Pump<'a, 's> {
     gate: watch::Receiver<Gate>,
     direction: Direction,
+    /// Who opened the connection. The gate can drop the traffic of single sources.
     source: &'a Source<'s>,
+    /// The gate's epoch for this connection. The proxy increments the gate's to reset all existing connections.
     epoch: u64,
     counter: &'a AtomicU64,
     queue: Queue,
@@ -73,7 +75,7 @@ impl Pump<'_, '_> {
             let open = self.allows()?;
             tokio::select! {
                 _ = self.gate.changed() => {}
-                ready = from.readable(), if open && !ended && self.queue.bytes < IN_FLIGHT => {
+                ready = from.readable(), if open && !ended && self.queue.bytes < MAX_BUFFERED => {
                     ready?;
                     match from.try_read(&mut buffer) {
                         Ok(0) => ended = true,
@@ -82,7 +84,7 @@ impl Pump<'_, '_> {
                         Err(error) => return Err(error),
                     }
                 }
-                ready = due(self.queue.due(), to), if open => {
+                ready = wait_until_due(self.queue.due(), to), if open => {
                     ready?;
                     self.forward(to)?;
                 }
@@ -121,7 +123,7 @@ impl Pump<'_, '_> {
 }
 
 /// Waits until bytes are due and can be written.
-async fn due(at: Option<Instant>, to: &OwnedWriteHalf) -> io::Result<()> {
+async fn wait_until_due(at: Option<Instant>, to: &OwnedWriteHalf) -> io::Result<()> {
     match at {
         // A timer would wait until the next millisecond.
         Some(at) if at <= Instant::now() => {}
@@ -136,7 +138,7 @@ async fn due(at: Option<Instant>, to: &OwnedWriteHalf) -> io::Result<()> {
 struct Queue {
     chunks: VecDeque<(Instant, Vec<u8>)>,
     /// The number of bytes of the first chunk that are already written.
-    done: usize,
+    offset: usize,
     bytes: usize,
 }
 
@@ -154,15 +156,15 @@ impl Queue {
 
     fn ready(&self) -> Option<&[u8]> {
         let (due, chunk) = self.chunks.front()?;
-        (*due <= Instant::now()).then(|| &chunk[self.done..])
+        (*due <= Instant::now()).then(|| &chunk[self.offset..])
     }
 
     fn written(&mut self, n: usize) {
         self.bytes -= n;
-        self.done += n;
-        if self.chunks.front().is_some_and(|(_, chunk)| chunk.len() == self.done) {
+        self.offset += n;
+        if self.chunks.front().is_some_and(|(_, chunk)| chunk.len() == self.offset) {
             self.chunks.pop_front();
-            self.done = 0;
+            self.offset = 0;
         }
     }
 }

@@ -1,18 +1,19 @@
-//! The programs in the documents compile without a warning and do what they say.
+//! The programs in the Markdown documents compile without a warning and do what they say.
 
 use gocore_etcd_tests::{Server, debian, documents, not_run};
 
 use crate::fixtures::{compile, compile_with, has_cplusplus, run, write_source};
 
 /// The keys that the programs leave in etcd, by language.
-const WRITTEN: [(&str, &str); 2] = [("c", "/go-core/config/billing/port"), ("cpp", "/apps/billing/cleanup/last")];
+const WRITTEN_KEYS: [(&str, &str); 2] = [("c", "/go-core/config/billing/port"), ("cpp", "/apps/billing/cleanup/last")];
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_documents_programs_compile_without_a_warning_and_do_what_they_say() {
     for language in ["c"].into_iter().chain(has_cplusplus().then_some("cpp")) {
         let server = Server::plain().await;
-        let (programs, parts): (Vec<_>, Vec<_>) = documents::blocks(language).into_iter().partition(|block| block.runs);
-        assert!(!programs.is_empty() && !parts.is_empty(), "{language}: the documents have both");
+        let (programs, snippets): (Vec<_>, Vec<_>) =
+            documents::blocks(language).into_iter().partition(|block| block.runs);
+        assert!(!programs.is_empty() && !snippets.is_empty(), "{language}: the documents have both");
         for (number, program) in programs.into_iter().enumerate() {
             let mut include = None;
             if program.code.contains("<nlohmann/") {
@@ -34,15 +35,15 @@ async fn the_documents_programs_compile_without_a_warning_and_do_what_they_say()
             let output = run("env".into(), vec![format!("ENDPOINT={}", server.endpoint()), compiled]).await;
             println!("{}: {}", program.place, String::from_utf8_lossy(&output.stdout));
         }
-        for (_, key) in WRITTEN.into_iter().filter(|(of, _)| *of == language) {
+        for (_, key) in WRITTEN_KEYS.into_iter().filter(|(written_by, _)| *written_by == language) {
             let written = server.client().await.kv_client().get(key, None).await.expect("get");
             assert_eq!(written.kvs().len(), 1, "{language} wrote {key}");
         }
-        // Functions without a program are compiled together in one file. `#line` makes the compiler report their place.
+        // Snippets that are not run are compiled together in one file. `#line` makes the compiler report their place.
         let mut all = String::new();
-        for part in parts {
-            let (document, line) = part.place.rsplit_once(':').expect("with a line");
-            all += &format!("#line {line} \"{document}\"\n{}", part.code);
+        for snippet in snippets {
+            let (document, line) = snippet.place.rsplit_once(':').expect("with a line");
+            all += &format!("#line {line} \"{document}\"\n{}", snippet.code);
         }
         let source =
             write_source(&format!("parts.{language}"), &(all + "#line 1 \"end\"\nint main(void) { return 0; }\n"));

@@ -1,4 +1,5 @@
-//! Behind a load balancer or a proxy, no lock and no instance is lost if one of three members fails.
+//! Behind a load balancer or a proxy, no lock and no registered service instance is lost if one of three members
+//! fails.
 
 use std::time::Duration;
 
@@ -56,7 +57,7 @@ impl Holder {
 /// Changes a key through `member`, and waits for longer than the TTLs. The holders must have noticed nothing else.
 pub(crate) async fn assert_unharmed(holders: &mut [Holder], member: &Server, fault: &str) {
     let written = member.client().await.put("/news", fault, None).await.expect("put");
-    // A fixed sleep, because nothing may happen.
+    // A fixed sleep, because the test expects that nothing happens.
     sleep(FAULT_DURATION).await;
     let mut problems = Vec::new();
     for holder in holders {
@@ -70,7 +71,7 @@ async fn connections_that_reach_a_learner_are_replaced() {
     const TTL: Duration = Duration::from_secs(6);
     let voter = Server::plain().await;
     let learner = voter.add_learner().await;
-    // The first connection of each kind reaches the learner.
+    // The first connection for each kind of traffic reaches the learner.
     let (address, _balancer) = round_robin(([127, 0, 0, 1], 0).into(), vec![learner.address(), voter.address()]).await;
     let client = client([address.to_string()]).await;
     let lock = client.lock("job", TTL).await.expect("lock");
@@ -90,24 +91,24 @@ async fn a_read_succeeds_although_several_connections_in_a_row_reach_no_member()
     let (address, _balancer) = round_robin(([127, 0, 0, 1], 0).into(), members).await;
     let client = client([address.to_string()]).await;
     frozen.hold_responses();
-    // The read has used up its attempts on the first connection before a probe finds one that works.
+    // The read has used up its attempts on the first connection before a health probe finds one that works.
     client.kv().with_timeout(WAIT_TIMEOUT).get("/k").await.expect("get");
 }
 
 #[tokio::test]
 async fn behind_nginx_and_haproxy_one_bad_member_costs_no_lock_and_no_instance() {
-    const WHAT: &str = "nginx and HAProxy in front of a cluster";
-    if is_omitted(WHAT) {
+    const TEST_NAME: &str = "nginx and HAProxy in front of a cluster";
+    if is_omitted(TEST_NAME) {
         return;
     }
     let mut cluster = Cluster::start(3).await;
     let members = [0, 1, 2].map(|member| cluster.server(member).address());
-    let each = members.map(|member| (Setup::NginxGrpc, [member; 3]));
+    let nginx_per_member = members.map(|member| (Setup::NginxGrpc, [member; 3]));
     let mut balancers = Vec::new();
-    for (setup, members) in Setup::ALL.map(|setup| (setup, members)).into_iter().chain(each) {
+    for (setup, members) in Setup::ALL.map(|setup| (setup, members)).into_iter().chain(nginx_per_member) {
         match Balancer::start(setup, members).await {
             Ok(balancer) => balancers.push(balancer),
-            Err(why) => return not_run(WHAT, &format!("{why:#}")),
+            Err(why) => return not_run(TEST_NAME, &format!("{why:#}")),
         }
     }
     let endpoints: Vec<_> = balancers.iter().map(Balancer::endpoint).collect();
@@ -139,8 +140,8 @@ async fn behind_nginx_and_haproxy_one_bad_member_costs_no_lock_and_no_instance()
 
 #[tokio::test]
 async fn behind_nginx_and_haproxy_a_learner_keeps_no_client_from_starting_and_costs_no_lock() {
-    const WHAT: &str = "nginx and HAProxy in front of a learner";
-    if is_omitted(WHAT) {
+    const TEST_NAME: &str = "nginx and HAProxy in front of a learner";
+    if is_omitted(TEST_NAME) {
         return;
     }
     let voter = Server::plain().await;
@@ -150,7 +151,7 @@ async fn behind_nginx_and_haproxy_a_learner_keeps_no_client_from_starting_and_co
     for setup in Setup::ALL {
         match Balancer::start(setup, [&learner, &voter, &voter].map(Server::address)).await {
             Ok(balancer) => balancers.push((setup, balancer)),
-            Err(why) => return not_run(WHAT, &format!("{why:#}")),
+            Err(why) => return not_run(TEST_NAME, &format!("{why:#}")),
         }
     }
     for (setup, balancer) in &balancers {

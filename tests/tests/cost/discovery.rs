@@ -1,4 +1,4 @@
-//! The costs of discovery, as the documentation states them.
+//! The costs of discovery, as the documentation states them. `min_cost` returns (requests, Raft proposals).
 
 use std::time::Duration;
 

@@ -10,7 +10,7 @@ const SHORT_WAIT: Duration = Duration::from_millis(200);
 const WAIT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A proxy in front of a server that sends back each byte.
-async fn echo() -> Proxy {
+async fn proxy_to_echo_server() -> Proxy {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let proxy = Proxy::start(listener.local_addr().unwrap());
     tokio::spawn(async move {
@@ -43,7 +43,7 @@ async fn receives_nothing(stream: &mut TcpStream) {
 
 #[tokio::test]
 async fn everything_passes_and_is_counted() {
-    let proxy = echo().await;
+    let proxy = proxy_to_echo_server().await;
     let mut stream = connect(&proxy).await;
     let sent: Vec<u8> = (0..3_000_000).map(|i| i as u8).collect();
     let (mut from, mut to) = stream.split();
@@ -62,7 +62,7 @@ async fn everything_passes_and_is_counted() {
 
 #[tokio::test]
 async fn refusing_affects_only_new_connections() {
-    let proxy = echo().await;
+    let proxy = proxy_to_echo_server().await;
     let mut old = connect(&proxy).await;
     send(&mut old, 0).await;
     receive(&mut old, 0).await;
@@ -76,7 +76,7 @@ async fn refusing_affects_only_new_connections() {
 
 #[tokio::test]
 async fn a_black_hole_is_silent_and_forwards_the_held_bytes_afterwards() {
-    let proxy = echo().await;
+    let proxy = proxy_to_echo_server().await;
     let mut old = connect(&proxy).await;
     send(&mut old, 1).await;
     receive(&mut old, 1).await;
@@ -91,12 +91,13 @@ async fn a_black_hole_is_silent_and_forwards_the_held_bytes_afterwards() {
     let mut new = connect(&proxy).await;
     send(&mut new, 3).await;
     receive(&mut new, 3).await;
+    // To leave SYNs unanswered, the proxy fills its accept queue with a connection of its own: the "filler".
     assert_eq!(proxy.traffic().accepted, 2, "the filler of the accept queue counts as a connection");
 }
 
 #[tokio::test]
 async fn a_cut_resets_all_and_refuses() {
-    let proxy = echo().await;
+    let proxy = proxy_to_echo_server().await;
     let mut old = connect(&proxy).await;
     send(&mut old, 1).await;
     receive(&mut old, 1).await;
@@ -115,7 +116,7 @@ async fn a_cut_resets_all_and_refuses() {
 
 #[tokio::test]
 async fn one_direction_can_be_held() {
-    let proxy = echo().await;
+    let proxy = proxy_to_echo_server().await;
     let mut stream = connect(&proxy).await;
     proxy.hold_responses();
     send(&mut stream, 1).await;
@@ -132,7 +133,7 @@ async fn one_direction_can_be_held() {
 
 #[tokio::test]
 async fn a_delay_is_kept_in_both_directions() {
-    let proxy = echo().await;
+    let proxy = proxy_to_echo_server().await;
     let mut stream = connect(&proxy).await;
     proxy.delay(Duration::from_millis(100));
     let started = Instant::now();

@@ -42,9 +42,10 @@ async fn lifecycle(pair: Pair) {
     let (mut first, mut second) = (pair.start(pair.first).await, pair.start(pair.second).await);
     watch(&mut second).await;
 
-    let every = "\"quotes\" 'too' \\ / <b>&amp;</b> \u{2028}\u{2029} 🦀 é \u{1}\u{8}\u{c}\n\r\t\u{1f}\u{7f} end";
-    let tags = format!("?{every}={every}?zone=a");
-    register(&mut first, "shop", LONG_TTL, json!({"zone": "a", every: every})).await;
+    let special = "\"quotes\" 'too' \\ / <b>&amp;</b> \u{2028}\u{2029} 🦀 é \u{1}\u{8}\u{c}\n\r\t\u{1f}\u{7f} end";
+    // The test programs report metadata as `?key=value` for each entry.
+    let metadata_text = format!("?{special}={special}?zone=a");
+    register(&mut first, "shop", LONG_TTL, json!({"zone": "a", special: special})).await;
     let steps = [
         ("added", "10.0.0.5:80", None),
         ("modified", "10.0.0.5:81", Some((json!({"do": "update", "address": "10.0.0.5:81"}), "updated"))),
@@ -56,9 +57,9 @@ async fn lifecycle(pair: Pair) {
         }
         let seen = second.expect("service", WAIT_TIMEOUT).await.body;
         assert_eq!((&seen["type"], &seen["id"]), (&json!(kind), &json!("one")));
-        assert_eq!((&seen["address"], &seen["metadata"]), (&json!(address), &json!(tags)));
-        let left = if kind == "removed" { String::new() } else { format!("one={address}{tags}") };
-        assert_eq!(discover(&mut second).await, left, "after it was {kind}");
+        assert_eq!((&seen["address"], &seen["metadata"]), (&json!(address), &json!(metadata_text)));
+        let listed = if kind == "removed" { String::new() } else { format!("one={address}{metadata_text}") };
+        assert_eq!(discover(&mut second).await, listed, "after it was {kind}");
     }
 }
 

@@ -15,12 +15,12 @@ const TTL: Duration = Duration::from_secs(60);
 /// The request timeout.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
 /// The time that a busy machine may add to a timeout.
-const GRACE: Duration = Duration::from_secs(2);
+const TIMEOUT_MARGIN: Duration = Duration::from_secs(2);
 
 /// Returns the result of `call`. Panics if the call takes longer than the request timeout allows.
 async fn in_time<T: std::fmt::Debug>(what: &str, call: impl Future<Output = Result<T>>) -> Result<T> {
     let start_time = Instant::now();
-    let ended = timeout(REQUEST_TIMEOUT + GRACE, call).await.unwrap_or_else(|_| panic!("{what} hangs"));
+    let ended = timeout(REQUEST_TIMEOUT + TIMEOUT_MARGIN, call).await.unwrap_or_else(|_| panic!("{what} hangs"));
     println!("{what} ended after {:?}: {ended:?}", start_time.elapsed());
     ended
 }
@@ -82,9 +82,9 @@ async fn a_guarded_put_without_a_response_fails_at_the_loss_and_may_have_been_ap
     let lock = client.lock("k", Duration::from_secs(2)).await.expect("lock");
     let leadership = client.campaign("k", "me", Duration::from_secs(2)).await.expect("campaign");
     server.freeze();
-    let (put, led, proclaimed) =
+    let (put, leader_put, proclaimed) =
         tokio::join!(lock.put("/data", "v"), leadership.put("/data", "v"), leadership.proclaim("again"));
-    for result in [put.map(drop), led.map(drop), proclaimed] {
+    for result in [put.map(drop), leader_put.map(drop), proclaimed] {
         let error = result.expect_err("etcd does not respond");
         assert_eq!(error.kind(), ErrorKind::Lost, "{error}");
         assert!(error.maybe_applied() && !error.is_retryable(), "{error}");
@@ -99,7 +99,7 @@ async fn many_new_locks_fail_together_and_not_one_group_after_the_other() {
     let ours = with_short_timeout(&proxy, REQUEST_TIMEOUT).await;
     let _session = ours.lock("first", TTL).await.expect("lock");
     proxy.cut();
-    // In groups of 32, this would take twenty request timeouts.
+    // If the calls failed in groups of 32, one group after the other, this would take twenty request timeouts.
     let keys: Vec<_> = (0..640).map(|number| format!("order/{number}")).collect();
     let locks =
         timeout(10 * REQUEST_TIMEOUT, join_all(keys.iter().map(|key| ours.lock(key, TTL)))).await.expect("in time");

@@ -12,15 +12,15 @@ use crate::config::document::Document;
 use crate::config::edit::Edit;
 use crate::error::{Error, ErrorKind, Result};
 
-/// How long to wait before loading again if nothing is stored. A Go program saves to etcd by deleting all keys in one
-/// request and writing the new ones in the next.
+/// How long to wait before loading again if nothing is stored. The Go package go-core/etcd saves by deleting all keys
+/// in one request and writing the new ones in the next.
 const SAVE_GRACE_PERIOD: Duration = Duration::from_secs(1);
 /// The grace period for an overlay. It can be shorter: if the save takes longer, the overlay is only missing until the
 /// next read, or until the watch reports it.
 const OVERLAY_SAVE_GRACE_PERIOD: Duration = Duration::from_millis(100);
 
 /// How often a save is tried if other clients keep saving at the same time.
-const MAX_SAVES: usize = 100;
+const MAX_SAVE_ATTEMPTS: usize = 100;
 
 /// What to do if nothing is stored in the base.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -38,8 +38,8 @@ impl<V: Clone + Send + Sync + 'static> SharedState<V> {
         let mut layers = self.layers();
         layers.set_environment(found);
         if !layers.has_read() {
-            let set = std::env::vars_os().filter_map(|(name, _)| name.into_string().ok());
-            let variables = environment::unknown(prefix, &settings.fields, set);
+            let names = std::env::vars_os().filter_map(|(name, _)| name.into_string().ok());
+            let variables = environment::unknown(prefix, &settings.fields, names);
             if !variables.is_empty() {
                 tracing::warn!(
                     ?variables,
@@ -173,9 +173,9 @@ impl<V: Clone + Send + Sync + 'static> SharedState<V> {
             let base = &layers.sources()[0];
             base.document().map(|raw| Document::from_raw((**raw).clone()).with_revision(base.revision()))
         };
-        let mut left = MAX_SAVES;
+        let mut attempts_left = MAX_SAVE_ATTEMPTS;
         loop {
-            left -= 1;
+            attempts_left -= 1;
             let changes = edit.changes(stored.as_ref().map(Document::nested))?;
             if let Some(stored) = stored.take_if(|_| changes.is_empty()) {
                 return Ok(stored);
@@ -189,7 +189,9 @@ impl<V: Clone + Send + Sync + 'static> SharedState<V> {
                 Some(revision) => self.settings().sources[0].save_if(&document, revision).await,
             };
             match saved {
-                Err(error) if error.kind() == ErrorKind::Conflict && left > 0 => stored = self.stored_base().await?,
+                Err(error) if error.kind() == ErrorKind::Conflict && attempts_left > 0 => {
+                    stored = self.stored_base().await?;
+                }
                 saved => return saved.map(|revision| document.with_revision(revision)),
             }
         }

@@ -1,4 +1,4 @@
-"""Runs the function of a health check. The core schedules the checks and acts on their results."""
+"""Runs the function of a health check. The Rust core schedules the checks and acts on their results."""
 
 from __future__ import annotations
 
@@ -20,10 +20,10 @@ if TYPE_CHECKING:
 
 OP: Final = "registry.register"
 _MIN_ERROR_STATUS: Final = 400
-_COMMAND: Final = re.compile(
+_QUOTED_COMMAND: Final = re.compile(
     r"(?s)(Command '|CalledProcessError\(|TimeoutExpired\(|CompletedProcess\(args=).*?(' (?:returned|died|timed) |\Z)"
 )
-_ARGUMENTS: Final = re.compile(r"(?s) .*")
+_COMMAND_ARGUMENTS: Final = re.compile(r"(?s) .*")
 MAX_FAILURES: Final = 2**32 - 1
 
 
@@ -53,7 +53,7 @@ class HealthCheck:
         connected = client._native_client(OP)  # noqa: SLF001
         check, requests = _native.registry_health_check(connected, self._interval, self._timeout, self._failures)
         events = Events(client, "registration.check", lambda: requests, keep_result)
-        # Its time behind other handlers would count towards its timeout.
+        # The check must not wait for other handlers: that time would count towards its timeout.
         events.is_urgent = True
         Subscription(events, self._run, runner).begin()
         return check
@@ -71,12 +71,12 @@ class HealthCheck:
 
 def failure_of(result: object) -> str | None:
     """Return why this result is a failure; None if it is not."""
-    # These are true values, but mean a failure.
+    # These are truthy, but mean a failure.
     if isinstance(result, Exception) or (isinstance(result, type) and issubclass(result, Exception)):
         return f"it returned {_describe_error(result) if isinstance(result, Exception) else result.__name__}"
     if isinstance(result, tuple) and result and result[0] is False:
         return "it returned a tuple that starts with False"
-    # A process or the result of `subprocess.run`, which is always a true value.
+    # A process or the result of `subprocess.run`, which is always truthy.
     if isinstance(code := getattr(result, "returncode", 0), int) and code:
         return f"its command exited with {code}"
     # The same for a response of httpx, urllib3 or aiohttp.
@@ -94,12 +94,13 @@ def describe_raised(error: BaseException) -> str:
 
 
 def _describe_error(error: BaseException) -> str:
-    # The message of a group only counts its members.
+    # The message of an exception group only counts its members.
     while isinstance(error, BaseExceptionGroup):
         error = error.exceptions[0]
-    # The exceptions of subprocess quote the command, whose arguments may be secrets. Others may quote these exceptions.
-    message = _COMMAND.sub(r"\1***\2", str(error))
+    # The exceptions of subprocess quote the command, whose arguments may be secrets. Other exceptions may quote
+    # those of subprocess.
+    message = _QUOTED_COMMAND.sub(r"\1***\2", str(error))
     # A whole command line, if `shell=True` was forgotten.
     if isinstance(error, OSError) and isinstance(error.filename, str):
-        message = message.replace(repr(error.filename), repr(_ARGUMENTS.sub(" ***", error.filename)))
+        message = message.replace(repr(error.filename), repr(_COMMAND_ARGUMENTS.sub(" ***", error.filename)))
     return f"{type(error).__name__}: {message}".encode(errors="replace").decode()

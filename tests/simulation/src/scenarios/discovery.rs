@@ -1,5 +1,5 @@
-//! Views and watches of a service whose instances are added, changed and removed, and whose keys an operator deletes or
-//! overwrites.
+//! Views (local lists of instances) and watches of a service whose instances are added, changed and removed, and whose
+//! keys an operator deletes or overwrites.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -31,11 +31,11 @@ pub(super) async fn run(world: World) {
     let fault_duration = random::millis(10_000..60_000);
     let (faults_end, end) = (Instant::now() + fault_duration, Instant::now() + fault_duration + SETTLE_TIME);
     let server = world.client("server").await;
-    let mut calling = JoinSet::new();
+    let mut callers = JoinSet::new();
     for name in &clients[1..] {
-        calling.spawn(world.process(name).run(call(world.clone(), name.clone(), history.clone(), end)));
+        callers.spawn(world.process(name).run(follow(world.clone(), name.clone(), history.clone(), end)));
     }
-    let serving = world.process("server").run(serve(world.clone(), server.clone(), faults_end));
+    let serving = world.process("server").run(change_instances(world.clone(), server.clone(), faults_end));
     let compacting = async {
         while Instant::now() < faults_end {
             sleep(random::millis(500..5000)).await;
@@ -43,9 +43,9 @@ pub(super) async fn run(world: World) {
         }
     };
     let (registrations, (), ()) = tokio::join!(serving, compacting, faults::inject(&world, &clients, fault_duration));
-    let lists = calling.join_all().await;
+    let lists = callers.join_all().await;
     let wanted = addresses(registrations.values().map(Registration::info));
-    let stored = stored(&history, i64::MAX);
+    let stored = stored_at(&history, i64::MAX);
     if stored != wanted {
         report_violation(format!("the instances {wanted:?} are registered, but etcd has {stored:?}"));
     }
@@ -59,7 +59,7 @@ pub(super) async fn run(world: World) {
 }
 
 /// Returns the registrations that are left at `end`. An id is used once, so that each key has one registration.
-async fn serve(world: World, client: Client, end: Instant) -> BTreeMap<String, Registration> {
+async fn change_instances(world: World, client: Client, end: Instant) -> BTreeMap<String, Registration> {
     let mut registrations = BTreeMap::new();
     for step in 0.. {
         if Instant::now() >= end {
@@ -114,7 +114,7 @@ async fn take_over(world: &World, server: &Client, history: &History) {
     let moved = first.update(DescriptorUpdate { address: Some("moved".to_owned()), metadata: None }).await;
     moved.unwrap_or_else(|error| trace!("{error}"));
     sleep(TTL).await;
-    let stored = stored(history, i64::MAX).remove("shared");
+    let stored = stored_at(history, i64::MAX).remove("shared");
     if stored.as_deref() != Some("second") {
         report_violation(format!(
             "the newer registration of an id has the address \"second\", but etcd has {stored:?}"
@@ -124,12 +124,12 @@ async fn take_over(world: &World, server: &Client, history: &History) {
 }
 
 /// Follows the service with a view and with a watch. Returns their lists at `end`.
-async fn call(world: World, name: String, history: History, end: Instant) -> [Addresses; 2] {
+async fn follow(world: World, name: String, history: History, end: Instant) -> [Addresses; 2] {
     let client = world.client(&name).await;
     let view = client.service_view(NAME).expect("the client is open");
     let mut watch = client.watch_service(NAME).expect("the client is open");
     let (mut staleness, mut watched) = (Staleness::new(&name, PREFIX, &history, MAX_UNNOTICED_DELAY), Addresses::new());
-    let mut checked = 0;
+    let mut checked_revision = 0;
     while Instant::now() < end {
         tokio::select! {
             biased;
@@ -141,8 +141,8 @@ async fn call(world: World, name: String, history: History, end: Instant) -> [Ad
             () = sleep(Duration::from_millis(250)) => staleness.check(&client.status().watches[0], view.revision()),
         }
         let revision = view.revision();
-        if std::mem::replace(&mut checked, revision) != revision {
-            let (shown, stored) = (addresses(view.instances()), stored(&history, revision));
+        if std::mem::replace(&mut checked_revision, revision) != revision {
+            let (shown, stored) = (addresses(view.instances()), stored_at(&history, revision));
             if shown != stored {
                 report_violation(format!(
                     "the view of {name} shows {shown:?} at revision {revision}, but etcd had {stored:?}"
@@ -159,7 +159,7 @@ fn addresses(instances: impl IntoIterator<Item = Descriptor>) -> Addresses {
     instances.into_iter().map(|instance| (instance.id, instance.address)).collect()
 }
 
-fn stored(history: &History, revision: i64) -> Addresses {
+fn stored_at(history: &History, revision: i64) -> Addresses {
     let address = |(key, value): (Vec<u8>, Vec<u8>)| {
         let value = String::from_utf8_lossy(&value);
         let address = value.split(r#""address":""#).nth(1).and_then(|rest| rest.split('"').next());

@@ -14,7 +14,7 @@ use crate::{machine, random, trace};
 
 const TTL: Duration = Duration::from_secs(3);
 /// The timeout of an operation. Without faults, each takes only a few requests.
-const MAX_DELAY: Duration = Duration::from_millis(100);
+const OP_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// Three clients, each of which also holds a lock of its own, so that its session lasts.
 pub(super) async fn run(world: World) {
@@ -28,36 +28,36 @@ pub(super) async fn run(world: World) {
         let own = lock(&client, name).await;
         clients.push((client, own));
     }
-    let [(alice, of_alice), (bob, _), (carol, _)] = &clients[..] else { return };
+    let [(alice, alices_own_lock), (bob, _), (carol, _)] = &clients[..] else { return };
     sleep(random::millis(1..3 * TTL.as_millis() as u64)).await;
 
     trace!("alice owns x, bob and carol wait, and bob gives up");
     let owned = Arc::new(lock(alice, "x").await);
     exclusion.record_owner("alice", &owned);
-    let second = tokio::spawn(timeout(MAX_DELAY, wait(bob, "x")));
-    sleep(MAX_DELAY / 4).await;
-    let third = tokio::spawn(wait(carol, "x"));
+    let second = tokio::spawn(timeout(OP_TIMEOUT, wait_for_lock(bob, "x")));
+    sleep(OP_TIMEOUT / 4).await;
+    let third = tokio::spawn(wait_for_lock(carol, "x"));
     second.await.expect("no panic").expect_err("alice owns it");
-    sleep(MAX_DELAY).await;
+    sleep(OP_TIMEOUT).await;
     if third.is_finished() {
         report_violation("carol owns x, because bob, who was before her, has given up".to_owned());
     }
     trace!("alice releases it");
     let since = Instant::now();
     if random::happens(0.5) {
-        within(MAX_DELAY, "unlock", owned.unlock()).await.expect("etcd is healthy");
+        within(OP_TIMEOUT, "unlock", owned.unlock()).await.expect("etcd is healthy");
     }
     drop(owned);
     let owned = Arc::new(third.await.expect("no panic"));
     exclusion.record_owner("carol", &owned);
-    if since.elapsed() > MAX_DELAY {
+    if since.elapsed() > OP_TIMEOUT {
         report_violation(format!("carol waits for {:.1?} after the release", since.elapsed()));
     }
 
     trace!("bob takes over from alice while he enters the queue");
     for _ in 0..10 {
         let owned = lock(alice, "w").await;
-        let next = tokio::spawn(timeout(2 * MAX_DELAY, wait(bob, "w")));
+        let next = tokio::spawn(timeout(2 * OP_TIMEOUT, wait_for_lock(bob, "w")));
         sleep(random::millis(1..8)).await;
         drop(owned);
         if next.await.expect("no panic").is_err() {
@@ -66,7 +66,7 @@ pub(super) async fn run(world: World) {
     }
 
     trace!("an operator deletes the key of carol");
-    sleep(MAX_DELAY).await;
+    sleep(OP_TIMEOUT).await;
     let since = Instant::now();
     exclusion.forget(&*owned);
     delete_as_operator(&world, &owned);
@@ -75,28 +75,28 @@ pub(super) async fn run(world: World) {
         report_violation(format!("carol writes as the owner, although she has lost the lock: {put:?}"));
     }
     let other = Arc::new(lock(alice, "z").await);
-    sleep(MAX_DELAY).await;
+    sleep(OP_TIMEOUT).await;
     delete_as_operator(&world, &other);
-    if timeout(2 * MAX_DELAY, other.lost()).await.is_err() {
+    if timeout(2 * OP_TIMEOUT, other.lost()).await.is_err() {
         report_violation("the key of a lock was deleted by an operator, and its owner does not know".to_owned());
     }
     trace!("it took {:.1?}", since.elapsed());
 
     sleep(4 * TTL).await;
-    if !of_alice.is_held() {
-        report_violation(format!("a lock was lost, but nothing was wrong: {:?}", of_alice.loss_reason()));
+    if !alices_own_lock.is_held() {
+        report_violation(format!("a lock was lost, but nothing was wrong: {:?}", alices_own_lock.loss_reason()));
     }
     for (client, _) in &clients {
-        within(MAX_DELAY, "close", client.close()).await.expect("etcd is healthy");
+        within(OP_TIMEOUT, "close", client.close()).await.expect("etcd is healthy");
     }
     leftovers::assert_none(&world);
 }
 
 async fn lock(client: &Client, key: &str) -> Lock {
-    within(MAX_DELAY, "a free lock", client.lock(key, TTL)).await.expect("etcd is healthy")
+    within(OP_TIMEOUT, "a free lock", client.lock(key, TTL)).await.expect("etcd is healthy")
 }
 
-fn wait(client: &Client, key: &'static str) -> impl Future<Output = Lock> + Send + 'static {
+fn wait_for_lock(client: &Client, key: &'static str) -> impl Future<Output = Lock> + Send + 'static {
     let client = client.clone();
     async move { client.lock(key, TTL).await.expect("etcd is healthy") }
 }

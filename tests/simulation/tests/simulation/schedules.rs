@@ -1,4 +1,5 @@
-//! Every guarantee holds in many schedules with faults.
+//! Every guarantee holds in many schedules with faults. A schedule is one simulated run of a scenario: its seed
+//! determines the timing and the faults.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::thread;

@@ -4,7 +4,7 @@
 
 #include "record.h"
 
-/* Below this, each candidate of an election has a key. */
+/* Below this prefix, each candidate of an election has a key. */
 #define CONTENDER_PREFIX(key) "/go-core/elections/" key "/"
 
 static inline gocore_etcd_leadership *campaign(gocore_etcd_client *client, const char *key, const char *identity)
@@ -18,7 +18,7 @@ static inline gocore_etcd_leadership *campaign(gocore_etcd_client *client, const
 }
 
 /* Deletes the leader's key, as an operator might. */
-static inline void delete_leader_key(gocore_etcd_client *client, const char *queue)
+static inline void delete_leader_key(gocore_etcd_client *client, const char *contender_prefix)
 {
     gocore_etcd_range_options oldest = GOCORE_ETCD_RANGE_OPTIONS_INIT;
     gocore_etcd_kv_listing *listing;
@@ -30,7 +30,7 @@ static inline void delete_leader_key(gocore_etcd_client *client, const char *que
     oldest.scope = GOCORE_ETCD_SCOPE_PREFIX;
     oldest.order = GOCORE_ETCD_ORDER_OLDEST_CREATED;
     oldest.limit = 1;
-    EXPECT(OK, gocore_etcd_kv_list(client, queue, strlen(queue), &oldest, 0, &listing, &err));
+    EXPECT(OK, gocore_etcd_kv_list(client, contender_prefix, strlen(contender_prefix), &oldest, 0, &listing, &err));
     key = gocore_etcd_kv_entry_key(gocore_etcd_kv_listing_entry(listing, 0), &len);
     EXPECT(OK, gocore_etcd_kv_delete(client, key, len, NULL, 0, &deleted, &err));
     CHECK(deleted == 1);

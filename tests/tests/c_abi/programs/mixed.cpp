@@ -9,10 +9,10 @@
 /// instantiates for it.
 using Handler = std::function<void()>;
 
-bool plain_part(char **argv);
+bool run_without_exceptions(char **argv);
 
 /// Loses a lock and waits until `handler` was called, which counts in `calls`.
-static void loses(etcd::Client &client, const Handler &handler, Counter &calls)
+static void lose_lock(etcd::Client &client, const Handler &handler, Counter &calls)
 {
     etcd::Error error;
     auto lock = client.lock("mixed", {}, error);
@@ -28,14 +28,14 @@ static void loses(etcd::Client &client, const Handler &handler, Counter &calls)
 #ifdef PLAIN
 static_assert(!GOCORE_ETCD_HAS_EXCEPTIONS);
 
-bool plain_part(char **argv)
+bool run_without_exceptions(char **argv)
 {
     etcd::Error error;
     auto client = etcd::Client::connect(config_of(argv), error);
     CHECK(client && !error);
     Counter calls;
     const Handler handler = [&] { calls.add(); };
-    loses(*client, handler, calls);
+    lose_lock(*client, handler, calls);
     return client->close({}, error);
 }
 #else
@@ -43,14 +43,14 @@ static_assert(GOCORE_ETCD_HAS_EXCEPTIONS);
 
 int main(int, char **argv)
 {
-    CHECK(plain_part(argv));
+    CHECK(run_without_exceptions(argv));
     auto client = etcd::Client::connect(config_of(argv));
     Counter calls;
     const Handler handler = [&] {
         calls.add();
         throw 7;
     };
-    loses(client, handler, calls);
+    lose_lock(client, handler, calls);
     client.close();
     return 0;
 }

@@ -3,6 +3,7 @@
 
 #include <stdbool.h>
 
+/* From the other library: indexes a vector of three items. Returns false if that panics, which it catches itself. */
 bool neighbour(size_t at);
 
 int main(int argc, char **argv)

@@ -2,7 +2,7 @@
 
 /// An operation, with its lines in the table.
 pub(super) struct Row {
-    /// The command for the workers, and the name for `--rows`.
+    /// The command for the worker processes that run the benchmark, and the name for `--rows`.
     pub(super) operation: &'static str,
     /// A command for the workers that runs once before the measurement.
     pub(super) before: Option<&'static str>,
@@ -39,19 +39,19 @@ pub(super) enum Unit {
 }
 
 pub(super) const ROWS: &[Row] = &[
-    times("get", 600, &[with_target("get", 0.95)]),
-    times("put", 300, &[with_target("put", 0.95)]),
-    times("gets", 3200, &[without_target("get, 32 at once")]),
-    times("lock", 100, &[with_target("lock + unlock", 0.35)]),
-    times("try_lock", 100, &[with_target("`try_lock` of a held lock", 0.1)]),
-    times(
+    timed_row("get", 600, &[with_target("get", 0.95)]),
+    timed_row("put", 300, &[with_target("put", 0.95)]),
+    timed_row("gets", 3200, &[without_target("get, 32 at once")]),
+    timed_row("lock", 100, &[with_target("lock + unlock", 0.35)]),
+    timed_row("try_lock", 100, &[with_target("`try_lock` of a held lock", 0.1)]),
+    timed_row(
         "hand_over",
         160,
         &[Metric { name: "hand-over among 16", unit: Unit::Milliseconds, targets: [Some(0.4), Some(0.5)] }],
     ),
-    times("campaign", 100, &[with_target("campaign + resign", 0.35)]),
-    times("register", 100, &[with_target("register + deregister", 0.8)]),
-    times("discover", 5, &[with_target("discover 10,000", 0.4)]),
+    timed_row("campaign", 100, &[with_target("campaign + resign", 0.35)]),
+    timed_row("register", 100, &[with_target("register + deregister", 0.8)]),
+    timed_row("discover", 5, &[with_target("discover 10,000", 0.4)]),
     Row {
         operation: "events",
         before: Some("watch"),
@@ -62,12 +62,12 @@ pub(super) const ROWS: &[Row] = &[
             Metric { name: "watch, CPU per event", unit: Unit::Microseconds, targets: [Some(0.5), None] },
         ],
     },
-    times("save_100", 100, &[with_target("save 100 values", 0.6)]),
-    times("save_recorded", 100, &[with_target("save 100 values with history (Go: without)", 1.0)]),
-    times("save_10", 100, &[with_target("save 10 values", 0.7)]),
-    times("save_one", 100, &[with_target("save 1 changed of 100", 0.33)]),
-    Row { before: Some("save_100"), ..times("load_100", 150, &[with_target("load 100 values", 0.6)]) },
-    Row { before: Some("save_10"), ..times("load_10", 300, &[with_target("load 10 values", 0.85)]) },
+    timed_row("save_100", 100, &[with_target("save 100 values", 0.6)]),
+    timed_row("save_recorded", 100, &[with_target("save 100 values with history (Go: without)", 1.0)]),
+    timed_row("save_10", 100, &[with_target("save 10 values", 0.7)]),
+    timed_row("save_one", 100, &[with_target("save 1 changed of 100", 0.33)]),
+    Row { before: Some("save_100"), ..timed_row("load_100", 150, &[with_target("load 100 values", 0.6)]) },
+    Row { before: Some("save_10"), ..timed_row("load_10", 300, &[with_target("load 10 values", 0.85)]) },
     Row {
         operation: "registrations",
         before: None,
@@ -82,17 +82,17 @@ pub(super) const ROWS: &[Row] = &[
 ];
 
 /// The number of rounds for registrations: a third of `rounds`, because they take long. It is rounded up to an even
-/// number, so that each side is first equally often.
+/// number, so that each library goes first equally often.
 pub(super) fn registration_rounds(rounds: usize) -> usize {
     rounds.div_ceil(6) * 2
 }
 
-const fn times(operation: &'static str, count: usize, lines: &'static [Metric]) -> Row {
+const fn timed_row(operation: &'static str, count: usize, lines: &'static [Metric]) -> Row {
     Row { operation, before: None, count, kind: Kind::Times, lines }
 }
 
-const fn with_target(name: &'static str, share: f64) -> Metric {
-    Metric { name, unit: Unit::Milliseconds, targets: [Some(share), None] }
+const fn with_target(name: &'static str, median_ratio: f64) -> Metric {
+    Metric { name, unit: Unit::Milliseconds, targets: [Some(median_ratio), None] }
 }
 
 const fn without_target(name: &'static str) -> Metric {

@@ -64,7 +64,8 @@ fn package(suffix: &str, out: &Path, args: &[&str], zig: Option<(&Zig, Platform)
     write_licences(&source, &zig.map_or_else(host, |(_, platform)| Ok(platform.triple()))?)?;
     let mut maturin = Python::with_tools()?.command();
     maturin.current_dir(source).args(["-m", "maturin"]).args(args).arg("--out").arg(out);
-    // On macOS, the module needs maturin's arguments for the linker.
+    // `cargo-for-tests` reuses the crates that were compiled for the tests. Not on macOS, where the module needs
+    // maturin's arguments for the linker.
     if cfg!(target_os = "linux") && zig.is_none() && args.contains(&"dev") {
         maturin.env("GOCORE_ETCD_CARGO", cargo(&[]).get_program());
         maturin.env("CARGO", paths::workspace().join("tools/cargo-for-tests"));
