@@ -13,7 +13,7 @@ GOCORE_ETCD_BEGIN
 struct ElectionOptions {
     Milliseconds ttl{0};
     /// How long campaign waits, and a cancel token that ends the wait early. try_campaign ignores it, because it
-    /// does not wait for others. Candidacies and runs ignore both.
+    /// does not wait for others. candidacy and run_as_leader ignore both.
     Timeout timeout = {};
     const CancelToken *cancel = nullptr;
 };
@@ -49,8 +49,8 @@ inline const char *c_identity(const std::string &identity, Error &error) noexcep
 struct Candidate {
     const char *key, *identity;
 
-    Candidate(const std::string &key_text, const std::string &its_identity, Error &error) noexcept
-        : key(c_election_key(key_text, error)), identity(key == nullptr ? nullptr : c_identity(its_identity, error))
+    Candidate(const std::string &key_text, const std::string &identity_text, Error &error) noexcept
+        : key(c_election_key(key_text, error)), identity(key == nullptr ? nullptr : c_identity(identity_text, error))
     {
     }
     explicit operator bool() const noexcept { return identity != nullptr; }
@@ -69,7 +69,7 @@ private:
     Leadership leadership_;
 };
 
-/// The functions that do and stop the work of a run.
+/// The functions that do and stop the work of run_as_leader.
 template <typename Start, typename Stop> struct Work {
     std::decay_t<Start> start;
     std::decay_t<Stop> stop;
@@ -85,13 +85,13 @@ public:
     [[nodiscard]] std::optional<Leadership> campaign(const std::string &key, const std::string &identity,
                                                      const ElectionOptions &options, Error &error) const noexcept
     {
-        const gocore_etcd_election_options given = detail::to_c(options);
+        const gocore_etcd_election_options c_options = detail::to_c(options);
         const detail::Candidate candidate(key, identity, error);
         if (!candidate)
             return {};
         gocore_etcd_leadership *leadership = nullptr;
-        gocore_etcd_election_campaign(client(), candidate.key, candidate.identity, &given,
-                                      detail::wait_ms(given, options.timeout), detail::handle_of(options.cancel),
+        gocore_etcd_election_campaign(client(), candidate.key, candidate.identity, &c_options,
+                                      detail::wait_ms(c_options, options.timeout), detail::handle_of(options.cancel),
                                       &leadership, detail::ErrorOut(error));
         return detail::adopt<Leadership>(leadership);
     }
@@ -99,12 +99,12 @@ public:
     [[nodiscard]] std::optional<Leadership> try_campaign(const std::string &key, const std::string &identity,
                                                          const ElectionOptions &options, Error &error) const noexcept
     {
-        const gocore_etcd_election_options given = detail::to_c(options);
+        const gocore_etcd_election_options c_options = detail::to_c(options);
         const detail::Candidate candidate(key, identity, error);
         if (!candidate)
             return {};
         gocore_etcd_leadership *leadership = nullptr;
-        gocore_etcd_election_try_campaign(client(), candidate.key, candidate.identity, &given,
+        gocore_etcd_election_try_campaign(client(), candidate.key, candidate.identity, &c_options,
                                           options.timeout.for_request(), &leadership, detail::ErrorOut(error));
         return detail::adopt<Leadership>(leadership);
     }
@@ -114,13 +114,13 @@ public:
     bool campaign_async(const std::string &key, const std::string &identity, const ElectionOptions &options,
                         Handler &&handler, Error &error) const noexcept
     {
-        const gocore_etcd_election_options given = detail::to_c(options);
+        const gocore_etcd_election_options c_options = detail::to_c(options);
         const detail::Candidate candidate(key, identity, error);
         if (!candidate)
             return false;
         const auto start = [&](auto... callback) {
             return gocore_etcd_election_campaign_async(
-                client(), candidate.key, candidate.identity, &given, detail::wait_ms(given, options.timeout),
+                client(), candidate.key, candidate.identity, &c_options, detail::wait_ms(c_options, options.timeout),
                 detail::handle_of(options.cancel), callback..., detail::ErrorOut(error));
         };
         return detail::call_async<Leadership, gocore_etcd_leadership>(std::forward<Handler>(handler), error, start);
@@ -134,7 +134,7 @@ public:
                                                      Error &error) const noexcept
     {
         using Data = detail::UserData<Handler>;
-        const gocore_etcd_election_options given = detail::to_c(options);
+        const gocore_etcd_election_options c_options = detail::to_c(options);
         const detail::Candidate candidate(key, identity, error);
         if (!candidate)
             return {};
@@ -146,7 +146,7 @@ public:
             };
             void *data = Data::make(std::forward<Handler>(handler));
             gocore_etcd_candidacy *candidacy = nullptr;
-            gocore_etcd_election_candidacy(client(), candidate.key, candidate.identity, &given, callback, data,
+            gocore_etcd_election_candidacy(client(), candidate.key, candidate.identity, &c_options, callback, data,
                                            Data::free, &candidacy, detail::ErrorOut(error));
             return detail::adopt<Candidacy>(candidacy);
         });
@@ -164,7 +164,7 @@ public:
     {
         using Work = detail::Work<Start, Stop>;
         using Data = detail::UserData<Work>;
-        const gocore_etcd_election_options given = detail::to_c(options);
+        const gocore_etcd_election_options c_options = detail::to_c(options);
         const detail::Candidate candidate(key, identity, error);
         if (!candidate)
             return {};
@@ -180,7 +180,7 @@ public:
             };
             void *data = Data::make(Work{std::forward<Start>(start), std::forward<Stop>(stop)});
             gocore_etcd_subscription *run = nullptr;
-            gocore_etcd_election_run(client(), candidate.key, candidate.identity, &given, work, on_stop, data,
+            gocore_etcd_election_run(client(), candidate.key, candidate.identity, &c_options, work, on_stop, data,
                                      Data::free, &run, detail::ErrorOut(error));
             return Subscription(run);
         });

@@ -67,7 +67,7 @@ public:
 
     /// Grants a lease and returns its id, for PutOptions::lease and Op::put. `ttl`: how long it lives without a
     /// renewal. Values below 1 s are raised to 1 s, and fractions are rounded up. The server may grant a longer TTL,
-    /// which then applies. There is no default.
+    /// which then applies. `ttl` has no default.
     int64_t grant(Milliseconds ttl, Timeout timeout, Error &error) const noexcept
     {
         int64_t id = 0;

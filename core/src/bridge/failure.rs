@@ -5,7 +5,7 @@ use std::fmt;
 use crate::error::{Error, ErrorKind};
 
 /// Adds the key to the error, unless the error already has one or the key is empty. An operation that was cancelled or
-/// timed out in the bridge does not know its key.
+/// timed out in the bridge (the layer that the C library and the Python package share) does not know its key.
 pub fn with_key_if_missing(error: Error, key: impl AsRef<[u8]>) -> Error {
     if key.as_ref().is_empty() { error } else { error.with_key_if_missing(key) }
 }

@@ -56,7 +56,7 @@ pub use manager::{Arguments, FlagOptions, Manager, changed};
 pub use source::{ConfigChange, Source, SourceWatch};
 pub use value::{Map, Value};
 
-/// What the C and Python libraries and the command line use: above all, the manager without Rust types.
+/// What the C and Python libraries and the command line use: above all, the manager for settings without a Rust type.
 #[doc(hidden)]
 pub mod engine {
     pub use super::custom::{CustomSource, CustomSourceOptions, SourceNotifier, SourceRequest};

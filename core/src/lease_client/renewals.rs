@@ -7,6 +7,8 @@
 //!
 //! If responses have a known delay, as behind etcd's gRPC proxy, renewals are sent earlier by that time, and silence is
 //! noticed later.
+//!
+//! A renewal is overdue when half the TTL has passed since the last confirmed one was sent.
 
 use std::collections::{BTreeSet, HashMap, VecDeque};
 use std::time::Duration;
@@ -120,7 +122,7 @@ impl Renewals {
     }
 
     /// Removes and returns the leases that are lost because they have expired at `now`. Wakes the tasks that wait for
-    /// an overdue renewal. The leases of registrations stay: the next response shows whether they still exist.
+    /// an overdue renewal. The leases of service registrations stay: the next response shows whether they still exist.
     pub(super) fn take_expired(&mut self, now: SuspendAwareInstant) -> Vec<Lease> {
         let mut lost = Vec::new();
         while let Some(&(at, id)) = self.deadlines.first()
@@ -141,7 +143,8 @@ impl Renewals {
         lost
     }
 
-    /// The lease to renew now, whose renewal then counts as in flight. None if the window is full or nothing is due.
+    /// The lease to renew now, whose renewal then counts as in flight. None if [`MAX_IN_FLIGHT`] is reached or
+    /// nothing is due.
     pub(super) fn next_to_send(&mut self, now: SuspendAwareInstant) -> Option<i64> {
         while let Some(&(at, id)) = self.later.first()
             && at <= now.plus(self.response_delay)
@@ -202,11 +205,11 @@ impl Renewals {
         }
     }
 
-    /// Records that the stream has ended. The renewals in flight are due again at once. `blame` means that the server
-    /// ended it with an error, which concerns the renewal that it was processing. If the lease of that renewal has now
-    /// ended a stream twice, removes and returns it.
-    pub(super) fn stream_ended(&mut self, blame: bool) -> Option<Lease> {
-        let suspect = self.in_flight.front().copied().filter(|_| blame);
+    /// Records that the stream has ended. The renewals in flight are due again at once. `is_server_error` means that
+    /// the server ended it with an error, which concerns the renewal that it was processing. If the lease of that
+    /// renewal has now ended a stream twice, removes and returns it.
+    pub(super) fn stream_ended(&mut self, is_server_error: bool) -> Option<Lease> {
+        let suspect = self.in_flight.front().copied().filter(|_| is_server_error);
         for id in std::mem::take(&mut self.in_flight) {
             self.make_due(id);
         }

@@ -1,9 +1,11 @@
-//! The path of every request: our own unary requests, those of `raw()`, and all streams.
+//! The path of every request: our own unary requests, those of `Client::raw()`, and all streams.
 //!
 //! Picks a connection: the gRPC method determines the traffic class, and the health states determine the endpoint. Adds
 //! the auth token, and `hasleader` for streams. Sends a request that one endpoint did not take to the next endpoint.
 //! Reports to the endpoint what it observed. After a stream has failed, the next one gets a new connection: behind a
 //! load balancer, that is the only way to another member.
+//!
+//! An endpoint is abandoned when the client has stopped using it, for example because its member is frozen.
 
 use std::future::Future;
 use std::pin::{Pin, pin};
@@ -48,11 +50,11 @@ pub(super) type RawChannel = BoxCloneSyncService<Request<Body>, Response<Body>, 
 pub(super) fn raw_channel(router: Arc<Router>) -> RawChannel {
     let route = move |request| {
         let (shared, attempt) = (Arc::clone(&router.shared), Arc::<Attempt>::default());
-        let of = Arc::clone(&attempt);
+        let observed_attempt = Arc::clone(&attempt);
         // Our own calls and streams renew the token themselves. For requests of `raw()`, a background task does it.
         let on_status = move |text: &str| {
             if error_class::is_stale_token(text) {
-                shared.refused_raw_token.send_replace(of.target().map(|target| target.token));
+                shared.refused_raw_token.send_replace(observed_attempt.target().map(|target| target.token));
             }
         };
         route(Arc::clone(&router), request, attempt, on_status)
@@ -77,12 +79,12 @@ pub(super) fn route(
         let (response, connections, endpoint) = routed.run().await.map_err(failure::unavailable)?;
         let abandoned = connections.abandoned.clone().cancelled_owned();
         grpc::check_http_status(response.status()).inspect_err(|status| report_error(status, &endpoint, class))?;
-        let of = Arc::clone(&endpoint);
+        let observed_endpoint = Arc::clone(&endpoint);
         // Over plaintext, etcd sends an error in the headers. Over TLS, Go's HTTP server handles the connection and
         // always sends the headers first, so the error is in the trailers.
         let observe = move |headers: &HeaderMap| {
             if let Some(status) = grpc::reported_error(headers) {
-                report_error(&status, &of, class);
+                report_error(&status, &observed_endpoint, class);
                 on_status(status.message());
             }
         };
@@ -196,7 +198,7 @@ impl<'a> RoutedRequest<'a> {
     ) -> Result<Response<Incoming>, BoxError> {
         let probe_on_drop = ProbeOnDrop(Some(endpoint), self.class);
         if self.class.is_stream() && !self.router.shared.cluster.is_chosen() {
-            // Otherwise there would be nothing to compare the stream's first response with.
+            // Otherwise there would be no cluster id to compare with that in the stream's first response.
             let unary = connections.connection(TrafficClass::Unary);
             Box::pin(async { wait_guarded(pin!(unary.establish()), connections, endpoint).await }).await?;
         }

@@ -52,8 +52,8 @@ pub(crate) struct WatchResponses {
 }
 
 impl Transport {
-    /// Opens a watch stream at the preferred stream endpoint and sends `first`: etcd answers the stream only after
-    /// the first request.
+    /// Opens a watch stream at the endpoint that the client prefers for its streams, and sends `first`: etcd answers
+    /// the stream only after the first request.
     ///
     /// # Errors
     /// `Unavailable` if no endpoint can be reached; otherwise etcd's error.
@@ -121,7 +121,7 @@ impl StreamPlacement {
         }
     }
 
-    /// Requests a probe of the endpoint, which stays in use meanwhile.
+    /// Requests a health probe of the endpoint, which stays in use meanwhile.
     pub(crate) fn request_probe(&self) {
         if let Some(target) = self.attempt.target() {
             target.endpoint.report(HealthSignal::ProbeRequested);
@@ -141,15 +141,15 @@ impl StreamPlacement {
         }
     }
 
-    /// Returns when the stream should move to another endpoint: the preferred endpoint is a different one, renewals are
-    /// answered there, and it stayed preferred for a pause. The pause grows with `times`, the number of moves that did
-    /// not help.
+    /// Returns when the stream should move to another endpoint: the preferred endpoint is a different one, lease
+    /// renewals are answered there, and it stayed preferred for a pause. The pause grows with `failed_moves`, the
+    /// number of moves that did not help.
     ///
     /// # Cancel safety
     /// Safe: the next call starts the pause again.
-    pub(crate) async fn wait_until_should_move(&self, times: u32) {
+    pub(crate) async fn wait_until_should_move(&self, failed_moves: u32) {
         match self.endpoint() {
-            Some(endpoint) => self.router.picker.affinity.wait_until_should_move(endpoint, times).await,
+            Some(endpoint) => self.router.picker.affinity.wait_until_should_move(endpoint, failed_moves).await,
             None => std::future::pending().await,
         }
     }

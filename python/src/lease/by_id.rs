@@ -36,7 +36,7 @@ where
     client.prepare(call, request, convert)
 }
 
-/// Starts granting a lease; the result is its id.
+/// Starts granting a lease for `ttl` nanoseconds; the result is its id.
 #[pyfunction]
 pub(crate) fn leases_grant(py: Python<'_>, client: &Client, timeout_ns: Option<i64>, ttl: u64) -> PyResult<Operation> {
     let op = "leases.grant";

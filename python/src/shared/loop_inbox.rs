@@ -1,5 +1,6 @@
-//! Answers for an event loop. The loop watches a file descriptor and takes the answers itself, so no other thread is
-//! woken. Work that should start together is also collected here until the loop starts it.
+//! Answers (results of calls) for an asyncio event loop. The loop watches a file descriptor and takes the answers
+//! itself, so no other thread is woken. Work that should start together is also collected here until the loop starts
+//! it.
 
 use std::io::{self, Read, Write};
 use std::mem;
@@ -17,7 +18,7 @@ use crate::shared::call::catch_errors;
 use crate::shared::operation::Operation;
 
 /// Answers that the loop has not taken, and work that it has not started. `read_end` is readable while there are any.
-pub(crate) struct Shared {
+pub(crate) struct SharedInbox {
     state: Mutex<State>,
     /// Watched by the loop.
     read_end: UnixStream,
@@ -32,7 +33,7 @@ struct State {
     is_closed: bool,
 }
 
-impl Shared {
+impl SharedInbox {
     fn new() -> io::Result<Self> {
         let (read_end, write_end) = UnixStream::pair()?;
         read_end.set_nonblocking(true)?;
@@ -99,7 +100,7 @@ impl Shared {
     }
 }
 
-impl Waiters for Shared {
+impl Waiters for SharedInbox {
     fn deliver(&self, waiter: u64, answer: Answer) {
         self.add((waiter, answer), |state| &mut state.answers);
     }
@@ -107,14 +108,14 @@ impl Waiters for Shared {
 
 /// The answers for one event loop. A forked child must create a new one.
 #[pyclass(frozen, module = "gocore_etcd._native")]
-pub(crate) struct Inbox(ForkGuarded<Arc<Shared>>);
+pub(crate) struct Inbox(ForkGuarded<Arc<SharedInbox>>);
 
 #[pymethods]
 impl Inbox {
     /// Raises OSError if the system provides no file descriptors.
     #[new]
     fn new() -> PyResult<Self> {
-        Ok(Self(ForkGuarded::new(Arc::new(Shared::new()?))))
+        Ok(Self(ForkGuarded::new(Arc::new(SharedInbox::new()?))))
     }
 
     /// The file descriptor to watch. It is readable while there are answers to take or work to start.
@@ -170,7 +171,7 @@ impl Inbox {
         &self,
         py: Python<'_>,
         op: &'static str,
-        work: impl FnOnce(&Arc<Shared>) -> Result<T>,
+        work: impl FnOnce(&Arc<SharedInbox>) -> Result<T>,
     ) -> PyResult<T> {
         catch_errors(py, op, || work(self.0.get(op)?))
     }

@@ -15,7 +15,7 @@ TTL = 10
 
 @each_api
 def test_work_gets_the_leadership_and_its_arguments_and_returns_its_result(client, other_client, election_queue):
-    # Otherwise it would be released without resigning.
+    # Keeps the leadership alive. Otherwise dropping it would release it without resigning.
     kept = []
 
     @client.run_as_leader("k", "me", ttl=TTL)
@@ -33,11 +33,11 @@ def test_work_gets_the_leadership_and_its_arguments_and_returns_its_result(clien
 
 @each_api
 def test_work_that_returns_again_pauses_and_lets_others_lead(client, other_client, election_queue, until):
-    turns, between = [], []
+    turns, other_tokens = [], []
 
     def run_candidate():
         with other_client.campaign("k", "other", ttl=TTL) as leadership:
-            between.append(leadership.token)
+            other_tokens.append(leadership.token)
 
     @client.run_as_leader("k", "me", ttl=TTL)
     def work(leadership):
@@ -49,7 +49,7 @@ def test_work_that_returns_again_pauses_and_lets_others_lead(client, other_clien
 
     assert work() is None
     (first, _), (second, started), _, (_, last) = turns
-    assert first < between[0] < second
+    assert first < other_tokens[0] < second
     assert last - started >= 0.9 * (0.05 + 0.1)
 
 
@@ -131,12 +131,12 @@ def test_a_result_is_returned_without_etcd_and_a_campaign_is_repeated_until_it_i
 
         @client.run_as_leader("k", "me", ttl=60)
         def work(leadership):
-            if not before:
+            if not leaderships:
                 etcd.stop()
-            before.append(leadership)
+            leaderships.append(leadership)
             return leadership.is_leader()
 
-        before = []
+        leaderships = []
         assert work()
         with pytest.raises((UnavailableError, TimeoutError)):
             client.campaign("k", "me", ttl=60)
@@ -170,35 +170,35 @@ def stuck_run(api, etcd, until, caplog):
 
     thread = threading.Thread(target=run)
     thread.start()
-    # The loggers of the core's records have longer names.
+    # Only the Python code's log records: those of the Rust core come from loggers with longer names.
     until(
         lambda: any(
             "election.resign: " in message for name, _, message in caplog.record_tuples if name == "gocore_etcd"
         )
     )
 
-    def end():
+    def wait_for_result():
         thread.join(60)
         return results[0]
 
-    return client, turns, end
+    return client, turns, wait_for_result
 
 
 @each_api
 def test_work_that_returned_again_without_etcd_runs_again_when_it_is_available(etcd, stuck_run):
-    client, turns, end = stuck_run
+    client, turns, wait_for_result = stuck_run
     etcd.start()
-    assert end() == "done", "it does not wait behind itself"
+    assert wait_for_result() == "done", "it does not wait behind itself"
     assert turns[0].token < turns[1].token
     client.close()
 
 
 @each_api
 def test_closing_the_client_ends_a_run_that_cannot_resign(stuck_run):
-    client, _, end = stuck_run
+    client, _, wait_for_result = stuck_run
     with pytest.raises(DeadlineExceededError, match=r"client\.close"):
         client.close(timeout=0.3)
-    assert isinstance(end(), ClosedError)
+    assert isinstance(wait_for_result(), ClosedError)
 
 
 @each_api

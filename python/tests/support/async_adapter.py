@@ -16,8 +16,8 @@ from gocore_etcd import Subscription
 each_api = pytest.mark.parametrize("api", ["blocking", "asyncio"], indirect=True)
 """Run a test with the blocking API, and again with the asyncio API. The test uses both in the same way."""
 
-PLAIN = {"validate", "where"}
-"""The arguments that asyncio, too, calls without awaiting the result."""
+SYNC_CALLBACKS = {"validate", "where"}
+"""The keyword arguments whose functions even the asyncio API calls without awaiting the result."""
 
 
 class LoopThread:
@@ -42,7 +42,7 @@ class LoopThread:
     def call(self, function, *args, **kwargs):
         """Call a function of the asyncio API, and return its result, which is awaited if necessary."""
         args = [self._adapt_argument(each) for each in args]
-        kwargs = {name: each if name in PLAIN else self._adapt_argument(each) for name, each in kwargs.items()}
+        kwargs = {name: each if name in SYNC_CALLBACKS else self._adapt_argument(each) for name, each in kwargs.items()}
 
         async def run():
             result = function(*args, **kwargs)
@@ -76,11 +76,11 @@ class BlockingProxy:
     """An object of the asyncio API with blocking methods, or a module with such objects."""
 
     def __init__(self, loop_thread, target):
-        self._driver = loop_thread
+        self._loop_thread = loop_thread
         self._target = target
 
     def __getattr__(self, name):
-        return self._driver.blocking(getattr(self._target, name))
+        return self._loop_thread.blocking(getattr(self._target, name))
 
     def __repr__(self):
         return repr(self._target).replace("gocore_etcd.aio.", "gocore_etcd.")
@@ -90,13 +90,13 @@ class BlockingProxy:
 
     def __next__(self):
         try:
-            return self._driver.call(self._target.__anext__)
+            return self._loop_thread.call(self._target.__anext__)
         except StopAsyncIteration:
             raise StopIteration from None
 
     def __enter__(self):
-        self._driver.call(getattr(self._target, "__aenter__", None) or self._target.__enter__)
+        self._loop_thread.call(getattr(self._target, "__aenter__", None) or self._target.__enter__)
         return self
 
     def __exit__(self, *error):
-        self._driver.call(getattr(self._target, "__aexit__", None) or self._target.__exit__, *error)
+        self._loop_thread.call(getattr(self._target, "__aexit__", None) or self._target.__exit__, *error)

@@ -26,7 +26,7 @@ async fn a_project_elsewhere_uses_the_crate_as_a_git_dependency() {
 
     let mut run = Command::new("cargo");
     remove_package_env(&mut run).current_dir(project.path()).args(["run", "--quiet"]);
-    // The machine may have no protoc; the launcher provides one.
+    // The machine may have no protoc; the script tools/protoc provides one.
     run.env("PROTOC", root.join("tools/protoc"));
     // With the versions, profile and folder of the workspace's build, most packages are built already.
     fs::copy(root.join("Cargo.lock"), project.path().join("Cargo.lock")).expect("copied");

@@ -8,7 +8,7 @@ use tokio::time::timeout;
 
 use crate::fixtures::{WAIT_TIMEOUT, connect_with};
 
-/// Much shorter than the test waits.
+/// Shorter than the isolation of the member in the test, so the leases need renewals meanwhile.
 const TTL: Duration = Duration::from_secs(15);
 
 /// Waits until a member serves at least `watches` watches, and returns it.
@@ -38,22 +38,23 @@ async fn a_member_that_has_lost_its_leader_costs_no_event_no_lock_and_no_leaders
     // This client has only a watch, so no renewal or request shows that something is wrong.
     let mut watch = connect(cluster.endpoints()).await.kv().watch(Range::prefix("/w/")).expect("watch");
     assert!(matches!(watch.next().await, Ok(WatchUpdate::Snapshot { .. })));
-    let alone = member_with_watches(&cluster, 1).await;
-    let client = connect(vec![cluster.endpoints()[alone].clone(), cluster.endpoints()[(alone + 1) % 3].clone()]).await;
+    let isolated = member_with_watches(&cluster, 1).await;
+    let client =
+        connect(vec![cluster.endpoints()[isolated].clone(), cluster.endpoints()[(isolated + 1) % 3].clone()]).await;
     let lock = client.lock("k", TTL).await.expect("lock");
     let leadership = client.campaign("e", "me", TTL).await.expect("campaign");
-    cluster.isolate(alone);
+    cluster.isolate(isolated);
 
     let mut others = cluster.direct_endpoints();
-    others.remove(alone);
+    others.remove(isolated);
     let other = connect(others).await;
     eventually(WAIT_TIMEOUT, "the others take writes", async || other.kv().put("/w/k", "v").await.ok()).await;
     let reported = async { while !matches!(watch.next().await, Ok(WatchUpdate::Changes { .. })) {} };
     // On a busy machine, the client may try the isolated member again before its probes have marked it as down.
     timeout(3 * WAIT_TIMEOUT, reported).await.expect("reported, although the member is still alone");
     // The client may have left the member before the member has noticed that.
-    let is_alone = async || (!cluster.server(alone).metrics().await.has_leader()).then_some(());
-    eventually(WAIT_TIMEOUT, "it is still alone", is_alone).await;
+    let has_no_leader = async || (!cluster.server(isolated).metrics().await.has_leader()).then_some(());
+    eventually(WAIT_TIMEOUT, "it is still alone", has_no_leader).await;
     // A fixed sleep, because nothing may happen. Without renewals, the lock and the leadership would expire in this
     // time.
     tokio::time::sleep(TTL + TTL / 4).await;

@@ -104,7 +104,7 @@ async fn a_file_that_is_being_written_again_is_not_replaced_by_the_defaults() {
 #[derive(Clone, Default)]
 struct Overlay(Arc<AtomicBool>);
 
-fn port(port: i64) -> Document {
+fn document_with_port(port: i64) -> Document {
     Document::from_json(&format!(r#"{{"server": {{"port": {port}}}}}"#)).expect("JSON")
 }
 
@@ -116,11 +116,11 @@ impl Source for Overlay {
     fn load(&self) -> BoxFuture<'_, Result<Document>> {
         let is_unavailable = self.0.load(Ordering::Relaxed);
         let unavailable = || Error::new(ErrorKind::Unavailable, "test").with_retryable(true);
-        async move { if is_unavailable { Err(unavailable()) } else { Ok(port(1)) } }.boxed()
+        async move { if is_unavailable { Err(unavailable()) } else { Ok(document_with_port(1)) } }.boxed()
     }
 
     fn watch(&self) -> Result<Box<dyn SourceWatch>> {
-        Ok(Box::new(OneChangeWatch(Some(port(2)))))
+        Ok(Box::new(OneChangeWatch(Some(document_with_port(2)))))
     }
 }
 
@@ -314,12 +314,12 @@ impl Source for SlowSource {
     }
 
     fn load(&self) -> BoxFuture<'_, Result<Document>> {
-        async { Ok(port(self.0.port.load(Ordering::Relaxed))) }.boxed()
+        async { Ok(document_with_port(self.0.port.load(Ordering::Relaxed))) }.boxed()
     }
 
     fn watch(&self) -> Result<Box<dyn SourceWatch>> {
         let is_first = self.0.watches.fetch_add(1, Ordering::Relaxed) == 0;
-        let read = port(self.0.port.load(Ordering::Relaxed));
+        let read = document_with_port(self.0.port.load(Ordering::Relaxed));
         Ok(if is_first { Box::new(SlowWatch(Some(read), self.clone())) } else { Box::new(OneChangeWatch(Some(read))) })
     }
 }
@@ -354,8 +354,8 @@ async fn a_document_that_a_watch_has_read_before_another_read_does_not_come_back
     manager.read().await.expect("read");
     assert_eq!(reported.next().await, "1 -> 2");
     source.0.may_report.add_permits(1);
-    let again = async || (source.0.watches.load(Ordering::Relaxed) == 2).then_some(());
-    gocore_etcd_tests::eventually(crate::fixtures::WAIT_TIMEOUT, "a new watch", again).await;
+    let has_new_watch = async || (source.0.watches.load(Ordering::Relaxed) == 2).then_some(());
+    gocore_etcd_tests::eventually(crate::fixtures::WAIT_TIMEOUT, "a new watch", has_new_watch).await;
     reported.assert_no_more();
     assert_eq!(manager.get().server.port, 2);
 }

@@ -22,14 +22,14 @@ pub(crate) const KINDS: [Kind; 2] = [Kind::Lock, Kind::Election];
 
 /// Runs a test for a lock and for an election at the same time.
 pub(crate) async fn for_both(test: impl AsyncFn(Kind)) {
-    let named = async |kind| {
+    let run_reporting_kind = async |kind| {
         // Boxed because the futures of tests are large.
         if let Err(panic) = Box::pin(AssertUnwindSafe(test(kind)).catch_unwind()).await {
             println!("this failed with kind {kind:?}");
             resume_unwind(panic);
         }
     };
-    tokio::join!(named(Kind::Lock), named(Kind::Election));
+    tokio::join!(run_reporting_kind(Kind::Lock), run_reporting_kind(Kind::Election));
 }
 
 impl Kind {
@@ -107,6 +107,7 @@ impl Ownership {
         either!(self, it => it.key())
     }
 
+    /// The fencing token.
     pub(crate) fn token(&self) -> i64 {
         either!(self, it => it.token())
     }
@@ -130,6 +131,7 @@ impl Ownership {
         either!(self, it => it.loss_reason())
     }
 
+    /// The condition that makes a write depend on this ownership.
     pub(crate) fn guard(&self) -> Guard {
         either!(self, it => it.guard())
     }

@@ -33,14 +33,14 @@ async fn owners_waiters_and_a_concurrent_release_survive_a_restart_of_the_only_s
     // A fixed sleep, longer than an attempt waits for its first response, and shorter than the request timeout.
     sleep(Duration::from_secs(2)).await;
     server.restart().await;
-    for (kept, [waits, next], releasing, late) in during {
+    for (kept, [kept_waiter, released_waiter], releasing, late) in during {
         assert!(outcome(late).await.expect("etcd was back in time").is_held());
         timeout(WAIT_TIMEOUT, releasing).await.expect("ended").expect("no panic").expect("release");
-        assert!(outcome(next).await.expect("its turn").is_held());
+        assert!(outcome(released_waiter).await.expect("its turn").is_held());
         still_owns(&kept, kept.token()).await;
-        assert!(!waits.is_finished(), "the waiter still waits");
+        assert!(!kept_waiter.is_finished(), "the waiter still waits");
         kept.release().await.expect("release");
-        assert!(outcome(waits).await.expect("the waiter has kept its place").is_held());
+        assert!(outcome(kept_waiter).await.expect("the waiter has kept its place").is_held());
     }
 }
 
@@ -54,7 +54,8 @@ async fn a_waiter_learns_of_a_release_that_was_compacted_away_although_the_same_
         let held = kind.acquire(&holder, "k", TTL).await.expect("free");
         contending.push((kind, held, kind.spawn_acquire(&queued, "k", TTL)));
     }
-    // Six keys are watched: two session records, the two owners' keys, and the predecessors of the two waiters.
+    // Six keys are watched: two session records (keys that describe the process behind a lease), the two owners' keys,
+    // and the predecessors of the two waiters.
     until_watched(&server, 6).await;
     proxy.cut();
     let mut waiting = Vec::new();
@@ -70,10 +71,10 @@ async fn a_waiter_learns_of_a_release_that_was_compacted_away_although_the_same_
     let newest = holder.kv().put("/noise", "").await.expect("put");
     compact(&etcd, newest).await;
     proxy.pass();
-    for (waiter, again) in waiting {
+    for (waiter, requeued_holder) in waiting {
         let owned = outcome(waiter).await.expect("its turn: the other came back behind it");
-        assert!(!again.is_finished());
+        assert!(!requeued_holder.is_finished());
         owned.release().await.expect("release");
-        assert!(outcome(again).await.expect("its turn").is_held());
+        assert!(outcome(requeued_holder).await.expect("its turn").is_held());
     }
 }

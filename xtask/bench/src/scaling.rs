@@ -51,9 +51,10 @@ impl fmt::Display for Scaling {
     }
 }
 
-pub(crate) async fn measure(server: &Server, ours: &Client, time: Duration) -> Result<Vec<Scaling>> {
+pub(crate) async fn measure(server: &Server, client: &Client, time: Duration) -> Result<Vec<Scaling>> {
     let sizes = [100, 1_000];
-    let (few, many) = (work::view_of(ours, "few", sizes[0]).await?, work::view_of(ours, "many", sizes[1]).await?);
+    let (few, many) = (work::view_of(client, "few", sizes[0]).await?, work::view_of(client, "many", sizes[1]).await?);
+    // A pick chooses one instance from the view of a service.
     let picks = [
         ("pick by metadata", PickOptions::new().with_metadata("zone", "a")),
         ("pick by weight", PickOptions::new().prefer("zone", "a").weighted(true)),
@@ -65,24 +66,24 @@ pub(crate) async fn measure(server: &Server, ours: &Client, time: Duration) -> R
     }
     for (name, limit) in [("hand-over of a lock", 1), ("hand-over of a permit", 3)] {
         let medians = [
-            hand_over_requests(server, ours, limit, sizes[0]).await?,
-            hand_over_requests(server, ours, limit, sizes[1]).await?,
+            hand_over_requests(server, client, limit, sizes[0]).await?,
+            hand_over_requests(server, client, limit, sizes[1]).await?,
         ];
         rows.push(Scaling { name, sizes, medians, unit: "requests", max_ratio: 1.0 });
     }
     let (name, sizes) = ("change of a kv view", [10_000, 100_000]);
-    let (mut short, mut long) = (view_changes(ours, sizes[0]).await?, view_changes(ours, sizes[1]).await?);
+    let (mut short, mut long) = (view_changes(client, sizes[0]).await?, view_changes(client, sizes[1]).await?);
     rows.push(Scaling::new(name, sizes, alternate(name, time, [&mut short, &mut long]).await?));
     Ok(rows)
 }
 
 /// How many requests etcd receives when the oldest of `limit` holders releases the lock and `waiters` others wait.
-async fn hand_over_requests(server: &Server, ours: &Client, limit: u32, waiters: usize) -> Result<f64> {
+async fn hand_over_requests(server: &Server, client: &Client, limit: u32, waiters: usize) -> Result<f64> {
     const HAND_OVERS: usize = 9;
     let mut contenders = JoinSet::new();
     for _ in 0..limit as usize + waiters {
-        let (ours, name) = (ours.clone(), format!("queue-{limit}-{waiters}"));
-        contenders.spawn(async move { ours.lock_with(&name, work::TTL, LockOptions::new().limit(limit)).await });
+        let (client, name) = (client.clone(), format!("queue-{limit}-{waiters}"));
+        contenders.spawn(async move { client.lock_with(&name, work::TTL, LockOptions::new().limit(limit)).await });
     }
     let mut next = async || contenders.join_next().await.context("no waiter")??.map_err(Error::from);
     let (mut holders, mut requests) = (Vec::new(), Vec::new());
@@ -115,9 +116,9 @@ async fn requests_when_idle(server: &Server) -> u64 {
     }
 }
 
-/// The time from the start of a put until a view of `count` keys shows it. `count` is a multiple of 100.
-async fn view_changes(ours: &Client, count: usize) -> Result<impl Work> {
-    let (kv, key) = (ours.kv(), move |n: usize| format!("/bench/view-{count}/{n}"));
+/// The time from the start of a put until a view (local copy) of `count` keys shows it. `count` is a multiple of 100.
+async fn view_changes(client: &Client, count: usize) -> Result<impl Work> {
+    let (kv, key) = (client.kv(), move |n: usize| format!("/bench/view-{count}/{n}"));
     for first in (0..count).step_by(100) {
         kv.commit((first..first + 100).map(|n| Op::put(key(n), "value")).fold(Txn::new(), Txn::then)).await?;
     }

@@ -12,7 +12,7 @@ use crate::config::value::Value;
 use crate::config::yaml::{self, ParsedYaml, YamlError};
 
 /// The letters that have the same byte in all Windows code pages for Latin scripts (1250, 1252, 1254, 1257, 1258).
-const SAME_LETTERS: [(u8, char); 11] = [
+const COMMON_LETTERS: [(u8, char); 11] = [
     (0xc4, 'Ä'),
     (0xc9, 'É'),
     (0xd3, 'Ó'),
@@ -27,8 +27,8 @@ const SAME_LETTERS: [(u8, char); 11] = [
 ];
 
 /// The first of the private-use characters that replace unreadable bytes. Their order is that of the bytes.
-const FIRST_MARK: u32 = 0xf_0000;
-const MAX_MARKS: usize = 0xff00;
+const FIRST_PLACEHOLDER: u32 = 0xf_0000;
+const MAX_PLACEHOLDERS: usize = 0xff00;
 
 /// The text of a file, and what is needed to write it in the same encoding.
 #[derive(Debug, PartialEq, Eq)]
@@ -119,15 +119,15 @@ fn from_utf8(bytes: &[u8], has_byte_order_mark: bool) -> Result<FileText, YamlEr
             (line, column) = if c == '\n' { (line + 1, 1) } else { (line, column + 1) };
         }
         for byte in chunk.invalid() {
-            let readable = letter(bytes.get(at..).unwrap_or_default()).filter(|_| is_code_page);
+            let readable = latin_letter(bytes.get(at..).unwrap_or_default()).filter(|_| is_code_page);
             if readable.is_none() {
                 file.unreadable.push(UnreadableByte { line, column, byte: *byte });
             }
-            if file.unreadable.len() > MAX_MARKS {
+            if file.unreadable.len() > MAX_PLACEHOLDERS {
                 return Err(unreadable_at((line, column)));
             }
-            let mark = || char::from_u32(FIRST_MARK + file.unreadable.len() as u32 - 1);
-            file.text.extend(readable.or_else(mark));
+            let placeholder = || char::from_u32(FIRST_PLACEHOLDER + file.unreadable.len() as u32 - 1);
+            file.text.extend(readable.or_else(placeholder));
             at += 1;
             column += 1;
         }
@@ -137,8 +137,8 @@ fn from_utf8(bytes: &[u8], has_byte_order_mark: bool) -> Result<FileText, YamlEr
 
 /// Decodes the first byte of `rest`, if it is a letter in all Latin code pages and a Latin letter follows it. Otherwise
 /// it could be a Cyrillic or Greek letter, or half of a Chinese character.
-fn letter(rest: &[u8]) -> Option<char> {
-    let same = |byte: &u8| SAME_LETTERS.iter().find(|(known, _)| known == byte).map(|(_, letter)| *letter);
+fn latin_letter(rest: &[u8]) -> Option<char> {
+    let same = |byte: &u8| COMMON_LETTERS.iter().find(|(known, _)| known == byte).map(|(_, letter)| *letter);
     let first = same(rest.first()?)?;
     let after = rest.iter().find(|byte| same(byte).is_none())?;
     after.is_ascii_alphabetic().then_some(first)
@@ -150,12 +150,12 @@ fn unreadable_at((line, column): (usize, usize)) -> YamlError {
 }
 
 impl FileText {
-    /// Parses the text as yaml.v2 does. Fails if a value contains an unreadable byte.
+    /// Parses the text as Go's yaml.v2 does. Fails if a value contains an unreadable byte.
     pub(super) fn parse(&self) -> Result<ParsedYaml, YamlError> {
         let parsed = yaml::read(&self.text).map_err(|error| self.explain(error))?;
         match self.unreadable.is_empty() {
             true => Ok(parsed),
-            false => self.first_mark(&parsed.value.value()).map_or(Ok(parsed), |place| Err(unreadable_at(place))),
+            false => self.first_unreadable(&parsed.value.value()).map_or(Ok(parsed), |place| Err(unreadable_at(place))),
         }
     }
 
@@ -169,7 +169,7 @@ impl FileText {
             Encoding::Utf8 | Encoding::CodePage => {
                 let mut bytes = Vec::with_capacity(text.len() + 3);
                 for c in chars {
-                    let same = || SAME_LETTERS.iter().find(|(_, letter)| *letter == c).map(|(byte, _)| *byte);
+                    let same = || COMMON_LETTERS.iter().find(|(_, letter)| *letter == c).map(|(byte, _)| *byte);
                     match self.unreadable_byte(c) {
                         Some(UnreadableByte { byte, .. }) => bytes.push(*byte),
                         None if c.is_ascii() => bytes.push(c as u8),
@@ -183,8 +183,8 @@ impl FileText {
     }
 
     /// The unreadable byte that a private-use character stands for.
-    fn unreadable_byte(&self, mark: char) -> Option<&UnreadableByte> {
-        self.unreadable.get(u32::from(mark).checked_sub(FIRST_MARK)? as usize)
+    fn unreadable_byte(&self, placeholder: char) -> Option<&UnreadableByte> {
+        self.unreadable.get(u32::from(placeholder).checked_sub(FIRST_PLACEHOLDER)? as usize)
     }
 
     /// Improves an error that is caused by a tab or a no-break space. The parser reports a position before or after it.
@@ -210,16 +210,16 @@ impl FileText {
     }
 
     /// The position of the first unreadable byte that is in a value and not in a comment.
-    fn first_mark(&self, value: &Value) -> Option<(usize, usize)> {
+    fn first_unreadable(&self, value: &Value) -> Option<(usize, usize)> {
         let in_text = |text: &str| {
-            let marks = text.chars().filter_map(|c| self.unreadable_byte(c));
-            marks.map(|found| (found.line, found.column)).min()
+            let unreadable = text.chars().filter_map(|c| self.unreadable_byte(c));
+            unreadable.map(|found| (found.line, found.column)).min()
         };
         match value {
             Value::Text(text) => in_text(text),
-            Value::List(items) => items.iter().filter_map(|item| self.first_mark(item)).min(),
+            Value::List(items) => items.iter().filter_map(|item| self.first_unreadable(item)).min(),
             Value::Map(entries) => {
-                entries.iter().flat_map(|(key, value)| [in_text(key), self.first_mark(value)]).flatten().min()
+                entries.iter().flat_map(|(key, value)| [in_text(key), self.first_unreadable(value)]).flatten().min()
             }
             _ => None,
         }

@@ -37,8 +37,8 @@ fn without_url_secrets(word: &str) -> String {
             return format!("{path}?{HIDDEN}");
         }
         // MySQL's `user:password@tcp(db:3306)/name` and Oracle's `user/password@db` have no scheme.
-        let place = word.rsplit_once('@').filter(|(user, _)| user.contains([':', '/']));
-        return place.map_or_else(|| word.to_owned(), |(_, place)| format!("{HIDDEN}@{place}"));
+        let user_and_address = word.rsplit_once('@').filter(|(user, _)| user.contains([':', '/']));
+        return user_and_address.map_or_else(|| word.to_owned(), |(_, address)| format!("{HIDDEN}@{address}"));
     };
     let (user, rest) = match rest.rsplit_once('@') {
         None => (String::new(), rest),
@@ -46,8 +46,8 @@ fn without_url_secrets(word: &str) -> String {
         Some((before, _)) if before.contains(['/', '?']) => return format!("{scheme}://{HIDDEN}"),
         Some((_, rest)) => (format!("{HIDDEN}@"), rest),
     };
-    let place = rest.split_once('?').map_or(rest.to_owned(), |(place, _)| format!("{place}?{HIDDEN}"));
-    format!("{scheme}://{user}{place}")
+    let address = rest.split_once('?').map_or(rest.to_owned(), |(address, _)| format!("{address}?{HIDDEN}"));
+    format!("{scheme}://{user}{address}")
 }
 
 /// Hides the value in `password=x`, `'password': 'x y'` and `Authorization: Bearer x`.

@@ -21,7 +21,8 @@ pub(crate) struct UpdateCallback {
 }
 
 impl UpdateCallback {
-    /// Runs the function where callbacks run. Returns None if it has set nothing, or if the update has ended.
+    /// Runs the change function on the executor of callbacks. Returns None if it has set no document, or if the update
+    /// has ended.
     pub(super) async fn change(&self, background: &Background, json: Json) -> Option<Result<Document>> {
         // Closing the client waits for the function, even if the update ends meanwhile.
         let pending = match PendingCallback::begin(background, "config.update_async") {

@@ -11,37 +11,37 @@ impl Editor<'_> {
         &mut self,
         collection: &Node,
         slots: &[Slot<'_>],
-        parts: &[EntryEdit<'_>],
+        edits: &[EntryEdit<'_>],
     ) -> Option<()> {
         let (first, last) = (slots.first()?, slots.last()?);
         let closing = collection.end.checked_sub(1)?;
         let ends_in_comma = self.comma(last).is_some();
         // Whether each new entry gets its own line.
-        let in_lines = self.begins_line(last.start) && self.text.get(last.end..closing)?.contains('\n');
+        let multiline = self.begins_line(last.start) && self.text.get(last.end..closing)?.contains('\n');
         let indent =
-            if in_lines { self.text[self.line_start(last.start)..last.start].to_owned() } else { String::new() };
+            if multiline { self.text[self.line_start(last.start)..last.start].to_owned() } else { String::new() };
         let entry = |editor: &Self, name: &Option<&str>, value| {
             editor.entry_in_brackets(*name, value, &editor.text[last.content_start..last.end])
         };
-        if !parts.iter().any(|part| matches!(part, EntryEdit::Change(..))) {
-            let all = parts.iter().filter_map(|part| match part {
+        if !edits.iter().any(|edit| matches!(edit, EntryEdit::Change(..))) {
+            let all = edits.iter().filter_map(|edit| match edit {
                 EntryEdit::Insert(name, value) => Some(entry(self, name, value)),
                 _ => None,
             });
             let all: Vec<String> = all.collect();
-            let end = if in_lines { self.line_end(last.end) } else { last.end };
+            let end = if multiline { self.line_end(last.end) } else { last.end };
             self.replace_range(
                 first.start..end,
-                all.join(if in_lines { ",\n" } else { ", " }).replace('\n', &format!("\n{indent}")),
+                all.join(if multiline { ",\n" } else { ", " }).replace('\n', &format!("\n{indent}")),
             );
             return Some(());
         }
-        let last_part = parts.iter().rposition(|part| !matches!(part, EntryEdit::Remove(_)))?;
-        let mut above: Option<&Slot<'_>> = None;
-        for (at, part) in parts.iter().enumerate() {
-            let has_comma = at < last_part || ends_in_comma;
+        let last_kept = edits.iter().rposition(|edit| !matches!(edit, EntryEdit::Remove(_)))?;
+        let mut previous: Option<&Slot<'_>> = None;
+        for (at, edit) in edits.iter().enumerate() {
+            let has_comma = at < last_kept || ends_in_comma;
             let comma = if has_comma { "," } else { "" };
-            match part {
+            match edit {
                 EntryEdit::Change(slot, old, new) => {
                     self.edit_value(slot, old, new, 0, true)?;
                     match self.comma(slot) {
@@ -49,18 +49,18 @@ impl Editor<'_> {
                         None if has_comma => self.replace_range(slot.end..slot.end, ","),
                         _ => {}
                     }
-                    above = Some(slot);
+                    previous = Some(slot);
                 }
-                EntryEdit::Remove(slot) => self.remove_in_brackets(slot, closing, above.is_none()),
+                EntryEdit::Remove(slot) => self.remove_in_brackets(slot, closing, previous.is_none()),
                 EntryEdit::Insert(name, value) => {
                     let entry = entry(self, name, value);
-                    let after = above.map(|above| self.comma(above).map_or(above.end, |comma| comma + 1));
+                    let after = previous.map(|previous| self.comma(previous).map_or(previous.end, |comma| comma + 1));
                     match after {
-                        Some(after) if in_lines => {
+                        Some(after) if multiline => {
                             let line = self.next_line(after);
                             self.replace_range(line..line, format!("{indent}{entry}{comma}\n"));
                         }
-                        None if in_lines && self.begins_line(first.start) => {
+                        None if multiline && self.begins_line(first.start) => {
                             let line = self.line_start(first.start);
                             self.replace_range(line..line, format!("{indent}{entry}{comma}\n"));
                         }
@@ -73,8 +73,8 @@ impl Editor<'_> {
         Some(())
     }
 
-    /// Writes an entry or item. A string gets the quotes of the value `like`.
-    fn entry_in_brackets(&self, name: Option<&str>, value: &Value, like: &str) -> String {
+    /// Writes an entry or item. A string gets the quotes of the value `style_example`.
+    fn entry_in_brackets(&self, name: Option<&str>, value: &Value, style_example: &str) -> String {
         let mut entry = String::new();
         match name {
             Some(name) if self.is_json => entry = format!("{}: ", json(&name.into())),
@@ -85,7 +85,7 @@ impl Editor<'_> {
             None => {}
         }
         match value.as_str() {
-            Some(text) if !self.is_json => entry.push_str(&self.layout.format_string(text, like, true)),
+            Some(text) if !self.is_json => entry.push_str(&self.layout.format_string(text, style_example, true)),
             _ => entry.push_str(&self.format_inline(value)),
         }
         entry
