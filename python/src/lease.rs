@@ -31,10 +31,10 @@ losable_methods! { Lease, "lease", is_alive, release as "lease.release", {
 pub(crate) fn lease_grant(py: Python<'_>, client: &Client, timeout_ns: Option<i64>, ttl: u64) -> PyResult<Operation> {
     let op = "lease.grant";
     catch_errors(py, op, || {
-        let owner = client.connection(op)?.clone();
+        let connection = client.connection(op)?.clone();
         let grant = |client: CoreClient| async move { client.lease(Duration::from_nanos(ttl)).await };
         client.prepare(Call::read(op, timeout_ns), grant, |py, lease| {
-            Lease(Releasable::new(owner, "", Arc::new(lease))).into_py_any(py)
+            Lease(Releasable::new(connection, "", Arc::new(lease))).into_py_any(py)
         })
     })
 }

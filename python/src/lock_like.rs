@@ -7,10 +7,10 @@ use pyo3::prelude::*;
 
 use crate::shared::error::unknown_variant;
 
-/// Defines the methods of a class that can be lost. `$op` is the prefix of the names of its operations. `$is_held` and
-/// `$release` are methods of the core's type.
+/// Defines the methods of a lock, leadership or lease, which its owner can lose. `$op` is the prefix of the names of
+/// its operations. `$is_held` and `$release` are methods of the core's type.
 macro_rules! losable_methods {
-    ($class:ident, $op:literal, $is_held:ident, $release:ident as $release_op:literal, { $($own:tt)* }) => {
+    ($class:ident, $op:literal, $is_held:ident, $release:ident as $release_op:literal, { $($class_methods:tt)* }) => {
         #[pymethods]
         impl $class {
             /// Whether it is held. Always false in a forked child, where it belongs to the parent.
@@ -41,26 +41,28 @@ macro_rules! losable_methods {
                 self.0.release(py, call, |held| async move { held.$release().await })
             }
 
-            $($own)*
+            $($class_methods)*
         }
     };
 }
 
-/// Defines the methods of a class that has one owner at a time: those of [`losable_methods`], and guarded writes.
+/// Defines the methods of a class that has one owner at a time: those of [`losable_methods`], and writes that etcd
+/// applies only while the owner holds it.
 macro_rules! lock_like_methods {
-    ($class:ident, $op:literal, $is_held:ident, $release:ident as $release_op:literal, { $($own:tt)* }) => {
+    ($class:ident, $op:literal, $is_held:ident, $release:ident as $release_op:literal, { $($class_methods:tt)* }) => {
         crate::lock_like::losable_methods! { $class, $op, $is_held, $release as $release_op, {
             #[getter]
             fn key(&self) -> &str {
                 self.0.key()
             }
 
+            /// The fencing token.
             #[getter]
             fn token(&self) -> i64 {
                 self.0.get_ignoring_fork().token()
             }
 
-            /// In seconds. 0 in a forked child.
+            /// How long it is still held if no renewal succeeds, in seconds. 0 in a forked child.
             fn remaining(&self) -> f64 {
                 self.0.get(concat!($op, ".remaining")).map_or(0.0, |held| held.remaining().as_secs_f64())
             }
@@ -91,7 +93,7 @@ macro_rules! lock_like_methods {
                 })
             }
 
-            $($own)*
+            $($class_methods)*
         } }
     };
 }

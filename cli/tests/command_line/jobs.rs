@@ -7,6 +7,12 @@ use serde_json::{Value, json};
 
 use crate::shell::Shell;
 
+// The exit codes of sysexits.h.
+const EX_USAGE: i32 = 64;
+const EX_DATAERR: i32 = 65;
+const EX_NOINPUT: i32 = 66;
+const EX_TEMPFAIL: i32 = 75;
+
 async fn run_json(shell: &Shell, command: &str) -> Value {
     serde_json::from_str(&shell.run(&[command, "--json"]).await.out).unwrap()
 }
@@ -45,13 +51,14 @@ async fn an_earlier_run_is_a_warning_and_a_future_one_an_error_until_it_is_reset
     assert!(skipped.err.starts_with("gocore-etcd: a job was not started: an earlier run"), "{skipped:?}");
     earlier.finish().await.unwrap();
 
-    assert_eq!(shell.run(&["once", "a", "--due", "2999-01-01T00:00:00Z", "--", "true"]).await.code, 64);
+    assert_eq!(shell.run(&["once", "a", "--due", "2999-01-01T00:00:00Z", "--", "true"]).await.code, EX_USAGE);
     let ahead = (UNIX_EPOCH.elapsed().unwrap().as_secs() + 7200).to_string();
     assert_eq!(shell.run(&["once", "a", "--due", &ahead, "--", "true"]).await.code, 0);
     let refused = hourly().await;
-    assert_eq!((refused.code, refused.out.as_str()), (65, ""), "{refused:?}");
+    assert_eq!((refused.code, refused.out.as_str()), (EX_DATAERR, ""), "{refused:?}");
+    // The error quotes the command that resets the job.
     let reset: Vec<_> = refused.err.split('`').nth(1).unwrap().split(' ').skip(1).collect();
-    assert_eq!((shell.run(&reset).await.code, shell.run(&reset).await.code), (0, 66));
+    assert_eq!((shell.run(&reset).await.code, shell.run(&reset).await.code), (0, EX_NOINPUT));
     assert_eq!(hourly().await.out, "started\n");
 }
 
@@ -62,11 +69,17 @@ async fn a_lock_is_shared_with_readers_or_up_to_a_limit() {
     for options in [LockOptions::new().shared(true), LockOptions::new().limit(2)] {
         held.push(shell.client.lock_with("a", Duration::ZERO, options).await.unwrap());
     }
-    for (option, code) in [("--shared", 0), ("--limit=3", 0), ("--limit=2", 75), ("--limit=1", 75), ("--limit=0", 64)] {
+    for (option, code) in [
+        ("--shared", 0),
+        ("--limit=3", 0),
+        ("--limit=2", EX_TEMPFAIL),
+        ("--limit=1", EX_TEMPFAIL),
+        ("--limit=0", EX_USAGE),
+    ] {
         for timeout in ["0", if code == 0 { "1m" } else { "200ms" }] {
             let finished = shell.run(&["lock", "a", option, "--timeout", timeout, "--", "true"]).await;
             assert!(
-                finished.code == code && (code != 64 || finished.err.contains("--limit")),
+                finished.code == code && (code != EX_USAGE || finished.err.contains("--limit")),
                 "{option}: {finished:?}"
             );
         }

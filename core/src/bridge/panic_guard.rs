@@ -28,7 +28,7 @@ struct NoCancelGuard {
 
 impl NoCancelGuard {
     fn begin() -> Self {
-        Self { state: set_cancel_state(DISABLE) }
+        Self { state: set_cancel_state(CANCEL_DISABLE) }
     }
 }
 
@@ -40,10 +40,10 @@ impl Drop for NoCancelGuard {
 
 /// PTHREAD_CANCEL_DISABLE, in glibc and in musl.
 #[cfg(not(target_vendor = "apple"))]
-const DISABLE: libc::c_int = 1;
+const CANCEL_DISABLE: libc::c_int = 1;
 /// PTHREAD_CANCEL_DISABLE in macOS.
 #[cfg(target_vendor = "apple")]
-const DISABLE: libc::c_int = 0;
+const CANCEL_DISABLE: libc::c_int = 0;
 
 /// Sets the cancellation state of this thread and returns the previous state.
 fn set_cancel_state(state: libc::c_int) -> libc::c_int {
@@ -57,8 +57,8 @@ fn set_cancel_state(state: libc::c_int) -> libc::c_int {
     before
 }
 
-/// Panics once per process at the place that the environment variable GOCORE_ETCD_TEST_PANIC names, as "op@place". Has
-/// no effect in a release build.
+/// Panics once per process at the place that the environment variable GOCORE_ETCD_TEST_PANIC names, as "op@place". The
+/// place is "entry", "work" or "callback". Has no effect in a release build.
 ///
 /// # Panics
 /// On purpose, for tests.

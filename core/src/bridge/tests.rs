@@ -77,11 +77,11 @@ fn a_completion_that_panics_affects_no_other_operation() {
     let runtime = runtime();
     let log = Log::new(LogLevel::Error);
     log.listen(|| {});
-    let ends = |_: Result<(), Error>| panic!("in a completion");
-    Operation::start(&runtime, "test", Timeout::Never, CancelToken::new(), async { Ok(()) }, ends);
+    let panicking_completion = |_: Result<(), Error>| panic!("in a completion");
+    Operation::start(&runtime, "test", Timeout::Never, CancelToken::new(), async { Ok(()) }, panicking_completion);
     let next = Operation::run(&runtime, "test", Timeout::Never, CancelToken::new(), async { Ok(7) });
     assert_eq!(next.expect("runs"), 7);
-    // The thread that waited ran its own work, possibly before the other.
+    // `Operation::run` ran the second operation on this thread, possibly before the first one has completed.
     let end = Instant::now() + Duration::from_secs(10);
     while !log.take(usize::MAX).0.iter().any(|record| record.text.contains("in a completion")) {
         assert!(Instant::now() < end, "it is not logged");
@@ -109,29 +109,29 @@ fn at_most_one_wakeup_is_pending_and_dropped_events_are_counted() {
 
 #[test]
 fn completions_come_in_batches_until_the_queue_is_closed() {
-    let notices = CompletionQueue::default();
-    assert_eq!(notices.take(Duration::from_millis(1)), Some(vec![]));
-    notices.push(1).expect("open");
-    notices.push(2).expect("open");
-    assert_eq!(notices.take(Duration::MAX), Some(vec![1, 2]));
-    notices.push(3).expect("open");
-    notices.close();
-    assert_eq!(notices.push(4), Err(4));
-    assert_eq!(notices.take(Duration::MAX), Some(vec![3]));
-    assert_eq!(notices.take(Duration::MAX), None);
+    let queue = CompletionQueue::default();
+    assert_eq!(queue.take(Duration::from_millis(1)), Some(vec![]));
+    queue.push(1).expect("open");
+    queue.push(2).expect("open");
+    assert_eq!(queue.take(Duration::MAX), Some(vec![1, 2]));
+    queue.push(3).expect("open");
+    queue.close();
+    assert_eq!(queue.push(4), Err(4));
+    assert_eq!(queue.take(Duration::MAX), Some(vec![3]));
+    assert_eq!(queue.take(Duration::MAX), None);
 }
 
 /// Forks a child process, because a forked test process cannot continue.
 #[test]
 fn a_forked_child_cannot_use_old_handles_but_can_create_new_ones() {
     let runtime = runtime();
-    let owned = ForkGuarded::new(Arc::new(()));
-    let shared = Arc::clone(owned.get_ignoring_fork());
+    let guarded = ForkGuarded::new(Arc::new(()));
+    let shared = Arc::clone(guarded.get_ignoring_fork());
     // SAFETY: the child touches nothing but what is under test, and leaves by `_exit`.
     let pid = unsafe { libc::fork() };
     if pid == 0 {
-        let refused = owned.get("test").is_err_and(|error: Error| error.kind() == ErrorKind::WrongContext);
-        drop(owned);
+        let refused = guarded.get("test").is_err_and(|error: Error| error.kind() == ErrorKind::WrongContext);
+        drop(guarded);
         let leaked = Arc::strong_count(&shared) == 2;
         let new = Runtime::shared("test");
         let works = new.is_ok_and(|new| {
@@ -146,6 +146,6 @@ fn a_forked_child_cannot_use_old_handles_but_can_create_new_ones() {
     // SAFETY: `status` is a local variable, and the child process was forked by this test.
     unsafe { libc::waitpid(pid, &mut status, 0) };
     assert_eq!(status, 0, "the child's exit status");
-    assert!(owned.get("test").is_ok());
+    assert!(guarded.get("test").is_ok());
     drop(runtime);
 }

@@ -31,7 +31,7 @@ pub struct gocore_etcd_subscription {
     is_current: Option<ForkGuarded<IsCurrent>>,
 }
 
-/// Whether the source receives changes as they happen.
+/// Whether the observer behind a subscription receives changes as they happen.
 type IsCurrent = Box<dyn Fn() -> bool + Send + Sync>;
 
 impl From<Arc<Subscriber>> for gocore_etcd_subscription {
@@ -41,7 +41,7 @@ impl From<Arc<Subscriber>> for gocore_etcd_subscription {
 }
 
 impl gocore_etcd_subscription {
-    /// A subscription to a source that knows whether it is current.
+    /// A subscription that can tell whether it receives changes as they happen.
     pub(crate) fn with_is_current(
         subscriber: Arc<Subscriber>,
         is_current: impl Fn() -> bool + Send + Sync + 'static,
@@ -104,8 +104,8 @@ pub extern "C" fn gocore_etcd_subscription_cancel(subscription: *mut gocore_etcd
 /// Ends the subscription whose callback calls this, as gocore_etcd_subscription_cancel does. For a callback that may
 /// run before the application has stored the subscription, whose handle must still be freed.
 ///
-/// Returns true if this thread runs the callback of a subscription, the work of gocore_etcd_election_run or the
-/// callback of a candidacy. Of a candidacy, only the callbacks end.
+/// Returns true if this thread runs the callback of a subscription, the work function of gocore_etcd_election_run or
+/// the callback of gocore_etcd_election_candidacy. Of a candidacy, only the callbacks end.
 ///
 /// Threads: any; never waits. Errors: none; false in a forked child. Since 0.2.
 #[unsafe(no_mangle)]
@@ -121,8 +121,8 @@ pub extern "C" fn gocore_etcd_subscription_cancel_current() -> bool {
 /// Ownership: borrows `subscription`, which must still be freed; the caller frees `*err`. Threads: any, but not inside
 /// a callback or a `user_free`; blocks. Errors: INVALID_ARGUMENT; WRONG_CONTEXT inside a callback or a `user_free`,
 /// where it does nothing (use gocore_etcd_subscription_cancel); DEADLINE_EXCEEDED if a callback still runs, but the
-/// subscription is cancelled. The work of gocore_etcd_election_run does not count as a callback here: it may wait for
-/// subscriptions, but not for a run, which is WRONG_CONTEXT. Since 0.1.
+/// subscription is cancelled. The work function of gocore_etcd_election_run does not count as a callback here: it may
+/// wait for subscriptions, but not for one that gocore_etcd_election_run returned, which is WRONG_CONTEXT. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_subscription_cancel_wait(
     subscription: *mut gocore_etcd_subscription,

@@ -25,7 +25,7 @@ use crate::descriptor::{self, gocore_etcd_instance, gocore_etcd_metadata};
 
 /// The instance is in etcd, and its lease is renewed.
 pub const GOCORE_ETCD_REGISTRATION_REGISTERED: i32 = 1;
-/// A renewal is overdue, so etcd may be unavailable. Others still see the instance.
+/// A renewal is overdue, so etcd may be unavailable. Other clients still see the instance.
 pub const GOCORE_ETCD_REGISTRATION_SUSPECT: i32 = 2;
 /// The instance is not in etcd, or may not be. It is registered again as soon as etcd answers.
 pub const GOCORE_ETCD_REGISTRATION_RECOVERING: i32 = 3;
@@ -120,8 +120,8 @@ pub extern "C" fn gocore_etcd_registration_key(registration: *const gocore_etcd_
     getter(registration, ptr::null(), |registration| registration.key.as_ptr())
 }
 
-/// The newest descriptor of the instance, even if it is not in etcd yet. The result does not change when the
-/// registration is updated later.
+/// The newest descriptor of the instance (its name, id, address and metadata), even if it is not in etcd yet. The
+/// result does not change when the registration is updated later.
 ///
 /// Ownership: the caller frees the result with gocore_etcd_instance_free; it outlives `registration`; NULL if
 /// `registration` is NULL. Threads: any; never waits. Errors: none; NULL in a forked child. Since 0.2.
@@ -177,9 +177,9 @@ pub extern "C" fn gocore_etcd_registration_update(
     })
 }
 
-/// Takes the instance out of the lists of others, and keeps the registration: for draining before a shutdown, or while
-/// the program cannot serve. gocore_etcd_registration_resume puts it back. An update meanwhile is kept for later.
-/// Deregistering and closing work as always.
+/// Takes the instance out of etcd, so that discovery no longer lists it, and keeps the registration: for draining
+/// before a shutdown, or while the program cannot serve. gocore_etcd_registration_resume puts it back. An update
+/// meanwhile is kept for later. Deregistering and closing work as always.
 ///
 /// `timeout_ms`: 0 is the client's request timeout, which is also the maximum. Cost: one request; none if it is paused
 /// already.
@@ -193,7 +193,7 @@ pub extern "C" fn gocore_etcd_registration_pause(
     timeout_ms: i64,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    pause("registration.pause", registration, true, timeout_ms, err)
+    set_paused("registration.pause", registration, true, timeout_ms, err)
 }
 
 /// Ends the effect of gocore_etcd_registration_pause.
@@ -210,10 +210,10 @@ pub extern "C" fn gocore_etcd_registration_resume(
     timeout_ms: i64,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    pause("registration.resume", registration, false, timeout_ms, err)
+    set_paused("registration.resume", registration, false, timeout_ms, err)
 }
 
-fn pause(
+fn set_paused(
     op: &'static str,
     registration: *mut gocore_etcd_registration,
     is_paused: bool,

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 START_TIMEOUT = 60.0
 """How long etcd may take to start on a busy machine, in seconds."""
 REQUEST_TIMEOUT = 10.0
-HELP = (
+ETCD_NOT_FOUND_MESSAGE = (
     "there is no etcd on the PATH: install one, from https://github.com/etcd-io/etcd/releases or with "
     "`apt-get install etcd-server`, or set $ETCD_BIN to the path of one"
 )
@@ -38,7 +38,7 @@ def find() -> str:
     given = os.environ.get("ETCD_BIN")
     found = shutil.which(given or "etcd")
     if found is None:
-        raise RuntimeError(f"$ETCD_BIN: {given} is not an executable" if given else HELP)
+        raise RuntimeError(f"$ETCD_BIN: {given} is not an executable" if given else ETCD_NOT_FOUND_MESSAGE)
     return str(Path(found).absolute())
 
 
@@ -64,7 +64,7 @@ class Member:
 
     def __init__(self, name: str) -> None:
         self.name = name
-        self._client, self._peer = Port(), Port()
+        self._client_port, self._peer_port = Port(), Port()
         self._directory = Path(tempfile.mkdtemp(prefix="gocore-etcd-test-"))
         self._command: list[str] = []
         self._process: subprocess.Popen[bytes] | None = None
@@ -73,17 +73,17 @@ class Member:
     @property
     def endpoint(self) -> str:
         """The address for clients, ``host:port``."""
-        return self._client.address
+        return self._client_port.address
 
     @property
     def peer(self) -> str:
         """The name and address for the other members, as ``--initial-cluster`` has them."""
-        return f"{self.name}=http://{self._peer.address}"
+        return f"{self.name}=http://{self._peer_port.address}"
 
     def configure(self, etcd: str, flags: Mapping[str, str]) -> None:
         """Set the program and the flags that all members share."""
-        client, peer = f"http://{self.endpoint}", f"http://{self._peer.address}"
-        own = {
+        client, peer = f"http://{self.endpoint}", f"http://{self._peer_port.address}"
+        member_flags = {
             "name": self.name,
             "data-dir": str(self._directory / "data"),
             "listen-client-urls": client,
@@ -92,7 +92,7 @@ class Member:
             "initial-advertise-peer-urls": peer,
             "log-level": "error",
         }
-        self._command = [etcd, *(f"--{name}={value}" for name, value in {**own, **flags}.items())]
+        self._command = [etcd, *(f"--{name}={value}" for name, value in {**member_flags, **flags}.items())]
 
     def is_running(self) -> bool:
         """Return whether it runs and is not frozen."""
@@ -165,8 +165,8 @@ class Member:
         """Stop it permanently."""
         self.stop()
         shutil.rmtree(self._directory, ignore_errors=True)
-        self._client.close()
-        self._peer.close()
+        self._client_port.close()
+        self._peer_port.close()
 
     def request(self, method: str, path: str, body: Mapping[str, object] | None = None) -> Any:
         """Send a request to etcd's HTTP gateway, and return the answer."""

@@ -34,9 +34,9 @@ impl ConfigNotifier {
 pub(crate) struct ConfigRequest(ForkGuarded<Mutex<Option<SourceRequest>>>);
 
 impl ConfigRequest {
-    /// Calls `with` unless the request was answered or belongs to the parent of this process.
-    fn with<R>(&self, with: impl FnOnce(&mut Option<SourceRequest>) -> Option<R>) -> Option<R> {
-        with(&mut self.0.get("config.load").ok()?.lock().unwrap_or_else(PoisonError::into_inner))
+    /// Calls `action` unless the request was answered or belongs to the parent of this process.
+    fn with_request<R>(&self, action: impl FnOnce(&mut Option<SourceRequest>) -> Option<R>) -> Option<R> {
+        action(&mut self.0.get("config.load").ok()?.lock().unwrap_or_else(PoisonError::into_inner))
     }
 }
 
@@ -45,17 +45,17 @@ impl ConfigRequest {
     /// The document to save. None for a load.
     #[getter]
     fn document(&self) -> Option<Document> {
-        self.with(|request| request.as_ref()?.document().cloned().map(Document))
+        self.with_request(|request| request.as_ref()?.document().cloned().map(Document))
     }
 
     /// Whether its caller has given up.
     fn is_abandoned(&self) -> bool {
-        self.with(|request| Some(request.as_ref()?.is_abandoned())).unwrap_or(true)
+        self.with_request(|request| Some(request.as_ref()?.is_abandoned())).unwrap_or(true)
     }
 
     /// Answers with the loaded document, or with any document after a save.
     fn reply(&self, document: &Document) {
-        if let Some(request) = self.with(Option::take) {
+        if let Some(request) = self.with_request(Option::take) {
             request.reply(Ok(document.0.clone()));
         }
     }
@@ -63,7 +63,7 @@ impl ConfigRequest {
     /// Answers with the number of an `ErrorKind` and the reason.
     fn fail(&self, kind: i32, why: String) {
         let kind = ErrorKind::ALL.into_iter().find(|known| *known as i32 == kind).unwrap_or(ErrorKind::Unavailable);
-        if let Some(request) = self.with(Option::take) {
+        if let Some(request) = self.with_request(Option::take) {
             request.reply(Err((kind, why)));
         }
     }

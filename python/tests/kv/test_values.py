@@ -95,9 +95,9 @@ def test_values_cannot_be_changed(value, fields):
 @each_value
 def test_values_can_be_copied_and_pickled(value, fields):
     for protocol in range(pickle.HIGHEST_PROTOCOL + 1):
-        back = pickle.loads(pickle.dumps(value, protocol))
-        assert type(back) is type(value)
-        assert back == value
+        unpickled = pickle.loads(pickle.dumps(value, protocol))
+        assert type(unpickled) is type(value)
+        assert unpickled == value
     assert copy.copy(value) == value
     assert copy.deepcopy(value) == value
 
@@ -181,11 +181,11 @@ def test_a_value_in_a_reference_cycle_is_collected():
     class Held:
         pass
 
-    gone = []
+    finalized = []
     for make in (lambda held: Snapshot(1, (held,)), lambda held: Changes(1, (held,), False)):
         held = Held()
-        held.by = make(held)
-        held.last = type("Last", (), {"__del__": lambda _: gone.append(1)})()
+        held.holder = make(held)
+        held.finalizer = type("Last", (), {"__del__": lambda _: finalized.append(1)})()
         del held
     gc.collect()
-    assert len(gone) == 2
+    assert len(finalized) == 2

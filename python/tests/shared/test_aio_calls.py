@@ -1,4 +1,8 @@
-"""How an awaited call gets its answer: the event loop takes it itself, exactly once, whatever happens."""
+"""How an awaited call gets its answer: the event loop takes it itself, exactly once, whatever happens.
+
+Each loop has a mailbox, which tracks the calls that wait. Its inbox is the native queue of answers, with a file
+descriptor that the loop reads.
+"""
 
 import asyncio
 import gc
@@ -34,7 +38,7 @@ def test_an_answer_wakes_no_other_python_thread(endpoint, prefix, loop, monkeypa
                 await lock.put(client.key("k"), b"v")
             return (await client.kv.get(client.key("k"))).value
 
-    # The dispatcher would use this method to deliver an answer.
+    # The library's dispatcher thread would use this method to deliver an answer.
     monkeypatch.setattr(loop, "call_soon_threadsafe", None)
     assert loop.run_until_complete(scenario()) == b"v"
 
@@ -61,7 +65,7 @@ def test_gets_of_one_turn_share_a_request_and_each_has_its_own_answer(etcd, loop
 
 
 class RecordingInbox:
-    """An inbox that records which operations were postponed."""
+    """An inbox that records which operations were postponed in order to start together with others."""
 
     def __init__(self, inbox):
         self._inbox = inbox
@@ -118,8 +122,10 @@ def test_one_refused_get_does_not_fail_the_others_of_its_request(etcd, loop):
     assert refused.key == "/other"
 
 
-@pytest.mark.parametrize("where", ["deliver", "__call__", "post", "run_async"])
-def test_an_interrupt_between_any_two_bytecodes_loses_no_other_answer(endpoint, loop, call_with_interrupt, where):
+@pytest.mark.parametrize("interrupted_function", ["deliver", "__call__", "post", "run_async"])
+def test_an_interrupt_between_any_two_bytecodes_loses_no_other_answer(
+    endpoint, loop, call_with_interrupt, interrupted_function
+):
     client = loop.run_until_complete(connect(endpoint))
     for step in interrupt_points():
         gets = [loop.create_task(client.kv.get("/none")) for _ in range(3)]
@@ -127,7 +133,7 @@ def test_an_interrupt_between_any_two_bytecodes_loses_no_other_answer(endpoint, 
         _, interrupt = call_with_interrupt(
             lambda task=all_of_them: loop.run_until_complete(task),
             step,
-            lambda code: code.co_name == where and code.co_filename == call_async.__file__,
+            lambda code: code.co_name == interrupted_function and code.co_filename == call_async.__file__,
         )
         # All gets in flight, and a new one, must still be answered.
         loop.run_until_complete(asyncio.wait_for(all_of_them, WAIT_TIMEOUT))
@@ -144,9 +150,9 @@ def test_an_interrupt_between_any_two_bytecodes_loses_no_other_answer(endpoint, 
     loop.run_until_complete(client.close())
 
 
-@pytest.mark.parametrize("has_come", [True, False])
+@pytest.mark.parametrize("acquired_before_close", [True, False])
 def test_a_lock_acquired_for_a_closed_loop_is_released(  # noqa: PLR0917
-    endpoint, prefix, loop, client, lock_queue, until, has_come
+    endpoint, prefix, loop, client, lock_queue, until, acquired_before_close
 ):
     held = client.lock("k", ttl=60)
     other = loop.run_until_complete(connect(endpoint, prefix))
@@ -155,12 +161,12 @@ def test_a_lock_acquired_for_a_closed_loop_is_released(  # noqa: PLR0917
     for _ in range(3):
         loop.run_until_complete(asyncio.sleep(0))
     until(lambda: len(lock_queue("k")) == 2)
-    if has_come:
+    if acquired_before_close:
         held.unlock()
         mailbox = dispatch._state.mailboxes[id(loop)]()
         assert select.select([mailbox._inbox.fileno()], [], [], WAIT_TIMEOUT)[0], "the lock is here"
     loop.close()
-    if not has_come:
+    if not acquired_before_close:
         held.unlock()
     # This must happen although `task` still exists and waits forever.
     until(lambda: lock_queue("k") == [])

@@ -1,4 +1,4 @@
-/* The C agent's commands for elections. */
+/* The election commands of the C agent, a program that tests control with lines of JSON. */
 #ifndef ELECT_H
 #define ELECT_H
 
@@ -43,13 +43,13 @@ static inline void on_leader(void *user_data, const gocore_etcd_leader *leader, 
         emit_leader(leader);
 }
 
-static inline void no_leadership(const char *what)
+static inline void emit_no_leadership(const char *command)
 {
-    EMIT("{\"event\":\"failed\",\"do\":\"%s\",\"kind\":\"Unknown\",\"message\":\"no leadership\"}", what);
+    EMIT("{\"event\":\"failed\",\"do\":\"%s\",\"kind\":\"Unknown\",\"message\":\"no leadership\"}", command);
 }
 
-/* Executes a command about elections. Returns 0 if `what` is another command. */
-static inline int execute_election_command(const char *what, const char *key, const char *line)
+/* Executes a command about elections. Returns 0 for any other command. */
+static inline int execute_election_command(const char *command, const char *key, const char *line)
 {
     gocore_etcd_election_options options = GOCORE_ETCD_ELECTION_OPTIONS_INIT;
     gocore_etcd_leadership *won = NULL;
@@ -58,33 +58,33 @@ static inline int execute_election_command(const char *what, const char *key, co
 
     options.ttl_ms = number_field(line, "ttl_ms");
     string_field(line, "identity", identity, sizeof identity);
-    if (strcmp(what, "campaign") == 0) {
+    if (strcmp(command, "campaign") == 0) {
         EMIT("{\"event\":\"campaigning\",\"key\":%s}", json_quoted(key));
         gocore_etcd_election_campaign(client, key, identity, &options, 0, NULL, &won, &err);
         if (won != NULL)
             emit_leading(won, identity);
-    } else if (strcmp(what, "is_leader") == 0) {
+    } else if (strcmp(command, "is_leader") == 0) {
         EMIT("{\"event\":\"leads\",\"leads\":%s,\"at_ns\":%lld}",
             gocore_etcd_leadership_is_leader(own_leadership) ? "true" : "false", now());
-    } else if (strcmp(what, "lead_put") == 0) {
+    } else if (strcmp(command, "lead_put") == 0) {
         int64_t revision;
         string_field(line, "value", text, sizeof text);
         if (guarded_put(own_leadership, key, text, &revision, &err))
             EMIT("{\"event\":\"written\",\"revision\":%lld}", (long long)revision);
-    } else if (strcmp(what, "proclaim") == 0) {
+    } else if (strcmp(command, "proclaim") == 0) {
         if (own_leadership == NULL)
-            no_leadership(what);
+            emit_no_leadership(command);
         else if (gocore_etcd_leadership_proclaim(own_leadership, identity, 0, &err) == GOCORE_ETCD_STATUS_OK)
             EMIT("{\"event\":\"proclaimed\",\"at_ns\":%lld}", now());
-    } else if (strcmp(what, "resign") == 0) {
+    } else if (strcmp(command, "resign") == 0) {
         if (own_leadership == NULL)
-            no_leadership(what);
+            emit_no_leadership(command);
         else if (gocore_etcd_leadership_resign(own_leadership, 0, &err) == GOCORE_ETCD_STATUS_OK)
             EMIT("{\"event\":\"resigned\",\"at_ns\":%lld}", now());
-    } else if (strcmp(what, "observe") == 0) {
+    } else if (strcmp(command, "observe") == 0) {
         gocore_etcd_subscription_free(observation);
         gocore_etcd_election_observe(client, key, on_leader, NULL, NULL, &observation, &err);
-    } else if (strcmp(what, "candidacy") == 0) {
+    } else if (strcmp(command, "candidacy") == 0) {
         string_field(line, "journal", the_candidate.journal, sizeof the_candidate.journal);
         strcpy(the_candidate.identity, identity);
         gocore_etcd_election_candidacy(client, key, identity, &options, on_candidacy_state, &the_candidate, NULL,
@@ -93,7 +93,7 @@ static inline int execute_election_command(const char *what, const char *key, co
         return 0;
     }
     if (err != NULL)
-        emit_failure(what, err);
+        emit_failure(command, err);
     return 1;
 }
 

@@ -30,7 +30,7 @@ impl Server {
     /// # Panics
     /// If the data cannot be restored.
     pub fn restore(&mut self, backup: Backup) {
-        self.empty();
+        self.kill_and_delete_data();
         copy(&backup.0.path().join("data"), &self.data());
     }
 
@@ -40,12 +40,12 @@ impl Server {
     /// # Panics
     /// If the data cannot be deleted.
     pub fn reset_as_new_cluster(&mut self) {
-        self.empty();
+        self.kill_and_delete_data();
         // The cluster id depends on this token.
         self.options.flags.push("--initial-cluster-token=new".to_owned());
     }
 
-    fn empty(&mut self) {
+    fn kill_and_delete_data(&mut self) {
         self.kill();
         fs::remove_dir_all(self.data()).expect("the server's data can be removed");
     }

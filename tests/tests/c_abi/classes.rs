@@ -75,7 +75,7 @@ const DISCARDS: &str = r#"
 "#;
 
 /// Statements of correct programs, which must compile without a warning.
-const USES: &str = r#"
+const CORRECT_USES: &str = r#"
     lock = client.lock("a");
     lock = Lock();
     static_cast<void>(client.lock("a"));
@@ -99,7 +99,7 @@ fn a_compiler_warns_of_each_statement_that_discards_what_it_has_acquired() {
         let text = format!(
             "#include <gocore_etcd.hpp>\nusing namespace gocore::etcd;\nLock taken();\n\
              void use(Client &client, Lock &lock, ConfigManager &manager, Error &error)\n{{{DISCARDS}}}\n\
-             void use(Client &client, Lock &lock, Error &error)\n{{{USES}}}\n"
+             void use(Client &client, Lock &lock, Error &error)\n{{{CORRECT_USES}}}\n"
         );
         fs::write(&source, &text).expect("written");
         let discarding = 6..6 + DISCARDS.trim().lines().count();
@@ -227,13 +227,13 @@ fn each_throwing_function_has_a_form_with_an_error_last_which_is_noexcept() {
     let mut pairs = 0;
     for part in parts().iter().filter(|part| !part.ends_with("/error.hpp") && !part.ends_with("/config.hpp")) {
         let functions = functions(&read(part));
-        let plain: Vec<_> = functions.iter().filter(|(_, head, _)| head.contains("Error &error)")).collect();
-        for (name, head, throwing) in &plain {
+        let with_error: Vec<_> = functions.iter().filter(|(_, head, _)| head.contains("Error &error)")).collect();
+        for (name, head, throwing) in &with_error {
             assert!(!throwing, "{part}: {name} is there without exceptions too");
             assert!(head.split("Error &error)").nth(1).is_some_and(|end| end.contains("noexcept")), "{part}: {head}");
         }
         for (name, ..) in functions.iter().filter(|(_, _, throwing)| *throwing) {
-            assert!(plain.iter().any(|(other, ..)| other == name), "{part}: {name} has no form with an Error");
+            assert!(with_error.iter().any(|(other, ..)| other == name), "{part}: {name} has no form with an Error");
             pairs += 1;
         }
     }
@@ -245,7 +245,7 @@ const NOT_YET: [&str; 0] = [];
 
 /// C functions that need no C++ form. In C++, the version is a macro, results are copies with the metadata in a map,
 /// and the next page is a range. To pick an instance, C++ uses the C function that reports errors.
-const WITHOUT: &[&str] = &[
+const WITHOUT_CPP_FORM: &[&str] = &[
     "gocore_etcd_abi_version",
     "gocore_etcd_instance_clone",
     "gocore_etcd_instance_metadata",
@@ -264,14 +264,14 @@ fn every_function_of_c_has_its_form_in_cplusplus_or_is_listed_as_an_exception() 
     // Compare whole words, because `gocore_etcd_lock_put` is no use of `gocore_etcd_lock`.
     let words: HashSet<_> = classes.split(|c: char| !c.is_alphanumeric() && c != '_').collect();
     let functions: Vec<_> = declarations(&header).into_iter().map(|(name, _)| name).collect();
-    let exemption = |name: &str| NOT_YET.iter().find(|begins| name.starts_with(**begins));
-    for name in functions.iter().filter(|name| !WITHOUT.contains(name)) {
+    let exemption = |name: &str| NOT_YET.iter().find(|prefix| name.starts_with(**prefix));
+    for name in functions.iter().filter(|name| !WITHOUT_CPP_FORM.contains(name)) {
         match exemption(name) {
-            Some(begins) => assert!(!words.contains(name), "{name} is there: take {begins} from NOT_YET"),
+            Some(prefix) => assert!(!words.contains(name), "{name} is there: take {prefix} from NOT_YET"),
             None => assert!(words.contains(name), "{name} has no form in C++: write it, or name it in NOT_YET"),
         }
     }
-    for begins in NOT_YET {
-        assert!(functions.iter().any(|name| name.starts_with(begins)), "{begins}: there is no such function");
+    for prefix in NOT_YET {
+        assert!(functions.iter().any(|name| name.starts_with(prefix)), "{prefix}: there is no such function");
     }
 }

@@ -40,11 +40,11 @@ async fn a_killed_program_in_each_language_starts_from_its_cache_while_etcd_is_u
     registration.deregister().await.expect("deregister");
 }
 
-/// Kills an agent as soon as its last known state is in two files.
+/// Kills a test program as soon as it has written both cache files: the configuration and the service's instances.
 async fn kill_when_cached(mut agent: Agent, cache: &Path) {
     let files = || std::fs::read_dir(cache).into_iter().flatten().flatten();
-    let kept =
+    let both_cached =
         async || (files().filter(|file| file.path().extension() == Some("cache".as_ref())).count() == 2).then_some(());
-    gocore_etcd_tests::eventually(WAIT_TIMEOUT, "the state is cached", kept).await;
+    gocore_etcd_tests::eventually(WAIT_TIMEOUT, "the state is cached", both_cached).await;
     agent.kill();
 }

@@ -15,8 +15,8 @@ use crate::fixtures::{
 async fn an_instance_whose_key_is_deleted_or_whose_lease_is_revoked_is_back_under_a_new_lease() {
     let server = Server::plain().await;
     let proxy = Proxy::start(server.address());
-    let (ours, etcd) = (client([proxy.endpoint()]).await, server.client().await);
-    let registration = ours.register(billing("a:1"), LONG_TTL).await.expect("register");
+    let (our_client, etcd) = (client([proxy.endpoint()]).await, server.client().await);
+    let registration = our_client.register(billing("a:1"), LONG_TTL).await.expect("register");
     let mut lease = registration.lease_id();
     for change in ["revoked", "deleted", "deleted and compacted"] {
         match change {
@@ -38,8 +38,9 @@ async fn an_instance_whose_key_is_deleted_or_whose_lease_is_revoked_is_back_unde
     }
     registration.deregister().await.expect("deregister");
     assert_eq!(stored(&etcd).await, None);
-    let left = async || etcd.lease_client().leases().await.expect("leases").leases().is_empty().then_some(());
-    eventually(WAIT_TIMEOUT, "no lease is left behind", left).await;
+    let no_lease_left =
+        async || etcd.lease_client().leases().await.expect("leases").leases().is_empty().then_some(());
+    eventually(WAIT_TIMEOUT, "no lease is left behind", no_lease_left).await;
 }
 
 #[tokio::test]
@@ -47,8 +48,8 @@ async fn an_instance_that_expired_during_an_outage_is_back_with_its_newest_descr
     let server = Server::plain().await;
     let proxy = Proxy::start(server.address());
     let config = ClientConfig::new([proxy.endpoint()]).request_timeout(Duration::from_secs(8));
-    let (ours, etcd) = (Client::connect(config).await.expect("connect"), server.client().await);
-    let registration = ours.register(billing("a:1"), Duration::from_secs(2)).await.expect("register");
+    let (our_client, etcd) = (Client::connect(config).await.expect("connect"), server.client().await);
+    let registration = our_client.register(billing("a:1"), Duration::from_secs(2)).await.expect("register");
     let lease = registration.lease_id();
     let mut changes = registration.changes();
     let mut next = async || timeout(WAIT_TIMEOUT, changes.next()).await.expect("in time");
@@ -76,8 +77,8 @@ async fn an_instance_that_expired_during_an_outage_is_back_with_its_newest_descr
 #[tokio::test]
 async fn an_instance_whose_lease_has_survived_a_restart_is_not_written_again() {
     let mut server = Server::plain().await;
-    let ours = client_of(&server).await;
-    let registration = ours.register(billing("a:1"), LONG_TTL).await.expect("register");
+    let our_client = client_of(&server).await;
+    let registration = our_client.register(billing("a:1"), LONG_TTL).await.expect("register");
     let before = stored(&server.client().await).await;
     server.restart().await;
     let watched = async || (server.metrics().await.watchers() > 0).then_some(());
@@ -92,14 +93,14 @@ async fn an_instance_whose_lease_has_survived_a_restart_is_not_written_again() {
 async fn a_registration_whose_response_was_lost_is_resolved_within_its_timeout_and_leaves_one_lease() {
     let server = Server::plain().await;
     let proxy = Proxy::start(server.address());
-    let (ours, etcd) = (client([proxy.endpoint()]).await, server.client().await);
+    let (our_client, etcd) = (client([proxy.endpoint()]).await, server.client().await);
     for exclusive in [false, true] {
         proxy.hold_responses();
         let before = server.metrics().await.proposals();
         let registering = {
-            let ours = ours.clone();
+            let our_client = our_client.clone();
             let options = RegisterOptions { exclusive, timeout: Some(WAIT_TIMEOUT) };
-            tokio::spawn(async move { ours.register_with(billing("a:1"), LONG_TTL, options).await })
+            tokio::spawn(async move { our_client.register_with(billing("a:1"), LONG_TTL, options).await })
         };
         // The grant was applied, but its response is lost with the connection.
         let granted = async || (server.metrics().await.proposals() > before).then_some(());

@@ -1,4 +1,4 @@
-//! Applies changes to the current content of a file, so that concurrent changes by others are kept.
+//! Applies changes to the current content of a file, so that concurrent changes by other programs are kept.
 
 use std::io;
 use std::time::Duration;
@@ -14,7 +14,7 @@ use crate::config::value::Map;
 use crate::config::yaml;
 use crate::error::{Error, ErrorKind, Result};
 
-/// How often a file is changed again if others keep saving it.
+/// How often a file is changed again if other programs keep saving it.
 const MAX_TRIES: usize = 100;
 
 /// How long a file that had values may be missing or empty, because somebody may be writing it.
@@ -51,8 +51,8 @@ impl FileState {
     }
 
     /// Applies changes to the file, and retries if somebody else writes it meanwhile. `changes` gets the stored
-    /// document, or None if there is none. `whole` is the resulting document, if the caller knows the text of its
-    /// scalars.
+    /// document, or None if there is none. `whole` is the resulting document, if the caller knows how its scalars
+    /// are written, such as `01234` for a number.
     pub(super) fn update(
         &self,
         whole: Option<&RawMap>,
@@ -60,8 +60,8 @@ impl FileState {
     ) -> Result<Document> {
         for _ in 0..MAX_TRIES {
             let bytes = self.none_if_missing(self.read())?;
-            let written = bytes.as_deref().filter(|bytes| !bytes.is_empty());
-            let stored = written.map(|bytes| self.parse(bytes)).transpose();
+            let non_empty = bytes.as_deref().filter(|bytes| !bytes.is_empty());
+            let stored = non_empty.map(|bytes| self.parse(bytes)).transpose();
             let root = stored.as_ref().map(|stored| stored.as_ref().map(Document::nested)).map_err(Error::clone);
             let changes = changes(root)?;
             let before = stored.as_ref().ok().and_then(Option::as_ref).map(Document::raw).unwrap_or_default();
@@ -75,9 +75,9 @@ impl FileState {
             {
                 return Ok(stored.clone());
             }
-            let edited = written.filter(|_| stored.is_ok()).and_then(|bytes| text::edit(bytes, &changes, &wanted));
+            let edited = non_empty.filter(|_| stored.is_ok()).and_then(|bytes| text::edit(bytes, &changes, &wanted));
             let content = edited.unwrap_or_else(|| {
-                if written.is_some() {
+                if non_empty.is_some() {
                     tracing::warn!(file = self.shown, "the file was rewritten without its comments");
                 }
                 yaml::write_document_as_written(&wanted).into_bytes()

@@ -59,7 +59,7 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> TypedEngine<T> {
     }
 
     pub(super) async fn read(&self) -> Result<Arc<T>> {
-        self.decide(self.engine.read().await?).await?;
+        self.accept_or_refuse(self.engine.read().await?).await?;
         Ok(self.engine.get())
     }
 
@@ -79,19 +79,20 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> TypedEngine<T> {
         }
     }
 
+    /// For `is_strict`, see [`Engine::write_to`].
     async fn write_to(&self, snapshot: &Snapshot<Arc<T>>, value: T, is_strict: bool) -> Result<()> {
         let document = Document::from_serialize(&value)?;
         let candidate = self.engine.write_to(snapshot, document, is_strict).await?;
-        // Validate both the value to be stored and, in `decide`, the merged one. They differ if another layer takes
-        // precedence.
+        // Validate both the value to be stored and, in `accept_or_refuse`, the merged one. They differ if another
+        // layer, such as the environment, takes precedence.
         if let Err(why) = self.validate(&value) {
             return Err(candidate.refuse(why));
         }
-        self.decide(candidate).await
+        self.accept_or_refuse(candidate).await
     }
 
-    /// Activates a valid candidate and calls the handlers, or refuses it.
-    async fn decide(&self, mut candidate: Candidate<Arc<T>>) -> Result<()> {
+    /// Activates a candidate (a merged configuration that is not validated yet) and calls the handlers, or refuses it.
+    async fn accept_or_refuse(&self, mut candidate: Candidate<Arc<T>>) -> Result<()> {
         let value = loop {
             let (raw, settings) = (candidate.document().raw(), self.engine.settings());
             let hints = TypeHints {
@@ -132,7 +133,7 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> TypedEngine<T> {
             while let Some(change) = changes.try_next() {
                 let handlers = locked(&self.handlers).change.clone();
                 for handler in handlers {
-                    if let Some(message) = call(|| handler(&change.old, &change.new)) {
+                    if let Some(message) = call_catching_panic(|| handler(&change.old, &change.new)) {
                         self.report(&self.engine.handler_failed(&format!("it panicked: {message}")));
                     }
                 }
@@ -152,13 +153,13 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> TypedEngine<T> {
     fn report(&self, error: &Error) {
         let handlers = locked(&self.handlers).error.clone();
         for handler in handlers {
-            call(|| handler(error));
+            call_catching_panic(|| handler(error));
         }
     }
 
-    pub(super) async fn start_watch(self: &Arc<Self>, waits: bool) -> Result<()> {
-        let read = match self.engine.read_to_watch(waits).await {
-            Ok(candidate) => self.decide(candidate).await,
+    pub(super) async fn start_watch(self: &Arc<Self>, waits_until_available: bool) -> Result<()> {
+        let read = match self.engine.read_to_watch(waits_until_available).await {
+            Ok(candidate) => self.accept_or_refuse(candidate).await,
             Err(error) => Err(error),
         };
         if read.as_ref().is_err_and(|error| !error.is_retryable()) {
@@ -168,14 +169,14 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> TypedEngine<T> {
         let stop = CancellationToken::new();
         *locked(&self.watching) = Some(stop.clone().drop_guard());
         let engine = Arc::clone(self);
-        tokio::spawn(stop.run_until_cancelled_owned(engine.follow(watch)));
+        tokio::spawn(stop.run_until_cancelled_owned(engine.apply_watched_changes(watch)));
         read
     }
 
-    async fn follow(self: Arc<Self>, mut watch: Watch<Arc<T>>) {
+    async fn apply_watched_changes(self: Arc<Self>, mut watch: Watch<Arc<T>>) {
         loop {
             let error = match watch.next().await {
-                Ok(candidate) => self.decide(candidate).await.err(),
+                Ok(candidate) => self.accept_or_refuse(candidate).await.err(),
                 Err(error) if error.kind() == ErrorKind::Closed => return,
                 Err(error) => Some(error),
             };
@@ -194,7 +195,7 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> TypedEngine<T> {
 }
 
 /// Calls a handler, and returns the message of its panic, if there is one.
-fn call(handler: impl FnOnce()) -> Option<String> {
+fn call_catching_panic(handler: impl FnOnce()) -> Option<String> {
     let panic = catch_unwind(AssertUnwindSafe(handler)).err()?;
     tracing::error!("a handler of the configuration panicked; the others are still called");
     let message = panic.downcast_ref::<&str>().copied().or_else(|| panic.downcast_ref::<String>().map(String::as_str));

@@ -15,9 +15,9 @@ use super::grpc;
 use super::target::Target;
 
 /// gRPC's standard health check. A server that does not implement it answers with an error, which is enough here.
-const METHOD: &str = "/grpc.health.v1.Health/Check";
+const HEALTH_CHECK_METHOD: &str = "/grpc.health.v1.Health/Check";
 /// The frame of an empty message.
-const MESSAGE: Bytes = Bytes::from_static(&[0; 5]);
+const EMPTY_MESSAGE: Bytes = Bytes::from_static(&[0; 5]);
 
 pub(in crate::transport) struct LivenessCheck {
     pings: PingPong,
@@ -38,7 +38,7 @@ impl LivenessCheck {
     pub(super) async fn run(&mut self) -> Result<(), h2::Error> {
         let requests = self.requests.upgrade().filter(|_| self.target.avoids_pings());
         match requests.map(|requests| SendRequest::clone(&requests)) {
-            Some(requests) => self.send(requests).await,
+            Some(requests) => self.send_health_check(requests).await,
             None => {
                 self.pings.send_ping(Ping::opaque())?;
                 poll_fn(|cx| self.pings.poll_pong(cx)).await.map(drop)
@@ -46,11 +46,11 @@ impl LivenessCheck {
         }
     }
 
-    async fn send(&self, requests: SendRequest<Bytes>) -> Result<(), h2::Error> {
-        let mut head = grpc::head(METHOD);
+    async fn send_health_check(&self, requests: SendRequest<Bytes>) -> Result<(), h2::Error> {
+        let mut head = grpc::head(HEALTH_CHECK_METHOD);
         self.target.add_origin_and_user_agent(&mut head);
         let (response, mut stream) = requests.ready().await?.send_request(head, false)?;
-        stream.send_data(MESSAGE, true)?;
+        stream.send_data(EMPTY_MESSAGE, true)?;
         match response.await {
             // A stream reset by the server is not a failure: it affects only this request, and the connection works.
             Err(error) if !(error.is_remote() && error.is_reset()) => Err(error),

@@ -13,7 +13,8 @@ use crate::common::args::{array, flag, handle, must_be_zero, optional_handle, op
 use crate::common::background::Background;
 use crate::config::source::{SourceShared, document};
 
-/// The settings for the core, and the `Background` of the first client among the sources.
+/// The settings for the core, and the `Background` (runtime and callback executor) of the first client among the
+/// sources.
 pub(super) fn read(
     op: &'static str,
     settings: *const gocore_etcd_config_manager_settings,
@@ -25,7 +26,7 @@ pub(super) fn read(
     let overlays: Result<Vec<_>> = overlays.iter().map(|one| handle(op, "settings.overlays", *one)).collect();
     let overlays = overlays?;
     let text = |argument, text| optional_string(op, argument, text).map(Option::unwrap_or_default);
-    let values = |argument, json: *const c_char| match json.is_null() {
+    let optional_document = |argument, json: *const c_char| match json.is_null() {
         true => Ok(Document::default()),
         false => document(op, argument, json),
     };
@@ -35,10 +36,10 @@ pub(super) fn read(
     let setup = Setup {
         name: text("settings.name", given.name)?.to_owned(),
         path: PathBuf::from(text("settings.path", given.path)?),
-        defaults: values("settings.defaults", given.defaults)?,
+        defaults: optional_document("settings.defaults", given.defaults)?,
         source: base.as_ref().map(as_source),
         overlays: overlays.iter().map(as_source).collect(),
-        overrides: values("settings.overrides", given.overrides)?
+        overrides: optional_document("settings.overrides", given.overrides)?
             .with_texts_of_json(text("settings.overrides", given.overrides)?),
         environment: flag(op, "settings.environment", given.environment)?,
         environment_prefix: optional_string(op, "settings.environment_prefix", given.environment_prefix)?

@@ -18,7 +18,8 @@ if TYPE_CHECKING:
     from gocore_etcd._internal.client import ClientBase
     from gocore_etcd._internal.config.serialize import Settings
 
-Limits: TypeAlias = tuple[int | None, int | None]
+HistoryLimits: TypeAlias = tuple[int | None, int | None]
+"""The maximum number of versions, and of bytes."""
 
 
 class SourceBase:
@@ -53,13 +54,14 @@ class SourceBase:
 
     def _load_version(self, version: int | None, timeout: Timeout) -> Call[_native.Document]:
         op, native = "config.load_version", self._native
-        nanos, version = request_timeout_ns(op, timeout), _integer(op, "version", version)
+        nanos, version = request_timeout_ns(op, timeout), _check_optional_int(op, "version", version)
         return Call(op, lambda: native.load_version(nanos, version), keep_result)
 
     def _rollback(self, version: int | None, if_revision: int | None, message: str, timeout: Timeout) -> Call[int]:
         op, native = "config.rollback", self._native
         nanos, message = request_timeout_ns(op, timeout), check_str(op, "message", message)
-        version, if_revision = _integer(op, "version", version), _integer(op, "if_revision", if_revision)
+        version = _check_optional_int(op, "version", version)
+        if_revision = _check_optional_int(op, "if_revision", if_revision)
         return Call(op, lambda: native.rollback(nanos, version, if_revision, message), keep_result)
 
     def _forget_history(self, timeout: Timeout) -> Call[None]:
@@ -73,7 +75,7 @@ class SourceBase:
         )
 
 
-def _integer(op: str, argument: str, value: object) -> int | None:
+def _check_optional_int(op: str, argument: str, value: object) -> int | None:
     if value is None:
         return None
     if isinstance(value, bool) or not isinstance(value, int):
@@ -83,17 +85,20 @@ def _integer(op: str, argument: str, value: object) -> int | None:
     return value
 
 
-def history_limits(history: bool, max_versions: int | None, max_bytes: int | None) -> Limits | None:
+def history_limits(history: bool, max_versions: int | None, max_bytes: int | None) -> HistoryLimits | None:
     """Return the limits of a history, or None if saves are not recorded."""
     op = "config.source"
-    limits = _integer(op, "history_max_versions", max_versions), _integer(op, "history_max_bytes", max_bytes)
+    limits = (
+        _check_optional_int(op, "history_max_versions", max_versions),
+        _check_optional_int(op, "history_max_bytes", max_bytes),
+    )
     if not history and limits != (None, None):
         raise invalid(op, "history", "must be True if a limit of the history is set")
     return limits if history else None
 
 
 def native_etcd_source(
-    client: ClientBase, name: str, allow_nested_name: bool, history: Limits | None, timeout: Timeout
+    client: ClientBase, name: str, allow_nested_name: bool, history: HistoryLimits | None, timeout: Timeout
 ) -> _native.ConfigSource:
     """Return the native source of a configuration in etcd."""
     op = "config.source"

@@ -31,15 +31,15 @@ class LeasesBase:
 
     def _renew(self, lease: LeaseBase | int, timeout: Timeout) -> Call[float]:
         op, native = "leases.renew", self._native
-        nanos, number = request_timeout_ns(op, timeout), _checked_id(op, lease)
-        return Call(op, lambda: _native.leases_renew(native, nanos, number), keep_result)
+        nanos, checked_id = request_timeout_ns(op, timeout), _checked_id(op, lease)
+        return Call(op, lambda: _native.leases_renew(native, nanos, checked_id), keep_result)
 
     def _time_to_live(self, lease: LeaseBase | int, keys: bool, timeout: Timeout) -> Call[LeaseInfo | None]:
         op, native = "leases.time_to_live", self._native
-        nanos, number = request_timeout_ns(op, timeout), _checked_id(op, lease)
+        nanos, checked_id = request_timeout_ns(op, timeout), _checked_id(op, lease)
         if not isinstance(keys, bool):
             raise TypeError(f"keys must be bool, not {type(keys).__name__}")
-        return Call(op, lambda: _native.leases_time_to_live(native, nanos, number, keys), _read_info)
+        return Call(op, lambda: _native.leases_time_to_live(native, nanos, checked_id, keys), _read_info)
 
     def _list(self, timeout: Timeout) -> Call[list[int]]:
         op, native = "leases.list", self._native
@@ -48,15 +48,15 @@ class LeasesBase:
 
     def _revoke(self, lease: LeaseBase | int, timeout: Timeout) -> Call[None]:
         op, native = "leases.revoke", self._native
-        nanos, number = request_timeout_ns(op, timeout), _checked_id(op, lease)
-        return Call(op, lambda: _native.leases_revoke(native, nanos, number), discard_result)
+        nanos, checked_id = request_timeout_ns(op, timeout), _checked_id(op, lease)
+        return Call(op, lambda: _native.leases_revoke(native, nanos, checked_id), discard_result)
 
 
 def _checked_id(op: str, lease: LeaseBase | int) -> int:
-    number = lease_id(op, lease)
-    if number <= 0:
+    checked_id = lease_id(op, lease)
+    if checked_id <= 0:
         raise invalid(op, "lease", "must be above 0")
-    return number
+    return checked_id
 
 
 def _read_info(answer: tuple[float, float, list[bytes]] | None) -> LeaseInfo | None:

@@ -10,16 +10,16 @@ using Clock = std::chrono::steady_clock;
 
 /// Counts handlers that a client still has to call. They must be called and destroyed on the thread that dispatches.
 struct HandlerCounts {
-    std::thread::id here = std::this_thread::get_id();
+    std::thread::id dispatch_thread = std::this_thread::get_id();
     int called = 0, lost = 0, freed = 0;
 
     struct DestructionCounter {
-        HandlerCounts &of;
-        explicit DestructionCounter(HandlerCounts &of) : of(of) {}
+        HandlerCounts &counts;
+        explicit DestructionCounter(HandlerCounts &counts) : counts(counts) {}
         ~DestructionCounter()
         {
-            CHECK(std::this_thread::get_id() == of.here);
-            ++of.freed;
+            CHECK(std::this_thread::get_id() == counts.dispatch_thread);
+            ++counts.freed;
         }
     };
 
@@ -27,7 +27,7 @@ struct HandlerCounts {
     template <typename... Args> auto handler()
     {
         return [this, held = std::make_unique<DestructionCounter>(*this)](Args...) {
-            CHECK(std::this_thread::get_id() == here);
+            CHECK(std::this_thread::get_id() == dispatch_thread);
             ++called;
         };
     }
@@ -56,7 +56,7 @@ struct Resources {
         while (pending.called == 0)
             client.dispatch(0, 60s);
     }
-    void begin(etcd::Client &client, const std::string &name, HandlerCounts &pending)
+    void start_async_calls(etcd::Client &client, const std::string &name, HandlerCounts &pending)
     {
         client.lock_async(name, {}, pending.handler<std::optional<etcd::Lock>, etcd::Error>());
         other.unlock_async(0s, pending.handler<etcd::Error>());
@@ -65,23 +65,23 @@ struct Resources {
 };
 
 /// Checks that the client's destructor has called the pending handlers and destroyed all handlers.
-static void check_finished(Resources &resources, const HandlerCounts &pending, int before)
+static void check_finished(Resources &resources, const HandlerCounts &pending, int called_before)
 {
-    CHECK(pending.called >= before + 3 && pending.lost == 0 && pending.freed == 5);
+    CHECK(pending.called >= called_before + 3 && pending.lost == 0 && pending.freed == 5);
     etcd::Error error;
     const auto never = [](const etcd::Error &) { CHECK(false); };
     CHECK(!resources.lock.unlock_async(0s, never, error) && error.status() == GOCORE_ETCD_STATUS_CLOSED);
 }
 
-static void dispatches_to_its_end(char **argv)
+static void destructor_dispatches_pending_handlers(char **argv)
 {
     HandlerCounts pending;
     std::optional<etcd::Client> client = etcd::Client::connect(dispatch_config(argv));
     Resources resources(*client, "finish", pending);
-    const int before = pending.called;
-    resources.begin(*client, "finish", pending);
+    const int called_before = pending.called;
+    resources.start_async_calls(*client, "finish", pending);
     client.reset();
-    check_finished(resources, pending, before);
+    check_finished(resources, pending, called_before);
 }
 
 /// A client that is destroyed inside a handler cannot wait for that handler. The remaining handlers run on threads of
@@ -106,26 +106,26 @@ template <typename End> long long milliseconds(End &&end)
 
 int main(int, char **argv)
 {
-    dispatches_to_its_end(argv);
+    destructor_dispatches_pending_handlers(argv);
     ends_inside_of_a_handler(argv);
 
     std::optional<etcd::Client> closed = etcd::Client::connect(config_of(argv));
     auto config = config_of(argv);
     config.close_timeout = 500ms;
     std::optional<etcd::Client> configured = etcd::Client::connect(config);
-    std::optional<etcd::Client> loop = etcd::Client::connect(dispatch_config(argv));
+    std::optional<etcd::Client> dispatching = etcd::Client::connect(dispatch_config(argv));
     const auto first = closed->lock("finish/1"), second = configured->lock("finish/2");
     etcd::LockOptions short_ttl;
     short_ttl.ttl = 2s;
     auto expiring = closed->lock("finish/expiring", short_ttl);
     HandlerCounts pending;
-    Resources resources(*loop, "finish/3", pending);
+    Resources resources(*dispatching, "finish/3", pending);
     std::puts("{\"event\":\"ready\"}");
     std::fflush(stdout);
     char line[64];
     CHECK(std::fgets(line, sizeof line, stdin) != nullptr);
 
-    // A guarded write ends when its lock is lost. Its error says that the write may have been applied.
+    // A put through a lock ends when that lock is lost. Its error says that the write may have been applied.
     etcd::Error lost;
     expiring.put("/finish/guarded", "v", {}, lost);
     CHECK(lost.status() == GOCORE_ETCD_STATUS_LOST && lost.maybe_applied());
@@ -136,12 +136,12 @@ int main(int, char **argv)
         closed.reset();
     });
     const auto by_configuration = milliseconds([&] { configured.reset(); });
-    const int before = pending.called;
+    const int called_before = pending.called;
     const auto by_dispatching = milliseconds([&] {
-        resources.begin(*loop, "finish/3", pending);
-        loop.reset();
+        resources.start_async_calls(*dispatching, "finish/3", pending);
+        dispatching.reset();
     });
-    check_finished(resources, pending, before);
+    check_finished(resources, pending, called_before);
     std::printf("{\"event\":\"ended\",\"close\":%lld,\"configuration\":%lld,\"dispatching\":%lld}\n", by_close,
                 by_configuration, by_dispatching);
     return 0;

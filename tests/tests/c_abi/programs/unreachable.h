@@ -15,12 +15,12 @@ static inline const char *unreachable_endpoint(const char *scheme)
     static char endpoint[60];
     struct sockaddr_in address;
     socklen_t len = sizeof address;
-    const int held = socket(AF_INET, SOCK_STREAM, 0);
+    const int socket_fd = socket(AF_INET, SOCK_STREAM, 0);
     memset(&address, 0, sizeof address);
     address.sin_family = AF_INET;
     address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-    if (held < 0 || bind(held, (struct sockaddr *)&address, len) != 0 ||
-        getsockname(held, (struct sockaddr *)&address, &len) != 0) {
+    if (socket_fd < 0 || bind(socket_fd, (struct sockaddr *)&address, len) != 0 ||
+        getsockname(socket_fd, (struct sockaddr *)&address, &len) != 0) {
         perror("a port of our own");
         exit(1);
     }

@@ -87,22 +87,22 @@ fn join_class_headers(source: &str) -> String {
 }
 
 fn classes(file: &Path) -> Classes {
-    let (mut found, mut of) = (Classes::new(), None::<String>);
+    let (mut found, mut current_class) = (Classes::new(), None::<String>);
     for line in join_class_headers(&read(file)).lines() {
         if let Some(rest) = line.strip_prefix("class ") {
             let name = rest.split(['(', ':']).next().unwrap_or_default().to_owned();
             let bases = rest.split_once('(').map_or("", |(_, bases)| bases);
             let bases = bases.split(|c: char| !c.is_alphanumeric() && c != '_').map(str::to_owned).collect();
             found.insert(name.clone(), Class { bases, ..Class::default() });
-            of = Some(name);
+            current_class = Some(name);
         } else if line.starts_with(char::is_alphabetic) {
-            of = None;
+            current_class = None;
         }
         let line = line.strip_prefix("    ").map(|line| line.strip_prefix("async ").unwrap_or(line));
-        if let (Some(of), Some(signature)) = (&of, line.and_then(|line| line.strip_prefix("def "))) {
+        if let (Some(class), Some(signature)) = (&current_class, line.and_then(|line| line.strip_prefix("def "))) {
             let member = signature.split('(').next().unwrap_or_default();
             if !member.starts_with('_') {
-                found.entry(of.clone()).or_default().members.insert(member.to_owned());
+                found.entry(class.clone()).or_default().members.insert(member.to_owned());
             }
         }
     }

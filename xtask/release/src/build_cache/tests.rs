@@ -8,10 +8,10 @@ use super::build_if_changed;
 
 /// Makes `dir/made` from the directory `dir/source`. Returns whether it was made now.
 fn make(dir: &Path, settings: &str, outcome: Result<(), String>) -> (bool, Result<(), String>) {
-    let (place, source, made_now) = (dir.join("made"), dir.join("source"), Cell::new(false));
-    let result = build_if_changed(&place, &[source.to_str().expect("UTF-8")], settings, || {
+    let (output, source, made_now) = (dir.join("made"), dir.join("source"), Cell::new(false));
+    let result = build_if_changed(&output, &[source.to_str().expect("UTF-8")], settings, || {
         made_now.set(true);
-        fs::write(&place, "")?;
+        fs::write(&output, "")?;
         outcome.map_err(|why| anyhow!(why))
     });
     (made_now.get(), result.map_err(|error| format!("{error:#}")))
@@ -21,15 +21,15 @@ fn make(dir: &Path, settings: &str, outcome: Result<(), String>) -> (bool, Resul
 fn it_is_rebuilt_only_when_an_input_has_changed() {
     let dir = tempfile::tempdir().expect("a directory");
     let inner = dir.path().join("source/inner");
-    let (file, imported) = (inner.join("file"), inner.join("__pycache__"));
-    fs::create_dir_all(&imported).expect("made");
+    let (file, pycache) = (inner.join("file"), inner.join("__pycache__"));
+    fs::create_dir_all(&pycache).expect("made");
     fs::write(&file, "1").expect("written");
     let made_now = |settings| make(dir.path(), settings, Ok(())).0;
     assert!(made_now("here"));
     assert!(!made_now("here"));
-    // Writing the same content is not a change, and neither are files that an import creates.
+    // Writing the same content is not a change, and neither are files that a Python import creates.
     fs::write(&file, "1").expect("written");
-    fs::write(imported.join("file.pyc"), "").expect("written");
+    fs::write(pycache.join("file.pyc"), "").expect("written");
     assert!(!made_now("here"));
 
     fs::write(&file, "2").expect("written");

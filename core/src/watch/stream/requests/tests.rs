@@ -11,7 +11,8 @@ use crate::watch::target::Target;
 use crate::wire::WatchResponse;
 
 fn subscription(id: i64) -> Subscription {
-    let target = Target::new(Range::key("k"), false, Staleness::new(false), WatchMetrics::default());
+    let (prev_kv, needs_snapshot) = (false, false);
+    let target = Target::new(Range::key("k"), prev_kv, Staleness::new(needs_snapshot), WatchMetrics::default());
     Subscription::new(id, Cursor::new(1), Arc::new(Buffer::new(None, Arc::new(target))), None)
 }
 
