@@ -1,4 +1,4 @@
-//! The README's program in Rust, made a file that a test includes and runs; its endpoint is the test's.
+//! Writes the README's Rust program to a file that a test includes and runs, with the endpoint of the test's server.
 
 use std::path::PathBuf;
 use std::{env, fs};

@@ -1,8 +1,8 @@
 //! The ordered queue of contenders below a prefix, which locks and elections share.
 //!
 //! A contender is a key with exactly one segment after the queue's prefix, whichever client wrote it. The contender
-//! with the lowest create revision is the owner. This is the algorithm of etcd's `client/v3/concurrency`, with these
-//! additions for safety:
+//! with the lowest create revision is the owner. Its session is a lease, with a key under it: the session's record.
+//! This is the algorithm of etcd's `client/v3/concurrency`, with these additions for safety:
 //!
 //! - A contender enters with one transaction, which compares the mod revision of the session's record (the fence), puts
 //!   the contender's key and reads the newest key before it.
@@ -14,9 +14,9 @@
 //!   response was lost, the session's record is first written again, which raises the fence ([`crate::lock_session`]),
 //!   so that no earlier request can put the key again.
 //!
-//! A contender of a lock may share it with others (`mode.rs`). Its key then has a marker. A reader waits for the newest
-//! exclusive predecessor only. A contender with a limit of N reads its N nearest predecessors, and waits for an
-//! exclusive one among them, or else for any of the N. To clients that do not know the marker, every contender is
+//! A contender of a lock may share it with others (`mode.rs`). Its key then has the marker `~`. A reader waits for the
+//! newest exclusive predecessor only. A contender with a limit of N reads its N nearest predecessors, and waits for
+//! an exclusive one among them, or else for any of the N. To clients that do not know the marker, every contender is
 //! exclusive, so they wait for all.
 //!
 //! # Costs
@@ -89,7 +89,7 @@ impl ContenderQueue {
     /// Safe at every await: the queue entry is withdrawn in the background.
     pub(crate) async fn acquire(&self, request: AcquireRequest<'_>) -> Result<Owner> {
         let acquiring = Box::pin(self.queue_and_wait(request)).instrument(operation_span(request.op, request.key));
-        acquiring.await.map_err(|error| self.unless_closing(error, request))
+        acquiring.await.map_err(|error| self.as_closed_if_closing(error, request))
     }
 
     async fn queue_and_wait(&self, request: AcquireRequest<'_>) -> Result<Owner> {
@@ -99,8 +99,8 @@ impl ContenderQueue {
         Owner::new(entry, request, revision)
     }
 
-    /// Acquires at once or not at all. If it would have to wait, this only reads and does not affect others. It first
-    /// waits for the keys that this client is deleting from the queue, which are no longer contenders.
+    /// Acquires at once or not at all. If it would have to wait, this only reads and does not affect other contenders.
+    /// It first waits for the keys that this client is deleting from the queue, which are no longer contenders.
     ///
     /// # Cancel safety
     /// As for [`ContenderQueue::acquire`].
@@ -111,7 +111,7 @@ impl ContenderQueue {
                 // The revision of the first read was compacted before the second. If the queue was entered, the entry
                 // is withdrawn.
                 Err(error) if error.kind() == ErrorKind::Compacted && !request.deadline.has_passed() => {}
-                looked => return looked.map_err(|error| self.unless_closing(error, request)),
+                attempt_result => return attempt_result.map_err(|error| self.as_closed_if_closing(error, request)),
             }
         }
     }
@@ -161,7 +161,7 @@ impl ContenderQueue {
     }
 
     /// Closing the client revokes leases and deletes keys. Errors that result from it are reported as `Closed`.
-    fn unless_closing(&self, error: Error, request: AcquireRequest<'_>) -> Error {
+    fn as_closed_if_closing(&self, error: Error, request: AcquireRequest<'_>) -> Error {
         match self.tasks.is_closing() {
             true => Error::closed(request.op).with_key(request.key).with_maybe_applied(error.maybe_applied()),
             false => error,

@@ -8,8 +8,8 @@ const CLOCK: libc::clockid_t = libc::CLOCK_BOOTTIME;
 #[cfg(not(target_os = "linux"))]
 const CLOCK: libc::clockid_t = libc::CLOCK_MONOTONIC;
 
-/// The time since boot, including suspend. It is comparable between processes, and sessions measure their deadlines
-/// with it.
+/// The time since boot, including suspend. It is comparable between processes, and the library measures the
+/// deadlines of its lock sessions with it.
 pub fn boottime() -> Duration {
     let mut now = libc::timespec { tv_sec: 0, tv_nsec: 0 };
     // SAFETY: `now` is a valid timespec for the length of the call.

@@ -41,8 +41,8 @@ impl Transport {
         let span = tracing::debug_span!("etcd_request", op = call.op, key = printable(call.key));
         // Boxed only if the span is enabled, because a future that is instrumented takes its space twice.
         let response = match span.is_disabled() {
-            true => self.response(&call, request).await,
-            false => Box::pin(self.response(&call, request)).instrument(span).await,
+            true => self.send_and_decode(&call, request).await,
+            false => Box::pin(self.send_and_decode(&call, request)).instrument(span).await,
         };
         let now = SuspendAwareInstant::now();
         self.monitor().metrics().record_request(call.op, now.duration_since(started), &response);
@@ -58,7 +58,7 @@ impl Transport {
         response
     }
 
-    async fn response<R: Request>(&self, call: &Call<'_>, request: &R) -> Result<R::Response> {
+    async fn send_and_decode<R: Request>(&self, call: &Call<'_>, request: &R) -> Result<R::Response> {
         let message = call.encode_request(request)?;
         call.decode_response::<R>(self.run_with_token_renewal(call, request.method(), &message).await?)
     }
@@ -67,9 +67,9 @@ impl Transport {
         let mut policy = RetryPolicy::new(call.kind);
         let mut renewals = 0;
         loop {
-            let (seen, status) = match self.send_with_retries(call, method, message, &mut policy).await {
+            let (stale_version, status) = match self.send_with_retries(call, method, message, &mut policy).await {
                 Outcome::Response(response) => return response,
-                Outcome::StaleToken(seen, status) => (seen, status),
+                Outcome::StaleToken(stale_version, status) => (stale_version, status),
             };
             if !self.has_user() && error_class::is_old_auth_revision(status.message()) && !call.deadline.has_passed() {
                 // A certificate identifies the user, so there is no token to renew.
@@ -82,7 +82,7 @@ impl Transport {
             if !self.has_user() || renewals == MAX_RENEWALS {
                 return Err(call.server_error(&status, policy.maybe_applied(0)));
             }
-            let renewed = self.renew_token(call.op, seen, call.deadline).await;
+            let renewed = self.renew_token(call.op, stale_version, call.deadline).await;
             renewed.map_err(|error| error.with_key_if_missing(call.key).with_maybe_applied(policy.maybe_applied(0)))?;
             if renewals > 0 {
                 // The pause comes after the renewal, because it gives all members time to learn the new token.

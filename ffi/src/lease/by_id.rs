@@ -37,7 +37,7 @@ pub struct gocore_etcd_time_to_live_options {
     pub reserved: i32,
 }
 
-// SAFETY: repr(C), begins with the size; numbers.
+// SAFETY: repr(C), begins with `struct_size`, and all fields are integers.
 unsafe impl VersionedStruct for gocore_etcd_time_to_live_options {
     const FIRST_SIZE: usize = std::mem::offset_of!(Self, reserved) + size_of::<i32>();
 }

@@ -30,11 +30,11 @@ fn watch_in_new_directory(prepare: impl FnOnce(&Path)) -> WatchedFile {
 fn watched_file() -> WatchedFile {
     watch_in_new_directory(|root| {
         fs::create_dir(root.join("etc")).expect("a directory");
-        write(&root.join("etc/app.yaml"), 1);
+        write_port(&root.join("etc/app.yaml"), 1);
     })
 }
 
-fn write(file: &Path, port: i64) {
+fn write_port(file: &Path, port: i64) {
     fs::write(file, format!("port: {port}\n")).expect("written");
 }
 
@@ -47,13 +47,13 @@ impl WatchedFile {
         tokio::time::timeout(NOTIFICATION_TIMEOUT, self.watch.next()).await.expect("a notification")
     }
 
-    async fn reports(&mut self, port: i64) {
+    async fn expect_port(&mut self, port: i64) {
         let change = self.next().await.expect("a change");
         let document = change.document.expect("a document");
         assert_eq!(document.get("port").and_then(|port| port.as_i64()), Some(port));
     }
 
-    async fn reports_nothing_stored(&mut self) {
+    async fn expect_no_document(&mut self) {
         assert_eq!(self.next().await.expect("a change").document, None);
     }
 }
@@ -61,54 +61,54 @@ impl WatchedFile {
 #[tokio::test]
 async fn every_way_of_saving_is_noticed() {
     let mut watched = watched_file();
-    watched.reports(1).await;
+    watched.expect_port(1).await;
     let (file, other) = (watched.path("etc/app.yaml"), watched.path("etc/app.yaml~"));
-    write(&file, 2);
-    watched.reports(2).await;
+    write_port(&file, 2);
+    watched.expect_port(2).await;
     // A new file is renamed over the old one.
-    write(&other, 3);
+    write_port(&other, 3);
     fs::rename(&other, &file).expect("renamed");
-    watched.reports(3).await;
+    watched.expect_port(3).await;
     // The old one is renamed to a backup first.
     fs::rename(&file, &other).expect("renamed");
-    write(&file, 4);
-    watched.reports(4).await;
+    write_port(&file, 4);
+    watched.expect_port(4).await;
     fs::remove_file(&file).expect("removed");
-    write(&file, 5);
-    watched.reports(5).await;
+    write_port(&file, 5);
+    watched.expect_port(5).await;
     // The file is empty while a program takes its time to write it.
     fs::write(&file, "").expect("truncated");
     assert!(tokio::time::timeout(Duration::from_millis(500), watched.watch.next()).await.is_err());
-    write(&file, 15);
-    watched.reports(15).await;
+    write_port(&file, 15);
+    watched.expect_port(15).await;
     fs::write(&file, "port: [").expect("written");
     assert_eq!(watched.next().await.expect_err("not YAML").kind(), ErrorKind::Malformed);
-    write(&file, 6);
-    watched.reports(6).await;
+    write_port(&file, 6);
+    watched.expect_port(6).await;
     fs::remove_file(&file).expect("removed");
-    watched.reports_nothing_stored().await;
-    write(&file, 7);
-    watched.reports(7).await;
+    watched.expect_no_document().await;
+    write_port(&file, 7);
+    watched.expect_port(7).await;
 }
 
 #[tokio::test]
 async fn a_config_map_of_kubernetes_is_swapped_by_its_link() {
-    let generation = |root: &Path, name: &str, port| {
+    let write_data_directory = |root: &Path, name: &str, port| {
         fs::create_dir_all(root.join("etc").join(name)).expect("a directory");
-        write(&root.join("etc").join(name).join("app.yaml"), port);
+        write_port(&root.join("etc").join(name).join("app.yaml"), port);
     };
     let mut watched = watch_in_new_directory(|root| {
-        generation(root, "..2024_1", 1);
+        write_data_directory(root, "..2024_1", 1);
         symlink("..2024_1", root.join("etc/..data")).expect("a link");
         symlink("..data/app.yaml", root.join("etc/app.yaml")).expect("a link");
     });
-    watched.reports(1).await;
+    watched.expect_port(1).await;
     for (old, new, port) in [("..2024_1", "..2024_2", 2), ("..2024_2", "..2024_3", 3)] {
-        generation(watched.root.path(), new, port);
+        write_data_directory(watched.root.path(), new, port);
         symlink(new, watched.path("etc/..data_tmp")).expect("a link");
         fs::rename(watched.path("etc/..data_tmp"), watched.path("etc/..data")).expect("renamed");
         fs::remove_dir_all(watched.path("etc").join(old)).expect("removed");
-        watched.reports(port).await;
+        watched.expect_port(port).await;
     }
 }
 
@@ -117,44 +117,44 @@ async fn a_link_further_up_is_followed_to_where_it_leads() {
     let mut watched = watch_in_new_directory(|root| {
         for (release, port) in [("releases/1/etc", 1), ("releases/2/etc", 2)] {
             fs::create_dir_all(root.join(release)).expect("a directory");
-            write(&root.join(release).join("app.yaml"), port);
+            write_port(&root.join(release).join("app.yaml"), port);
         }
         symlink("releases/1", root.join("current")).expect("a link");
         symlink("current/etc", root.join("etc")).expect("a link");
     });
-    watched.reports(1).await;
+    watched.expect_port(1).await;
     symlink("releases/2", watched.path("next")).expect("a link");
     fs::rename(watched.path("next"), watched.path("current")).expect("renamed");
-    watched.reports(2).await;
-    write(&watched.path("releases/2/etc/app.yaml"), 3);
-    watched.reports(3).await;
+    watched.expect_port(2).await;
+    write_port(&watched.path("releases/2/etc/app.yaml"), 3);
+    watched.expect_port(3).await;
 }
 
 #[tokio::test]
 async fn file_and_directory_may_come_later_and_be_replaced() {
     let mut watched = watch_in_new_directory(|_| {});
-    watched.reports_nothing_stored().await;
+    watched.expect_no_document().await;
     fs::create_dir(watched.path("etc")).expect("a directory");
-    write(&watched.path("etc/app.yaml"), 1);
-    watched.reports(1).await;
+    write_port(&watched.path("etc/app.yaml"), 1);
+    watched.expect_port(1).await;
     fs::create_dir(watched.path("new")).expect("a directory");
-    write(&watched.path("new/app.yaml"), 2);
+    write_port(&watched.path("new/app.yaml"), 2);
     fs::rename(watched.path("etc"), watched.path("old")).expect("renamed");
     fs::rename(watched.path("new"), watched.path("etc")).expect("renamed");
-    watched.reports(2).await;
+    watched.expect_port(2).await;
     fs::remove_dir_all(watched.path("etc")).expect("removed");
     fs::create_dir(watched.path("etc")).expect("a directory");
-    write(&watched.path("etc/app.yaml"), 3);
-    watched.reports(3).await;
-    write(&watched.path("etc/app.yaml"), 4);
-    watched.reports(4).await;
+    write_port(&watched.path("etc/app.yaml"), 3);
+    watched.expect_port(3).await;
+    write_port(&watched.path("etc/app.yaml"), 4);
+    watched.expect_port(4).await;
 }
 
 #[tokio::test]
-async fn a_dropped_wait_loses_nothing() {
+async fn a_cancelled_next_loses_no_change() {
     let mut watched = watched_file();
     for port in 1..4 {
-        write(&watched.path("etc/app.yaml"), port);
+        write_port(&watched.path("etc/app.yaml"), port);
         let document = poll_repeatedly(async || watched.watch.next().await).await.expect("a change").document;
         assert_eq!(document.expect("a document").get("port").and_then(|port| port.as_i64()), Some(port));
     }

@@ -11,7 +11,7 @@ use gocore_etcd_tests::skip::{is_left_to_ci, is_omitted};
 use crate::{UserMachine, example_source, files, release, run_checked};
 
 /// The first program in C++ of README.md: a lock, a service and a configuration.
-fn readme(user: &UserMachine) -> PathBuf {
+fn write_readme_program(user: &UserMachine) -> PathBuf {
     let program = &documents::blocks_of("README.md", "cpp")[0].code;
     let source = user.path("readme.cpp");
     fs::write(&source, program.replace("127.0.0.1:2379", &user.server.endpoint())).expect("written");
@@ -40,7 +40,7 @@ fn build_with_cmake(user: &UserMachine, name: &str, how: &str, prefix: &Path) ->
          add_executable(c {})\ntarget_link_libraries(c PRIVATE gocore_etcd::static)\n\
          add_executable(cpp {})\ntarget_link_libraries(cpp PRIVATE gocore_etcd::gocore_etcd)\n",
         example_source().display(),
-        readme(user).display()
+        write_readme_program(user).display()
     );
     fs::write(project.join("CMakeLists.txt"), text).expect("written");
     let mut configure = user.command("cmake");

@@ -20,6 +20,7 @@ async fn bad_arguments_are_refused_before_anything_is_sent() {
 
     assert_refused("key", kv.get("").await);
     assert_refused("key", kv.put("", "v").await);
+    // The last argument of `put_under` is a lease id.
     assert_refused("key", kv.put_under("", "v", 1).await);
     assert_refused("key", kv.delete("").await);
     assert_refused("key", kv.list(Range::key("")).await);

@@ -20,6 +20,6 @@ pub(super) fn parse_integer(text: &str) -> Option<Value> {
 /// Converts a float without a fraction, because some languages write an integer as `5.0`. Above 2^53 a float does
 /// not identify a single integer.
 pub(super) fn integer_from_float(value: f64) -> Option<Value> {
-    const EXACT: f64 = 9_007_199_254_740_992.0;
-    (value.fract() == 0.0 && value.abs() <= EXACT).then_some(Value::Int(value as i64))
+    const MAX_EXACT_INTEGER: f64 = 9_007_199_254_740_992.0;
+    (value.fract() == 0.0 && value.abs() <= MAX_EXACT_INTEGER).then_some(Value::Int(value as i64))
 }

@@ -3,6 +3,8 @@
 //! `copy.rs` converts the stored keys to one value, and `log.rs` decides what a save adds and prunes; neither does I/O.
 //! `record.rs` saves, and `previous.rs` finds the state before the last change. docs/configuration-history.md has the
 //! format.
+//!
+//! Each version has an entry in the log, with its metadata, and a copy of the keys and values that were stored.
 
 use std::sync::Arc;
 
@@ -33,7 +35,7 @@ struct Target {
 impl EtcdSource {
     /// Makes each save that changes something record a version: the time, the user, the host, and a copy of the stored
     /// bytes. The version and the save are one revision in etcd. What programs without this option have written since
-    /// the newest version is recorded first, as changed by others.
+    /// the newest version is recorded first, as changed by other clients.
     ///
     /// Copies keep old secrets until they are pruned, or until [`EtcdSource::forget_history`]. A user who may not write
     /// the history saves without it, and a warning names the missing permission.
@@ -70,7 +72,7 @@ impl EtcdSource {
         self
     }
 
-    /// Lists the recorded versions, the oldest first. Sends one request, and reads no copies.
+    /// Lists the recorded versions, the oldest first. Sends one request, and does not read their content.
     ///
     /// # Errors
     /// PermissionDenied if the user may not read the history.
@@ -143,14 +145,14 @@ impl EtcdSource {
     }
 
     /// Returns the new revision, the name of what was stored, and a changed or deleted key that may belong to a nested
-    /// configuration.
+    /// configuration (`app/db` below `app`).
     pub(super) async fn rollback_with_details(
         &self,
         version: Option<i64>,
         revision: Option<i64>,
     ) -> Result<(i64, String, Option<String>)> {
         const OP: &str = "config.rollback";
-        check(OP, version)?;
+        check_version(OP, version)?;
         self.recorder.check_message(OP)?;
         let kv = self.kv(OP);
         let current = match revision {
@@ -173,7 +175,7 @@ impl EtcdSource {
 
     /// The keys and values of a version, or of the state before the last change.
     pub(super) async fn stored_version(&self, op: &'static str, version: Option<i64>) -> Result<StoredState> {
-        check(op, version)?;
+        check_version(op, version)?;
         let kv = self.kv(op);
         let target = match version {
             Some(version) => self.read_version(&kv, &self.read_log(&kv).await?, version).await?,
@@ -182,7 +184,7 @@ impl EtcdSource {
         Ok(StoredState { revision: 0, leaves: Arc::new(target.leaves) })
     }
 
-    /// Reads the copy of a version.
+    /// Reads the stored content of a version.
     async fn read_version(&self, kv: &KvClient, log: &Log, version: i64) -> Result<Target> {
         let keys = &self.recorder.keys;
         let not_found = |why: String| self.error(ErrorKind::NotFound, kv.op(), why);
@@ -214,7 +216,7 @@ impl EtcdSource {
     }
 }
 
-fn check(op: &'static str, version: Option<i64>) -> Result<()> {
+fn check_version(op: &'static str, version: Option<i64>) -> Result<()> {
     match version {
         Some(..=0) => Err(Error::invalid(op, "version", "must be at least 1")),
         _ => Ok(()),

@@ -34,7 +34,7 @@ impl EtcdSource {
     /// - ResourceExhausted if the document is too large for etcd. Nothing has changed.
     ///
     /// If the response was lost, [`Error::maybe_applied`] is true. The request is not sent again, but etcd may still
-    /// apply it later and overwrite what others have saved by then. [`EtcdSource::save_if`] avoids that.
+    /// apply it later and overwrite what other clients have saved by then. [`EtcdSource::save_if`] avoids that.
     ///
     /// # Cancel safety
     /// If the future is dropped, the document is saved completely or not at all.
@@ -42,7 +42,8 @@ impl EtcdSource {
         let kv = self.kv(OP);
         let mut flat = document.leaves(OP)?;
         self.recorder.check_message(OP)?;
-        // Values that the program has loaded stay as they were written, even if the known state proves outdated below.
+        // Values that the program has loaded keep their original text, such as `01234`, even if what this source
+        // last saw in etcd (`known`) proves outdated below.
         if let Some(known) = self.known.get() {
             for (path, leaf) in &mut flat {
                 if let Some(Ok(before)) = known.leaves.get(path.as_bytes()).map(|known| &known.value) {
@@ -84,7 +85,7 @@ impl EtcdSource {
         }
     }
 
-    /// A version needs the state that it replaces, so a recording save is always conditional.
+    /// Saves and records a history version. That needs the state that it replaces, so the save is always conditional.
     async fn save_recorded(&self, kv: &KvClient, flat: &flatten::Leaves) -> Result<i64> {
         let leaves = |stored: &StoredState| plan::leaves(flat, &stored.leaves);
         if let Some(known) = self.known.get()

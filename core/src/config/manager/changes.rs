@@ -37,7 +37,7 @@ impl<V: Clone + Send + Sync + 'static> Changes<V> {
             if let Some(change) = self.try_next() {
                 return Some(change);
             }
-            if self.is_over() || self.updates.changed().await.is_err() {
+            if self.was_reset() || self.updates.changed().await.is_err() {
                 return None;
             }
         }
@@ -55,11 +55,11 @@ impl<V: Clone + Send + Sync + 'static> Changes<V> {
     }
 
     pub(super) fn has_changes(&self) -> bool {
-        !self.is_over() && self.shared.active().generation != self.last.generation
+        !self.was_reset() && self.shared.active().generation != self.last.generation
     }
 
     /// Whether the manager was reset since this listener was created.
-    fn is_over(&self) -> bool {
+    fn was_reset(&self) -> bool {
         self.shared.active().generation.epoch != self.last.generation.epoch
     }
 }

@@ -1,10 +1,11 @@
-//! The configuration manager without the types of a language.
+//! The configuration manager that all language bindings share, independent of the program's configuration type.
 //!
 //! It loads, merges, stores and watches documents. Each merged document is offered to the caller as a [`Candidate`].
 //! The caller converts it to its own type, validates it, and accepts or refuses it, on any thread and at any time. The
 //! engine never waits for the caller.
 //!
 //! The base is the source in which the configuration is stored. Overlays are further sources, merged on top of it.
+//! A layer is one input of the merge: the defaults, the base, an overlay, the environment, flags or overrides.
 
 use std::ffi::OsStr;
 use std::sync::Arc;
@@ -42,7 +43,7 @@ const STILL_WATCHED: &str =
 /// Manages one configuration. `V` is the caller's type for it. Clones share one manager.
 pub struct Engine<V>(Arc<SharedState<V>>);
 
-/// A configuration that a program has received, as the start of a change.
+/// A configuration that a program has received, on which it can base a write.
 pub struct Snapshot<V>(Arc<ActiveConfig<V>>);
 
 impl<V> Snapshot<V> {
@@ -51,7 +52,7 @@ impl<V> Snapshot<V> {
         &self.0.value
     }
 
-    /// The same as a document, which knows how its values were written.
+    /// The configuration as a document, which keeps the original text of its scalars, such as `01234`.
     pub fn document(&self) -> Document {
         let mut raw = RawMap::from(&self.0.document);
         raw.keep_texts_of(&self.0.merged);
@@ -92,6 +93,7 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
         if self.settings().strict {
             flags.iter_mut().for_each(Flag::make_strict);
         }
+        // Records that the program uses flags.
         self.0.layers().flags();
         Ok(flags)
     }
@@ -184,7 +186,7 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
     /// stores it.
     ///
     /// Only what differs from the active configuration is stored, in the newest document of the base. So values that
-    /// others have changed since stay, and so do those that come from a layer above the base.
+    /// other clients have changed since stay, and so do those that come from a layer above the base.
     ///
     /// # Errors
     /// Conflict if the program and somebody else have changed the same value. InvalidArgument for a document that
@@ -198,8 +200,8 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
     }
 
     /// As [`Engine::write`], for a document that was made from `snapshot`, which may no longer be active. If
-    /// `is_strict`, it is also a conflict if somebody else has stored the same new value, and the former value of an
-    /// overlay counts as a change by the program.
+    /// `is_strict`, it is also a conflict if somebody else has stored the same new value, and a value that an overlay
+    /// used to set counts as a change by the program.
     ///
     /// # Errors
     /// See [`Engine::write`].
@@ -223,7 +225,8 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
         }
         let (changes, stored) = (difference(&snapshot.document, wanted), self.0.layers().base().values());
         check_no_long_integers(&document.raw(), &changes)?;
-        let secrets = self.0.former_values().check_secrets(settings, &snapshot.document, &changes, &upper, &stored);
+        let secrets_check =
+            self.0.former_values().check_secrets(settings, &snapshot.document, &changes, &upper, &stored);
         let is_empty = |value: &Value| *value == Value::Null || value.as_map().is_some_and(Map::is_empty);
         let removes = |change: &Change| change.value.as_ref().is_none_or(is_empty);
         for Change { path, .. } in changes.iter().filter(|it| removes(it) && find(&upper, &it.path).is_some()) {
@@ -250,7 +253,7 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
         if let Some(leaf) =
             changed.iter().find(|leaf| leaf.replaces_other_spelling(&snapshot.document, wanted, &stored))
         {
-            secrets?;
+            secrets_check?;
             let why = format!("{:?} is stored already, and was read in another spelling", leaf.change.path.join("."));
             return Err(Error::invalid(WRITE, "document", why));
         }
@@ -264,7 +267,7 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
             Some(Edit { leaves: changed, known, whole_document, upper, from_other_layers, is_strict }),
         )?;
         // After the checks of lists, whose errors say more.
-        secrets?;
+        secrets_check?;
         // A higher layer may hide a wrong value from the candidate.
         let mut raw = (*document.raw()).clone();
         settings.coerce_to_default_types(&mut raw);
@@ -297,7 +300,7 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
     pub fn last_error(&self) -> Option<Error> {
         let layers = self.0.layers();
         let sources = || layers.sources().iter().zip(&self.settings().sources);
-        let lost = || {
+        let disconnected = || {
             let lost = sources().filter_map(|(state, source)| Some((state.watch_stale_for()?, source)));
             let (time, source) = lost.filter(|(time, _)| *time >= MAX_RECONNECT_TIME).max_by_key(|(time, _)| *time)?;
             let why = format!("no connection for {} s, so changes may be missing", time.as_secs());
@@ -315,7 +318,7 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
             let why = "etcd did not answer, so its last known configuration applies";
             Some(Error::new(ErrorKind::Unavailable, READ).with_key(source.name()).with_detail(why))
         };
-        layers.last_problem().or_else(lost).or_else(slow).or_else(cached)
+        layers.last_problem().or_else(disconnected).or_else(slow).or_else(cached)
     }
 
     /// For how long there may have been a newer configuration than the active one. Zero while all sources are watched

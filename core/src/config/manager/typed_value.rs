@@ -22,30 +22,30 @@ pub(super) struct TypeHints<'a> {
 
 /// Converts a merged document.
 ///
-/// For an untagged enum, prefers a variant that has all the given values. If the default variant's values were merged
-/// in, serde would choose that variant and ignore the given values.
+/// For an untagged enum, prefers a variant that has all the values that the sources give.
+/// If the default variant's values were merged in, serde would choose that variant and ignore the given values.
 pub(super) fn read<T>(merged: &RawMap, hints: &TypeHints<'_>) -> Result<T, Mismatch>
 where
     T: Serialize + DeserializeOwned,
 {
-    let mut best = read_with_strings(merged, hints.defaults);
+    let mut best = deserialize_with_string_fallback(merged, hints.defaults);
     let Some(given) = hints.without_defaults else { return best };
     let (mut merged, mut given) = (RawValue::Map(merged.clone()), RawValue::Map(given.clone()));
     for path in hints.untagged {
-        let (Some(RawValue::Map(given)), Some(place)) = (value_at(&mut given, path), value_at(&mut merged, path))
+        let (Some(RawValue::Map(given)), Some(enum_value)) = (value_at(&mut given, path), value_at(&mut merged, path))
         else {
             continue;
         };
         if count_used_values(&best, path, given) == Some(given.entries.len()) {
             continue;
         }
-        let before = std::mem::replace(place, RawValue::Map(given.clone()));
+        let before = std::mem::replace(enum_value, RawValue::Map(given.clone()));
         let RawValue::Map(root) = &merged else { return best };
-        let other = read_with_strings(root, hints.defaults);
+        let other = deserialize_with_string_fallback(root, hints.defaults);
         if count_used_values(&other, path, given) > count_used_values(&best, path, given) {
             best = other;
-        } else if let Some(place) = value_at(&mut merged, path) {
-            *place = before;
+        } else if let Some(enum_value) = value_at(&mut merged, path) {
+            *enum_value = before;
         }
     }
     best
@@ -59,7 +59,7 @@ fn count_used_values<T: Serialize>(read: &Result<T, Mismatch>, path: &[String], 
     Some(given.entries.keys().filter(|key| names.contains(&normalize_name(key))).count())
 }
 
-fn read_with_strings<T: DeserializeOwned>(merged: &RawMap, defaults: &Map) -> Result<T, Mismatch> {
+fn deserialize_with_string_fallback<T: DeserializeOwned>(merged: &RawMap, defaults: &Map) -> Result<T, Mismatch> {
     T::deserialize(Node::from(merged)).or_else(|error| {
         // Inside `#[serde(flatten)]` and similar types, serde does not report where it expects a string. The defaults
         // do.

@@ -1,5 +1,5 @@
-//! Refuses what YAML 1.2 accepts but yaml.v2 refuses or reads differently. Such files are never read with another
-//! meaning.
+//! Refuses what YAML 1.2 accepts but the Go package yaml.v2 refuses or reads differently. Such files are never read
+//! with another meaning.
 
 use granit_parser::{Marker, ScalarStyle, Span, StructureStyle};
 
@@ -37,6 +37,10 @@ pub(super) fn check_scalar(
 }
 
 pub(super) fn check_anchor(name: &str) -> Result<(), &'static str> {
-    let fits = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b'-');
-    if name.bytes().all(fits) { Ok(()) } else { Err("the name of an anchor has letters, digits, '_' and '-' only") }
+    let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b'-');
+    if name.bytes().all(is_allowed) {
+        Ok(())
+    } else {
+        Err("the name of an anchor has letters, digits, '_' and '-' only")
+    }
 }

@@ -1,4 +1,4 @@
-//! Reads text into a tree of nodes, and handles the places where YAML 1.2 and yaml.v2 disagree.
+//! Reads text into a tree of nodes, and handles the places where YAML 1.2 and the Go package yaml.v2 disagree.
 
 use std::borrow::Cow;
 use std::collections::HashMap;
@@ -21,6 +21,7 @@ const MAX_WARNINGS: usize = 10;
 pub(super) struct Tree<'a> {
     /// The text to which all positions refer. It differs from the file where that has unusual line breaks.
     pub(super) text: Cow<'a, str>,
+    /// Restores the Unicode line and paragraph separators, which are replaced in `text`.
     pub(super) separators: Separators,
     nodes: Vec<Node>,
     /// The positions of the anchors (`&name`), by the node that they belong to.
@@ -68,13 +69,13 @@ impl<'a> Tree<'a> {
 
     /// Reads the first document. Its root is the first node; a text without a document has no nodes.
     pub(super) fn read(text: &'a str, max_nodes: usize) -> Result<Self, YamlError> {
-        let start = Node { line: 1, column: 1, start: 0, end: 0, is_flow: false, kind: Kind::Merge };
+        let text_start = Node { line: 1, column: 1, start: 0, end: 0, is_flow: false, kind: Kind::Merge };
         if text.len() > MAX_BYTES {
-            return Err(start.error(format!("the text is longer than {} MiB", MAX_BYTES >> 20)));
+            return Err(text_start.error(format!("the text is longer than {} MiB", MAX_BYTES >> 20)));
         }
-        let (text, separators) = Separators::mask(text).map_err(|what| start.error(what))?;
+        let (text, separators) = Separators::mask(text).map_err(|what| text_start.error(what))?;
         if text.contains("\n\u{feff}") || text.contains("\r\u{feff}") {
-            return Err(start.error("a byte order mark inside the text"));
+            return Err(text_start.error("a byte order mark inside the text"));
         }
         let options = granit_parser::options! {
             emit_anchor_events: true,
@@ -88,25 +89,25 @@ impl<'a> Tree<'a> {
             nodes: Vec::new(),
             open: Vec::new(),
             anchors: HashMap::new(),
-            anchored: HashMap::new(),
+            anchor_positions: HashMap::new(),
             warnings: Vec::new(),
             max_nodes,
         };
         let mut events = Parser::new_from_str_with_options(&text, options);
         for event in events.by_ref() {
-            let (event, span) = event.map_err(|error| from_scan(&error))?;
-            if !reader.take(event, span)? {
+            let (event, span) = event.map_err(|error| from_scan_error(&error))?;
+            if !reader.handle_event(event, span)? {
                 break;
             }
         }
-        reader.separators.finish().map_err(|what| start.error(what))?;
+        reader.separators.finish().map_err(|what| text_start.error(what))?;
         reader.warnings.extend(warnings::second_document(events));
-        let Reader { separators, nodes, anchored: anchors, warnings, .. } = reader;
+        let Reader { separators, nodes, anchor_positions: anchors, warnings, .. } = reader;
         Ok(Self { text, separators, nodes, anchors, warnings })
     }
 }
 
-fn from_scan(error: &ScanError) -> YamlError {
+fn from_scan_error(error: &ScanError) -> YamlError {
     let place = error.marker();
     YamlError { line: place.line(), column: place.col() + 1, what: error.kind().to_string() }
 }
@@ -139,18 +140,18 @@ struct Reader<'a> {
     /// The nodes by the parser's numbers of their anchors.
     anchors: HashMap<usize, usize>,
     /// The position of each anchor in the text, by the index of its node.
-    anchored: HashMap<usize, usize>,
+    anchor_positions: HashMap<usize, usize>,
     warnings: Vec<YamlError>,
     max_nodes: usize,
 }
 
 impl Reader<'_> {
-    /// Handles a parser event. Returns false at the end of the document.
-    fn take(&mut self, event: Event<'_>, span: Span) -> Result<bool, YamlError> {
+    /// Returns false at the end of the document.
+    fn handle_event(&mut self, event: Event<'_>, span: Span) -> Result<bool, YamlError> {
         let (line, column) = (span.start.line(), span.start.col() + 1);
         let (start, end) = self.extent(&event, span);
         let node = |kind| Node { line, column, start, end, is_flow: false, kind };
-        let place = node(Kind::Merge);
+        let error_position = node(Kind::Merge);
         if let Event::Scalar(_, _, _, Some(tag))
         | Event::SequenceStart(_, _, Some(tag))
         | Event::MappingStart(_, _, Some(tag)) = &event
@@ -160,22 +161,22 @@ impl Reader<'_> {
         }
         match event {
             Event::DocumentStart(_, Some(version)) if !matches!((version.major, version.minor), (1, 1 | 2)) => {
-                return Err(place.error("only %YAML 1.1 and 1.2 are read"));
+                return Err(error_position.error("only %YAML 1.1 and 1.2 are read"));
             }
             Event::DocumentEnd => return Ok(false),
             Event::Scalar(text, style, anchor, tag) => {
                 let as_key = anchor == 0 && self.is_key_next();
                 let kind = self.scalar((&text, style), tag.as_deref(), span, as_key);
-                self.add(node(kind.map_err(|what| place.error(what))?), anchor)?;
+                self.add(node(kind.map_err(|what| error_position.error(what))?), anchor)?;
             }
             // The anchor belongs to the node that was added last.
             Event::Anchor(_, name) => {
-                dialect::check_anchor(&name).map_err(|what| place.error(what))?;
+                dialect::check_anchor(&name).map_err(|what| error_position.error(what))?;
                 if let Some(node) = self.nodes.last_mut() {
                     let is_written = node.start < node.end;
                     node.end = node.end.max(end);
                     node.start = if is_written { node.start } else { node.end };
-                    self.anchored.insert(self.nodes.len() - 1, start);
+                    self.anchor_positions.insert(self.nodes.len() - 1, start);
                 }
             }
             Event::SequenceStart(style, anchor, _) => self.begin(node(Kind::List(Vec::new())), style, anchor)?,
@@ -183,13 +184,13 @@ impl Reader<'_> {
             Event::SequenceEnd | Event::MappingEnd => self.end(span),
             Event::Alias(anchor) => match self.anchors.get(&anchor) {
                 Some(target) if self.open.iter().any(|(open, _)| open == target) => {
-                    return Err(place.error("an anchor contains itself"));
+                    return Err(error_position.error("an anchor contains itself"));
                 }
                 Some(target) => {
                     let kind = Kind::Alias(*target);
                     self.add(node(kind), 0)?;
                 }
-                None => return Err(place.error("an unknown anchor")),
+                None => return Err(error_position.error("an unknown anchor")),
             },
             _ => {}
         }

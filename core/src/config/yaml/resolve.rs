@@ -1,4 +1,4 @@
-//! Determines the value of a scalar, by the rules of yaml.v2's `resolve.go`.
+//! Determines the value of a scalar, by the rules of `resolve.go` in the Go package yaml.v2.
 
 use std::borrow::Cow;
 
@@ -87,16 +87,18 @@ fn integer(text: &str) -> Option<Value> {
 fn without_underscores(text: &str) -> Option<Cow<'_, str>> {
     let digit = |byte: Option<&u8>| byte.is_some_and(u8::is_ascii_digit);
     let bytes = text.as_bytes();
-    let mut marks = bytes.iter().enumerate().filter(|(_, byte)| **byte == b'_').peekable();
-    if marks.peek().is_none() {
+    let mut underscores = bytes.iter().enumerate().filter(|(_, byte)| **byte == b'_').peekable();
+    if underscores.peek().is_none() {
         return Some(Cow::Borrowed(text));
     }
-    marks.all(|(at, _)| digit(bytes.get(at - 1)) && digit(bytes.get(at + 1))).then(|| Cow::Owned(text.replace('_', "")))
+    underscores
+        .all(|(at, _)| digit(bytes.get(at - 1)) && digit(bytes.get(at + 1)))
+        .then(|| Cow::Owned(text.replace('_', "")))
 }
 
 /// `[-+]?(\.[0-9]+|[0-9]+(\.[0-9]*)?)([eE][-+]?[0-9]+)?`; a number out of range stays a string.
 fn float(text: &str) -> Option<Value> {
-    let only_these = text.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'.' | b'e' | b'E' | b'+' | b'-'));
-    let value = if only_these { text.parse::<f64>().ok()? } else { return None };
+    let has_only_float_chars = text.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'.' | b'e' | b'E' | b'+' | b'-'));
+    let value = if has_only_float_chars { text.parse::<f64>().ok()? } else { return None };
     value.is_finite().then_some(Value::Float(value))
 }

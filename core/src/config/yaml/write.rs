@@ -1,4 +1,4 @@
-//! Writes YAML that yaml.v2 and every other reader of YAML 1.1 or 1.2 reads as the same values.
+//! Writes YAML that Go's yaml.v2 and every other reader of YAML 1.1 or 1.2 reads as the same values.
 
 use std::fmt::Write;
 
@@ -10,33 +10,33 @@ const LONGEST_SIMPLE_KEY: usize = 1000;
 /// Writes one value on one line.
 pub(crate) fn write_leaf(value: &Value) -> String {
     let mut out = String::new();
-    leaf(&mut out, value);
+    push_value(&mut out, value);
     out
 }
 
 /// Writes a key. Returns true for a long key, whose `:` must be on a line of its own in a block.
 pub(super) fn write_key(out: &mut String, name: &str) -> bool {
     let mut written = String::new();
-    text(&mut written, name);
+    push_string(&mut written, name);
     let long = written.len() > LONGEST_SIMPLE_KEY;
     out.push_str(if long { "? " } else { "" });
     out.push_str(&written);
     long
 }
 
-fn leaf(out: &mut String, value: &Value) {
+fn push_value(out: &mut String, value: &Value) {
     match value {
         Value::Null => out.push_str("null"),
         Value::Bool(value) => out.push_str(if *value { "true" } else { "false" }),
         Value::Int(value) => out.push_str(&value.to_string()),
         Value::Uint(value) => out.push_str(&value.to_string()),
-        Value::Float(value) => out.push_str(&float(*value)),
-        Value::Text(value) => text(out, value),
+        Value::Float(value) => out.push_str(&format_float(*value)),
+        Value::Text(value) => push_string(out, value),
         Value::List(items) => {
             out.push('[');
             for (index, item) in items.iter().enumerate() {
                 out.push_str(if index > 0 { ", " } else { "" });
-                leaf(out, item);
+                push_value(out, item);
             }
             out.push(']');
         }
@@ -46,7 +46,7 @@ fn leaf(out: &mut String, value: &Value) {
                 out.push_str(if index > 0 { ", " } else { "" });
                 let long = write_key(out, name);
                 out.push_str(if long { " : " } else { ": " });
-                leaf(out, value);
+                push_value(out, value);
             }
             out.push('}');
         }
@@ -55,7 +55,7 @@ fn leaf(out: &mut String, value: &Value) {
 
 /// Writes a float, always with a point and with a sign in the exponent. Without them some readers see an integer or
 /// a string.
-fn float(value: f64) -> String {
+fn format_float(value: f64) -> String {
     if value.is_nan() {
         return ".nan".to_owned();
     }
@@ -69,7 +69,7 @@ fn float(value: f64) -> String {
     format!("{digits}{point}e{plus}{exponent}")
 }
 
-fn text(out: &mut String, value: &str) {
+fn push_string(out: &mut String, value: &str) {
     if is_plain(value) {
         out.push_str(value);
         return;
@@ -99,8 +99,8 @@ pub(super) fn quoted(value: &str) -> String {
 }
 
 fn is_plain(value: &str) -> bool {
-    const WORDS: [&str; 9] = ["y", "yes", "on", "true", "n", "no", "off", "false", "null"];
+    const BOOL_AND_NULL_WORDS: [&str; 9] = ["y", "yes", "on", "true", "n", "no", "off", "false", "null"];
     value.starts_with(|c: char| c.is_ascii_alphabetic() || c == '/')
         && value.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b'.' | b'/' | b'-'))
-        && !WORDS.iter().any(|word| value.eq_ignore_ascii_case(word))
+        && !BOOL_AND_NULL_WORDS.iter().any(|word| value.eq_ignore_ascii_case(word))
 }

@@ -13,7 +13,7 @@ use crate::time::Backoff;
 use crate::transport::CallKind;
 
 /// The revision with which a read returns the current state.
-const NOW: i64 = 0;
+const CURRENT_REVISION: i64 = 0;
 
 /// The result of reading the queue.
 struct QueueRead {
@@ -29,25 +29,25 @@ impl QueueEntry {
     /// Waits until this contender holds the lock or leads.
     pub(crate) async fn wait_for_turn(&self, request: AcquireRequest<'_>, entered: EnterResult) -> Result<()> {
         let kv_client = self.contenders.kv_client.clone().with_op(request.op).with_deadline(request.deadline);
-        let EnterResult { revision: mine, mut before } = entered;
+        let EnterResult { revision: own_revision, mut before } = entered;
         let mut backoff = Backoff::new(MIN_PAUSE, MAX_PAUSE);
-        let mut place = None;
+        let mut position = None;
         let mut someone_left = false;
-        let mut watches = BlockerWatches::new(&self.contenders.watches, &self.queue, mine);
+        let mut watches = BlockerWatches::new(&self.contenders.watches, &self.queue, own_revision);
         loop {
-            match self.blockers(&kv_client, request, mine, before.take(), someone_left).await {
+            match self.blockers(&kv_client, request, own_revision, before.take(), someone_left).await {
                 Ok((blockers, _)) if blockers.is_empty() => return Ok(()),
-                Ok((blockers, seen)) => {
+                Ok((blockers, read_revision)) => {
                     backoff.reset();
-                    let gone = watches.wait(blockers, seen);
-                    let reporting = self.report_position(&kv_client, request, mine, &mut place);
+                    let gone = watches.wait(blockers, read_revision);
+                    let reporting = self.report_position(&kv_client, request, own_revision, &mut position);
                     let gone = async {
                         tokio::select! { biased; () = gone => {}, never = reporting => match never {} }
                     };
                     self.wait_for(Box::pin(gone), request).await?;
                     someone_left = true;
                     // At least one contender has left the queue. Whether others have is unknown.
-                    place = place.map(|place: u64| place.saturating_sub(1).max(1));
+                    position = position.map(|position: u64| position.saturating_sub(1).max(1));
                 }
                 // The entry remains valid as long as the session, even if a read fails.
                 Err(error) if is_transient(&error) && !request.deadline.has_passed() => {
@@ -65,15 +65,15 @@ impl QueueEntry {
         &self,
         kv_client: &KvClient,
         request: AcquireRequest<'_>,
-        mine: i64,
-        place: &mut Option<u64>,
+        own_revision: i64,
+        position: &mut Option<u64>,
     ) -> Infallible {
         let Some(on_position) = request.on_position else { return std::future::pending().await };
-        let (mut at, mut backoff) = (mine, Backoff::new(MIN_PAUSE, MAX_PAUSE));
-        while place.is_none() {
+        let (mut at, mut backoff) = (own_revision, Backoff::new(MIN_PAUSE, MAX_PAUSE));
+        while position.is_none() {
             match count_before(kv_client, &self.queue, at).await {
-                Ok(counted) => *place = Some(counted),
-                Err(error) if error.kind() == ErrorKind::Compacted && at != NOW => at = NOW,
+                Ok(counted) => *position = Some(counted),
+                Err(error) if error.kind() == ErrorKind::Compacted && at != CURRENT_REVISION => at = CURRENT_REVISION,
                 Err(error) => {
                     tracing::debug!(%error, key = self.key, "counting the contenders ahead failed");
                     if !is_transient(&error) {
@@ -83,7 +83,7 @@ impl QueueEntry {
                 }
             }
         }
-        place.iter().for_each(|place| on_position(*place));
+        position.iter().for_each(|position| on_position(*position));
         std::future::pending().await
     }
 
@@ -109,8 +109,8 @@ impl QueueEntry {
         request: AcquireRequest<'_>,
         entered: EnterResult,
     ) -> Result<bool> {
-        let before = self.blockers(kv_client, request, entered.revision, entered.before, false).await;
-        before.map(|(blockers, _)| blockers.is_empty()).map_err(|error| error.with_key_if_missing(request.key))
+        let found = self.blockers(kv_client, request, entered.revision, entered.before, false).await;
+        found.map(|(blockers, _)| blockers.is_empty()).map_err(|error| error.with_key_if_missing(request.key))
     }
 
     /// The contenders that we must wait for, and the revision of the store at which they were read. Uses what was
@@ -119,15 +119,15 @@ impl QueueEntry {
         &self,
         kv_client: &KvClient,
         request: AcquireRequest<'_>,
-        mine: i64,
+        own_revision: i64,
         found: Option<Vec<KeyValue>>,
         someone_left: bool,
     ) -> Result<(Vec<KeyValue>, i64)> {
         let (found, revision) = match found {
-            Some(found) => (found, mine),
-            None => self.read_queue(kv_client, request, mine, someone_left).await?,
+            Some(found) => (found, own_revision),
+            None => self.read_queue(kv_client, request, own_revision, someone_left).await?,
         };
-        Ok((blockers(kv_client, &self.queue, request.mode, found, revision, mine).await?, revision))
+        Ok((blockers(kv_client, &self.queue, request.mode, found, revision, own_revision).await?, revision))
     }
 
     /// Returns the result of `LockMode::predecessor_ranges`, and the revision of the read. Fails if our key is gone.
@@ -135,25 +135,25 @@ impl QueueEntry {
     /// After a delete event, a serializable read from the member that sent the event comes first. If it shows our key
     /// and no predecessor to wait for, this confirms our turn, even if the member lags: no contender can enter before
     /// us later, and our key may be deleted after any read. This saves the round trip to the quorum, and waiting for
-    /// the writes of others. Any other result is checked with a linearizable read.
+    /// the writes of other clients. Any other result is checked with a linearizable read.
     async fn read_queue(
         &self,
         kv_client: &KvClient,
         request: AcquireRequest<'_>,
-        mine: i64,
+        own_revision: i64,
         someone_left: bool,
     ) -> Result<(Vec<KeyValue>, i64)> {
-        let mut ranges = request.mode.predecessor_ranges(&self.queue, mine.saturating_sub(1));
+        let mut ranges = request.mode.predecessor_ranges(&self.queue, own_revision.saturating_sub(1));
         ranges.insert(0, Range::key(self.key.as_str()).keys_only());
         if someone_left {
             let read = ranges.iter().cloned().fold(Txn::new(), |txn, range| txn.then(Op::Get(range.serializable())));
             match kv_client
                 .commit(read, CallKind::ReadAtStreamEndpoint)
                 .await
-                .map(|result| self.parse_queue_read(result, mine))
+                .map(|result| self.parse_queue_read(result, own_revision))
             {
                 Ok(QueueRead { exists: true, before, revision })
-                    if are_predecessors(&self.queue, &before, mine)
+                    if are_predecessors(&self.queue, &before, own_revision)
                         && request.mode.blockers(&self.queue, before.clone()).is_empty() =>
                 {
                     return Ok((before, revision));
@@ -164,7 +164,7 @@ impl QueueEntry {
         }
         let read = ranges.into_iter().fold(Txn::new(), |txn, range| txn.then(Op::Get(range)));
         let QueueRead { exists, before, revision } =
-            self.parse_queue_read(kv_client.commit(read, CallKind::Read).await?, mine);
+            self.parse_queue_read(kv_client.commit(read, CallKind::Read).await?, own_revision);
         if !exists {
             let error = Error::new(ErrorKind::Lost, request.op).with_key(request.key);
             return Err(error.with_detail("its key in the queue is gone"));
@@ -172,10 +172,10 @@ impl QueueEntry {
         Ok((before, revision))
     }
 
-    /// Interprets the response to `read_queue`'s transaction. `mine` is the create revision of our key.
-    fn parse_queue_read(&self, result: TxnResult, mine: i64) -> QueueRead {
+    /// Interprets the response to `read_queue`'s transaction. `own_revision` is the create revision of our key.
+    fn parse_queue_read(&self, result: TxnResult, own_revision: i64) -> QueueRead {
         let mut results = result.results.into_iter().map(OpResult::into_kvs);
-        let exists = results.next().unwrap_or_default().iter().any(|me| me.create_revision == mine);
+        let exists = results.next().unwrap_or_default().iter().any(|me| me.create_revision == own_revision);
         QueueRead { exists, before: results.flatten().collect(), revision: result.revision }
     }
 }

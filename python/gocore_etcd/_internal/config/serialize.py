@@ -73,18 +73,18 @@ def field_key(name: str, info: Any) -> str:
 def _environment_fields(value: Any, *, is_in_settings: bool = False) -> Any:
     """Return what may come from the environment of this process, in the form of ``exclude`` of ``model_dump``."""
     if isinstance(value, list | tuple | set | frozenset):
-        # A list is one value.
+        # A list is saved or left out as a whole.
         return any(_environment_fields(item, is_in_settings=is_in_settings) for item in value)
     fields, kind = entries_of(value), type(value)
     has_sources = hasattr(kind, "settings_customise_sources") or (not is_in_settings and _is_settings_section(kind))
     inside = is_in_settings or has_sources
-    local = {
+    excluded = {
         key: below for key, entry in fields.items() if (below := _environment_fields(entry, is_in_settings=inside))
     }
     if has_sources and value.model_fields_set:
-        # The model does not remember which source has set a field, and validators may compute others from it.
-        local |= {name: True for name, entry in fields.items() if not _has_class_default(value, name, entry)}
-    return local
+        # The model does not remember which source has set a field, and validators may compute other fields from it.
+        excluded |= {name: True for name, entry in fields.items() if not _has_class_default(value, name, entry)}
+    return excluded
 
 
 def _is_settings_section(kind: type) -> bool:
@@ -117,7 +117,7 @@ def _without_secrets(values: Any) -> Any:
 
 def _is_secret(value: Any) -> bool:
     if isinstance(value, list | tuple | set):
-        # A list is one value.
+        # A list is saved or left out as a whole.
         return any(hasattr(part, "get_secret_value") for part in walk_values(value)) or _environment_fields(value)
     return hasattr(value, "get_secret_value")
 

@@ -12,7 +12,7 @@ use crate::checks::timeouts::within;
 use crate::world::World;
 use crate::{random, trace};
 
-const PERIOD: u64 = 2000;
+const PERIOD_MS: u64 = 2000;
 
 /// The job `a` starts at most once in a period. The job `b` is retried until it succeeds.
 pub(super) async fn run(world: World) {
@@ -26,26 +26,26 @@ async fn work(worker: Worker, periods: Periods) {
     let now = || (SystemTime::now() + skew).duration_since(UNIX_EPOCH).expect("after 1970").as_millis() as u64;
     while worker.is_running() {
         // All wake up at nearly the same time, as with cron.
-        sleep(Duration::from_millis(PERIOD - now() % PERIOD) + random::millis(1..50)).await;
+        sleep(Duration::from_millis(PERIOD_MS - now() % PERIOD_MS) + random::millis(1..50)).await;
         let (job, retry) = if random::happens(0.7) { ("a", false) } else { ("b", true) };
-        let due = UNIX_EPOCH + Duration::from_millis(now() / PERIOD * PERIOD);
+        let due = UNIX_EPOCH + Duration::from_millis(now() / PERIOD_MS * PERIOD_MS);
         match within(REQUEST_TIMEOUT, "once", client.once_with(job, OnceOptions::due(due).ttl(*ttl).retry(retry))).await
         {
-            Ok(Some(run)) => perform(Arc::new(run), retry, &worker, &periods).await,
+            Ok(Some(run)) => execute_run(Arc::new(run), retry, &worker, &periods).await,
             Ok(None) => trace!("{name} does not start {job}"),
             Err(error) => trace!("{name}: {error}"),
         }
     }
 }
 
-async fn perform(run: Arc<Run>, is_retried: bool, worker: &Worker, periods: &Periods) {
+async fn execute_run(run: Arc<Run>, is_retried: bool, worker: &Worker, periods: &Periods) {
     let Worker { name, exclusion, .. } = worker;
     trace!("{name} starts {} for {:?}", run.key(), run.due());
     exclusion.record_owner(name, &run);
     periods.record_start(name, &run, is_retried);
     tokio::select! {
         () = run.lost() => {}
-        () = sleep(random::millis(1..2 * PERIOD)) => {}
+        () = sleep(random::millis(1..2 * PERIOD_MS)) => {}
     }
     exclusion.check_action(&*run);
     match random::number(0..5) {

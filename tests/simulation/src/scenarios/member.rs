@@ -14,7 +14,7 @@ use crate::{random, trace};
 
 /// How soon a client leaves a member that does not answer its requests.
 const DETECTION_TIME: Duration = Duration::from_secs(2);
-/// How long the others may need to elect a leader.
+/// How long the other members may need to elect a leader.
 const ELECTION_TIME: Duration = Duration::from_secs(3);
 /// The longest pause between two calls. A client learns of a failure from its own requests, and after two calls it has
 /// tried every member. During the next second it may still ask the failed member for a new auth token, and asks another
@@ -31,20 +31,25 @@ const TTL: Duration = Duration::from_secs(6);
 
 /// Three clients notice the failure in three ways: by their calls, by the renewals of a lock, and by pings.
 pub(super) async fn run(world: World) {
-    let (calls, renews, watches) =
+    let (calling_client, renewing_client, watching_client) =
         (world.client("calls").await, world.client("renews").await, world.client("watches").await);
-    let lock = renews.lock("x", TTL).await.expect("etcd is healthy");
-    let (settle, settled) = watch::channel(Instant::now());
+    let lock = renewing_client.lock("x", TTL).await.expect("etcd is healthy");
+    let (deadline_sender, failover_deadline) = watch::channel(Instant::now());
     let mut running = JoinSet::new();
-    running.spawn(call(calls.clone(), settled));
-    running.spawn(follow(world.clone(), calls.clone(), "calls", DETECTION_TIME + RESUME_TIME));
-    running.spawn(follow(world.clone(), renews.clone(), "renews", TTL / 3 + DETECTION_TIME + RESUME_TIME));
-    running.spawn(follow(world.clone(), watches.clone(), "watches", PING_DETECTION_TIME + RESUME_TIME));
+    running.spawn(read_and_write(calling_client.clone(), failover_deadline));
+    running.spawn(check_watch(world.clone(), calling_client.clone(), "calls", DETECTION_TIME + RESUME_TIME));
+    running.spawn(check_watch(
+        world.clone(),
+        renewing_client.clone(),
+        "renews",
+        TTL / 3 + DETECTION_TIME + RESUME_TIME,
+    ));
+    running.spawn(check_watch(world.clone(), watching_client.clone(), "watches", PING_DETECTION_TIME + RESUME_TIME));
     for _ in 0..3 {
         // All members are in use again before the next one fails.
         sleep(Duration::from_secs(15) + random::millis(1..5000)).await;
         let (member, duration) = (random::number(0..world.cluster.members()), random::millis(3000..30_000));
-        settle.send_replace(Instant::now() + DETECTION_TIME + ELECTION_TIME);
+        deadline_sender.send_replace(Instant::now() + DETECTION_TIME + ELECTION_TIME);
         match random::number(0..5) {
             0 => world.cluster.freeze(member, duration),
             1 => world.cluster.freeze_and_refuse(member, duration),
@@ -64,18 +69,18 @@ pub(super) async fn run(world: World) {
     }
     running.shutdown().await;
     drop(lock);
-    let _ = tokio::join!(calls.close(), renews.close(), watches.close());
+    let _ = tokio::join!(calling_client.close(), renewing_client.close(), watching_client.close());
     // Members that were frozen may still execute a write that they have received.
     sleep(Duration::from_secs(10)).await;
     world.cluster.delete_all();
     leftovers::assert_none_after_ttl(&world).await;
 }
 
-/// Reads and writes all the time. No read may fail, and no write that begins after `settled`.
-async fn call(client: Client, settled: watch::Receiver<Instant>) {
+/// Reads and writes all the time. No read may fail, and no write that begins after `failover_deadline`.
+async fn read_and_write(client: Client, failover_deadline: watch::Receiver<Instant>) {
     let mut calls = JoinSet::new();
     loop {
-        let (kv, settled) = (client.kv(), settled.clone());
+        let (kv, failover_deadline) = (client.kv(), failover_deadline.clone());
         calls.spawn(async move {
             let start_time = Instant::now();
             if let Err(error) = kv.get("k").await {
@@ -84,7 +89,7 @@ async fn call(client: Client, settled: watch::Receiver<Instant>) {
             let read = start_time.elapsed();
             let written = kv.put("k", "v").await;
             let all = start_time.elapsed();
-            if start_time < *settled.borrow() {
+            if start_time < *failover_deadline.borrow() {
                 return;
             }
             if let Err(error) = written {
@@ -103,7 +108,7 @@ async fn call(client: Client, settled: watch::Receiver<Instant>) {
 }
 
 /// Changes a key again and again. The client's watch must report each change within `max_delay`.
-async fn follow(world: World, client: Client, name: &'static str, max_delay: Duration) {
+async fn check_watch(world: World, client: Client, name: &'static str, max_delay: Duration) {
     let prefix = format!("{name}/");
     let mut watch = client.kv().watch(Range::prefix(prefix.as_str())).expect("the client is open");
     loop {

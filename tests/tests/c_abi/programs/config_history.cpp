@@ -1,4 +1,5 @@
-// The history of a configuration in C++, and so in C: versions are recorded, read, rolled back to and forgotten.
+// The history of a configuration in C++, which also tests the C functions below it: versions are recorded, read,
+// rolled back to and deleted.
 #include "check.hpp"
 
 #include <filesystem>
@@ -49,6 +50,7 @@ int main(int argc, char **argv)
     source.save(R"({"zip": 2})");
 
     const auto versions = source.history();
+    // by_others: written by a source that records no history.
     CHECK(versions.size() == 3 && versions[1].by_others && !versions[2].by_others);
     CHECK(versions[0].version == 1 && versions[0].revision == first && versions[0].message == "from the file");
     CHECK(versions[0].action == "save" && versions[0].size > 0);

@@ -8,9 +8,9 @@ use crate::error::{ErrorKind, Result};
 use crate::kv_client::{KvClient, Range};
 
 /// How many saves without a change are skipped in etcd's revisions.
-const MAX_SKIPPED: usize = 100;
+const MAX_SKIPPED_SAVES: usize = 100;
 /// How many of etcd's newest revisions are searched for a key that was added and deleted again. Each takes a request.
-const MAX_SEARCHED: usize = 32;
+const MAX_SEARCHED_REVISIONS: usize = 32;
 
 impl EtcdSource {
     pub(super) async fn state_before_last_change(&self, kv: &KvClient, current: &StoredState) -> Result<Target> {
@@ -28,16 +28,16 @@ impl EtcdSource {
         if let [.., before, newest] = &log.entries[..]
             && newest.has_digest(&digest)
         {
-            // Others may have changed a value, and changed it back.
+            // Clients that record no history may have changed a value, and changed it back.
             if last_put > last_recorded {
-                let stored = self.in_revisions(kv, current).await;
+                let stored = self.find_earlier_state(kv, current).await;
                 if let Some(target) = to_target(stored.map(|stored| stored.filter(|it| it.revision > last_recorded)))? {
                     return Ok(target);
                 }
             }
             return self.read_version(kv, &log, before.version).await;
         }
-        if let Some(target) = to_target(self.in_revisions(kv, current).await)? {
+        if let Some(target) = to_target(self.find_earlier_state(kv, current).await)? {
             return Ok(target);
         }
         match log.entries.last().filter(|newest| !newest.has_digest(&digest)) {
@@ -57,7 +57,7 @@ impl EtcdSource {
         current: &StoredState,
         since: i64,
     ) -> Result<Option<StoredState>> {
-        for revision in (since + 1..current.revision).rev().take(MAX_SEARCHED) {
+        for revision in (since + 1..current.revision).rev().take(MAX_SEARCHED_REVISIONS) {
             let listing = kv.list(Range::prefix(&*self.prefix).at_revision(revision).count_only()).await?;
             if listing.count > current.leaves.len() as u64 {
                 return read(kv, &self.prefix, revision).await.map(Some);
@@ -68,9 +68,9 @@ impl EtcdSource {
 
     /// The most recent earlier document that differs from `current`, in etcd's revisions. Skips empty states, because
     /// the Go package go-core/etcd deletes before it saves.
-    async fn in_revisions(&self, kv: &KvClient, current: &StoredState) -> Result<Option<StoredState>> {
+    async fn find_earlier_state(&self, kv: &KvClient, current: &StoredState) -> Result<Option<StoredState>> {
         let (bytes, mut state) = (copy::encode(&current.leaves), current.clone());
-        for _ in 0..MAX_SKIPPED {
+        for _ in 0..MAX_SKIPPED_SAVES {
             let Some(revision) = self.before_last_write(kv, &state).await?.filter(|revision| *revision > 0) else {
                 break;
             };
@@ -87,14 +87,14 @@ impl EtcdSource {
     /// A deletion leaves no revision in the state. But after the last put the number of keys only falls, so a binary
     /// search finds the deletion.
     async fn before_last_write(&self, kv: &KvClient, state: &StoredState) -> Result<Option<i64>> {
-        let had_more =
+        let had_more_keys =
             async |revision| match kv.list(Range::prefix(&*self.prefix).at_revision(revision).count_only()).await {
                 Err(error) if error.kind() == ErrorKind::Compacted => Ok(true),
                 listing => listing.map(|listing| listing.count > state.leaves.len() as u64),
             };
         let (mut low, mut high) = (state.revision, state.revision);
         match state.leaves.values().map(|leaf| leaf.mod_revision).max() {
-            Some(put) if !had_more(put).await? => return Ok(Some(put - 1)),
+            Some(put) if !had_more_keys(put).await? => return Ok(Some(put - 1)),
             Some(put) => low = put,
             // Without any keys, the last put is unknown. Search backwards in doubling steps, which may miss a
             // short-lived document.
@@ -103,14 +103,14 @@ impl EtcdSource {
                     return Ok(None);
                 }
                 (high, low) = (low, (low - (state.revision - low).max(1)).max(1));
-                if had_more(low).await? {
+                if had_more_keys(low).await? {
                     break;
                 }
             },
         }
         while high - low > 1 {
             let middle = low + (high - low) / 2;
-            if had_more(middle).await? { low = middle } else { high = middle }
+            if had_more_keys(middle).await? { low = middle } else { high = middle }
         }
         Ok(Some(low))
     }
