@@ -20,7 +20,7 @@ pub(crate) trait Request: Message {
     const METHOD: Method;
     type Response: Message + Default;
 
-    /// Differs from `METHOD` only for a message that the user has encoded.
+    /// Differs from `METHOD` only for a [`RawMessage`], which the user has encoded.
     fn method(&self) -> Method {
         Self::METHOD
     }

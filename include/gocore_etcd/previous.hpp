@@ -20,7 +20,7 @@ struct PutResult {
 
 namespace detail {
 
-/// A copy of the result, whose entry is freed.
+/// Copies the C result into a PutResult, and frees `entry`.
 inline PutResult put_result(int64_t revision, gocore_etcd_kv_entry *entry, Error &error) noexcept
 {
     const Handle<gocore_etcd_kv_entry, gocore_etcd_kv_entry_free> held(entry);
@@ -28,7 +28,8 @@ inline PutResult put_result(int64_t revision, gocore_etcd_kv_entry *entry, Error
         return {};
     // The key was written, even if there is no memory for the copy.
     return catch_oom(
-        error, [&] { return PutResult{revision, held ? std::optional<Entry>(held.get()) : std::nullopt}; }, true);
+        error, [&] { return PutResult{revision, held ? std::optional<Entry>(held.get()) : std::nullopt}; },
+        /*maybe_applied=*/true);
 }
 
 } // namespace detail
@@ -53,7 +54,7 @@ public:
                              Error &error) const noexcept
     {
         using Data = detail::UserData<Handler>;
-        const gocore_etcd_put_options given = detail::to_c(options);
+        const gocore_etcd_put_options c_options = detail::to_c(options);
         const gocore_etcd_kv_put_with_prev_callback callback =
             [](void *data, gocore_etcd_status, int64_t revision, gocore_etcd_kv_entry *prev, gocore_etcd_error *err) {
                 Error problem(err);
@@ -62,7 +63,7 @@ public:
             };
         return detail::start_async(std::forward<Handler>(handler), error, callback, [&](auto... args) {
             return gocore_etcd_kv_put_with_prev_async(client(), key.data(), key.size(), value.data(), value.size(),
-                                                      &given, options.timeout.for_request(), args...,
+                                                      &c_options, options.timeout.for_request(), args...,
                                                       detail::ErrorOut(error));
         });
     }
@@ -76,7 +77,8 @@ public:
                                         &deleted, detail::ErrorOut(error));
         const detail::Handle<gocore_etcd_kv_listing, gocore_etcd_kv_listing_free> listing(deleted);
         // The keys were deleted, even if there is no memory for the copy.
-        return error ? Listing() : detail::catch_oom(error, [&] { return Listing(listing.get()); }, true);
+        return error ? Listing()
+                     : detail::catch_oom(error, [&] { return Listing(listing.get()); }, /*maybe_applied=*/true);
     }
     /// As remove_with_prev, without blocking; see put_with_prev_async. The handler is `handler(Listing, Error)`.
     template <typename Handler>
@@ -87,8 +89,8 @@ public:
             return gocore_etcd_kv_delete_with_prev_async(client(), range.key.data(), range.key.size(), &options,
                                                          timeout.for_request(), callback..., detail::ErrorOut(error));
         };
-        return detail::call_async_copying_result<Listing, gocore_etcd_kv_listing, gocore_etcd_kv_listing_free, copy_of, true>(
-            std::forward<Handler>(handler), error, start);
+        return detail::call_async_copying_result<Listing, gocore_etcd_kv_listing, gocore_etcd_kv_listing_free, copy_of,
+                                                 /*writes=*/true>(std::forward<Handler>(handler), error, start);
     }
 
     // The same calls with default arguments.

@@ -30,8 +30,8 @@ enum class Order : int32_t {
 
 namespace detail {
 
-// Range and GetOptions must keep their size. So a serializable read is stored in their `revision`, as a number far
-// below zero, which no revision has.
+// Range and GetOptions must keep their size (ABI). So a serializable read is stored in their `revision`, as a number
+// far below zero, which no revision has.
 inline constexpr int64_t serializable_marker = std::numeric_limits<int64_t>::min();
 constexpr bool is_serializable(int64_t revision) noexcept { return revision < serializable_marker / 2; }
 constexpr int64_t c_revision(int64_t revision) noexcept
@@ -73,9 +73,9 @@ struct Range {
     int64_t max_create_revision = 0;
 
     Range() = default;
-    Range(std::string one) noexcept : key(std::move(one)), prefix_len(static_cast<int32_t>(key.size())) {}
-    Range(std::string_view one) : Range(std::string(one)) {}
-    Range(const char *one) : Range(std::string(one)) {}
+    Range(std::string one_key) noexcept : key(std::move(one_key)), prefix_len(static_cast<int32_t>(key.size())) {}
+    Range(std::string_view one_key) : Range(std::string(one_key)) {}
+    Range(const char *one_key) : Range(std::string(one_key)) {}
     Range(Scope what, std::string_view from, std::string_view to) : Range(from) { scope = what, end = to; }
 
     /// Every key that begins with `prefix`. An empty prefix selects all keys.
@@ -107,9 +107,9 @@ struct Range {
             const std::string &last = page.entries.back().key;
             const bool descends = order == static_cast<Order>(GOCORE_ETCD_ORDER_KEY_DESCENDING);
             // Each page shortens the range, so that reading in pages ends, whatever the server answers.
-            const bool is_beyond = scope == Scope::between && end != std::string_view("\0", 1) && last >= end;
+            const bool is_past_end = scope == Scope::between && end != std::string_view("\0", 1) && last >= end;
             const char *message = order != Order::key && !descends ? "invalid argument: order: must be by key for pages"
-                                  : last < key || is_beyond ? "invalid argument: page: is not a page of this range"
+                                  : last < key || is_past_end ? "invalid argument: page: is not a page of this range"
                                                             : nullptr;
             if (message != nullptr) {
                 error = Error(GOCORE_ETCD_STATUS_INVALID_ARGUMENT, message);

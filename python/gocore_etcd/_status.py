@@ -29,7 +29,7 @@ class HoldingStatus(TypedDict):
     since: int
     """When it started, in seconds since 1970."""
     age_seconds: NotRequired[float]
-    """For watches: how old the last known state may be."""
+    """For watches: for how long changes may have been missed."""
 
 
 class LastError(TypedDict):
@@ -54,9 +54,13 @@ class ClientStatus(TypedDict):
     locks: list[HoldingStatus]
     """Each is ``held``, ``suspect`` while a renewal is overdue, ``lost`` or ``released``."""
     leaderships: list[HoldingStatus]
-    """With the same states."""
+    """With the states of locks."""
     instances: list[HoldingStatus]
-    """Each is ``registered``, ``suspect``, ``recovering``, ``paused``, ``conflict`` or ``deregistered``."""
+    """The registered service instances.
+
+    Each is ``registered``, ``suspect``, ``recovering``, ``paused``, ``conflict`` or ``deregistered``; see
+    :class:`gocore_etcd.RegistrationState`.
+    """
     leases: list[HoldingStatus]
     """With the states of locks."""
     watches: list[HoldingStatus]

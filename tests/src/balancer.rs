@@ -19,7 +19,7 @@ use crate::documents::blocks_of;
 use crate::eventually;
 use crate::port::Port;
 
-/// How long it may take to start on a busy machine.
+/// How long a balancer may take to start on a busy machine.
 const START_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Passes the connections to `address` to `members` in turn, without health checks, until the result is dropped.
@@ -77,14 +77,14 @@ impl Setup {
 
     /// The configuration as the document prints it.
     fn documented_config(self) -> String {
-        let (language, words) = match self {
+        let (language, directive) = match self {
             Self::NginxStream => ("nginx", "proxy_pass"),
             Self::NginxGrpc => ("nginx", "grpc_pass"),
             Self::HaproxyTcp => ("haproxy", "mode tcp"),
             Self::HaproxyHttp2 => ("haproxy", "mode http"),
         };
-        let block = blocks_of("docs/deployment.md", language).into_iter().find(|block| block.code.contains(words));
-        block.unwrap_or_else(|| panic!("docs/deployment.md has no block of {language} with {words}")).code
+        let block = blocks_of("docs/deployment.md", language).into_iter().find(|block| block.code.contains(directive));
+        block.unwrap_or_else(|| panic!("docs/deployment.md has no block of {language} with {directive}")).code
     }
 }
 
@@ -159,8 +159,8 @@ fn haproxy() -> Result<Command> {
     let mut libraries = Vec::new();
     // Which of these libraries HAProxy needs depends on its release. If one is missing, HAProxy's log names it.
     for package in ["liblua5.3-0", "liblua5.4-0", "libopentracing-c-wrapper0", "libopentracing1", "libjemalloc2"] {
-        if let Ok(place) = unpacked(package, "./usr/lib") {
-            libraries.push(place.join(format!("usr/lib/{}-linux-gnu", std::env::consts::ARCH)));
+        if let Ok(directory) = unpacked(package, "./usr/lib") {
+            libraries.push(directory.join(format!("usr/lib/{}-linux-gnu", std::env::consts::ARCH)));
         }
     }
     command.env("LD_LIBRARY_PATH", std::env::join_paths(libraries)?);

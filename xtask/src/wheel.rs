@@ -43,28 +43,28 @@ pub(crate) fn check() -> Result<()> {
         command.current_dir(workspace().join("python")).arg("-m").args(args);
         run_command(command)
     };
-    let places = [".", "../examples/python", "../xtask/bench/clients"];
-    tool(&[&["ruff", "format", "--check"], &places[..]].concat())?;
-    tool(&[&["ruff", "check"], &places[..]].concat())?;
+    let directories = [".", "../examples/python", "../xtask/bench/clients"];
+    tool(&[&["ruff", "format", "--check"], &directories[..]].concat())?;
+    tool(&[&["ruff", "check"], &directories[..]].concat())?;
     tool(&["mypy", "--package", "gocore_etcd"])?;
-    stubs()
+    check_stubs_and_examples()
 }
 
-fn stubs() -> Result<()> {
+fn check_stubs_and_examples() -> Result<()> {
     let dir = tempfile::tempdir()?;
     let wheel = python::wheel("dev", dir.path())?;
     let python = Python::of_machine().install(&wheel, &dir.path().join("env"))?;
     let examples = workspace().join("examples/python");
     // Run in another directory, so that the installed package is imported and not the sources.
     let settings = workspace().join("python/pyproject.toml");
-    let installed = |args: &[&str], on: &Path| {
+    let run_module = |args: &[&str], target: &Path| {
         let mut command = python.command();
-        command.current_dir(dir.path()).arg("-m").args(args).arg(on);
+        command.current_dir(dir.path()).arg("-m").args(args).arg(target);
         run_command(command)
     };
-    let allowed = workspace().join("python/stubtest.txt").display().to_string();
-    installed(&["mypy.stubtest", "--concise", "--allowlist", &allowed], Path::new("gocore_etcd"))?;
+    let allowlist = workspace().join("python/stubtest.txt").display().to_string();
+    run_module(&["mypy.stubtest", "--concise", "--allowlist", &allowlist], Path::new("gocore_etcd"))?;
     let config = format!("--config-file={}", settings.display());
     let missing_await = workspace().join("python/tests/package/missing_await.py").display().to_string();
-    installed(&["mypy", "--strict", &config, &missing_await], &examples)
+    run_module(&["mypy", "--strict", &config, &missing_await], &examples)
 }

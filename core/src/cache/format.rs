@@ -5,11 +5,11 @@ use prost::Message;
 use crate::kv_client::{KeyValue, Snapshot};
 
 /// The first bytes of the file in every version of the format.
-const NAME: &[u8] = b"gocore_etcd cache ";
+const MAGIC: &[u8] = b"gocore_etcd cache ";
 /// The first line of the file in this version of the format.
 const VERSION: &[u8] = b"gocore_etcd cache 1\n";
 
-/// The maximum size of a file. A larger state is not kept.
+/// The maximum size of a file. A larger snapshot is not cached.
 pub(super) const MAX_BYTES: usize = 32 << 20;
 
 /// What a file belongs to.
@@ -19,7 +19,8 @@ pub(super) struct CacheIdentity {
     pub(super) cluster: String,
     /// The prefix of all keys.
     pub(super) prefix: String,
-    /// Whether a configuration manager decides what is kept. A plain source also keeps what a manager has refused.
+    /// Whether a configuration manager decides what is cached. A configuration source without a manager also caches
+    /// configurations that a manager has refused.
     pub(super) is_managed: bool,
 }
 
@@ -60,7 +61,7 @@ pub(super) fn encode(owner: &CacheIdentity, snapshot: Snapshot) -> Vec<u8> {
 pub(super) fn decode(owner: &CacheIdentity, file: &[u8]) -> Result<Snapshot, &'static str> {
     const DAMAGED: &str = "it is damaged or incomplete";
     let Some(rest) = file.strip_prefix(VERSION) else {
-        return Err(if file.starts_with(NAME) { "another version of this library has written it" } else { DAMAGED });
+        return Err(if file.starts_with(MAGIC) { "another version of this library has written it" } else { DAMAGED });
     };
     let (sum, mut content) = rest.split_first_chunk().ok_or(DAMAGED)?;
     if u64::from_le_bytes(*sum) != checksum(content) {

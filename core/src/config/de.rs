@@ -278,7 +278,7 @@ impl<'de> Deserializer<'de> for Node<'de> {
     fn deserialize_map<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Mismatch> {
         match self.collection().kind {
             Kind::Null => visitor.visit_map(Entries::new(&EMPTY)),
-            // If it was cleared, the values of the lower layers stay: a map is never null.
+            // A map is never null: if a higher configuration layer has `null` here, the lower layers' values stay.
             Kind::Map(map) => visitor.visit_map(Entries::new(map)),
             _ => self.deserialize_any(visitor),
         }
@@ -303,7 +303,7 @@ impl<'de> Deserializer<'de> for Node<'de> {
         visitor: V,
     ) -> Result<V::Value, Mismatch> {
         let name = match (self.kind, self.text) {
-            (Kind::Map(map), _) => return one_variant(map, variants, visitor),
+            (Kind::Map(map), _) => return deserialize_variant_with_content(map, variants, visitor),
             (_, Some(name)) | (Kind::Text(name), _) => Cow::Borrowed(name),
             (Kind::Bool(value), _) => value.to_string().into(),
             (Kind::Int(value), _) => value.to_string().into(),
@@ -320,15 +320,15 @@ impl<'de> Deserializer<'de> for Node<'de> {
 }
 
 /// Deserializes an enum variant with content: a map whose only key is the variant's name.
-fn one_variant<'de, V: Visitor<'de>>(
+fn deserialize_variant_with_content<'de, V: Visitor<'de>>(
     map: &'de RawMap,
     variants: &'static [&'static str],
     visitor: V,
 ) -> Result<V::Value, Mismatch> {
     // The defaults may have another variant than the file.
     let is_in_top_layer = |key: &&String| map.top_layer_keys.is_empty() || map.top_layer_keys.contains(*key);
-    let mut newest = map.entries.iter().filter(|(key, _)| is_in_top_layer(key));
-    if let (Some((key, value)), None) = (newest.next(), newest.next()) {
+    let mut top_layer = map.entries.iter().filter(|(key, _)| is_in_top_layer(key));
+    if let (Some((key, value)), None) = (top_layer.next(), top_layer.next()) {
         let variant = Variant { name: fields::matching_name(key, variants), value: Some(value.into()) };
         return visitor.visit_enum(variant).map_err(|error| error.prepend_key(key));
     }

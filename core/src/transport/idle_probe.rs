@@ -11,7 +11,7 @@ use crate::time::{SuspendAwareInstant, jittered, sleep_until};
 const IDLE_INTERVAL: Duration = Duration::from_secs(10);
 
 /// If the probed endpoint has not answered within this time, all other healthy endpoints are probed too.
-const OTHERS_DELAY: Duration = Duration::from_secs(1);
+const PROBE_ALL_DELAY: Duration = Duration::from_secs(1);
 
 impl Transport {
     /// Runs until the client closes. Skips endpoints that are not healthy, because their own tasks already probe them.
@@ -31,7 +31,7 @@ impl Transport {
                 continue;
             };
             first.report(HealthSignal::ProbeRequested);
-            tokio::time::sleep(OTHERS_DELAY).await;
+            tokio::time::sleep(PROBE_ALL_DELAY).await;
             if !first.was_alive_after(probed_at) {
                 healthy.iter().for_each(|endpoint| endpoint.report(HealthSignal::ProbeRequested));
             }

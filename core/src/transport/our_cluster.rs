@@ -2,8 +2,8 @@
 //!
 //! A connection for unary requests carries nothing else until its cluster id is known. Streams change no key, so they
 //! do not wait for that: their first response is checked before it is delivered. Each unary response is checked too,
-//! because an HTTP/2 proxy may pass the requests of one connection to different members. [`ClusterVote`] decides; this
-//! file applies its decisions.
+//! because an HTTP/2 proxy may pass the requests of one connection to different members. [`ClusterVote`] chooses the
+//! cluster from the ids that the addresses report; this file applies its decisions.
 
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -77,8 +77,8 @@ impl OurCluster {
     }
 
     /// The last id that an address reported.
-    pub(super) fn reported_by(&self, address: u32) -> Option<u64> {
-        locked(&self.state).vote.reported_by(address)
+    pub(super) fn reported_by(&self, address_id: u32) -> Option<u64> {
+        locked(&self.state).vote.reported_by(address_id)
     }
 
     /// Applies `report` to the vote, and wakes the connections that wait for a decision.
@@ -96,13 +96,13 @@ impl OurCluster {
         }
     }
 
-    /// Decides whether a new connection to `address`, which reaches the cluster `found`, may be used. At the start,
+    /// Decides whether a new connection to `address_id`, which reaches the cluster `found`, may be used. At the start,
     /// this waits a short time for the other addresses.
     ///
     /// # Cancel safety
     /// Safe: the next call completes a change of the cluster.
-    pub(super) async fn admit(&self, address: u32, found: u64) -> Result<(), WrongCluster> {
-        self.update_vote(|vote| vote.record_answer(address, found, SuspendAwareInstant::now()));
+    pub(super) async fn admit(&self, address_id: u32, found: u64) -> Result<(), WrongCluster> {
+        self.update_vote(|vote| vote.record_answer(address_id, found, SuspendAwareInstant::now()));
         self.first_response.cancel();
         loop {
             let reported = self.reported.notified();

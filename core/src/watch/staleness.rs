@@ -12,7 +12,7 @@ const CATCH_UP_TIME: Duration = Duration::from_secs(1);
 
 /// The staleness of the state that the consumer of a watch has. Clones share it, and any thread may read it.
 ///
-/// The state is current while the watch is connected and its consumer needs no snapshot.
+/// The state is current while the watch is connected and its consumer needs no snapshot (a full read of the keys).
 #[derive(Clone, Debug)]
 pub struct Staleness(Arc<Mutex<State>>);
 
@@ -32,7 +32,7 @@ impl Staleness {
         locked(&self.0).age(SuspendAwareInstant::now())
     }
 
-    /// As [`Staleness::age`], without the age of a state from the cache. None while the state is current.
+    /// As [`Staleness::age`], without the age of a state from the cache file. None while the state is current.
     pub(crate) fn stale_for(&self) -> Option<Duration> {
         let state = locked(&self.0);
         (!state.is_current()).then(|| state.since.elapsed())
@@ -93,7 +93,7 @@ enum SnapshotState {
     Applied,
 }
 
-/// The decisions, with the time as a parameter.
+/// The logic of [`Staleness`], with the current time as a parameter.
 #[derive(Debug)]
 struct State {
     /// None while the watch is not connected.

@@ -1,4 +1,4 @@
-//! The messages for cluster administration, and those that the user has encoded.
+//! The messages for cluster administration, and the already encoded messages of raw calls.
 
 use std::fmt;
 

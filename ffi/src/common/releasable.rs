@@ -17,7 +17,7 @@ use crate::common::request::{NoConversion, Request};
 /// The state that a handle shares with the calls on it. Only short calls keep a reference, so that freeing the handle
 /// soon releases what is held.
 pub(crate) struct HandleState<T> {
-    /// Shared because a candidacy keeps its leadership too.
+    /// Shared because a candidacy (a campaign in the background) also refers to the leadership that it has won.
     pub(crate) held: Arc<T>,
     pub(crate) client: Arc<ClientShared>,
 }
@@ -37,7 +37,7 @@ pub(crate) fn blocking_write(
 
 /// A request that is first polled during the call.
 pub(crate) struct EagerRequest {
-    /// None if the system provides no thread. The work then begins later.
+    /// None if the runtime's threads could not be started. The work then begins later.
     runtime: Option<Runtime>,
     work: Request<()>,
 }

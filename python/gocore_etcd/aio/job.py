@@ -1,4 +1,4 @@
-"""Jobs for asyncio."""
+"""Jobs for asyncio: work that only one host starts in each period."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 
 class Run(calls.RunBase, LockLike):
-    """A started run, as :class:`gocore_etcd.Run`, with coroutines for the methods that wait, and ``async with``."""
+    """A run of a job, as :class:`gocore_etcd.Run`, with coroutines for the methods that wait, and ``async with``."""
 
     async def finish(self, *, timeout: Timeout = DEFAULT) -> None:
         """Record a success, as :meth:`gocore_etcd.Run.finish`. If cancelled, this continues in the background."""

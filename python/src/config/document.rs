@@ -66,7 +66,7 @@ impl Document {
         to_dict(py, &self.0)
     }
 
-    /// The values together with how they were written, as `gocore_etcd._internal.config.raw_value` has them.
+    /// The values together with their source text, in the types of `gocore_etcd._internal.config.raw_value`.
     fn _raw(&self, py: Python<'_>) -> PyResult<Py<PyAny>> {
         values::raw_map(py, &self.0.raw())
     }
@@ -101,7 +101,7 @@ impl Document {
         (slf.get_type().getattr("_unpickled")?, (yaml, document.revision(), warnings)).into_py_any(py)
     }
 
-    /// Restores a document that knows how its values were written. Stored pickles contain this name.
+    /// Restores a document that keeps the source text of its values. Stored pickles contain this name.
     #[classmethod]
     fn _unpickled(class: &Bound<'_, PyType>, yaml: &str, revision: i64, warnings: Vec<String>) -> PyResult<Self> {
         let document = CoreDocument::from_yaml(yaml).map_err(|error| to_py_err(class.py(), &error))?;
@@ -114,13 +114,13 @@ impl Document {
 #[pyfunction]
 pub(crate) fn config_convert_scalar(value: &Bound<'_, PyAny>, kind: &str) -> PyResult<Option<Py<PyAny>>> {
     let document = CoreDocument::new(Map::from([(String::new(), values::from_py(value)?)]));
-    let read = match kind {
-        "bool" => read::<bool>(&document),
-        "int" => read::<i64>(&document).or_else(|| read::<u64>(&document)),
-        "float" => read::<f64>(&document),
-        _ => read::<String>(&document),
+    let converted = match kind {
+        "bool" => convert_only_value::<bool>(&document),
+        "int" => convert_only_value::<i64>(&document).or_else(|| convert_only_value::<u64>(&document)),
+        "float" => convert_only_value::<f64>(&document),
+        _ => convert_only_value::<String>(&document),
     };
-    read.map(|read| values::to_py(value.py(), &read)).transpose()
+    converted.map(|converted| values::to_py(value.py(), &converted)).transpose()
 }
 
 /// The nanoseconds of a duration as Go writes it. None if the string is not one.
@@ -135,6 +135,6 @@ pub(crate) fn config_format_duration(nanoseconds: i128) -> String {
     gocore_etcd_core::config::engine::format_duration(nanoseconds)
 }
 
-fn read<T: DeserializeOwned + Into<Value>>(document: &CoreDocument) -> Option<Value> {
+fn convert_only_value<T: DeserializeOwned + Into<Value>>(document: &CoreDocument) -> Option<Value> {
     document.to::<BTreeMap<String, T>>().ok()?.into_values().next().map(Into::into)
 }

@@ -17,7 +17,7 @@ use self::setup::SetupArgument;
 use crate::shared::call::catch_errors;
 use crate::shared::error::to_py_exception;
 
-/// How many problems are kept for a slow handler. The log contains all of them.
+/// How many errors are kept for a slow `on_error` handler. The log contains all of them.
 const MAX_PROBLEMS: usize = 64;
 
 /// The settings object that Python made from a configuration.
@@ -83,13 +83,13 @@ impl ConfigManager {
         catch_errors(py, op, || Ok(self.0.get(op)?.engine.age().map(|age| age.as_secs_f64())))
     }
 
-    /// The active configuration, as the start of a change.
+    /// The active configuration, as the base for a later write.
     fn snapshot(&self, py: Python<'_>) -> PyResult<ConfigSnapshot> {
         let op = "config.write";
         catch_errors(py, op, || Ok(ConfigSnapshot(Arc::new(self.0.get(op)?.engine.snapshot()))))
     }
 
-    /// The command-line flags. The arguments describe some paths, and name those of secrets.
+    /// The command-line flags. `descriptions` has help texts by dotted path; `secrets` has the paths of secret values.
     fn flags(
         &self,
         py: Python<'_>,
@@ -99,7 +99,7 @@ impl ConfigManager {
         let op = "config.flags";
         catch_errors(py, op, || {
             let engine = &self.0.get(op)?.engine;
-            // Fields of the type may have no value in the defaults, for example those of an optional part.
+            // Fields of the settings class may have no value in the defaults, for example those of an optional part.
             let paths: Vec<_> = engine
                 .flags(&FlagOptions::new())?
                 .iter()

@@ -203,6 +203,6 @@ def test_an_overlay_whose_first_load_hangs_shows_in_the_age(config_dir, until):
     settings = config.Manager("app", {"a": 0}, path=config_dir.path, overlays=[Hanging()])
     with pytest.raises(DeadlineExceededError):
         settings.start_watch(timeout=1)
-    until(settings.age)
+    until(settings.age)  # the seconds for which the configuration may have been out of date
     released.set()
     settings.stop_watch()

@@ -13,26 +13,26 @@ from gocore_etcd import Client, CompactedError, Descriptor, EtcdError, LossReaso
 from gocore_etcd.testing import Etcd
 from support.helpers import doc_code_block, enable_auth
 
-PLUGIN = ["-p", "no:cacheprovider", "-p", "no:xdist", "-q"]
+PYTEST_FLAGS = ["-p", "no:cacheprovider", "-p", "no:xdist", "-q"]
 
 
 @pytest.fixture
-def tests(tmp_path):
+def run_pytest(tmp_path):
     """Run tests as a user does, in a folder of their own. Return the exit code and the output."""
 
-    def tests(source, *flags, **environment):
+    def run_pytest(source, *flags, **environment):
         (tmp_path / "test_it.py").write_text(source)
-        command = [sys.executable, "-m", "pytest", *PLUGIN, *flags, "test_it.py"]
+        command = [sys.executable, "-m", "pytest", *PYTEST_FLAGS, *flags, "test_it.py"]
         run = subprocess.run(
             command, cwd=tmp_path, env=os.environ | environment, capture_output=True, text=True, timeout=120
         )
         return run.returncode, run.stdout + run.stderr
 
-    return tests
+    return run_pytest
 
 
-def test_each_test_starts_without_keys_and_without_the_failures_of_the_one_before(tests):
-    code, output = tests(
+def test_each_test_starts_without_keys_and_without_the_failures_of_the_one_before(run_pytest):
+    code, output = run_pytest(
         doc_code_block("testing.md", "Python with pytest")
         + """
 import pytest
@@ -51,8 +51,8 @@ def test_it(etcd, etcd_client, failure):
     assert code == 0, output
 
 
-def test_the_registrations_of_a_failed_test_do_not_come_back(tests):
-    _, output = tests(
+def test_the_registrations_of_a_failed_test_do_not_come_back(run_pytest):
+    _, output = run_pytest(
         """
 import asyncio
 from gocore_etcd import Client, Descriptor, RegistrationState, aio
@@ -106,11 +106,11 @@ def test_an_etcd_with_users_is_replaced(etcd, etcd_client):
 
 
 def test_what_has_a_lease_can_expire(etcd, etcd_client, until, run_with_aio_client):
-    lock, longer = etcd_client.lock("jobs", ttl=20), etcd_client.lock("jobs/1")
+    lock, longer_name = etcd_client.lock("jobs", ttl=20), etcd_client.lock("jobs/1")
     etcd.expire(lock)
     assert lock.wait_lost(timeout=60)
     assert lock.loss_reason is LossReason.DELETED
-    assert longer.is_held()
+    assert longer_name.is_held()
     with pytest.raises(LookupError, match="/go-core/locks/jobs has no lease"):
         etcd.expire(lock)
 
@@ -123,10 +123,10 @@ def test_what_has_a_lease_can_expire(etcd, etcd_client, until, run_with_aio_clie
     etcd.expire(registration)
     until(lambda: registration.lease_id != first and registration.state is RegistrationState.REGISTERED)
 
-    for give in (int, lambda lease: lease, lambda _: "/k", lambda _: b"/k", lambda _: etcd_client.kv.get("/k")):
+    for as_argument in (int, lambda lease: lease, lambda _: "/k", lambda _: b"/k", lambda _: etcd_client.kv.get("/k")):
         lease = etcd_client.leases.grant(60)
         etcd_client.kv.put("/k", "v", lease=lease)
-        etcd.expire(give(lease))
+        etcd.expire(as_argument(lease))
         assert etcd_client.kv.get("/k") is None
     with pytest.raises(LookupError, match="there is no lease 12345"):
         etcd.expire(12345)
@@ -164,8 +164,8 @@ def test_a_cluster_continues_without_its_leader(etcd_cluster):
         assert client.kv.get("/k", timeout=60).value == b"v"
 
 
-def test_without_an_etcd_only_tests_that_use_it_fail_and_say_how_to_get_one(tests):
-    code, output = tests(
+def test_without_an_etcd_only_tests_that_use_it_fail_and_say_how_to_get_one(run_pytest):
+    code, output = run_pytest(
         """
 import sys
 
@@ -207,6 +207,7 @@ def _is_running(pid):
 @pytest.mark.skipif(sys.platform != "linux", reason="looks into /proc")
 @pytest.mark.parametrize("killed", ["tests", "supervisor"])
 def test_etcd_exits_with_the_process_of_the_tests_even_if_that_is_killed(until, killed):
+    # The supervisor is the process between the tests and etcd.
     # A forked child still has the pipes, and the thread that has started etcd has ended.
     program = """
 import os, threading, time

@@ -58,6 +58,7 @@ def test_applications_can_create_errors_for_their_tests():
 
 @pytest.mark.parametrize("place", ["entry", "work"])
 def test_a_panic_in_the_library_is_an_internal_error_and_the_process_continues(script, monkeypatch, place):
+    # "entry" panics in the function that Python calls, "work" in the future that it starts.
     monkeypatch.setenv("GOCORE_ETCD_TEST_PANIC", f"kv.get@{place}")
     code, out, err = script.run(
         """

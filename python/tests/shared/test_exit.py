@@ -25,11 +25,12 @@ def test_programs_exit_quickly_and_without_a_crash(script):
     exits = int(os.environ.get("GOCORE_ETCD_EXITS", default))
     names = [list(SCENARIOS)[number % len(SCENARIOS)] for number in range(exits)]
     with ThreadPoolExecutor(2) as pool:
-        problems = [problem for problem in pool.map(lambda name: _problem(script, name), names) if problem]
+        problems = [problem for problem in pool.map(lambda name: _run_scenario(script, name), names) if problem]
     assert not problems, "\n".join(problems)
 
 
-def _problem(script, name):
+def _run_scenario(script, name):
+    """Return what went wrong, or None."""
     code, out, err = script.run(textwrap.dedent(HEAD) + textwrap.dedent(SCENARIOS[name]), "-X", "faulthandler")
     ended = time.monotonic()
     done = re.search(r"done ([\d.]+)", out)
@@ -137,7 +138,7 @@ def test_exit_waits_for_clients_that_are_being_closed(script, proxied, other_cli
     lock.unlock()
 
 
-ALIVE = """
+PRINT_THREADS_AT_EXIT = """
 import atexit
 # Registered before the package's own, so it runs after it.
 atexit.register(lambda: print("alive", [thread.name for thread in threads if thread.is_alive()]))
@@ -147,7 +148,7 @@ client = Client(ENDPOINT, prefix=PREFIX)
 threads = lifetime._state.thread, lifetime._state.log._thread
 """
 
-INTERRUPTED = """
+RAISE_CTRL_C_AT_EXIT = """
 class Interrupted:
     def __init__(self, queue):
         self._queue = queue
@@ -161,10 +162,11 @@ dispatch._state.queue = Interrupted(dispatch._state.queue)
 
 
 @pytest.mark.parametrize(
-    ("source", "flags", "message"), [(INTERRUPTED, [], "KeyboardInterrupt"), ("", ["-W", "error"], "unclosed")]
+    ("source", "flags", "message"),
+    [(RAISE_CTRL_C_AT_EXIT, [], "KeyboardInterrupt"), ("", ["-W", "error"], "unclosed")],
 )
 def test_a_second_ctrl_c_or_a_warning_at_exit_leaves_no_thread_behind(script, source, flags, message):
-    code, out, err = script.run(ALIVE + source, *flags)
+    code, out, err = script.run(PRINT_THREADS_AT_EXIT + source, *flags)
     assert (code, out) == (0, "alive []\n")
     assert message in err
 
@@ -179,7 +181,7 @@ print("held", flush=True)
 sys.stdin.readline()
 atexit.register(print, "ending", flush=True)
 """
-    with script.start(ALIVE + source) as process:
+    with script.start(PRINT_THREADS_AT_EXIT + source) as process:
         assert process.stdout.readline() == "held\n"
         proxy.pause()
         print(file=process.stdin, flush=True)

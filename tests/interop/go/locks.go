@@ -46,8 +46,8 @@ func (a *agent) locks(ctx context.Context, c command) error {
 	return nil
 }
 
-// increment reads the counter, adds one and writes it back, without a guard. The sum is correct only if the lock
-// excludes others.
+// increment reads the counter, adds one and writes it back, without a transaction. The sum is correct only if the
+// lock excludes other clients.
 func (a *agent) increment(ctx context.Context, c command) error {
 	lock, err := a.client.Lock(ctx, c.Key, c.ttl())
 	if err != nil {

@@ -1,4 +1,4 @@
-//! The random numbers of a simulated world, separate from those of the library.
+//! The random numbers of the simulation, separate from those of the library.
 
 use std::cell::RefCell;
 use std::ops::Range;

@@ -7,6 +7,7 @@ use gocore_etcd_core::config::engine::{Candidate, Engine, Setup};
 
 use crate::fixtures::Directory;
 
+/// Makes a configuration that was read, but is not yet validated, the active one.
 async fn accept(candidate: Candidate<Arc<str>>) {
     let document = candidate.document().clone();
     let json = document.to_json().into();

@@ -1,4 +1,4 @@
-//! Who leads, and identities.
+//! Which candidate leads, and identities: the strings that candidates campaign with.
 
 use gocore_etcd_tests::Server;
 
@@ -8,7 +8,7 @@ use crate::fixtures::{TTL, client_of, next_token_and_identity, outcome, spawn_ca
 async fn a_leader_is_the_oldest_candidate_and_ignores_elections_of_longer_names() {
     let server = Server::plain().await;
     let (client, other) = (client_of(&server).await, client_of(&server).await);
-    let _longer = client.campaign("scheduler/1", "longer", TTL).await.expect("campaign");
+    let _longer_name = client.campaign("scheduler/1", "longer", TTL).await.expect("campaign");
     assert_eq!(client.leader("scheduler").await.expect("leader"), None);
     let leadership = client.campaign("/scheduler/", "me", TTL).await.expect("campaign");
     assert_eq!(&*leadership.identity(), "me");

@@ -1,5 +1,5 @@
-//! Other keys in a queue: contenders of other programs count, and all other keys are ignored. `tests/interop` has the
-//! programs of the Go package go-core/etcd.
+//! Other keys in the queue (the key prefix) of a lock or an election: contenders (owners and waiters) of other programs
+//! count, and all other keys are ignored. `tests/interop` has the programs of the Go package go-core/etcd.
 
 use std::time::Duration;
 
@@ -19,7 +19,7 @@ async fn keys_of_longer_names_and_odd_ones_are_not_waited_for() {
     let odd: [&[u8]; 8] = [b"1/x", b"1/2/3", b"/", b"//", b"x/", b"\0/\0", b"\xff\xfe/\x80", b"/67"];
     for_both(async |kind| {
         let queue = kind.queue("jobs");
-        let longer = kind.acquire(&ours, "jobs/1", TTL).await.expect("free");
+        let longer_name = kind.acquire(&ours, "jobs/1", TTL).await.expect("free");
         for suffix in odd {
             put(&etcd, [queue.as_bytes(), suffix].concat(), "no contender", 0).await;
         }
@@ -31,7 +31,7 @@ async fn keys_of_longer_names_and_odd_ones_are_not_waited_for() {
         let owned =
             timeout(WAIT_TIMEOUT, kind.acquire(&ours, "jobs", TTL)).await.expect("waits for none").expect("free");
         assert!(kind.try_acquire(&ours, "jobs", TTL).await.expect("try").is_none());
-        assert!(longer.is_held());
+        assert!(longer_name.is_held());
         let waiter = kind.spawn_acquire(&ours, "jobs", TTL);
         // A newer key of a longer name may come between the waiter and its predecessor.
         put(&etcd, format!("{queue}1/newer"), "", 0).await;
@@ -65,7 +65,7 @@ async fn a_foreign_key_with_the_name_that_ours_would_get_is_an_ordinary_contende
     let server = Server::plain().await;
     let (ours, etcd) = (client_of(&server).await, server.client().await);
     for_both(async |kind| {
-        let warm = kind.acquire(&ours, "warm", TTL).await.expect("free");
+        let lease_holder = kind.acquire(&ours, "warm", TTL).await.expect("free");
         let lease = lease_of(&kind.contenders(&etcd, "warm").await[0]);
         let name = format!("{}{lease:x}", kind.queue("jobs"));
         put(&etcd, name.as_str(), "squatter", 0).await;
@@ -78,7 +78,7 @@ async fn a_foreign_key_with_the_name_that_ours_would_get_is_an_ordinary_contende
         owned.put("/data", "guarded by the name it got instead").await.expect("held");
         owned.release().await.expect("release");
         assert_eq!(kind.contenders(&etcd, "jobs").await, Vec::<String>::new());
-        assert!(warm.is_held(), "the session is unharmed");
+        assert!(lease_holder.is_held(), "the session is unharmed");
     })
     .await;
 }

@@ -47,7 +47,7 @@ pub(crate) struct Options {
 }
 
 impl Options {
-    fn has(&self, row: &Row) -> bool {
+    fn selects(&self, row: &Row) -> bool {
         self.rows.is_empty() || self.rows.iter().any(|name| name == row.operation)
     }
 }
@@ -62,7 +62,7 @@ pub(crate) async fn run(options: &Options) -> Result<()> {
         bail!(why);
     }
     let etcd = Etcd::locate()?;
-    let program = go::agent()?;
+    let go_program = go::agent()?;
     // With fsync and etcd's default timing, as users run it.
     let server = Server::start(ServerOptions::new().etcd_timing().flag("--unsafe-no-fsync=false")).await;
     let endpoint = server.endpoint();
@@ -71,13 +71,13 @@ pub(crate) async fn run(options: &Options) -> Result<()> {
     for prefix in ["/ours", "/go"] {
         prepare(&plain, prefix).await?;
     }
-    let programs = Programs { ours: env::current_exe()?, go: program, endpoint };
+    let programs = Programs { ours: env::current_exe()?, go: go_program, endpoint };
     let table = Table::new(etcd, options.rounds, options.markdown);
     // Each row is printed when it is ready, so that a failure loses no other row.
     print!("{}", table.head());
     let mut workers = programs.start()?;
     let mut failed = Vec::new();
-    for row in ROWS.iter().filter(|row| options.has(row)) {
+    for row in ROWS.iter().filter(|row| options.selects(row)) {
         eprintln!("{} ...", row.operation);
         match measure(row, options.rounds, &programs, &mut workers, &plain).await {
             Ok((lines, remarks)) => print!("{}", table.row(&lines, &remarks)),
@@ -140,14 +140,14 @@ async fn measure(
     Ok((lines, remarks))
 }
 
-/// The measurements of one side in one round: the samples for each line of the table, in seconds or bytes.
+/// The samples of one side (0: this library, 1: Go) in one round, for each line of the table, in seconds or bytes.
 type RoundSamples = Vec<Vec<f64>>;
 
 /// Measures both sides one after the other. Each round starts with the other side.
 async fn in_turn(row: &Row, workers: &mut [Worker; 2], plain: &PlainClient, round: usize) -> Result<[RoundSamples; 2]> {
     let mut measured = [Vec::new(), Vec::new()];
-    for place in 0..2 {
-        let side = (round + place) % 2;
+    for turn in 0..2 {
+        let side = (round + turn) % 2;
         let worker = &mut workers[side];
         measured[side] = match row.kind {
             Kind::Events => {
@@ -155,8 +155,8 @@ async fn in_turn(row: &Row, workers: &mut [Worker; 2], plain: &PlainClient, roun
                 worker.send(row.operation, row.count)?;
                 write_events(plain, ["/ours", "/go"][side], row.count, round).await?;
                 let took = worker.read_response()?[0];
-                let each = |time: Duration| vec![time.as_secs_f64() / row.count as f64];
-                vec![each(took), each(process::cpu(worker.id())? - cpu)]
+                let per_event = |time: Duration| vec![time.as_secs_f64() / row.count as f64];
+                vec![per_event(took), per_event(process::cpu(worker.id())? - cpu)]
             }
             _ => vec![worker.request(row.operation, row.count)?.iter().map(Duration::as_secs_f64).collect()],
         };
@@ -171,8 +171,8 @@ async fn in_turn(row: &Row, workers: &mut [Worker; 2], plain: &PlainClient, roun
 /// machine, that is only reported as a remark, because the measurement is complete.
 async fn registrations(mut workers: [Worker; 2], round: usize, remarks: &mut Vec<String>) -> Result<[RoundSamples; 2]> {
     let mut took = [Duration::ZERO; 2];
-    for place in 0..2 {
-        let side = (round + place) % 2;
+    for turn in 0..2 {
+        let side = (round + turn) % 2;
         took[side] = workers[side].request("register_all", REGISTRATIONS)?[0];
     }
     tokio::time::sleep(SETTLE_TIME).await;

@@ -1,16 +1,17 @@
-//! When the processes get which signal.
+//! When a command that runs under a lock, and the processes that it has started, get which signal.
 
 use super::*;
 
 const SECOND: u64 = 1_000_000_000;
+const GRACE_PERIOD: Duration = Duration::from_secs(10);
 
-fn with_lock(until: u64) -> KillSchedule {
-    KillSchedule::new(Duration::from_secs(10), Some(until * SECOND))
+fn with_lock_until(second: u64) -> KillSchedule {
+    KillSchedule::new(GRACE_PERIOD, Some(second * SECOND))
 }
 
 #[test]
 fn a_lock_that_is_renewed_in_time_changes_nothing() {
-    let mut schedule = with_lock(30);
+    let mut schedule = with_lock_until(30);
     assert_eq!(schedule.next(0), Step::Wait(20 * SECOND));
     schedule.hold_until(40 * SECOND);
     assert_eq!(schedule.next(20 * SECOND), Step::Wait(30 * SECOND));
@@ -19,7 +20,7 @@ fn a_lock_that_is_renewed_in_time_changes_nothing() {
 
 #[test]
 fn an_overdue_lock_sends_sigterm_and_then_sigkill() {
-    let mut schedule = with_lock(30);
+    let mut schedule = with_lock_until(30);
     assert_eq!(schedule.next(20 * SECOND), Step::Terminate);
     // The command has got SIGTERM, so a late renewal changes nothing.
     schedule.hold_until(100 * SECOND);
@@ -30,12 +31,12 @@ fn an_overdue_lock_sends_sigterm_and_then_sigkill() {
 
 #[test]
 fn a_machine_that_slept_past_the_deadline_kills_without_warning() {
-    assert_eq!(with_lock(30).next(31 * SECOND), Step::Kill);
+    assert_eq!(with_lock_until(30).next(31 * SECOND), Step::Kill);
 }
 
 #[test]
-fn what_a_command_leaves_behind_gets_a_moment_then_sigterm_then_sigkill() {
-    let mut schedule = KillSchedule::new(Duration::from_secs(10), None);
+fn processes_that_outlive_the_command_get_a_second_then_sigterm_then_sigkill() {
+    let mut schedule = KillSchedule::new(GRACE_PERIOD, None);
     assert_eq!(schedule.next(5 * SECOND), Step::Wait(u64::MAX));
     schedule.command_exited(5 * SECOND);
     assert_eq!(schedule.next(5 * SECOND), Step::Wait(6 * SECOND));
@@ -47,7 +48,7 @@ fn what_a_command_leaves_behind_gets_a_moment_then_sigterm_then_sigkill() {
 
 #[test]
 fn the_lock_may_expire_before_the_remaining_processes_exit() {
-    let mut schedule = with_lock(30);
+    let mut schedule = with_lock_until(30);
     schedule.command_exited(18 * SECOND);
     assert_eq!(schedule.next(19 * SECOND), Step::Terminate);
     assert_eq!(schedule.next(19 * SECOND), Step::Wait(29 * SECOND));
@@ -58,7 +59,7 @@ fn the_lock_may_expire_before_the_remaining_processes_exit() {
 
 #[test]
 fn a_lost_lock_kills_at_once() {
-    let mut schedule = with_lock(30);
+    let mut schedule = with_lock_until(30);
     schedule.kill(SECOND);
     assert_eq!(schedule.next(SECOND), Step::Kill);
     assert!(schedule.lost);

@@ -58,7 +58,7 @@ pub(in crate::transport) async fn read_unary_response(
     if head.headers.get(STATUS).is_some_and(|status| status != OK) {
         return Err(error_status(&head.headers));
     }
-    let (mut frame, mut end) = (BytesMut::new(), head.headers);
+    let (mut frame, mut trailers) = (BytesMut::new(), head.headers);
     while let Some(part) = poll_fn(|cx| Pin::new(&mut incoming).poll_frame(cx)).await {
         on_data();
         // Whatever the cause, the server had already received the request.
@@ -68,11 +68,11 @@ pub(in crate::transport) async fn read_unary_response(
                 frame.extend_from_slice(&data);
                 check_frame(&frame, max_len)?;
             }
-            Err(part) => end = part.into_trailers().unwrap_or_default(),
+            Err(part) => trailers = part.into_trailers().unwrap_or_default(),
         }
     }
-    if end.get(STATUS).is_none_or(|status| status != OK) {
-        return Err(error_status(&end));
+    if trailers.get(STATUS).is_none_or(|status| status != OK) {
+        return Err(error_status(&trailers));
     }
     if length(&frame) != Some(frame.len()) {
         return Err(Status::internal("a truncated response"));

@@ -36,23 +36,24 @@ def validate_model(kind: Any, raw: Any, options: dict[str, Any]) -> Any:
         ValueError: it does not fit. pydantic's own error contains values.
 
     """
-    values, joined = match_fields([kind], raw), dict[str, str]()
+    # ``dotted_keys``: the paths whose dots were read as part of a key, each with its error if the model ignores it.
+    values, dotted_keys = match_fields([kind], raw), dict[str, str]()
     while True:
         try:
-            model = kind.model_validate(_plain(values), **options)
+            model = kind.model_validate(_to_plain_values(values), **options)
         except ValueError as error:
             details: Any = error
             if not hasattr(error, "errors"):
                 raise
-            corrected = [_correct(values, each, joined) for each in details.errors(include_url=False)]
+            corrected = [_reinterpret(values, each, dotted_keys) for each in details.errors(include_url=False)]
             if not any(corrected):
                 raise
         else:
             break
-    known = Document(model) if joined else Document()
-    for path, problem in joined.items():
+    document = Document(model) if dotted_keys else Document()
+    for path, problem in dotted_keys.items():
         # The model has no dict there, so it has ignored the entry.
-        if path not in known:
+        if path not in document:
             raise ValueError(problem)
     return model
 
@@ -62,8 +63,8 @@ def add_excluded_fields(raw: Any, template: Any) -> None:
     if isinstance(raw, list) and isinstance(template, list | tuple):
         models = [(dump_model(item), item) for item in template if hasattr(type(item), "model_fields")]
         for item in raw if models else ():
-            values = _plain(item)
-            add_excluded_fields(item, next((model for known, model in models if known == values), None))
+            values = _to_plain_values(item)
+            add_excluded_fields(item, next((model for dumped, model in models if dumped == values), None))
     elif isinstance(raw, RawMap) and isinstance(template, Mapping):
         for key, entry in template.items():
             add_excluded_fields(raw.get(key), entry)
@@ -80,39 +81,39 @@ def add_excluded_fields(raw: Any, template: Any) -> None:
                 raw[key] = getattr(template, name, None)
 
 
-def _plain(raw: Any) -> Any:
+def _to_plain_values(raw: Any) -> Any:
     if isinstance(raw, RawMap):
-        return None if raw.is_cleared else {key: _plain(value) for key, value in raw.items()}
+        return None if raw.is_cleared else {key: _to_plain_values(value) for key, value in raw.items()}
     if isinstance(raw, list):
-        return list(map(_plain, raw))
+        return list(map(_to_plain_values, raw))
     return unwrap(raw)
 
 
-def _correct(values: Any, detail: dict[str, Any], joined: dict[str, str]) -> bool:
+def _reinterpret(values: Any, detail: dict[str, Any], dotted_keys: dict[str, str]) -> bool:
     """Replace a value that the model has refused, if it can be read in another way. Return whether it was."""
     problem, location = detail["type"], detail["loc"]
     if problem == "union_tag_invalid":
         problem, location = "literal_error", (*location, detail["ctx"]["discriminator"].strip("'"))
-    above, key, path = _find(values, location)
-    value = above[key] if path else None
+    parent, key, path = _find(values, location)
+    value = parent[key] if path else None
     if isinstance(value, RawMap) and value.is_cleared:
-        # The field must not be None, so the value of the lower layers stays.
+        # The field must not be None, so a higher configuration layer's null does not replace the lower layers' value.
         value.is_cleared = False
         return True
     if isinstance(value, RawMap) and value.from_dots and problem.endswith("_type"):
-        del above[key]
+        del parent[key]
         for name, entry in value.items():
-            above[f"{key}.{name}"] = entry
-            joined[".".join([*path, name])] = f"{'.'.join(path)}: {detail['msg']}"
+            parent[f"{key}.{name}"] = entry
+            dotted_keys[".".join([*path, name])] = f"{'.'.join(path)}: {detail['msg']}"
         return True
     if problem.startswith("time_delta_") and (duration := _duration(value)) is not None:
-        above[key] = duration
+        parent[key] = duration
         return True
     if isinstance(value, Variable) and problem in _NEEDS_COLLECTION:
-        above[key] = value.parsed
+        parent[key] = value.parsed
         return True
     if isinstance(value, RawScalar) and value.value is not None and problem.startswith(_NEEDS_STRING):
-        above[key] = value.text
+        parent[key] = value.text
         return True
     return False
 
@@ -125,14 +126,15 @@ def _duration(value: Any) -> timedelta | None:
 
 def _find(values: Any, location: tuple[int | str, ...]) -> tuple[Any, Any, list[str]]:
     """Find the value at the location of an error. Return what contains it, its key there, and its path."""
-    above: Any = None
+    parent: Any = None
     key: Any = None
     path: list[str] = []
     for part in location:
-        below = above[key] if path else values
-        is_there = part in below if isinstance(below, dict) else isinstance(below, list) and isinstance(part, int)
+        container = parent[key] if path else values
+        is_index = isinstance(container, list) and isinstance(part, int)
+        is_there = part in container if isinstance(container, dict) else is_index
         # The location also contains the names of union members, which are not keys and are skipped.
         if is_there:
-            above, key = below, part
+            parent, key = container, part
             path.append(str(part))
-    return above, key, path
+    return parent, key, path

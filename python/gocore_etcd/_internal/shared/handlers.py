@@ -30,7 +30,7 @@ T = TypeVar("T")
 
 
 class SingleEvent(EventSource[E]):
-    """A single event: the result of a call that waits for a loss."""
+    """A single event: the result of a call that waits for the loss of a lock, for example."""
 
     is_urgent = True
 
@@ -45,28 +45,28 @@ class SingleEvent(EventSource[E]):
         """Return the result, once, after the call has ended."""
         answer, self._answer = self._answer, None
         if answer is None:
-            raise self._end()
+            raise self._closed_error()
         return convert_answer(self._finish, answer)
 
     def fill(self, most: int = BATCH_SIZE) -> bool:  # noqa: ARG002
-        """Return False: there is nothing to take."""
+        """Return False: there are no further events to fetch."""
         return False
 
     def ready(self) -> Call[E]:
-        """Return the call itself, once."""
+        """Return the call that waits for the event, once."""
         call, self._call = self._call, None
         if call is None:
-            raise self._end()
+            raise self._closed_error()
         return call
 
     def take_answer(self, answer: Answer) -> None:
-        """Keep the answer for :meth:`pop`."""
+        """Keep the call's unconverted result for :meth:`pop`."""
         self._answer = answer
 
     def close(self) -> None:
         """Do nothing: the subscription cancels the call."""
 
-    def _end(self) -> ClosedError:
+    def _closed_error(self) -> ClosedError:
         return ClosedError(f"{self._op}: closed: nothing follows", op=self._op)
 
 
