@@ -25,10 +25,10 @@ T = TypeVar("T")
 
 
 class Observation(calls.ObservationBase, Watch["Leader | None"]):
-    """An iterator over the leaders of an election: a :class:`Watch` that can tell whether it is current."""
+    """An iterator over the leaders of an election: a :class:`Watch` that can tell whether it is up to date."""
 
 
-def _deliver(
+def _iterate_or_subscribe(
     events: Events[Leader | None], handler: Callable[[Leader | None], object] | None
 ) -> Observation | calls.Observer:
     return Observation(events) if handler is None else calls.Observer(events, handler, IN_THREAD).begin()
@@ -84,7 +84,7 @@ class Leadership(calls.LeadershipBase, LockLike):
     def observe(self, handler: Callable[[Leader | None], object]) -> calls.Observer: ...
     def observe(self, handler: Callable[[Leader | None], object] | None = None) -> Observation | calls.Observer:
         """Observe who leads this key, also after this leadership has ended. See :meth:`Client.observe`."""
-        return _deliver(self._observe(), handler)
+        return _iterate_or_subscribe(self._observe(), handler)
 
 
 class WithElections(ClientBase):
@@ -102,7 +102,7 @@ class WithElections(ClientBase):
             identity: what observers see of this candidate once it leads. Any string that is not blank, contains no NUL
                 and is at most 1 MiB long. It is not changed.
             ttl: how long after this process dies or loses its network the next candidate can lead, in seconds. 0 is the
-                default of 15 s; anything else is rounded up to whole seconds, and what the server grants counts.
+                default of 15 s; anything else is rounded up to whole seconds, and the TTL that etcd grants applies.
             timeout: how long to wait for other leaders, in seconds; no timeout by default. 0 means a single attempt,
                 which has the client's ``request_timeout`` and delays no other candidate. Each single request also has
                 that timeout. (To campaign without waiting, see :meth:`candidacy`.)
@@ -217,4 +217,4 @@ class WithElections(ClientBase):
         iterator raises that instead; continue to iterate. For a handler it is logged.
 
         """
-        return _deliver(calls.observe(self, key), handler)
+        return _iterate_or_subscribe(calls.observe(self, key), handler)

@@ -17,7 +17,7 @@ use crate::shared::call::{Call, USE_DEFAULT_TIMEOUT, catch_errors};
 use crate::shared::event_stream::{EventStream, stream_until_closed};
 use crate::shared::operation::Operation;
 
-/// Starts campaigning; the result is a `Leadership`.
+/// Starts campaigning; the result is a `Leadership`. `ttl` is in nanoseconds.
 #[pyfunction]
 pub(crate) fn election_campaign(
     py: Python<'_>,
@@ -31,9 +31,11 @@ pub(crate) fn election_campaign(
     let call = Call::read(op, timeout_ns).with_key(key.as_bytes());
     let (key, ttl) = (key.to_owned(), Duration::from_nanos(ttl));
     catch_errors(py, op, || {
-        let owner = client.connection(op)?.clone();
+        let connection = client.connection(op)?.clone();
         let campaign = |client: CoreClient| async move { client.campaign(&key, &identity, ttl).await };
-        client.prepare(call, campaign, |py, leadership| Leadership::new(owner, Arc::new(leadership)).into_py_any(py))
+        client.prepare(call, campaign, |py, leadership| {
+            Leadership::new(connection, Arc::new(leadership)).into_py_any(py)
+        })
     })
 }
 
@@ -50,15 +52,15 @@ pub(crate) fn election_try_campaign(
     let call = Call::read(op, USE_DEFAULT_TIMEOUT).with_key(key.as_bytes());
     let (key, ttl) = (key.to_owned(), Duration::from_nanos(ttl));
     catch_errors(py, op, || {
-        let owner = client.connection(op)?.clone();
+        let connection = client.connection(op)?.clone();
         let campaign = |client: CoreClient| async move { client.try_campaign(&key, &identity, ttl).await };
         client.prepare(call, campaign, |py, leadership| {
-            leadership.map(|leadership| Leadership::new(owner, Arc::new(leadership))).into_py_any(py)
+            leadership.map(|leadership| Leadership::new(connection, Arc::new(leadership))).into_py_any(py)
         })
     })
 }
 
-/// Starts reading who leads; the result is (identity, token, revision), or None.
+/// Starts reading who leads; the result is (identity, fencing token, revision), or None.
 #[pyfunction]
 pub(crate) fn election_leader(
     py: Python<'_>,

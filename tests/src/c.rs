@@ -13,7 +13,7 @@ use crate::build_cache::build_if_changed;
 use crate::cargo::output_of;
 use crate::skip;
 
-/// The warnings with which the headers must compile.
+/// The warning flags with which the headers must compile.
 pub const STRICT: [&str; 4] = ["-Wall", "-Wextra", "-pedantic", "-Werror"];
 
 /// A compiler command with the include directory of the headers.
@@ -31,16 +31,16 @@ pub fn compiler(program: &str, standard: &str) -> Command {
 pub fn compile_if_changed(mut compiler: Command, product: &Path, sources: &[&Path]) -> Result<()> {
     let version = output_of(Command::new(compiler.get_program()).arg("--version"))?;
     compiler.arg("-o").arg(product);
-    let mut all: Vec<_> = sources.iter().map(|source| source.to_path_buf()).collect();
-    all.push(workspace().join("include"));
-    let searched = compiler.get_args().filter_map(|arg| Some(PathBuf::from(arg.to_str()?.strip_prefix("-I")?)));
-    for dir in searched.chain(sources[0].parent().map(Path::to_owned)).filter(|dir| dir.is_dir()) {
+    let mut inputs: Vec<_> = sources.iter().map(|source| source.to_path_buf()).collect();
+    inputs.push(workspace().join("include"));
+    let include_dirs = compiler.get_args().filter_map(|arg| Some(PathBuf::from(arg.to_str()?.strip_prefix("-I")?)));
+    for dir in include_dirs.chain(sources[0].parent().map(Path::to_owned)).filter(|dir| dir.is_dir()) {
         let entries = fs::read_dir(&dir).with_context(|| dir.display().to_string())?;
         let files = entries.flatten().map(|entry| entry.path());
-        all.extend(files.filter(|file| file.extension().is_some_and(|ending| ending == "h" || ending == "hpp")));
+        inputs.extend(files.filter(|file| file.extension().is_some_and(|ext| ext == "h" || ext == "hpp")));
     }
-    all.sort_unstable();
-    build_if_changed(product, &all, &format!("{compiler:?} {version}"), || output_of(&mut compiler).map(drop))
+    inputs.sort_unstable();
+    build_if_changed(product, &inputs, &format!("{compiler:?} {version}"), || output_of(&mut compiler).map(drop))
 }
 
 /// Whether this compiler is installed.
@@ -71,8 +71,8 @@ impl Library {
     /// # Errors
     /// If that fails.
     pub fn linked(built: &Path, dir: &Path) -> Result<Library> {
-        let named = || dir.display().to_string();
-        fs::create_dir_all(dir).with_context(named)?;
+        let dir_name = || dir.display().to_string();
+        fs::create_dir_all(dir).with_context(dir_name)?;
         for name in ["libgocore_etcd.so", "libgocore_etcd.so.0"] {
             let link = dir.join(name);
             // If the repository was moved, an existing link still points to the old path.
@@ -80,7 +80,7 @@ impl Library {
                 drop(fs::remove_file(&link));
             }
             match symlink(built, link) {
-                Err(error) if error.kind() != io::ErrorKind::AlreadyExists => return Err(error).with_context(named),
+                Err(error) if error.kind() != io::ErrorKind::AlreadyExists => return Err(error).with_context(dir_name),
                 _ => {}
             }
         }

@@ -19,7 +19,8 @@ pub struct History {
 }
 
 impl History {
-    /// Replays all events since the store was created. Nothing may have been compacted.
+    /// Replays all events since the store was created. Nothing may have been compacted. `queue` is the prefix of the
+    /// candidates' keys, and `journal` is the key to which leaders write their fencing tokens.
     pub async fn replay(etcd: &etcd_client::Client, queue: &str, journal: &str) -> History {
         const END: &str = "/end-of-history";
         etcd.kv_client().put(END, "", None).await.expect("a put on the healthy path");
@@ -59,19 +60,19 @@ impl History {
     ///
     /// # Panics
     /// If the order is wrong, or if the observer does not know the last leader.
-    pub fn verify(&self, who: &str, seen: &[TokenAndIdentity]) -> usize {
+    pub fn verify(&self, observer: &str, seen: &[TokenAndIdentity]) -> usize {
         let mut leaders = self.leaders.iter();
         for (n, pair) in seen.iter().enumerate() {
             assert!(
                 leaders.any(|leader| leader == pair),
-                "{who} saw {pair:?} after {:?}\n{:?}",
+                "{observer} saw {pair:?} after {:?}\n{:?}",
                 &seen[..n],
                 self.leaders
             );
         }
-        assert_eq!(seen.last(), self.leaders.last(), "{who}: the final state");
+        assert_eq!(seen.last(), self.leaders.last(), "{observer}: the final state");
         let missed = self.leaders.len() - seen.len();
-        println!("{who} has missed {missed} of {}", self.leaders.len());
+        println!("{observer} has missed {missed} of {}", self.leaders.len());
         missed
     }
 }

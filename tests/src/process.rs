@@ -25,7 +25,8 @@ const LAST_LINES: usize = 30;
 /// A line that an agent wrote.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Event {
-    /// When the line was received, on [`boottime`]. Events that need millisecond precision contain a time of their own.
+    /// When the line was received, on the clock [`boottime`]. Events that need millisecond precision contain a time of
+    /// their own.
     pub at: Duration,
     /// The line as JSON. If it is not valid JSON, the line as a string.
     pub body: Value,
@@ -46,7 +47,7 @@ pub struct Agent {
     events: mpsc::UnboundedReceiver<Event>,
     /// Events that arrived while another one was expected.
     skipped: VecDeque<Event>,
-    last: LastLines,
+    last_lines: LastLines,
 }
 
 /// The last lines that an agent wrote, to stdout or stderr. They are printed when a test fails.
@@ -107,9 +108,9 @@ impl Agent {
         let mut process = ChildGuard::spawn(command).unwrap_or_else(|error| panic!("{shown}: {error}"));
         let stdout = process.child.stdout.take().expect("stdout is piped");
         let stderr = process.child.stderr.take().expect("stderr is piped");
-        let (report, events) = mpsc::unbounded_channel();
-        let last = LastLines::default();
-        let (out, err) = (last.clone(), last.clone());
+        let (sender, events) = mpsc::unbounded_channel();
+        let last_lines = LastLines::default();
+        let (out, err) = (last_lines.clone(), last_lines.clone());
         thread::spawn(move || {
             for line in lines(stderr) {
                 eprintln!("{line}");
@@ -120,12 +121,12 @@ impl Agent {
             for line in lines(stdout) {
                 out.add(line.clone());
                 let body = serde_json::from_str(&line).unwrap_or(Value::String(line));
-                if report.send(Event { at: boottime(), body }).is_err() {
+                if sender.send(Event { at: boottime(), body }).is_err() {
                     break;
                 }
             }
         });
-        Agent { stdin: process.child.stdin.take(), process, events, skipped: VecDeque::new(), last }
+        Agent { stdin: process.child.stdin.take(), process, events, skipped: VecDeque::new(), last_lines }
     }
 
     /// Sends a command.
@@ -155,7 +156,7 @@ impl Agent {
 
     /// A handle to the agent's last lines, which also receives the lines that it writes later.
     pub fn last_lines(&self) -> LastLines {
-        self.last.clone()
+        self.last_lines.clone()
     }
 
     /// Waits for the next event with this name. Other events are kept for later calls.
@@ -171,8 +172,8 @@ impl Agent {
             match timeout_at(end, self.events.recv()).await {
                 Ok(Some(event)) if event.name() == name => return event,
                 Ok(Some(event)) => self.skipped.push_back(event),
-                Ok(None) => panic!("the agent exited without `{name}`; its last lines:{}", self.last),
-                Err(_) => panic!("no `{name}` within {within:?}; the agent's last lines:{}", self.last),
+                Ok(None) => panic!("the agent exited without `{name}`; its last lines:{}", self.last_lines),
+                Err(_) => panic!("no `{name}` within {within:?}; the agent's last lines:{}", self.last_lines),
             }
         }
     }

@@ -12,6 +12,6 @@ fn the_last_line_reports_a_partial_run() {
     let passed = stdout.lines().filter(|line| line.starts_with("test binary::version::") && line.ends_with(" ... ok"));
     assert_eq!(passed.count(), 2, "{stdout}");
     let last = stdout.lines().last().unwrap_or_default();
-    let part = "only the selected tests were run (--lib -- binary::version); of those, not run: nothing";
-    assert!(last.starts_with("etcd ") && last.ends_with(part), "{last}");
+    let expected_end = "only the selected tests were run (--lib -- binary::version); of those, not run: nothing";
+    assert!(last.starts_with("etcd ") && last.ends_with(expected_end), "{last}");
 }

@@ -15,7 +15,7 @@ pub(super) fn parse(given: &str) -> RawValue {
     let is_one_line = !given.is_empty() && !given.contains(['\n', '\r']) && given.trim() == given;
     let document = Document::from_yaml(&format!("value: {given}")).ok();
     let document = document.filter(|document| is_one_line && document.warnings().is_empty());
-    let is_whole = |value: &RawValue| match value {
+    let keeps_all_input = |value: &RawValue| match value {
         RawValue::Scalar { text: Some(text), .. } => text == given || given.starts_with("!!"),
         RawValue::Scalar { .. } => {
             given.starts_with("!!")
@@ -23,14 +23,14 @@ pub(super) fn parse(given: &str) -> RawValue {
         }
         RawValue::List(_) => given.starts_with('[') && given.ends_with(']'),
         // `{name}` is a template, not a map whose key has no value.
-        RawValue::Map(map) => given.starts_with('{') && given.ends_with('}') && !map.entries.values().any(is_omitted),
+        RawValue::Map(map) => given.starts_with('{') && given.ends_with('}') && !map.entries.values().any(has_no_value),
         RawValue::Variable { .. } => false,
     };
     let value = document.and_then(|document| document.raw().find("value"));
-    value.filter(is_whole).unwrap_or_else(|| string(given))
+    value.filter(keeps_all_input).unwrap_or_else(|| string(given))
 }
 
-fn is_omitted(value: &RawValue) -> bool {
+fn has_no_value(value: &RawValue) -> bool {
     matches!(value, RawValue::Scalar { value: Value::Null, text } if text.as_ref().is_none_or(String::is_empty))
 }
 
@@ -59,19 +59,19 @@ fn format_inline(value: &RawValue) -> String {
     }
 }
 
-/// A document as YAML for a diff. A list is stored on one line, where an empty value must become `null`, so it is
-/// written like that here too.
+/// A document as YAML for a diff. A list is stored in etcd on one line, where an empty value must become `null`, so
+/// it is written like that here too.
 pub(super) fn comparable_yaml(document: &Document) -> String {
-    fn fill_in(value: &mut RawValue, is_in_list: bool) {
+    fn make_nulls_explicit(value: &mut RawValue, is_in_list: bool) {
         match value {
             RawValue::Scalar { text, .. } => drop(text.take_if(|text| is_in_list && text.is_empty())),
-            RawValue::List(items) => items.iter_mut().for_each(|item| fill_in(item, true)),
-            RawValue::Map(map) => map.entries.values_mut().for_each(|entry| fill_in(entry, is_in_list)),
+            RawValue::List(items) => items.iter_mut().for_each(|item| make_nulls_explicit(item, true)),
+            RawValue::Map(map) => map.entries.values_mut().for_each(|entry| make_nulls_explicit(entry, is_in_list)),
             RawValue::Variable { .. } => {}
         }
     }
     let mut root = (*document.raw()).clone();
-    root.entries.values_mut().for_each(|entry| fill_in(entry, false));
+    root.entries.values_mut().for_each(|entry| make_nulls_explicit(entry, false));
     Document::from_raw(root).to_yaml()
 }
 

@@ -31,11 +31,11 @@ pub fn typed_at<T: DeserializeOwned>(document: &Document, path: &str) -> Result<
 }
 
 fn raw_at<'a>(root: &'a RawMap, path: &str) -> Result<&'a RawValue> {
-    let found = in_map(root, path).filter(|value| !matches!(value, RawValue::Scalar { value: Value::Null, .. }));
+    let found = find_in_map(root, path).filter(|value| !matches!(value, RawValue::Scalar { value: Value::Null, .. }));
     found.ok_or_else(|| Error::new(ErrorKind::NotFound, OP).with_key(path).with_detail("there is no such setting"))
 }
 
-fn in_map<'a>(RawMap { entries: map, .. }: &'a RawMap, path: &str) -> Option<&'a RawValue> {
+fn find_in_map<'a>(RawMap { entries: map, .. }: &'a RawMap, path: &str) -> Option<&'a RawValue> {
     // Names may contain dots, so the name may end at each of them.
     let splits = path.match_indices('.').map(|(at, _)| (&path[..at], Some(&path[at + 1..])));
     [(path, None)].into_iter().chain(splits).find_map(|(name, rest)| {
@@ -43,18 +43,19 @@ fn in_map<'a>(RawMap { entries: map, .. }: &'a RawMap, path: &str) -> Option<&'a
             let name = normalize_name(name);
             map.iter().find_map(|(key, value)| (normalize_name(key) == name).then_some(value))
         };
-        in_value(map.get(name).or_else(similar)?, rest)
+        find_in_value(map.get(name).or_else(similar)?, rest)
     })
 }
 
-fn in_value<'a>(value: &'a RawValue, path: Option<&str>) -> Option<&'a RawValue> {
+fn find_in_value<'a>(value: &'a RawValue, path: Option<&str>) -> Option<&'a RawValue> {
     match (value, path) {
+        // A configuration layer of higher priority has replaced this map with `null`.
         (RawValue::Map(map), _) if map.is_cleared => None,
         (_, None) => Some(value),
-        (RawValue::Map(map), Some(path)) => in_map(map, path),
+        (RawValue::Map(map), Some(path)) => find_in_map(map, path),
         (RawValue::List(items), Some(path)) => {
             let (index, rest) = path.split_once('.').map_or((path, None), |(index, rest)| (index, Some(rest)));
-            in_value(items.get(index.parse::<usize>().ok()?)?, rest)
+            find_in_value(items.get(index.parse::<usize>().ok()?)?, rest)
         }
         _ => None,
     }

@@ -2,7 +2,7 @@
 
 use crate::descriptor::Descriptor;
 
-/// What happened to an instance. The numbers are fixed.
+/// What happened to an instance. The numeric values never change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 #[repr(i32)]
 pub enum ServiceEventKind {

@@ -42,25 +42,25 @@ impl Transport {
     async fn follow_name(self, first: Arc<Endpoint>) {
         let name = first.address().clone();
         let mut endpoints = vec![first];
-        let mut probed = self.0.router.shared.finished_probes.subscribe();
+        let mut finished_probes = self.0.router.shared.finished_probes.subscribe();
         let mut backoff = Backoff::new(MIN_PAUSE, MAX_PAUSE);
         loop {
             let found = look_up(&name).await;
             if self.update_name(&mut endpoints, found) {
                 backoff.reset();
             }
-            let due = SuspendAwareInstant::now().plus(backoff.next_pause());
+            let next_lookup = SuspendAwareInstant::now().plus(backoff.next_pause());
             tokio::time::sleep(MIN_PAUSE).await;
             loop {
                 endpoints.retain(|endpoint| !endpoint.is_removed());
                 let failing = endpoints.iter().filter(|endpoint| endpoint.failure().is_some()).count();
                 if endpoints.is_empty() {
                     return;
-                } else if failing == endpoints.len() || (failing > 0 && due <= SuspendAwareInstant::now()) {
+                } else if failing == endpoints.len() || (failing > 0 && next_lookup <= SuspendAwareInstant::now()) {
                     break;
                 }
                 // Never fails: the transport owns the sender.
-                probed.changed().await.unwrap_or_default();
+                finished_probes.changed().await.unwrap_or_default();
             }
         }
     }
@@ -68,12 +68,12 @@ impl Transport {
     /// Applies the result of a lookup to the endpoints of the name. Returns whether they have changed.
     fn update_name(&self, endpoints: &mut Vec<Arc<Endpoint>>, found: io::Result<Vec<SocketAddr>>) -> bool {
         let Some(first) = endpoints.iter().find(|endpoint| !endpoint.is_removed()).cloned() else { return false };
-        let is_located = first.target().socket().is_some();
+        let has_address = first.target().socket().is_some();
         let found = match found {
             Ok(found) => found,
             Err(error) => {
                 tracing::debug!(endpoint = %first.address(), %error, "the name cannot be looked up");
-                if !is_located {
+                if !has_address {
                     first.target().set_location(Location::NotFound(error.to_string()));
                 }
                 return false;
@@ -87,10 +87,11 @@ impl Transport {
         let is_new = |socket: &&SocketAddr| endpoints.iter().all(|known| known.target().socket() != Some(**socket));
         let room = MAX_ADDRESSES.saturating_sub(endpoints.len());
         let mut new = found.iter().filter(is_new).take(room).copied();
-        let own = if is_located { None } else { new.next() };
+        let socket_for_first = if has_address { None } else { new.next() };
         let added = self.add_endpoints(new.map(|socket| (first.address().clone(), first.target().with_socket(socket))));
-        // `first` gets its address last, so that its response cannot decide the cluster vote before the others exist.
-        if let Some(socket) = own {
+        // `first` gets its address last, so that its response cannot decide the endpoints' vote on the cluster ID
+        // before the other endpoints exist.
+        if let Some(socket) = socket_for_first {
             first.set_socket(socket);
         }
         self.remove_endpoints(&outdated, "the name no longer has this address");

@@ -35,8 +35,9 @@ pub const GOCORE_ETCD_TARGET_VERSION: i32 = 2;
 pub const GOCORE_ETCD_TARGET_LEASE: i32 = 3;
 /// Compares the value with `value`.
 pub const GOCORE_ETCD_TARGET_VALUE: i32 = 4;
-/// A guard, as `guard` and `leadership` of a transaction, of which it may have any number. `key` is the result of
-/// gocore_etcd_lock_guard_key or gocore_etcd_leadership_guard_key, and `number` is the fencing token.
+/// The condition that a lock or leadership is still held, like the fields `guard` and `leadership` of a transaction.
+/// A transaction may have any number of these. `key` is the result of gocore_etcd_lock_guard_key or
+/// gocore_etcd_leadership_guard_key, and `number` is the fencing token.
 pub const GOCORE_ETCD_TARGET_GUARD: i32 = 5;
 
 /// Equal to. This is the default.
@@ -161,8 +162,8 @@ pub extern "C" fn gocore_etcd_kv_txn(
     ffi_call(op, err, || {
         let out = Out::new(op, "result", result)?;
         let client = handle(op, "client", client)?;
-        let done = commit(op, &client, txn, timeout_ms)?;
-        out.give(client.wait(op, Timeout::Never, done)?);
+        let committing = commit(op, &client, txn, timeout_ms)?;
+        out.give(client.wait(op, Timeout::Never, committing)?);
         Ok(OK)
     })
 }
@@ -184,26 +185,26 @@ fn to_txn(op: &'static str, txn: *const gocore_etcd_txn, depth: usize) -> Result
         return Err(invalid(op, "txn", format!("is nested deeper than {MAX_DEPTH}")));
     }
     let given = versioned_struct(op, "txn", txn)?.ok_or_else(|| invalid(op, "txn", "must not be NULL"))?;
-    let mut to_txn = Txn::new();
+    let mut built = Txn::new();
     for one in array(op, "txn.compares", given.compares, given.compares_len)? {
-        to_txn = match one.target {
-            GOCORE_ETCD_TARGET_GUARD => to_txn.guarded_by(lock_guard::read(op, one.key, one.key_len, one.number)?),
-            _ => to_txn.when(condition(op, one)?),
+        built = match one.target {
+            GOCORE_ETCD_TARGET_GUARD => built.guarded_by(lock_guard::read(op, one.key, one.key_len, one.number)?),
+            _ => built.when(condition(op, one)?),
         };
     }
     if let Some(lock) = optional_handle(op, given.guard)? {
-        to_txn = to_txn.guarded_by(&*lock.held);
+        built = built.guarded_by(&*lock.held);
     }
     if let Some(leader) = optional_handle(op, given.leadership)? {
-        to_txn = to_txn.guarded_by(&*leader.held);
+        built = built.guarded_by(&*leader.held);
     }
     for one in array(op, "txn.then_ops", given.then_ops, given.then_ops_len)? {
-        to_txn = to_txn.then(operation(op, one, depth)?);
+        built = built.then(operation(op, one, depth)?);
     }
     for one in array(op, "txn.else_ops", given.else_ops, given.else_ops_len)? {
-        to_txn = to_txn.otherwise(operation(op, one, depth)?);
+        built = built.otherwise(operation(op, one, depth)?);
     }
-    Ok(to_txn)
+    Ok(built)
 }
 
 fn condition(op: &'static str, given: &gocore_etcd_compare) -> Result<Compare> {

@@ -97,9 +97,10 @@ impl gocore_etcd_run {
 
 /// Starts the job `name` if no host has started it in this period. `*run` is the run.
 ///
-/// Returns GOCORE_ETCD_STATUS_NOT_ACQUIRED if the period was started. This is not an error: `*err` and `*run` stay
-/// NULL. It is also the result, with a warning in the log, while an earlier run or another client holds the lock
-/// `name`. The period then stays unclaimed. `timeout_ms`: 0 is the client's request timeout, which is also the maximum.
+/// Returns GOCORE_ETCD_STATUS_NOT_ACQUIRED if the job was already started in this period. This is not an error: `*err`
+/// and `*run` stay NULL. It is also the result, with a warning in the log, while an earlier run or another client holds
+/// the lock `name`. The job can then still be started in this period. `timeout_ms`: 0 is the client's request timeout,
+/// which is also the maximum.
 ///
 /// Ownership: the caller frees `*run` and `*err`. Threads: any; blocks for a few requests. Errors: INVALID_ARGUMENT;
 /// MALFORMED if the job's record cannot be read or is due more than 5 minutes in the future; UNAVAILABLE,
@@ -200,7 +201,7 @@ pub extern "C" fn gocore_etcd_run_attempt(run: *const gocore_etcd_run) -> i64 {
     getter(run, 0, |run| run.0.get_ignoring_fork().held.attempt().into())
 }
 
-/// A handle of the run's lock, for its token, guarded writes and its loss.
+/// A handle of the run's lock, for its fencing token, guarded writes and its loss.
 ///
 /// Ownership: the caller frees the result with gocore_etcd_lock_free. A run that was not finished holds the lock until
 /// both handles are freed. NULL if `run` is NULL. Threads: any. Errors: none; NULL in a forked child. Since 0.3.

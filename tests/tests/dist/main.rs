@@ -1,7 +1,7 @@
 //! Installs the packages of a release as users do: outside the checkout, without Rust, from the built files alone.
 //!
-//! Without `GOCORE_ETCD_DIST`, the tests build quick packages for the platforms that they need. With it, they test
-//! those that `cargo xtask dist` has built in that directory.
+//! Without `GOCORE_ETCD_DIST`, the tests build packages with the `dev` profile for the platforms that they need.
+//! With it, they test those that `cargo xtask dist` has built in that directory.
 
 mod c;
 mod elsewhere;
@@ -42,10 +42,10 @@ fn release() -> &'static Path {
     &RELEASE
 }
 
-/// The files with this suffix.
-fn files(ending: &str) -> Vec<PathBuf> {
+/// The package files with this suffix.
+fn files(suffix: &str) -> Vec<PathBuf> {
     let entries = fs::read_dir(release()).expect("the packages").flatten().map(|entry| entry.path());
-    let mut files: Vec<_> = entries.filter(|path| path.to_string_lossy().ends_with(ending)).collect();
+    let mut files: Vec<_> = entries.filter(|path| path.to_string_lossy().ends_with(suffix)).collect();
     files.sort_unstable();
     files
 }
@@ -74,12 +74,12 @@ impl UserMachine {
     }
 
     /// Unpacks the archive of a platform into a new directory, and returns the installation in it.
-    fn unpack(&self, platform: Platform, place: &str) -> PathBuf {
+    fn unpack(&self, platform: Platform, directory: &str) -> PathBuf {
         let name = dist::name(platform);
-        fs::create_dir_all(self.path(place)).expect("a directory");
+        fs::create_dir_all(self.path(directory)).expect("a directory");
         let archive = release().join(format!("{name}.tar.gz"));
-        run_checked(self.command("tar").arg("xf").arg(archive).arg("-C").arg(self.path(place)));
-        self.path(place).join(name)
+        run_checked(self.command("tar").arg("xf").arg(archive).arg("-C").arg(self.path(directory)));
+        self.path(directory).join(name)
     }
 
     /// A command in the user's directory.
@@ -96,8 +96,8 @@ impl UserMachine {
         let client = self.server.client().await;
         let output = run_checked(program);
         println!("{program:?}: {}", String::from_utf8_lossy(&output.stdout));
-        let left = etcd_client::DeleteOptions::new().with_prefix();
-        let deleted = client.kv_client().delete("/", Some(left)).await.expect("deleted").deleted();
+        let with_prefix = etcd_client::DeleteOptions::new().with_prefix();
+        let deleted = client.kv_client().delete("/", Some(with_prefix)).await.expect("deleted").deleted();
         assert!(deleted > 1, "{program:?} has written with its lock and saved a configuration");
     }
 }

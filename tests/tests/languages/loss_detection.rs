@@ -32,6 +32,7 @@ async fn deleted_at(deleted: JoinHandle<Duration>) -> Duration {
     timeout(EXPIRY_TIMEOUT, deleted).await.expect("deleted in time").expect("the observer continues")
 }
 
+/// The fault is a black hole: a proxy that silently stops forwarding the holder's traffic.
 #[tokio::test]
 async fn a_holder_in_a_black_hole_knows_before_the_server_gives_the_lock_away() {
     let server = Server::plain().await;
@@ -54,6 +55,7 @@ async fn a_holder_in_a_black_hole_knows_before_the_server_gives_the_lock_away() 
     // If the machine stalls for a TTL, a lock is lost even without the fault. Most must be lost because of the fault.
     let by_the_fault = verdicts.iter().filter(|(by_the_fault, _)| *by_the_fault).count();
     assert!(by_the_fault * 2 > verdicts.len(), "only {by_the_fault} locks were lost by the fault");
+    // etcd before 3.4.38, 3.5.23 and 3.6.5 has lease bugs with which any lock can fail.
     if !Etcd::find().has_lease_fixes() {
         return not_checked("a holder in a black hole", "this etcd lacks the lease fixes");
     }

@@ -39,9 +39,9 @@ async fn the_lock_of_the_go_package_and_readers_in_every_language_exclude_each_o
 
     send_lock(&mut writer, TTL);
     writer.expect("acquired", WAIT_TIMEOUT).await;
-    for (earlier, reader) in readers.iter_mut().enumerate() {
+    for (earlier_readers, reader) in readers.iter_mut().enumerate() {
         send(reader, json!({"do": "lock", "key": "k", "ttl_ms": TTL.as_millis() as u64, "shared": 1}));
-        until_contenders(earlier + 2).await;
+        until_contenders(earlier_readers + 2).await;
     }
     let mut released = unlock(&mut writer).await;
     for reader in &mut readers {
@@ -53,7 +53,7 @@ async fn the_lock_of_the_go_package_and_readers_in_every_language_exclude_each_o
 
     send_lock(&mut writer, TTL);
     until_contenders(readers.len() + 1).await;
-    // The writer's predecessor leaves first.
+    // The reader just before the writer in the queue unlocks first.
     for reader in readers.iter_mut().rev() {
         released = unlock(reader).await;
     }

@@ -96,9 +96,9 @@ async fn the_next_waiter_gets_whichever_permit_is_released() {
             waiters.push(enqueue(&client, &etcd, permit(limit)).await);
         }
         waiters.remove(1).abort();
-        for (leaves, waiter) in [2, 0, 1, limit as usize - 1].into_iter().zip(waiters) {
+        for (index_to_release, waiter) in [2, 0, 1, limit as usize - 1].into_iter().zip(waiters) {
             assert_still_waits(&waiter).await;
-            holders.remove(leaves).unlock().await.expect("unlock");
+            holders.remove(index_to_release).unlock().await.expect("unlock");
             holders.push(until_acquired(waiter).await);
         }
         drop(holders);
@@ -108,19 +108,19 @@ async fn the_next_waiter_gets_whichever_permit_is_released() {
 
 #[tokio::test]
 async fn under_contention_there_are_never_more_holders_than_the_limit_and_none_beside_a_writer() {
-    const WRITER: u32 = 1000;
+    const WRITER_WEIGHT: u32 = 1000;
     let server = Server::plain().await;
-    let (holders, most) = (Arc::new(AtomicU32::new(0)), Arc::new(AtomicU32::new(0)));
+    let (holders, max_holders) = (Arc::new(AtomicU32::new(0)), Arc::new(AtomicU32::new(0)));
     let mut workers = JoinSet::new();
     for worker in 0..8 {
-        let (client, holders, most) = (client_of(&server).await, holders.clone(), most.clone());
+        let (client, holders, max_holders) = (client_of(&server).await, holders.clone(), max_holders.clone());
         workers.spawn(async move {
             for turn in 0..10 {
-                let (options, weight) = if worker == 0 { (permit(1), WRITER) } else { (permit(3), 1) };
+                let (options, weight) = if worker == 0 { (permit(1), WRITER_WEIGHT) } else { (permit(3), 1) };
                 let lock = client.lock_with("k", TTL, options).await.expect("lock");
                 let others = holders.fetch_add(weight, SeqCst);
-                assert!(others < if weight == WRITER { 1 } else { 3 }, "{others} others hold it");
-                most.fetch_max(others + 1, SeqCst);
+                assert!(others < if weight == WRITER_WEIGHT { 1 } else { 3 }, "{others} others hold it");
+                max_holders.fetch_max(others + 1, SeqCst);
                 sleep(Duration::from_millis(10 + (worker + turn) % 4 * 15)).await;
                 holders.fetch_sub(weight, SeqCst);
                 lock.unlock().await.expect("unlock");
@@ -128,7 +128,7 @@ async fn under_contention_there_are_never_more_holders_than_the_limit_and_none_b
         });
     }
     workers.join_all().await;
-    assert!(most.load(SeqCst) > 1, "the lock was never shared");
+    assert!(max_holders.load(SeqCst) > 1, "the lock was never shared");
 }
 
 #[tokio::test]
@@ -142,6 +142,7 @@ async fn each_contender_obeys_its_own_limit_and_a_limit_of_0_is_refused() {
     assert!(error.kind() == ErrorKind::InvalidArgument && error.to_string().contains("limit: "), "{error}");
 }
 
+/// A foreign contender is a key in the lock's queue that another library wrote. A longer name is a lock such as `k/1`.
 #[tokio::test]
 async fn every_foreign_contender_is_a_writer_and_keys_of_longer_names_are_ignored() {
     let server = Server::plain().await;

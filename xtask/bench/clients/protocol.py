@@ -16,27 +16,27 @@ AT_ONCE = 32
 
 
 def prefix(number: int) -> str:
-    """Return the prefix of a watch's keys."""
+    """Return the key prefix of the watch with this number."""
     return f"/bench/events/{number}/"
 
 
 def commands() -> Iterator[tuple[str, int]]:
-    """Yield each command with its number."""
+    """Yield each command from stdin with its numeric argument, or 0."""
     while line := sys.stdin.readline():
         what, _, number = line.strip().partition(" ")
         yield what, int(number or 0)
 
 
-async def repeat(work: Callable[[], Awaitable[object]], until: int, took: list[int]) -> None:
-    """Repeat the operation until this time, and record how long each call took."""
+async def repeat(work: Callable[[], Awaitable[object]], until: int, durations_ns: list[int]) -> None:
+    """Repeat the operation until this ``perf_counter_ns`` time, and record how long each call took."""
     start = time.perf_counter_ns()
     while start < until:
         await work()
         ended = time.perf_counter_ns()
-        took.append(ended - start)
+        durations_ns.append(ended - start)
         start = ended
 
 
-def answer(took: list[int]) -> None:
+def answer(durations_ns: list[int]) -> None:
     """Print the measured times, in nanoseconds."""
-    print(json.dumps(took), flush=True)
+    print(json.dumps(durations_ns), flush=True)

@@ -1,5 +1,6 @@
-//! The fourth part, configuration: two programs watch a YAML file with an overlay in etcd. Programs in other languages
-//! change the overlay. Both watchers see each change, and a value of the wrong type changes nothing.
+//! The fourth part of the demo, configuration: two programs watch a YAML file with an overlay (values in etcd that
+//! override those of the file). Programs in other languages change the overlay.
+//! Both watchers see each change, and a value of the wrong type changes nothing.
 
 use std::fs;
 
@@ -14,6 +15,7 @@ use super::workers::{Workers, number, text, time};
 
 const NAME: &str = "shop";
 
+/// The indices of the worker processes that watch the configuration, and of those that save it.
 const WATCHERS: [usize; 2] = [0, 3];
 const SAVERS: [usize; 2] = [1, 2];
 
@@ -28,7 +30,7 @@ pub(crate) async fn run(environment: &Environment, workers: &mut Workers, output
     output.title("Part 4: configuration", &parameters);
     let mut part = Configuration { environment, workers, output, directory, verdict: Verdict::default() };
     part.start_watchers().await?;
-    part.changes().await?;
+    part.make_changes().await?;
     part.finish().await
 }
 
@@ -59,7 +61,7 @@ impl Configuration<'_> {
         Ok(())
     }
 
-    async fn changes(&mut self) -> Result<()> {
+    async fn make_changes(&mut self) -> Result<()> {
         self.output.heading("2. Programs in other languages change the overlay, and a person the file");
         self.save(SAVERS[0], json!({"greeting": "hello from C"})).await?;
         let first = self.both_see("greeting hello from C, port 8080").await?;

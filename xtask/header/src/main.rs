@@ -52,9 +52,9 @@ fn run(options: &Options) -> Result<()> {
 /// Fails if the header or the list of symbols is stale. `tests/tests/c_abi/header.rs` compares them with the library.
 fn check() -> Result<()> {
     let header = generate()?;
-    for (path, fresh) in [(HEADER, header.clone()), (SYMBOLS, symbols::declared(&header))] {
+    for (path, generated) in [(HEADER, header.clone()), (SYMBOLS, symbols::declared(&header))] {
         let found = fs::read_to_string(workspace().join(path)).unwrap_or_default();
-        if found != fresh {
+        if found != generated {
             bail!("{path} is out of date: run `cargo xtask header`");
         }
     }
@@ -108,20 +108,20 @@ fn generate() -> Result<String> {
     bindings.write(&mut text);
     let items = item::split(&String::from_utf8(text)?);
 
-    let page = fs::read_to_string(root.join("ffi/header.txt")).context("ffi/header.txt")?;
-    let mut header = format!("{}\n{PREAMBLE}", item::comment(&page));
+    let introduction = fs::read_to_string(root.join("ffi/header.txt")).context("ffi/header.txt")?;
+    let mut header = format!("{}\n{PREAMBLE}", item::comment(&introduction));
     header.push_str(&heading("Handles", "What a program holds; each is freed by the function of its name."));
     for item in items.iter().filter(|item| item.kind == Kind::Handle) {
         header.push_str(&item.text());
     }
     let mut placed = items.iter().filter(|item| item.kind == Kind::Handle).count();
     for section in &sections {
-        let own: Vec<&Item> =
+        let section_items: Vec<&Item> =
             items.iter().filter(|item| item.kind != Kind::Handle && section.defines(&item.name)).collect();
-        placed += own.len();
+        placed += section_items.len();
         header.push_str(&heading(&section.title, &section.intro));
         for kind in [Kind::Constant, Kind::Type, Kind::Function] {
-            for item in own.iter().filter(|item| item.kind == kind) {
+            for item in section_items.iter().filter(|item| item.kind == kind) {
                 header.push_str(&item.text());
                 header.push_str(&item.init_macro());
             }

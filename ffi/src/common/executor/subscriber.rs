@@ -69,8 +69,8 @@ pub(crate) fn cancel_current() -> bool {
     let current = CURRENT.take();
     CURRENT.set(current.clone());
     // After a fork in the callback, the subscription belongs to the parent.
-    let own = current.as_ref().filter(|subscriber| subscriber.created_in.is_current());
-    own.inspect(|subscriber| subscriber.cancel()).is_some()
+    let of_this_process = current.as_ref().filter(|subscriber| subscriber.created_in.is_current());
+    of_this_process.inspect(|subscriber| subscriber.cancel()).is_some()
 }
 
 impl Subscriber {
@@ -92,7 +92,7 @@ impl Subscriber {
         &self.cancelled
     }
 
-    /// Lets its callbacks run before others that are queued, as those of losses and health checks must.
+    /// Lets its callbacks run before others that are queued, as health checks and reports of a lost lock must.
     pub(crate) fn make_urgent(&self) {
         self.lock().is_urgent = true;
     }
@@ -141,6 +141,7 @@ impl Subscriber {
         if !has_ended {
             return Err(new_error(ErrorKind::DeadlineExceeded, op, "a callback still runs"));
         }
+        // Tells ThreadSanitizer that the callbacks and `user_free` happened before this return.
         happens_after(&**self);
         Ok(())
     }
@@ -178,7 +179,7 @@ impl Subscriber {
         });
         happens_before(&*self);
         CURRENT.set(outer);
-        let after = called.unwrap_or(NextStep::End);
+        let next_step = called.unwrap_or(NextStep::End);
         if !self.created_in.is_current() {
             // The callback forked, and this is the child: everything here belongs to the parent.
             return std::mem::forget(handler);
@@ -186,12 +187,12 @@ impl Subscriber {
 
         let mut state = self.lock();
         state.handler = Some(handler);
-        if state.cancelled || after == NextStep::End {
+        if state.cancelled || next_step == NextStep::End {
             state.cancelled = true;
             return self.end(state);
         }
         state.scheduled = false;
-        if after == NextStep::More || state.woken {
+        if next_step == NextStep::More || state.woken {
             state.scheduled = true;
             let subscriber = self.clone();
             let job = Box::new(move || subscriber.run());

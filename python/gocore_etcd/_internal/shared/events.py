@@ -1,7 +1,7 @@
 """The events of watches, observations and subscriptions: each event goes to one consumer, in order.
 
-The events stay in the core, which bounds and coalesces them, until a consumer has time for them. It takes a batch. When
-there is none, it waits for the next in a call, as for any other answer.
+The events stay in the Rust core, which bounds and coalesces them, until a consumer has time for them. The consumer
+takes a batch into a buffer. When there is no event, it waits for the next in a ``Call``, as for any other result.
 """
 
 from __future__ import annotations
@@ -42,11 +42,11 @@ class EventSource(ABC, Generic[E]):
     """The source of a handler's events."""
 
     is_urgent = False
-    """Whether it reports losses. Then its handler never waits for other handlers."""
+    """Whether it reports a lost lock, lease or leadership. Then its handler never waits for other handlers."""
 
     @abstractmethod
     def pop(self) -> E | NoEvent:
-        """Return the next event that was taken, or raise the error in its place."""
+        """Return the next event that :meth:`fill` has buffered, or raise the error in its place."""
 
     @abstractmethod
     def fill(self, most: int = BATCH_SIZE) -> bool:
@@ -79,13 +79,13 @@ class Events(EventSource[E]):
         # The client or another owner. Keeps it alive.
         self._owner = owner
         self._op = op
-        self._read = read
+        self._convert = read
         self._process = dispatch.process_state()
         # Protects the events from concurrent consumers. It is an RLock, because a signal handler may interrupt the
         # thread that holds it and use the events.
         self._lock = RLock()
         # The next event is at the end.
-        self._taken: list[Any] = []
+        self._buffer: list[Any] = []
         self._failure: EtcdError | None = None
         self._closed = False
         self._stream = start()
@@ -105,30 +105,30 @@ class Events(EventSource[E]):
         return self._stream.is_current()
 
     def pop(self) -> E | NoEvent:
-        """Return the next event that was taken, or raise the error in its place."""
-        self._check()
+        """Return the next event that :meth:`fill` has buffered, or raise the error in its place."""
+        self._check_usable()
         event: Any = NO_EVENT
         taken: Any = NO_EVENT
         failed, failure = False, None
         try:
             with self._lock:
-                if not self._taken:
+                if not self._buffer:
                     return NO_EVENT
-                last = self._taken[-1]
+                last = self._buffer[-1]
                 if isinstance(last, ErrorEvent):
                     event, failed = last.exception(), True
                 elif isinstance(last, BaseException):
                     event, failed = last, True
                 else:
-                    event = self._read(last)
+                    event = self._convert(last)
                 if failed and isinstance(event, EtcdError):
                     failure = _copy(event)
                 taken = last
                 # Signal handlers run only after function calls, and the only one left releases the lock.
-                del self._taken[-1]
+                del self._buffer[-1]
         except BaseException:
             if taken is not NO_EVENT:
-                self._taken.append(taken)
+                self._buffer.append(taken)
             raise
         # The stream continued after an earlier error, so that error was not its end.
         self._failure = failure
@@ -142,15 +142,16 @@ class Events(EventSource[E]):
 
     def fill(self, most: int = BATCH_SIZE) -> bool:
         """Take the available events. Return whether there are any. Never waits."""
-        self._check()
+        self._check_usable()
         with self._lock:
-            if not self._taken and self._stream.take(self._taken, most) and not self._taken:
-                raise self._end()
-        return bool(self._taken)
+            # `take` adds events to the buffer, and returns whether the stream has ended.
+            if not self._buffer and self._stream.take(self._buffer, most) and not self._buffer:
+                raise self._end_error()
+        return bool(self._buffer)
 
     def ready(self, seconds: float | None = None) -> Call[None]:
         """Return a call that ends when there may be an event to take, with a timeout if ``seconds`` is given."""
-        self._check()
+        self._check_usable()
         if seconds is not None and seconds <= 0:
             why = "deadline exceeded: no event arrived (retryable)"
             raise DeadlineExceededError(f"{self._op}: {why}", op=self._op, retryable=True)
@@ -159,7 +160,7 @@ class Events(EventSource[E]):
 
     def wait_timeout(self, nanos: int) -> bool:
         """Block until there is an event to take, for at most ``nanos``. Return whether there is. Handles no signals."""
-        self._check()
+        self._check_usable()
         return self._stream.wait_timeout(dispatch.process_state().queue, nanos)
 
     def take_answer(self, answer: Answer) -> None:
@@ -171,14 +172,14 @@ class Events(EventSource[E]):
             self._closed = True
             self._stream.close()
 
-    def _check(self) -> None:
+    def _check_usable(self) -> None:
         if self._process is not dispatch.process_state():
             why = "made before a fork: it cannot be used in the child, create a new one"
             raise WrongContextError(f"{self._op}: wrong context: {why}", op=self._op)
         if self._closed:
             raise ClosedError(f"{self._op}: closed: it was closed by its owner", op=self._op)
 
-    def _end(self) -> EtcdError:
+    def _end_error(self) -> EtcdError:
         # Later calls get the same error, but without the tracebacks of earlier ones.
         if self._failure is not None:
             return _copy(self._failure)

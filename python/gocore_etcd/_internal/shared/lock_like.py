@@ -72,7 +72,7 @@ class LockLikeBase(LosableBase):
 
     @property
     def key(self) -> str:
-        """The full key, ``{prefix}/locks/{key}`` or ``{prefix}/elections/{key}``, without the contender's part."""
+        """The full key, ``{prefix}/locks/{key}`` or ``{prefix}/elections/{key}``, without this owner's own suffix."""
         return self._native.key
 
     @property
@@ -99,9 +99,10 @@ class LockLikeBase(LosableBase):
 
     def _put(self, key: Key, value: Value, lease: LeaseArgument | int, timeout: Timeout) -> Call[int]:
         op, native = f"{self._op}.put", self._native
-        wanted, content, nanos = key_bytes(op, "key", key), value_bytes("value", value), request_timeout_ns(op, timeout)
+        raw_key, raw_value = key_bytes(op, "key", key), value_bytes("value", value)
+        nanos = request_timeout_ns(op, timeout)
         lease_number = lease_id(op, lease)
-        return Call(op, lambda: native.put(nanos, wanted, content, lease_number), keep_result)
+        return Call(op, lambda: native.put(nanos, raw_key, raw_value, lease_number), keep_result)
 
     def _check_held_on_enter(self) -> None:
         if not self._is_held():
@@ -110,7 +111,10 @@ class LockLikeBase(LosableBase):
 
 
 def raise_if_taken(op: str, key: str, taken_by: str, make: Callable[[N], W]) -> Callable[[N | None], W]:
-    """Return the result converter for an attempt without waiting. If that failed, it raises with ``taken_by``."""
+    """Return the result converter for an attempt without waiting. If that failed, it raises DeadlineExceededError.
+
+    ``taken_by`` is the part of the error message that says who holds the key.
+    """
 
     def finish(native: N | None) -> W:
         if native is None:

@@ -18,7 +18,7 @@ class ReleasableBase:
     """The base class of every object that can be released, blocking and asyncio."""
 
     _release_op: ClassVar[str]
-    """The name of the release in errors."""
+    """The name of the release operation in errors."""
     _native: Lock | Run | Leadership | Lease | Candidacy | Registration | Publication
 
     def __init__(
@@ -37,7 +37,7 @@ class ReleasableBase:
         raise NotImplementedError
 
     def _handler_runner(self) -> HandlerRunner:
-        """Return the runner for its handlers."""
+        """Return the runner that calls its handlers, on a thread or in the asyncio loop."""
         raise NotImplementedError
 
     def _enter(self) -> None:

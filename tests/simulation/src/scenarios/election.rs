@@ -17,6 +17,7 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// Clients that campaign again and again, and one that observes.
 pub(super) async fn run(world: World) {
+    // Checks that there is at most one leader at a time.
     let exclusion = Exclusion::new(&world);
     let clients: Vec<_> = (0..random::number(2..4)).map(|number| format!("client{number}")).collect();
     let ttl = Duration::from_secs(random::number(2..11) as u64);
@@ -70,7 +71,7 @@ async fn campaign(world: World, name: String, exclusion: Exclusion, ttl: Duratio
 async fn observe(world: World, name: String, end: Instant) {
     let client = world.client(&name).await;
     let mut observation = client.observe(KEY).expect("the client is open");
-    let (mut newest, mut leads) = ((0, None), false);
+    let (mut newest, mut has_leader) = ((0, None), false);
     loop {
         let leader = tokio::select! {
             biased;
@@ -79,7 +80,7 @@ async fn observe(world: World, name: String, end: Instant) {
         };
         match leader {
             Ok(leader) => {
-                leads = leader.is_some();
+                has_leader = leader.is_some();
                 // Leaders are ordered by fencing token, then by the number of the proclamation.
                 let seen = leader.map_or(newest, |leader| {
                     let number = leader.identity.rsplit_once(' ').and_then(|(_, number)| number.parse::<u32>().ok());
@@ -93,7 +94,7 @@ async fn observe(world: World, name: String, end: Instant) {
             Err(error) => trace!("the observer: {error}"),
         }
     }
-    if leads {
+    if has_leader {
         report_violation(format!("all candidates have gone, but the observer still sees the leader {newest:?}"));
     }
     client.close().await.ok();

@@ -19,12 +19,12 @@
 //! | `{"do":"resign"}` | `resigned` |
 //! | `{"do":"leader","key":…}` | `leader` (`identity`, `token`, `revision`; null when there is none) |
 //! | `{"do":"observe","key":…}` | `observed` for the current leader and for each change, with the fields of `leader` |
-//! | `{"do":"candidacy","key":…,"identity":…,"ttl_ms":…,"journal":…}` | `leading` whenever the candidacy wins, which continues in the background. While it leads, and shortly after, it writes its token to the journal (guarded), proclaims `IDENTITY#NUMBER` and reports `believes` (`token`, `from_ns`, `until_ns`) |
+//! | `{"do":"candidacy","key":…,"identity":…,"ttl_ms":…,"journal":…}` | `leading` whenever the candidacy wins, which continues in the background. While it leads, and shortly after, it writes its token to the key `journal` (guarded), proclaims `IDENTITY#NUMBER` and reports `believes` (`token`, `from_ns`, `until_ns`) |
 //! | `{"do":"register","name":…,"id":…,"address":…,"ttl_ms":…,"metadata":{…}}` | `registered` (`key`, `lease`, `at_ns`), then `registration` (`state`, in lower case) for each change of its state |
 //! | `{"do":"update","address":…}` | `updated` |
 //! | `{"do":"deregister"}` | `deregistered` |
 //! | `{"do":"discover","name":…}` | `instances` (`instances`: `id=address`, followed by `?key=value` for each entry of the metadata, separated by spaces; `revision`) |
-//! | `{"do":"pick","name":…}` | `picked` (`id`, `address`, `at_ns`), when a live view has an instance |
+//! | `{"do":"pick","name":…}` | `picked` (`id`, `address`, `at_ns`), when a watched list of the service's instances has one |
 //! | `{"do":"watch_service","name":…}` | `service` for each event: `type` (`added`, `modified`, `removed`), `id`, `address`, `metadata` (as above), `revision`, `at_ns` |
 //! | `{"do":"configure","name":…,"path":…}` | `configured` (`settings`), then `changed` (`old`, `new`) for each change of a file with an overlay in etcd; the values have the form `greeting G, port P`. `refused` (`message`) for an invalid one, such as a port above 65535 |
 //! | `{"do":"save_config","name":…,"greeting":…,"port":…}` | `saved` (`revision`), after saving a document with these fields in etcd; both are optional. With `document`, any document as a JSON string |
@@ -32,7 +32,8 @@
 //! | `{"do":"watch_config","name":…}` | `config` for the current document and for each change; `document` is null if there is none |
 //! | `{"do":"close"}` | `closed`, and the process exits |
 //!
-//! If the variable `GOCORE_ETCD_AGENT_CACHE` names a directory, the client is lazy and has it as its `cache_dir`.
+//! If the variable `GOCORE_ETCD_AGENT_CACHE` names a directory, the client has it as its `cache_dir` and is lazy: it
+//! starts without waiting for etcd.
 //!
 //! The program for the Go package go-core/etcd, in `tests/interop/go`, supports the commands that this package can
 //! execute. Only these two programs need `try_lock`, `leader`, `load_config`, `watch_config` and the field `document`.
@@ -141,7 +142,7 @@ impl Agent {
                 emit(json!({"event": "counted", "turns": turns}));
             }
             "campaign" | "is_leader" | "lead_put" | "proclaim" | "resign" | "leader" | "observe" | "candidacy" => {
-                self.elect(what, &key, &text("identity"), ttl, command).await?;
+                self.execute_election(what, &key, &text("identity"), ttl, command).await?;
             }
             "close" => {
                 self.client.close().await?;
@@ -154,7 +155,14 @@ impl Agent {
         Ok(())
     }
 
-    async fn elect(&mut self, what: &str, key: &str, identity: &str, ttl: Duration, command: &Value) -> Result<()> {
+    async fn execute_election(
+        &mut self,
+        what: &str,
+        key: &str,
+        identity: &str,
+        ttl: Duration,
+        command: &Value,
+    ) -> Result<()> {
         let text = |field: &str| command[field].as_str().unwrap_or_default().to_owned();
         match (what, &self.leadership) {
             ("campaign", _) => {
@@ -178,8 +186,8 @@ impl Agent {
                 leadership.resign().await?;
                 emit(json!({"event": "resigned", "at_ns": now()}));
             }
-            ("leader", _) => emit(describe("leader", self.client.leader(key).await?)),
-            ("observe", _) => drop(tokio::spawn(report(self.client.observe(key)?))),
+            ("leader", _) => emit(leader_event("leader", self.client.leader(key).await?)),
+            ("observe", _) => drop(tokio::spawn(report_leaders(self.client.observe(key)?))),
             ("candidacy", _) => {
                 let candidacy = self.client.candidacy(key, identity, ttl)?;
                 tokio::spawn(run_candidacy(candidacy, self.client.clone(), text("journal")));
@@ -228,17 +236,17 @@ impl Agent {
     }
 }
 
-async fn report(mut observation: Observation) {
+async fn report_leaders(mut observation: Observation) {
     loop {
         match observation.next().await {
-            Ok(leader) => emit(describe("observed", leader)),
+            Ok(leader) => emit(leader_event("observed", leader)),
             Err(error) if error.kind() == ErrorKind::Closed => return,
             Err(error) => emit_failure("observe", &error),
         }
     }
 }
 
-fn describe(event: &str, leader: Option<Leader>) -> Value {
+fn leader_event(event: &str, leader: Option<Leader>) -> Value {
     let Some(Leader { identity, token, revision, .. }) = leader else {
         return json!({"event": event, "identity": null, "token": null, "revision": null, "at_ns": now()});
     };
@@ -271,15 +279,15 @@ async fn lead(leadership: &Arc<Leadership>, client: &Client, journal: &str) {
     }
     emit(json!({"event": "leading", "identity": &*identity, "token": token, "at_ns": from}));
     let (mut writing, mut proclaiming) = (JoinSet::new(), JoinSet::new());
-    let (mut until, mut tick, mut late) = (from, 0, 0);
-    while late < 100 {
+    let (mut until, mut tick, mut ticks_after_loss) = (from, 0, 0);
+    while ticks_after_loss < 100 {
         let moment = now();
-        if late == 0 && leadership.is_leader() {
+        if ticks_after_loss == 0 && leadership.is_leader() {
             until = moment;
         } else {
-            late += 1;
+            ticks_after_loss += 1;
         }
-        if tick % 20 == 0 || late == 1 {
+        if tick % 20 == 0 || ticks_after_loss == 1 {
             emit(json!({"event": "believes", "token": token, "from_ns": from, "until_ns": until}));
             if writing.try_join_next().is_some() || writing.is_empty() {
                 let txn = Txn::new().guarded_by(&**leadership).then(Op::put(journal, token.to_string()));

@@ -9,19 +9,20 @@ int main(int argc, char **argv)
     auto client = etcd::Client::connect(config_of(argv));
 
     // Only the lock keeps the threads apart.
-    int owners = 0;
-    const auto own = [&] {
+    int acquisitions = 0;
+    const auto lock_and_count = [&] {
         for (int round = 0; round < 10; ++round) {
             auto lock = client.lock("races");
-            ++owners;
+            ++acquisitions;
             lock.unlock();
         }
     };
-    std::thread first(own), second(own);
+    std::thread first(lock_and_count), second(lock_and_count);
     first.join(), second.join();
-    CHECK(owners == 20);
+    CHECK(acquisitions == 20);
 
-    // What was written before a call is visible in the handler, and what the handler wrote after unsubscribing.
+    // What was written before a call is visible in the handler, and what the handler wrote is visible after
+    // unsubscribing.
     std::string text = "before";
     int calls = 0;
     {

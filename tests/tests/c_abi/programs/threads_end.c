@@ -4,7 +4,7 @@
 #include <dirent.h>
 
 /* How many threads this process has. */
-static int threads(void)
+static int thread_count(void)
 {
     DIR *tasks = opendir("/proc/self/task");
     int count = 0;
@@ -17,13 +17,13 @@ static int threads(void)
 }
 
 /* Whether only the main thread is left. The system may list a thread for a moment after it was joined. */
-static int is_alone(void)
+static int only_main_thread_left(void)
 {
     int tries = 100;
 
-    while (threads() > 1 && tries-- > 0)
+    while (thread_count() > 1 && tries-- > 0)
         usleep(10000);
-    return threads() == 1;
+    return thread_count() == 1;
 }
 
 static void on_update(void *user_data, const gocore_etcd_kv_update *update)
@@ -37,14 +37,14 @@ static void on_put(void *user_data, gocore_etcd_status status, int64_t revision,
     gocore_etcd_error_free(error);
 }
 
-static gocore_etcd_client *connect_as(char **argv, int32_t callbacks)
+static gocore_etcd_client *connect_with_callback_mode(char **argv, int32_t callbacks)
 {
     gocore_etcd_client_config config = GOCORE_ETCD_CLIENT_CONFIG_INIT;
     gocore_etcd_client *client;
     char name[64];
     const char *endpoints[] = {name};
 
-    /* A name is looked up on a thread of its own. */
+    /* A host name is looked up on a thread of its own. */
     snprintf(name, sizeof name, "localhost:%s", strrchr(argv[1], ':') + 1);
     config.endpoints = endpoints;
     config.endpoints_len = 1;
@@ -54,22 +54,22 @@ static gocore_etcd_client *connect_as(char **argv, int32_t callbacks)
     return client;
 }
 
-static void used_and_closed(char **argv, int32_t callbacks)
+static void test_close_ends_threads(char **argv, int32_t callbacks)
 {
-    gocore_etcd_client *client = connect_as(argv, callbacks), *other = connect_to(argv);
+    gocore_etcd_client *client = connect_with_callback_mode(argv, callbacks), *other = connect_to(argv);
     gocore_etcd_subscription *watch;
 
     EXPECT(OK, gocore_etcd_kv_watch(client, "/ends", 5, NULL, on_update, NULL, NULL, &watch, &err));
     EXPECT(OK, gocore_etcd_kv_put_async(client, "/ends", 5, "", 0, NULL, 0, on_put, NULL, NULL, &err));
     EXPECT(OK, gocore_etcd_kv_put(client, "/ends", 5, "", 0, NULL, 0, NULL, &err));
     EXPECT(OK, gocore_etcd_client_close(other, 0, &err));
-    CHECK(threads() > 1);
+    CHECK(thread_count() > 1);
     EXPECT(OK, gocore_etcd_client_finish(client, 0, &err));
-    CHECK(is_alone());
+    CHECK(only_main_thread_left());
     /* Calls still answer, and closing again leaves no thread either. */
     EXPECT(CLOSED, gocore_etcd_kv_put(client, "/ends", 5, "", 0, NULL, 0, NULL, &err));
     EXPECT(OK, gocore_etcd_client_close(client, 0, &err));
-    CHECK(is_alone());
+    CHECK(only_main_thread_left());
     gocore_etcd_subscription_free(watch);
     gocore_etcd_client_free(client);
     gocore_etcd_client_free(other);
@@ -79,8 +79,8 @@ int main(int argc, char **argv)
 {
     CHECK(argc > 1);
     for (int round = 0; round < 5; ++round) {
-        used_and_closed(argv, GOCORE_ETCD_CALLBACKS_THREADS);
-        used_and_closed(argv, GOCORE_ETCD_CALLBACKS_DISPATCH);
+        test_close_ends_threads(argv, GOCORE_ETCD_CALLBACKS_THREADS);
+        test_close_ends_threads(argv, GOCORE_ETCD_CALLBACKS_DISPATCH);
     }
     return 0;
 }

@@ -2,7 +2,7 @@ use super::*;
 
 const PREFIX: &str = "/p/config/c/";
 
-/// Builds a document from leaves written as `key=value`.
+/// Builds a document from leaves (one etcd key for each setting), written as `key=value`.
 fn document(leaves: &[&[u8]]) -> Result<Option<Document>> {
     let kv = |leaf: &&[u8]| {
         let (key, value) = leaf.split_at(leaf.iter().position(|byte| *byte == b'=').unwrap());
@@ -12,6 +12,7 @@ fn document(leaves: &[&[u8]]) -> Result<Option<Document>> {
     StoredState::read(PREFIX, 7, &leaves.iter().map(kv).collect::<Vec<_>>()).document("config.load", PREFIX)
 }
 
+/// The Go package is go-core/etcd.
 #[test]
 fn keys_are_read_as_the_go_package_reads_them() {
     let cases: [(&[&[u8]], Option<&str>); 9] = [
@@ -50,12 +51,12 @@ fn a_value_is_read_as_written_where_a_string_is_expected() {
 }
 
 #[test]
-fn a_value_that_cannot_be_read_is_named_with_its_place() {
+fn a_value_that_cannot_be_read_is_reported_with_its_key_line_and_column() {
     let cases: [(&[u8], &str); 2] =
         [(b"b=[1,\n 2", "line 1, column 1: "), (b"b=a: b\nc\xc3\xa9\xff", "line 2, column 3: not UTF-8")];
-    for (leaf, place) in cases {
+    for (leaf, position) in cases {
         let error = document(&[b"a=1", leaf]).unwrap_err();
         assert_eq!((error.kind(), error.key()), (ErrorKind::Malformed, Some("/p/config/c/b")));
-        assert!(error.to_string().contains(place), "{error}");
+        assert!(error.to_string().contains(position), "{error}");
     }
 }
