@@ -20,7 +20,7 @@ use crate::wire::{CompactionRequest, MemberListRequest};
 /// # Failure
 /// Each call is retried until its deadline, which [`Cluster::with_timeout`] or the client's request timeout sets. Then
 /// it fails with DeadlineExceeded or Unavailable. With authentication, some versions of etcd allow these calls only to
-/// root; others get PermissionDenied. After the client was closed, each call fails with Closed.
+/// root; other users get PermissionDenied. After the client was closed, each call fails with Closed.
 ///
 /// # Examples
 /// ```no_run
@@ -82,9 +82,9 @@ impl Cluster {
         let deadline = self.kv_client.deadline();
         let kv_client = self.kv_client.clone().with_op("cluster.status").with_deadline(deadline);
         let members = members(&kv_client, false).await?;
-        let asked: Vec<_> = members.iter().map(|member| (member.id, member.client_urls.as_slice())).collect();
-        let asking = async { Ok(Box::pin(kv_client.transport().member_status(&asked, deadline)).await) };
-        let responses = kv_client.unless_closing(&AtomicBool::new(false), false, asking).await?;
+        let ids_and_urls: Vec<_> = members.iter().map(|member| (member.id, member.client_urls.as_slice())).collect();
+        let query = async { Ok(Box::pin(kv_client.transport().member_status(&ids_and_urls, deadline)).await) };
+        let responses = kv_client.unless_closing(&AtomicBool::new(false), false, query).await?;
         Ok(members.into_iter().zip(responses).map(|(member, response)| MemberStatus::new(member, response)).collect())
     }
 

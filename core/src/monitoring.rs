@@ -1,7 +1,7 @@
 //! What a client reports about itself: its state and its metrics. `client/client_status.rs` returns them.
 //!
-//! The parts of the client report events to a [`Monitor`]. It keeps counters and a list of what is held, and computes
-//! the rest on demand.
+//! The parts of the client report events to a [`Monitor`]. It keeps counters and a list of what the client holds or
+//! watches, and computes the rest on demand.
 
 use std::sync::{Arc, Mutex};
 
@@ -63,8 +63,8 @@ impl Monitor {
     }
 }
 
-/// A span for an operation that may consist of several requests. For a lock or election, `key` omits the contender's
-/// segment.
+/// A span for an operation that may consist of several requests. For a lock or election, `key` omits the last
+/// segment, which identifies the contender.
 pub(crate) fn operation_span(op: &'static str, key: &str) -> Span {
     tracing::debug_span!("etcd_operation", op, key = printable(key.as_bytes()))
 }

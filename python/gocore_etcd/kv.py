@@ -140,7 +140,7 @@ class Kv(KvBase):
         Args:
             key: the full key.
             value: at most 1 MiB.
-            ttl: how long after this process dies or loses its network others still see the key, in seconds.
+            ttl: how long after this process dies or loses its network other clients still see the key, in seconds.
             exclusive: refuse a key that exists already, instead of replacing it.
             background: return at once. The key is written as soon as etcd answers; the state is RECOVERING until then.
             timeout: seconds, retries included; by default the client's ``request_timeout``.
@@ -265,12 +265,13 @@ class Kv(KvBase):
                 means none.
             prev_kv: whether each change contains the previous key and value, as :class:`PutWithPrev` or
                 :class:`DeleteWithPrev`.
-            no_put: whether to leave out puts. Snapshots are complete nevertheless, and a coalesced update may be empty.
+            no_put: whether to leave out puts. Snapshots are complete nevertheless, and a coalesced update (see below)
+                may be empty.
             no_delete: whether to leave out deletes, in the same way.
 
         The watch resumes after any failure. Starting never waits. At most 4,096 changes or 32 MB are kept for a slow
-        consumer. Beyond that, only the newest change of each key is kept. If that is still too much, a new snapshot
-        replaces the changes.
+        consumer. Beyond that, the changes are coalesced: only the newest of each key is kept. If that is still too
+        much, a new snapshot replaces the changes.
 
         If etcd denies access (PermissionDeniedError and similar errors), the iterator raises that once, and the watch
         keeps trying. Continue to iterate; a snapshot follows once access is allowed. For a handler the error is logged.

@@ -106,10 +106,10 @@ fn convert_txn(op: &'static str, lists: &TxnArgument<'_>, depth: usize) -> PyRes
             Err(error) => return Ok(Err(error)),
         }
     }
-    for (operations, holds) in [(&lists.then, true), (&lists.otherwise, false)] {
+    for (operations, is_then) in [(&lists.then, true), (&lists.otherwise, false)] {
         for each in operations.try_iter()? {
-            match operation(op, &each?, depth)? {
-                Ok(each) if holds => txn = txn.then(each),
+            match convert_op(op, &each?, depth)? {
+                Ok(each) if is_then => txn = txn.then(each),
                 Ok(each) => txn = txn.otherwise(each),
                 Err(error) => return Ok(Err(error)),
             }
@@ -126,19 +126,19 @@ struct TxnArgument<'py> {
     otherwise: Bound<'py, PyAny>,
 }
 
-fn operation(op: &'static str, each: &Bound<'_, PyAny>, depth: usize) -> PyResult<Result<Op>> {
-    let py = each.py();
-    let kind = each.getattr(pyo3::intern!(py, "kind"))?.extract::<PyBackedStr>()?;
-    let range = || each.getattr(pyo3::intern!(py, "range"))?.extract::<RangeArgument>();
+fn convert_op(op: &'static str, py_op: &Bound<'_, PyAny>, depth: usize) -> PyResult<Result<Op>> {
+    let py = py_op.py();
+    let kind = py_op.getattr(pyo3::intern!(py, "kind"))?.extract::<PyBackedStr>()?;
+    let range = || py_op.getattr(pyo3::intern!(py, "range"))?.extract::<RangeArgument>();
     Ok(match &*kind {
         "put" => {
-            let bytes = |name| each.getattr(name)?.extract::<PyBackedBytes>().map_err(PyErr::from);
-            let lease = each.getattr(pyo3::intern!(py, "lease"))?.extract::<i64>()?;
+            let bytes = |name| py_op.getattr(name)?.extract::<PyBackedBytes>().map_err(PyErr::from);
+            let lease = py_op.getattr(pyo3::intern!(py, "lease"))?.extract::<i64>()?;
             Ok(Op::put_under(bytes("key")?.to_vec(), bytes("value")?.to_vec(), lease))
         }
         "get" => range()?.into_range(op).map(Op::Get),
         "delete" => range()?.into_range(op).map(Op::Delete),
-        "txn" => convert_txn(op, &each.extract()?, depth + 1)?.map(Op::Txn),
+        "txn" => convert_txn(op, &py_op.extract()?, depth + 1)?.map(Op::Txn),
         other => Err(invalid(op, "then", format!("there is no operation {other:?}"))),
     })
 }
@@ -201,16 +201,16 @@ pub(crate) fn kv_get(
 ) -> PyResult<Operation> {
     let op = "kv.get";
     let call = Call::read(op, timeout_ns).with_key(key);
-    let wanted = key.to_vec();
+    let owned_key = key.to_vec();
     catch_errors(py, op, || {
         prepare(
             client,
             call,
             |kv| async move {
                 if revision == 0 && !serializable {
-                    return kv.get(wanted).await;
+                    return kv.get(owned_key).await;
                 }
-                let range = Range::key(wanted).at_revision(revision);
+                let range = Range::key(owned_key).at_revision(revision);
                 let listing = kv.list(if serializable { range.serializable() } else { range }).await;
                 Ok(listing.map_err(|error| with_op_name(error, op))?.kvs.pop())
             },
@@ -254,12 +254,12 @@ pub(crate) fn kv_put(
 ) -> PyResult<Operation> {
     let op = "kv.put";
     let call = Call::write(op, timeout_ns).with_key(key);
-    let (wanted, value) = (key.to_vec(), value.to_vec());
+    let (owned_key, value) = (key.to_vec(), value.to_vec());
     catch_errors(py, op, || {
         prepare(
             client,
             call,
-            |kv| async move { kv.put_under(wanted, value, lease).await },
+            |kv| async move { kv.put_under(owned_key, value, lease).await },
             |py, revision| revision.into_py_any(py),
         )
     })
@@ -307,12 +307,12 @@ pub(crate) fn kv_put_with_prev(
 ) -> PyResult<Operation> {
     let op = "kv.put_with_prev";
     let call = Call::write(op, timeout_ns).with_key(key);
-    let (wanted, value) = (key.to_vec(), value.to_vec());
+    let (owned_key, value) = (key.to_vec(), value.to_vec());
     catch_errors(py, op, || {
         prepare(
             client,
             call,
-            |kv| async move { kv.put_with_prev(wanted, value, lease).await },
+            |kv| async move { kv.put_with_prev(owned_key, value, lease).await },
             |py, written| {
                 let prev = written.prev_kv.map(|kv| values::KeyValue::from_core(py, kv)).transpose()?;
                 (written.revision, prev).into_py_any(py)

@@ -1,4 +1,4 @@
-//! Extracts the programs in the documents, so that tests can compile and run them unchanged.
+//! Extracts the programs in the documentation, so that tests can compile and run them unchanged.
 //!
 //! A code block with only its language (three backticks and `python`) is a whole program and is run. A block with
 //! `no_run` after the language is only compiled, for example because it never exits. In C and C++, a block without

@@ -115,7 +115,7 @@ impl Server {
     /// Waits until the server answers reads, which means that its cluster has a leader, and until it has determined the
     /// cluster version. After that it makes no proposals of its own.
     pub(crate) async fn until_healthy(&mut self) {
-        self.until("healthy", async |server| server.is_settled().await).await;
+        self.until("healthy", async |server| server.is_healthy_with_cluster_version().await).await;
     }
 
     async fn until(&mut self, state: &str, reached: impl AsyncFn(&Server) -> bool) {
@@ -133,14 +133,14 @@ impl Server {
         }
     }
 
-    async fn is_settled(&self) -> bool {
+    async fn is_healthy_with_cluster_version(&self) -> bool {
         if http::get(self.ports.metrics.number(), "/health", HEALTH_TIMEOUT).await.is_err() {
             return false;
         }
         let Version { major, minor, .. } = self.etcd().version;
-        let settled = format!("etcd_cluster_version{{cluster_version=\"{major}.{minor}\"}}");
+        let version_metric = format!("etcd_cluster_version{{cluster_version=\"{major}.{minor}\"}}");
         let Ok(metrics) = self.try_metrics().await else { return false };
-        metrics.get(&settled) == 1.0 || self.etcd().version < REPORTS_CLUSTER_VERSION_AT_ONCE
+        metrics.get(&version_metric) == 1.0 || self.etcd().version < REPORTS_CLUSTER_VERSION_AT_ONCE
     }
 
     pub(crate) async fn enable_auth(&self) {
@@ -230,13 +230,13 @@ impl Server {
     /// Returns when the process has stopped.
     pub fn freeze(&self) {
         self.frozen.store(true, Relaxed);
-        self.running().freeze();
+        self.running_process().freeze();
     }
 
     /// Sends SIGCONT.
     pub fn thaw(&self) {
         self.frozen.store(false, Relaxed);
-        self.running().thaw();
+        self.running_process().thaw();
     }
 
     /// Sends SIGKILL. Returns when the process has ended; from then on connections are refused.
@@ -265,8 +265,9 @@ impl Server {
     /// The whole log, including earlier runs, without messages about health checks before the server was healthy.
     pub fn log(&self) -> String {
         let log = fs::read(self.log_file()).unwrap_or_default();
-        let ours = |line: &str| line.contains("\"/health error\"") || line.contains("\"serving /health false");
-        String::from_utf8_lossy(&log).split_inclusive('\n').filter(|line| !ours(line)).collect()
+        let is_health_check =
+            |line: &str| line.contains("\"/health error\"") || line.contains("\"serving /health false");
+        String::from_utf8_lossy(&log).split_inclusive('\n').filter(|line| !is_health_check(line)).collect()
     }
 
     /// Whether the server can answer: it runs and is not frozen.
@@ -274,7 +275,7 @@ impl Server {
         self.process.is_some() && !self.frozen.load(Relaxed)
     }
 
-    fn running(&self) -> &ChildGuard {
+    fn running_process(&self) -> &ChildGuard {
         self.process.as_ref().expect("the server was killed")
     }
 

@@ -20,7 +20,7 @@ impl<T: Default + Sync> PerProcess<T> {
     pub fn get(&self) -> &'static T {
         let generation = ForkGeneration::current();
         let found = self.0.load(Ordering::Acquire);
-        if let Some(value) = of(found, generation) {
+        if let Some(value) = value_if_created_in(found, generation) {
             return value;
         }
         let new = Box::into_raw(Box::new((generation, T::default())));
@@ -39,7 +39,7 @@ impl<T: Default + Sync> PerProcess<T> {
 
     /// The value of this process, if there is one.
     pub fn get_if_created(&self) -> Option<&'static T> {
-        of(self.0.load(Ordering::Acquire), ForkGeneration::current())
+        value_if_created_in(self.0.load(Ordering::Acquire), ForkGeneration::current())
     }
 }
 
@@ -50,7 +50,7 @@ impl<T: Default + Sync> Default for PerProcess<T> {
 }
 
 /// Returns the value behind the pointer if it was created in the process that `generation` identifies.
-fn of<T>(value: *const (ForkGeneration, T), generation: ForkGeneration) -> Option<&'static T> {
+fn value_if_created_in<T>(value: *const (ForkGeneration, T), generation: ForkGeneration) -> Option<&'static T> {
     // SAFETY: null, or published by `get` and never freed. One value leaks for each fork whose child uses the
     // library.
     let (created_in, value) = unsafe { value.as_ref() }?;

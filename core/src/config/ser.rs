@@ -143,7 +143,7 @@ impl Serializer for ToValue {
         variant: &'static str,
         value: &T,
     ) -> Result<Value, ConversionError> {
-        Ok(wrap(Some(variant), value.serialize(self)?))
+        Ok(wrap_in_variant(Some(variant), value.serialize(self)?))
     }
 
     fn serialize_seq(self, _: Option<usize>) -> Result<List, ConversionError> {
@@ -188,7 +188,7 @@ impl Serializer for ToValue {
 }
 
 /// An enum variant with content is a map whose only key is the variant's name.
-fn wrap(variant: Option<&'static str>, value: Value) -> Value {
+fn wrap_in_variant(variant: Option<&'static str>, value: Value) -> Value {
     match variant {
         Some(name) => Value::Map(Map::from([(name.to_owned(), value)])),
         None => value,
@@ -210,7 +210,7 @@ impl SerializeSeq for List {
     }
 
     fn end(self) -> Result<Value, ConversionError> {
-        Ok(wrap(self.variant, Value::List(self.items)))
+        Ok(wrap_in_variant(self.variant, Value::List(self.items)))
     }
 }
 
@@ -242,11 +242,11 @@ impl SerializeMap for Entries {
     }
 
     fn end(self) -> Result<Value, ConversionError> {
-        Ok(wrap(self.variant, Value::Map(self.entries)))
+        Ok(wrap_in_variant(self.variant, Value::Map(self.entries)))
     }
 }
 
-macro_rules! as_list {
+macro_rules! impl_for_list {
     ($($kind:ident $method:ident)*) => {
         $(impl ser::$kind for List {
             type Ok = Value;
@@ -263,9 +263,11 @@ macro_rules! as_list {
     };
 }
 
-as_list!(SerializeTuple serialize_element SerializeTupleStruct serialize_field SerializeTupleVariant serialize_field);
+impl_for_list!(
+    SerializeTuple serialize_element SerializeTupleStruct serialize_field SerializeTupleVariant serialize_field
+);
 
-macro_rules! as_map {
+macro_rules! impl_for_entries {
     ($($kind:ident)*) => {
         $(impl ser::$kind for Entries {
             type Ok = Value;
@@ -282,7 +284,7 @@ macro_rules! as_map {
     };
 }
 
-as_map!(SerializeStruct SerializeStructVariant);
+impl_for_entries!(SerializeStruct SerializeStructVariant);
 
 impl Serialize for Value {
     fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {

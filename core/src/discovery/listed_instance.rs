@@ -1,4 +1,4 @@
-//! An instance in the list of a view, with the failures that callers have reported. No I/O.
+//! An instance in a client's local list of a service's instances, with the failures that callers have reported. No I/O.
 
 use std::ops::Deref;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -119,7 +119,7 @@ impl Health {
     }
 
     /// [`Health::is_usable`] for the call that will use it. After a failure, only one call gets true. If it never
-    /// reports its result, another one does after the same time again.
+    /// reports its result, another call gets true after [`AVOID_DURATION`].
     pub(super) fn admit_call(&self, now: impl FnOnce() -> SuspendAwareInstant) -> bool {
         match self.retry_at.load(Ordering::Relaxed) {
             0 => true,

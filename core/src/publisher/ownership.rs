@@ -1,7 +1,8 @@
-//! Decides from what etcd returns whether the key of an instance belongs to this registration. No I/O.
+//! Decides from what etcd returns whether the key of a service instance belongs to this registration. No I/O.
 //!
-//! The key belongs to this registration while it is under one of its leases. Every write but the first is guarded by
-//! the key's last known state, so that a delayed write never replaces a newer one.
+//! "Registration" also stands for a published key. The key belongs to this registration while it is under one of its
+//! leases. Every write but the first is guarded by the key's last known state, so that a delayed write never replaces a
+//! newer one.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -45,6 +46,7 @@ pub(super) struct Ownership {
     was_stored: bool,
     /// The owner has paused the registration, so the key is absent on purpose.
     is_withdrawn: bool,
+    /// The first write must not replace an existing key.
     exclusive: bool,
     /// The response to a write was lost.
     uncertain: bool,

@@ -44,10 +44,10 @@ pub extern "C" fn gocore_etcd_client_close_async(
         let client = handle(op, "client", client)?;
         let until = client.set_close_deadline(parse_timeout(op, timeout_ms)?, CALLBACK_TIMEOUT);
         client.closing.cancel();
-        let (closing, others) = (client.client.clone(), client.other_callbacks_ended());
+        let (core_client, other_callbacks) = (client.client.clone(), client.other_callbacks_ended());
         let work = client.unless_abandoned(op, async move {
-            let closed = closing.close().await;
-            others.await;
+            let closed = core_client.close().await;
+            other_callbacks.await;
             closed
         });
         let wait = (time_left(until), CancelToken::new());
@@ -97,9 +97,9 @@ pub extern "C" fn gocore_etcd_client_finish(
 fn finish(op: &'static str, client: &ClientShared, queue: &Arc<Queue>, until: OptionalDeadline) -> Result<()> {
     let runtime = client.runtime(op)?;
     client.closing.cancel();
-    let (closing, ended) = (client.client.clone(), client.callbacks_and_work_ended());
+    let (core_client, ended) = (client.client.clone(), client.callbacks_and_work_ended());
     let close = async move {
-        let closed = closing.close().await;
+        let closed = core_client.close().await;
         ended.await;
         closed
     };
@@ -109,12 +109,12 @@ fn finish(op: &'static str, client: &ClientShared, queue: &Arc<Queue>, until: Op
     let complete = move |closed: Result<()>| {
         // Calls in flight now call back, and no new ones begin.
         background.abandoned.cancel();
-        let rest = background.callbacks_ended();
+        let callbacks_ended = background.callbacks_ended();
         let report = move |_: Result<()>| {
             drop(outcome.set(closed));
             queue_to_wake.wake();
         };
-        Operation::start(&same_runtime, op, Timeout::Never, CancelToken::new(), rest.map(Ok), report);
+        Operation::start(&same_runtime, op, Timeout::Never, CancelToken::new(), callbacks_ended.map(Ok), report);
     };
     Operation::start(&runtime, op, time_left(until), CancelToken::new(), close, complete);
     drop(runtime);

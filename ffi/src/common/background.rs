@@ -34,7 +34,7 @@ pub(crate) struct Background {
 pub(crate) struct RuntimeGuard(Runtime);
 
 /// The number of `RuntimeGuard` values in this process.
-static RUNNING: PerProcess<AtomicUsize> = PerProcess::new();
+static RUNTIME_GUARDS: PerProcess<AtomicUsize> = PerProcess::new();
 
 impl RuntimeGuard {
     /// # Errors
@@ -46,14 +46,14 @@ impl RuntimeGuard {
 
 impl From<Runtime> for RuntimeGuard {
     fn from(runtime: Runtime) -> Self {
-        RUNNING.get().fetch_add(1, Ordering::Relaxed);
+        RUNTIME_GUARDS.get().fetch_add(1, Ordering::Relaxed);
         Self(runtime)
     }
 }
 
 impl Drop for RuntimeGuard {
     fn drop(&mut self) {
-        RUNNING.get().fetch_sub(1, Ordering::Relaxed);
+        RUNTIME_GUARDS.get().fetch_sub(1, Ordering::Relaxed);
     }
 }
 
@@ -67,7 +67,7 @@ struct Counts {
     callbacks: usize,
     /// Work functions of `gocore_etcd_election_run`, which have their own thread and may run for hours.
     work_functions: usize,
-    /// How many of the counted calls are waiting for all others, because their callback reports that the client is
+    /// How many of the counted calls are waiting for all other calls, because their callback reports that the client is
     /// closed.
     waiting: usize,
 }
@@ -97,7 +97,7 @@ impl Background {
             Timeout::After(timeout) => timeout.min(THREADS_TIMEOUT),
             Timeout::Default | Timeout::Never => THREADS_TIMEOUT,
         };
-        wait_for_threads(timeout, || RUNNING.get().load(Ordering::Relaxed) == 0 && try_stop_pool());
+        wait_for_threads(timeout, || RUNTIME_GUARDS.get().load(Ordering::Relaxed) == 0 && try_stop_pool());
     }
 
     /// Runs `work` on the runtime and blocks until it ends.
@@ -154,7 +154,7 @@ impl Background {
     }
 
     /// As [`callbacks_and_work_ended`](Self::callbacks_and_work_ended), for a call that has a callback itself: waits
-    /// for all others.
+    /// for all other callbacks.
     pub(crate) fn other_callbacks_ended(&self) -> impl Future<Output = ()> + Send + 'static + use<> {
         let pending = self.pending.clone();
         async move {

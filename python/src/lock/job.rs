@@ -36,8 +36,8 @@ lock_like_methods! { Run, "job", is_held, finish as "job.finish", {
     }
 } }
 
-/// Starts claiming a period; the result is a `Run` or None. `schedule` is the period in nanoseconds, and the due time
-/// in milliseconds since 1970, which counts if it is given.
+/// Starts claiming the job's run for one period; the result is a `Run` or None. `schedule` is the period in
+/// nanoseconds, and the due time in milliseconds since 1970, which is used instead if it is given.
 #[pyfunction]
 pub(crate) fn job_once(
     py: Python<'_>,

@@ -14,10 +14,10 @@ from support.async_adapter import each_api
 def test_refused_settings_change_nothing(make_manager, config_dir, until):
     settings = make_manager(validate=reject_port_zero)
     config_dir.write("ratio: 0.5")
-    problem = record_calls(settings.on_error)
+    next_error = record_calls(settings.on_error)
     settings.start_watch()
     config_dir.write("server: {port: 0}\nratio: 0.6\n")
-    (error,) = problem()
+    (error,) = next_error()
     assert isinstance(error, MalformedError)
     assert "server.port: must not be 0" in str(error)
     assert str(settings.last_error) == str(error)
@@ -41,10 +41,10 @@ def test_a_refused_write_restores_settings_that_were_changed_in_place(make_manag
         settings.write(changed)
     assert settings.get().server.port == 8080
     assert config_dir.file.read_text() == before
-    change = record_calls(settings.on_change)
+    next_change = record_calls(settings.on_change)
     changed.server.port = 1
     settings.write(changed)
-    old, new = change()
+    old, new = next_change()
     assert (old.server.port, new.server.port) == (8080, 1)
 
 
@@ -70,16 +70,16 @@ def test_a_validator_may_refuse_by_returning_false(make_manager):
 
 def test_invalid_arguments_are_refused_by_name(make_manager, client):
     @dataclasses.dataclass
-    class Since:
+    class WithComplexField:
         since: complex = 1j
 
     @dataclasses.dataclass
-    class Numbered:
+    class WithIntKeys:
         names: dict[int, str] = dataclasses.field(default_factory=dict)
 
     for wrong, options, name in (
-        (Since(), {}, "since"),
-        (Numbered(), {}, "names"),
+        (WithComplexField(), {}, "since"),
+        (WithIntKeys(), {}, "names"),
         (dict, {}, "defaults"),
         (3, {}, "document"),
         (Settings(), {"overlays": [client]}, "overlays"),

@@ -9,7 +9,7 @@ from gocore_etcd._internal.shared import log
 from support.helpers import Proxy, enable_auth
 
 
-def test_connecting_is_logged_under_the_name_of_the_part(endpoint, prefix, caplog, until):
+def test_connecting_is_logged_under_the_name_of_the_module(endpoint, prefix, caplog, until):
     caplog.set_level(logging.DEBUG, "gocore_etcd")
     with Client(endpoint, prefix=prefix):
         record = until(
@@ -78,26 +78,27 @@ def test_without_a_logging_configuration_messages_name_the_package(script, etcd)
     assert "gocore_etcd: a handler raised" in logged
     assert any("not everything could be released after SystemExit: lock.unlock: " in line for line in logged), err
     endpoint = re.escape(f"http://{etcd.endpoint}")
-    left = rf"gocore_etcd: an endpoint is not used until it works again \(endpoint={endpoint} why=.+\)"
-    assert any(re.fullmatch(left, line) for line in logged), err
+    endpoint_down = rf"gocore_etcd: an endpoint is not used until it works again \(endpoint={endpoint} why=.+\)"
+    assert any(re.fullmatch(endpoint_down, line) for line in logged), err
     traced = err[err.index("Traceback") : err.rindex("ZeroDivisionError")]
     others = [line for line in err.splitlines() if line not in logged and line not in traced]
     assert set(others) <= {"ZeroDivisionError"}
 
 
 def test_a_handler_of_logging_that_raises_costs_only_its_record(monkeypatch):
-    taken, asked = [([(20, "gocore_etcd_core::session", str(number))], number) for number in range(3)], []
+    # Each batch is (records, number of dropped records).
+    batches, refused = [([(20, "gocore_etcd_core::session", str(number))], number) for number in range(3)], []
 
     def refuse(record):
-        asked.append((record.name, record.getMessage()))
+        refused.append((record.name, record.getMessage()))
         raise ZeroDivisionError
 
     for name in ("gocore_etcd", "gocore_etcd.session"):
         monkeypatch.setattr(logging.getLogger(name), "filters", [refuse])
         monkeypatch.setattr(logging.getLogger(name), "isEnabledFor", lambda _: True)
     reader = log.Reader.__new__(log.Reader)
-    reader._log = types.SimpleNamespace(take=lambda: taken.pop(0) if taken else None)
+    reader._log = types.SimpleNamespace(take=lambda: batches.pop(0) if batches else None)
     reader._run()
-    assert [text for name, text in asked if name == "gocore_etcd.session"] == ["0", "1", "2"]
-    dropped = [text for name, text in asked if name == "gocore_etcd"]
+    assert [text for name, text in refused if name == "gocore_etcd.session"] == ["0", "1", "2"]
+    dropped = [text for name, text in refused if name == "gocore_etcd"]
     assert dropped == [f"{number} records of the log were dropped: its handlers are too slow" for number in (1, 2)]

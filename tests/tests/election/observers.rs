@@ -77,7 +77,7 @@ async fn an_observer_that_was_cut_off_sees_all_it_has_missed() {
     let proxy = Proxy::start(server.address());
     let (ours, observer) = (client_of(&server).await, client([proxy.endpoint()]).await);
     let mut observation = observer.observe("k").expect("observe");
-    let mut pairs = vec![next_token_and_identity(&mut observation).await];
+    let mut observed = vec![next_token_and_identity(&mut observation).await];
     proxy.cut();
     for turn in 0..3 {
         let leadership = ours.campaign("k", &format!("turn {turn}"), TTL).await.expect("campaign");
@@ -86,10 +86,10 @@ async fn an_observer_that_was_cut_off_sees_all_it_has_missed() {
     }
     proxy.pass();
     let leaders = History::replay(&server.client().await, "/go-core/elections/k/", "/journal").await.leaders;
-    while pairs.len() < leaders.len() {
-        pairs.push(next_token_and_identity(&mut observation).await);
+    while observed.len() < leaders.len() {
+        observed.push(next_token_and_identity(&mut observation).await);
     }
-    assert_eq!(pairs, leaders, "without a gap");
+    assert_eq!(observed, leaders, "without a gap");
 }
 
 #[tokio::test]

@@ -1,5 +1,5 @@
-//! Tests of the harness itself: of its faults, because tests that survive a fault without effect would be worthless,
-//! and of what it guarantees about processes. Also tests of the documents.
+//! Tests of the harness itself: of the faults that it injects, because tests that survive a fault without effect would
+//! be worthless, and of what it guarantees about processes. Also tests of the documentation.
 
 mod cluster;
 mod documents;

@@ -20,49 +20,49 @@ const HOLD: Duration = Duration::from_secs(3);
 pub(crate) async fn run(
     environment: &Environment,
     workers: &mut Workers,
-    missing: &str,
+    missing_languages: &str,
     output: &Output,
 ) -> Result<Verdict> {
     let description = format!("{}, with a TTL of {} s", environment.key(&LOCK), TTL.as_secs());
-    let each =
+    let workers_description =
         format!("{}: each is a process that uses the library like any other program", workers.names().join(", "));
     let mut parameters = vec![
         ("etcd", environment.etcd.as_str()),
         ("lock", &description),
-        ("workers", &each),
+        ("workers", &workers_description),
         ("time", "seconds on CLOCK_BOOTTIME, which all processes share; each process measures its own events"),
     ];
-    if !missing.is_empty() {
-        parameters.insert(3, ("missing", missing));
+    if !missing_languages.is_empty() {
+        parameters.insert(3, ("missing", missing_languages));
     }
     output.title("Part 1: a lock", &parameters);
     let last = workers.names().len() - 1;
-    let cut = last - 1;
+    let isolated = last - 1;
     let mut scenario = Scenario::open(environment, workers, output, &LOCK).await?;
-    all_contend(&mut scenario, cut, last).await?;
+    all_contend(&mut scenario, isolated, last).await?;
 
     output.heading("2. The owner is killed");
     scenario.kill_owner(0, 1).await?.print();
 
     output.heading("3. The others get the lock in order of arrival, and keep it until they unlock");
-    for worker in 1..cut {
+    for worker in 1..isolated {
         scenario.write(worker).await?;
         scenario.hand_over(worker, worker + 1).await?.print();
     }
-    scenario.write(cut).await?;
-    check_still_held(&mut scenario, cut).await?;
+    scenario.write(isolated).await?;
+    check_still_held(&mut scenario, isolated).await?;
 
-    output.heading(&format!("4. {} is cut off from etcd, but its connection stays open", scenario.name(cut)));
-    scenario.cut_off(cut, last).await?.print();
+    output.heading(&format!("4. {} is cut off from etcd, but its connection stays open", scenario.name(isolated)));
+    scenario.cut_off(isolated, last).await?.print();
     scenario.write(last).await?;
-    scenario.reconnect(cut).await?;
+    scenario.reconnect(isolated).await?;
     scenario.finish().await?;
     Ok(scenario.verdict)
 }
 
-async fn all_contend(scenario: &mut Scenario<'_>, cut: usize, last: usize) -> Result<()> {
+async fn all_contend(scenario: &mut Scenario<'_>, isolated: usize, last: usize) -> Result<()> {
     scenario.output.heading("1. All ask for the same lock, one after the other");
-    scenario.start_all(cut).await?;
+    scenario.start_all(isolated).await?;
     scenario.acquire_first(0).await?.print();
     for worker in 1..=last {
         scenario.enqueue(worker).await?;

@@ -10,7 +10,7 @@ use crate::config::yaml::write_leaf_as_written;
 use crate::keyspace::prefix_end;
 use crate::kv_client::{Cmp, Compare, Op, Range, Txn};
 
-/// etcd's default limit for a transaction. On every path through the nested transactions it adds up the number of
+/// etcd's default `--max-txn-ops`. On every path through the nested transactions it adds up the number of
 /// compares or of operations at each level, whichever is larger.
 const MAX_WIDTH: usize = 128;
 /// The most values that are compared one by one. This leaves room for nested transactions.
@@ -71,7 +71,7 @@ impl SavePlan {
     }
 
     /// As [`SavePlan::replacing`], for exactly these keys and values. If `leaves` is empty, the configuration is
-    /// deleted. The transaction also has the few `conditions` and the `other_ops` of the history.
+    /// deleted. The transaction also has the few `conditions` and the `other_ops` that maintain the version history.
     pub(super) fn storing(
         prefix: &str,
         known: &StoredState,
@@ -79,18 +79,18 @@ impl SavePlan {
         conditions: Vec<Compare>,
         other_ops: Vec<Op>,
     ) -> Self {
-        let full = |key: &[u8]| [prefix.as_bytes(), key].concat();
+        let full_key = |key: &[u8]| [prefix.as_bytes(), key].concat();
         // Holds if no key was put since. etcd evaluates a range without keys as one key with mod revision 0.
         let no_put = Compare::mod_revision(prefix, Cmp::Less, known.revision.saturating_add(1));
         let mut txn = Txn::new().when(no_put.until(prefix_end(prefix.as_bytes())));
         for (key, leaf) in known.leaves.iter().take(MAX_COMPARED_VALUES) {
-            txn = txn.when(Compare::mod_revision(full(key), Cmp::Equal, leaf.mod_revision));
+            txn = txn.when(Compare::mod_revision(full_key(key), Cmp::Equal, leaf.mod_revision));
         }
 
         let removed = known.leaves.keys().filter(|key| !leaves.contains_key(*key));
         let mut ops: Vec<Op> = match leaves.is_empty() {
             true => vec![Op::Delete(Range::prefix(prefix))],
-            false => removed.map(|key| Op::delete(full(key))).collect(),
+            false => removed.map(|key| Op::delete(full_key(key))).collect(),
         };
         for (key, leaf) in &mut leaves {
             let unchanged = known.leaves.get(key).filter(|known| known.text == leaf.text);
@@ -103,7 +103,7 @@ impl SavePlan {
             leaves.values_mut().take(1).for_each(|leaf| leaf.mod_revision = PUT);
         }
         let puts = leaves.iter().filter(|(_, leaf)| leaf.mod_revision == PUT);
-        ops.extend(puts.map(|(path, leaf)| Op::put(full(path), leaf.text.to_vec())));
+        ops.extend(puts.map(|(path, leaf)| Op::put(full_key(path), leaf.text.to_vec())));
         ops.extend(other_ops);
         let compares = 1 + known.leaves.len().min(MAX_COMPARED_VALUES) + conditions.len();
         let txn = conditions.into_iter().fold(txn, Txn::when);
@@ -151,11 +151,11 @@ fn nest(mut ops: Vec<Op>, compares: usize, width: usize) -> Vec<Op> {
     if ops.len() <= width {
         return ops;
     }
-    let top = |levels: usize| compares.max(width / levels);
-    let fits = |levels: &usize| top(*levels) * capacity(width - top(*levels), levels - 1) >= ops.len();
+    let top_width = |levels: usize| compares.max(width / levels);
+    let fits = |levels: &usize| top_width(*levels) * capacity(width - top_width(*levels), levels - 1) >= ops.len();
     // Millions of operations fit. If there are more, etcd refuses the request with a clear error.
     let Some(levels) = (2..=width - compares).find(fits) else { return ops };
-    let (groups, width_below) = (top(levels), width - top(levels));
+    let (groups, width_below) = (top_width(levels), width - top_width(levels));
     let group_size = ops.len().div_ceil(groups);
     let mut txns = Vec::with_capacity(groups);
     while !ops.is_empty() {

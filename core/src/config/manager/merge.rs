@@ -12,8 +12,8 @@ use crate::config::value::Value;
 pub(super) fn merge<'a>(layers: impl IntoIterator<Item = &'a RawMap>) -> RawMap {
     let mut merged = RawMap::default();
     for layer in layers {
-        let fitted = with_key_spelling_of(layer, &merged);
-        merge_into(&mut merged, fitted);
+        let respelled = with_key_spelling_of(layer, &merged);
+        merge_into(&mut merged, respelled);
     }
     merged
 }
@@ -51,11 +51,12 @@ pub(super) fn with_key_spelling_of(document: &RawMap, known: &RawMap) -> RawMap 
     let known = tag.as_ref().unwrap_or(known);
     let names = known.entries.keys().rev().map(|key| (normalize_name(key), key.as_str())).collect();
     let level = Level { document, known, names };
-    let mut fitted = RawMap { from_dots: document.from_dots, variant: document.variant.clone(), ..RawMap::default() };
+    let mut respelled =
+        RawMap { from_dots: document.from_dots, variant: document.variant.clone(), ..RawMap::default() };
     for (key, value) in &document.entries {
-        level.add(key, value, &mut fitted);
+        level.add(key, value, &mut respelled);
     }
-    fitted
+    respelled
 }
 
 /// One level of the two documents.
@@ -67,7 +68,7 @@ struct Level<'a> {
 }
 
 impl<'a> Level<'a> {
-    fn name(&self, key: &'a str) -> Option<&'a str> {
+    fn known_spelling(&self, key: &'a str) -> Option<&'a str> {
         if self.known.entries.contains_key(key) {
             return Some(key);
         }
@@ -79,20 +80,20 @@ impl<'a> Level<'a> {
             let entries = [(key.to_owned(), value)].into();
             merge_into(out, RawMap { entries, from_dots: true, ..RawMap::default() });
         };
-        let below = |name: &str, document: &RawMap| match self.known.entries.get(name) {
+        let respell_below = |name: &str, document: &RawMap| match self.known.entries.get(name) {
             Some(RawValue::Map(known)) => Some(RawValue::Map(with_key_spelling_of(document, known))),
             _ => None,
         };
-        if let Some(name) = self.name(key) {
-            let fitted = if let RawValue::Map(map) = value { below(name, map) } else { None };
-            return put(name, fitted.unwrap_or_else(|| value.clone()));
+        if let Some(name) = self.known_spelling(key) {
+            let respelled = if let RawValue::Map(map) = value { respell_below(name, map) } else { None };
+            return put(name, respelled.unwrap_or_else(|| value.clone()));
         }
         if let Some((first, rest)) = key.split_once('.')
-            && let Some(name) = self.name(first)
-            && let Some(fitted) =
-                below(name, &RawMap { entries: [(rest.to_owned(), value.clone())].into(), ..RawMap::default() })
+            && let Some(name) = self.known_spelling(first)
+            && let Some(respelled) =
+                respell_below(name, &RawMap { entries: [(rest.to_owned(), value.clone())].into(), ..RawMap::default() })
         {
-            return put(name, fitted);
+            return put(name, respelled);
         }
         match value {
             RawValue::Map(map) if !map.entries.is_empty() && self.has_names_below(key) => {

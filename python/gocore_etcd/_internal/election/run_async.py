@@ -33,8 +33,8 @@ async def lead_until_done(
         try:
             value = await _while_leading(leadership, work)
         except LostError:
-            # Usually the work ended because the leadership was lost. Otherwise it lost something else, and the caller
-            # must know.
+            # Usually the work ended because the leadership was lost. Otherwise it lost something else, such as a
+            # lock, and the caller must know.
             if not await _resign(leadership):
                 raise
         except (Exception, asyncio.CancelledError) as error:
@@ -90,10 +90,10 @@ async def _release(leadership: Leadership) -> None:
         await leadership.resign()
 
 
-async def _resign(leadership: Leadership, body: BaseException | None = None) -> bool:
+async def _resign(leadership: Leadership, work_error: BaseException | None = None) -> bool:
     """Resign after the work has returned or raised. Return whether the leadership had been lost before."""
     try:
-        with leadership._block_exit(body) as timeout:  # noqa: SLF001
+        with leadership._block_exit(work_error) as timeout:  # noqa: SLF001
             await leadership.resign(timeout=timeout)
     except EtcdError as failure:
         return was_lost(failure)

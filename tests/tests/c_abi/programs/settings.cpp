@@ -102,7 +102,7 @@ static void a_custom_source_is_followed_through_an_outage_and_destroyed()
     static Counter destroyed;
     {
         const auto store = std::make_shared<Store>("", &destroyed);
-        const auto source = etcd::ConfigSource::custom(store, {"vault", 1h});
+        const auto source = etcd::ConfigSource::custom(store, {"vault", /*poll_interval=*/1h});
         const auto manager = manager_of(source);
         Recorder<std::string> reported;
         const auto changes = manager.on_change([&](auto, std::string_view json) { reported.add(std::string(json)); });

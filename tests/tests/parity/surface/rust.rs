@@ -7,28 +7,29 @@ use super::{files, read, workspace_path};
 /// The types that `lib.rs` exports.
 fn types() -> BTreeSet<String> {
     let root = read(&workspace_path("core/src/lib.rs"));
-    let given = root.lines().filter_map(|line| line.strip_prefix("pub use ")?.split_once("::"));
-    let words = given.flat_map(|(_, names)| names.split(|c: char| !c.is_alphanumeric()));
+    let exports = root.lines().filter_map(|line| line.strip_prefix("pub use ")?.split_once("::"));
+    let words = exports.flat_map(|(_, names)| names.split(|c: char| !c.is_alphanumeric()));
     words.filter(|word| !word.is_empty()).map(str::to_owned).collect()
 }
 
 /// `Type::function` for each public function, wherever it is implemented.
 pub(crate) fn functions() -> BTreeSet<String> {
     let (types, mut found) = (types(), BTreeSet::new());
-    // The bridge is for the other languages, and has no documentation for users.
+    // The module `bridge` is for the C and Python bindings, and has no documentation for users.
     let sources = files(&workspace_path("core/src"), "rs").into_iter().filter(|path| !path.components().any(is_bridge));
     for file in sources {
-        let mut of = None;
+        let mut impl_type = None;
         for line in read(&file).lines() {
             if let Some(rest) = line.strip_prefix("impl") {
                 let generic = rest.starts_with('<').then(|| rest.split_once("> ").map_or("", |(_, rest)| rest));
                 let name = generic.unwrap_or(rest.trim_start()).split([' ', '{', '<']).next().unwrap_or_default();
-                of = types.contains(name).then(|| name.to_owned());
+                impl_type = types.contains(name).then(|| name.to_owned());
             }
-            let words =
+            let item =
                 line.strip_prefix("    pub ").map(|line| line.replace("const fn", "fn").replace("async fn", "fn"));
-            if let (Some(of), Some(signature)) = (&of, words.as_ref().and_then(|line| line.strip_prefix("fn "))) {
-                found.insert(format!("{of}::{}", signature.split(['(', '<']).next().unwrap_or_default()));
+            if let (Some(name), Some(signature)) = (&impl_type, item.as_ref().and_then(|line| line.strip_prefix("fn ")))
+            {
+                found.insert(format!("{name}::{}", signature.split(['(', '<']).next().unwrap_or_default()));
             }
         }
     }

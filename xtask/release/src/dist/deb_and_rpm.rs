@@ -42,7 +42,7 @@ pub(super) fn packages(library: &Library, program: &Path, platform: Platform, ou
     for kind in [Kind::Deb, Kind::Rpm] {
         let staged = tempfile::tempdir_in(out).with_context(|| out.display().to_string())?;
         let usr = staged.path().join("usr");
-        let files = install(library, &usr, &kind.libraries(platform))?;
+        let files = install(library, &usr, &kind.library_dir(platform))?;
         let (runtime, development) = files.into_iter().partition(|file| is_needed_to_run(file));
         let program = install_program(program, platform, &usr)?;
         for (part, files) in [(Part::Runtime, runtime), (Part::Development, development), (Part::Program, program)] {
@@ -54,7 +54,7 @@ pub(super) fn packages(library: &Library, program: &Path, platform: Platform, ou
 
 /// Makes one package of these files, which are in a staging directory.
 fn package(kind: Kind, part: Part, platform: Platform, (staged, files): (&Path, &[PathBuf]), out: &Path) -> Result<()> {
-    let contents: Result<Vec<_>, _> = files.iter().map(|file| entry(staged, file, kind.name_of(part))).collect();
+    let contents: Result<Vec<_>, _> = files.iter().map(|file| entry(staged, file, kind.package_name(part))).collect();
     let description = staged.join("nfpm.json");
     fs::write(&description, kind.nfpm_config(part, platform, contents?).to_string())
         .with_context(|| description.display().to_string())?;
@@ -90,14 +90,14 @@ fn is_needed_to_run(file: &Path) -> bool {
 
 /// A file or a link of the package. Its documents go below its own name, because no file may be in two packages.
 fn entry(staged: &Path, file: &Path, package: &str) -> Result<Value> {
-    let place = Path::new("/").join(file.strip_prefix(staged).unwrap_or(file));
-    let place = match place.strip_prefix("/usr/share/doc/gocore_etcd") {
+    let destination = Path::new("/").join(file.strip_prefix(staged).unwrap_or(file));
+    let destination = match destination.strip_prefix("/usr/share/doc/gocore_etcd") {
         Ok(document) => Path::new("/usr/share/doc").join(package).join(document),
-        Err(_) => place,
+        Err(_) => destination,
     };
     Ok(match fs::read_link(file) {
-        Ok(to) => json!({"src": to, "dst": place, "type": "symlink"}),
-        Err(_) => json!({"src": file, "dst": place}),
+        Ok(to) => json!({"src": to, "dst": destination, "type": "symlink"}),
+        Err(_) => json!({"src": file, "dst": destination}),
     })
 }
 
@@ -109,7 +109,7 @@ impl Kind {
         }
     }
 
-    fn name_of(self, part: Part) -> &'static str {
+    fn package_name(self, part: Part) -> &'static str {
         match (part, self) {
             (Part::Runtime, _) => RUNTIME,
             (Part::Development, Self::Deb) => "libgocore-etcd-dev",
@@ -119,7 +119,7 @@ impl Kind {
     }
 
     /// Where the distributions keep libraries of this platform, below `/usr`.
-    fn libraries(self, platform: Platform) -> String {
+    fn library_dir(self, platform: Platform) -> String {
         match self {
             Self::Deb => format!("lib/{}-linux-gnu", platform.architecture()),
             Self::Rpm => "lib64".to_owned(),
@@ -127,7 +127,7 @@ impl Kind {
     }
 
     fn nfpm_config(self, part: Part, platform: Platform, mut contents: Vec<Value>) -> Value {
-        let name = self.name_of(part);
+        let name = self.package_name(part);
         let depends = match (part, self) {
             (Part::Runtime, Self::Deb) => vec!["libc6 (>= 2.28)".to_owned()],
             (Part::Runtime, Self::Rpm) => vec!["glibc >= 2.28".to_owned()],

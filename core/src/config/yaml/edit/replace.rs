@@ -17,7 +17,7 @@ impl Editor<'_> {
             let blank = if is_written { "" } else { " " };
             return self.replace_range(start..slot.end, format!("{blank}{}", self.on_one_line(slot, new)));
         }
-        let text = self.after(slot, new, column);
+        let text = self.text_after_indicator(slot, new, column);
         let (first, below) = text.split_once('\n').unwrap_or((&text, ""));
         let (place, lines) = self.extent(slot, start, !first.is_empty() && below.is_empty());
         // The blanks before a value stay, unless its further lines must be in the column of its first one.
@@ -49,14 +49,14 @@ impl Editor<'_> {
     }
 
     /// What follows the key or the `-`, up to the end of the last line. Strings keep their notation.
-    fn after(&self, slot: &Slot<'_>, new: &Value, column: usize) -> String {
+    fn text_after_indicator(&self, slot: &Slot<'_>, new: &Value, column: usize) -> String {
         let written = &self.text[slot.content_start..slot.end];
         if let Some(text) = new.as_str() {
             if let Some(lines) = self.layout.format_block_scalar(text, written) {
                 // If the header specifies an indent, it is that of the layout.
                 let has_indent_indicator = lines.header.contains(|c: char| c.is_ascii_digit());
-                let before = self.text_column(slot).filter(|_| !has_indent_indicator);
-                return lines.format_with_header(before.unwrap_or(column + self.layout.step));
+                let old_column = self.text_column(slot).filter(|_| !has_indent_indicator);
+                return lines.format_with_header(old_column.unwrap_or(column + self.layout.step));
             }
             let is_block = written.starts_with(['|', '>']);
             let has_lines = text.trim_end_matches('\n').contains('\n');
@@ -75,8 +75,8 @@ impl Editor<'_> {
     }
 
     /// The place of a value on the line where it starts, and the further lines that belong to it. `start` is its
-    /// position with what is to be replaced before it. A value below its key stays there if the new one
-    /// `fits_in_place`.
+    /// position, including its anchor and tag if they are replaced too. A value below its key stays there if the new
+    /// one `fits_in_place`.
     fn extent(&self, slot: &Slot<'_>, start: usize, fits_in_place: bool) -> (Range<usize>, Range<usize>) {
         let below = self.next_line(slot.end);
         let written = &self.text[slot.content_start..slot.end];
