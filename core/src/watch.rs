@@ -44,7 +44,8 @@ mod target;
 /// in size.
 const WATCHES_PER_STREAM: usize = 896;
 
-/// How long to wait before watching a key of our own. Many keys are deleted earlier, and then need no watch.
+/// How long to wait before watching a key that this client has created. Many keys are deleted earlier, and then need no
+/// watch.
 pub(crate) const OWN_KEY_WATCH_DELAY: Duration = Duration::from_millis(20);
 
 /// One change of a key.
@@ -74,12 +75,12 @@ impl Change {
 
     /// The approximate memory that this change occupies.
     fn memory_size(&self) -> usize {
-        let weight = |kv: &KeyValue| kv.key.len() + kv.value.len();
+        let kv_size = |kv: &KeyValue| kv.key.len() + kv.value.len();
         let (content, prev_kv) = match self {
-            Change::Put { kv, prev_kv } => (weight(kv), prev_kv),
+            Change::Put { kv, prev_kv } => (kv_size(kv), prev_kv),
             Change::Delete { key, prev_kv, .. } => (key.len(), prev_kv),
         };
-        let previous = prev_kv.as_ref().map_or(0, |kv| weight(kv) + size_of::<KeyValue>());
+        let previous = prev_kv.as_ref().map_or(0, |kv| kv_size(kv) + size_of::<KeyValue>());
         content + previous + size_of::<Change>()
     }
 }
@@ -144,7 +145,7 @@ impl Watches {
 
     /// Watches `key` after the revision `seen`, without a snapshot first. Sends no request.
     pub(crate) fn changes_after(&self, key: &[u8], seen: i64) -> Watch {
-        self.from(key, Cursor::new(seen.saturating_add(1)))
+        self.watch_key(key, Cursor::new(seen.saturating_add(1)))
     }
 
     fn watch(&self, range: Range, start: Option<Cursor>, prev_kv: bool) -> Watch {
@@ -153,7 +154,7 @@ impl Watches {
         Watch::new(self.clone(), target, start)
     }
 
-    fn from(&self, key: &[u8], start: Cursor) -> Watch {
+    fn watch_key(&self, key: &[u8], start: Cursor) -> Watch {
         self.watch(Range::key(key), Some(start), false)
     }
 
@@ -163,7 +164,7 @@ impl Watches {
     /// # Cancel safety
     /// Safe. Dropping the future ends the watch.
     pub(crate) async fn wait_until_gone(&self, key: &[u8], seen: i64, created: Option<i64>) {
-        self.gone_after(Cursor::new(seen.saturating_add(1)), key, created).await;
+        self.watch_until_gone(Cursor::new(seen.saturating_add(1)), key, created).await;
     }
 
     /// As [`Watches::wait_until_gone`], for a key that may be deleted at any moment. [`Watches::wait_until_gone`]
@@ -173,11 +174,11 @@ impl Watches {
     /// # Cancel safety
     /// Safe. Dropping the future ends the watch.
     pub(crate) async fn wait_until_gone_from_now(&self, key: &[u8], seen: i64, created: Option<i64>) {
-        self.gone_after(Cursor::at_current_revision(seen), key, created).await;
+        self.watch_until_gone(Cursor::at_current_revision(seen), key, created).await;
     }
 
-    async fn gone_after(&self, cursor: Cursor, key: &[u8], created: Option<i64>) {
-        let mut watch = self.from(key, cursor);
+    async fn watch_until_gone(&self, cursor: Cursor, key: &[u8], created: Option<i64>) {
+        let mut watch = self.watch_key(key, cursor);
         while !watch.next().await.shows_key_gone(created) {}
     }
 

@@ -17,10 +17,10 @@ async fn main() -> Result<()> {
         endpoints.push("127.0.0.1:2379".to_owned());
     }
     let client = Client::connect(ClientConfig::new(endpoints)).await?;
-    let observer = tokio::spawn(show(client.observe("reporter")?));
+    let observer = tokio::spawn(print_leaders(client.observe("reporter")?));
 
     let identity = format!("process {}", std::process::id());
-    let work = |leadership| write(client.clone(), leadership);
+    let work = |leadership| write_report(client.clone(), leadership);
     let revision = client.run_as_leader("reporter", &identity, Duration::from_secs(10), work).await?;
     println!("the report was written at revision {revision}");
 
@@ -30,9 +30,9 @@ async fn main() -> Result<()> {
     Ok(())
 }
 
-/// The work. It is stopped when the leadership is lost. etcd refuses its write if somebody else leads by the time the
-/// write arrives; then the process campaigns again.
-async fn write(client: Client, leadership: Arc<Leadership>) -> ControlFlow<i64> {
+/// The leader's work. It is stopped when the leadership is lost. etcd refuses its write if somebody else leads by the
+/// time the write arrives; then the process campaigns again.
+async fn write_report(client: Client, leadership: Arc<Leadership>) -> ControlFlow<i64> {
     println!("leading with fencing token {}", leadership.token());
     tokio::time::sleep(Duration::from_secs(1)).await;
     match leadership.put(client.key(["reports", "last"]), "all is well").await {
@@ -45,7 +45,7 @@ async fn write(client: Client, leadership: Arc<Leadership>) -> ControlFlow<i64> 
 }
 
 /// Prints who leads, until the client is closed.
-async fn show(mut observation: Observation) {
+async fn print_leaders(mut observation: Observation) {
     while let Ok(leader) = observation.next().await {
         match leader {
             Some(leader) => println!("{} leads with token {}", leader.identity, leader.token),

@@ -1,4 +1,4 @@
-//! A view that Python can close while other threads use it.
+//! A view (a local copy of data in etcd that is kept up to date) that Python can close while other threads use it.
 
 use std::pin::pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -14,36 +14,38 @@ use crate::shared::call::{Call, catch_errors};
 use crate::shared::event_stream::EventStream;
 use crate::shared::operation::Operation;
 
-/// A view of the core. It ends when it is closed or dropped.
+/// Wraps a view from `gocore_etcd_core`. It ends when it is closed or dropped.
 pub(crate) struct ClosableView<V>(ForkGuarded<Inner<V>>);
 
 struct Inner<V> {
+    /// The operation that errors name.
     op: &'static str,
     /// The key that errors name.
     key: Vec<u8>,
     connection: Arc<Connection>,
-    open: Mutex<Option<V>>,
+    /// None once the view is closed.
+    view: Mutex<Option<V>>,
     /// Cancelled when the view is closed, to end the waits for it and its streams.
     closed: CancelToken,
 }
 
 impl<V> Inner<V> {
-    fn open(&self) -> MutexGuard<'_, Option<V>> {
-        self.open.lock().unwrap_or_else(PoisonError::into_inner)
+    fn lock_view(&self) -> MutexGuard<'_, Option<V>> {
+        self.view.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 impl<V: Clone> ClosableView<V> {
     pub(crate) fn new(op: &'static str, key: impl Into<Vec<u8>>, connection: Arc<Connection>, view: V) -> Self {
-        let (key, open) = (key.into(), Mutex::new(Some(view)));
-        Self(ForkGuarded::new(Inner { op, key, connection, open, closed: CancelToken::new() }))
+        let (key, view) = (key.into(), Mutex::new(Some(view)));
+        Self(ForkGuarded::new(Inner { op, key, connection, view, closed: CancelToken::new() }))
     }
 
     /// # Errors
     /// Closed; WrongContext in a forked child.
     pub(crate) fn get(&self) -> Result<V> {
         let op = self.0.get_ignoring_fork().op;
-        self.0.get(op)?.open().clone().ok_or_else(|| closed(op))
+        self.0.get(op)?.lock_view().clone().ok_or_else(|| closed_error(op))
     }
 
     /// As [`ClosableView::get`], with the errors as exceptions.
@@ -54,7 +56,7 @@ impl<V: Clone> ClosableView<V> {
     /// Does nothing in a forked child, where the view belongs to the parent.
     pub(crate) fn close(&self) {
         if let Ok(inner) = self.0.get(self.0.get_ignoring_fork().op) {
-            let view = inner.open().take();
+            let view = inner.lock_view().take();
             inner.closed.cancel();
             drop(view);
         }
@@ -73,7 +75,7 @@ impl<V: Clone> ClosableView<V> {
             let wait = async move {
                 match future::select(pin!(wait), pin!(token.cancelled())).await {
                     Either::Left((result, _)) => result,
-                    Either::Right(_) => Err(closed(op)),
+                    Either::Right(_) => Err(closed_error(op)),
                 }
             };
             Ok(Operation::prepare(&connection.runtime, call.with_key(key), wait, |py, ()| Ok(py.None())))
@@ -96,6 +98,6 @@ impl<V: Clone> ClosableView<V> {
     }
 }
 
-fn closed(op: &'static str) -> Error {
+fn closed_error(op: &'static str) -> Error {
     new_error(ErrorKind::Closed, op, "it was closed by its owner")
 }

@@ -1,5 +1,5 @@
-//! The health checks of `gocore-etcd register`: a URL, a port or a command. The core decides when they run and what
-//! their results mean.
+//! The health checks of `gocore-etcd register`: a URL, a port or a command. `gocore_etcd_core` decides when they
+//! run and what their results mean.
 
 use std::io;
 use std::path::PathBuf;
@@ -31,18 +31,18 @@ const MIN_INTERVAL: Duration = Duration::from_millis(10);
 /// How soon a failed check is repeated, so that a service is found soon after its start.
 const RETRY_INTERVAL: Duration = Duration::from_millis(500);
 
-/// How much of a command's standard error is kept for the reason.
-const MAX_MESSAGE: u64 = 1024;
+/// How much of a command's standard error is kept to explain a failed check.
+const MAX_STDERR_BYTES: u64 = 1024;
 
 #[derive(Args, Clone)]
 #[command(group(ArgGroup::new("any_check").args(["check", "check_command"]).multiple(true)))]
 pub(super) struct Checks {
     /// Register only while this URL answers with a status of 200 to 299 (http://, https://), or accepts connections
     /// (tcp://HOST:PORT)
-    #[arg(long, value_name = "URL", value_parser = url)]
+    #[arg(long, value_name = "URL", value_parser = parse_url)]
     check: Option<Uri>,
     /// Register only while this shell command exits with 0
-    #[arg(long, value_name = "COMMAND", value_parser = script)]
+    #[arg(long, value_name = "COMMAND", value_parser = parse_script)]
     check_command: Option<String>,
     /// The time between two checks [default: 5s]
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
@@ -59,7 +59,7 @@ pub(super) struct Checks {
     check_cacert: Option<PathBuf>,
 }
 
-fn url(text: &str) -> Result<Uri, String> {
+fn parse_url(text: &str) -> Result<Uri, String> {
     let uri: Uri = text.parse().map_err(|error| format!("{error}"))?;
     // `Uri` takes an invalid port for none, and drops everything after `#`.
     let address = uri.authority().and_then(|all| all.as_str().rsplit('@').next()).unwrap_or_default();
@@ -76,7 +76,7 @@ fn url(text: &str) -> Result<Uri, String> {
 }
 
 /// Parses `--check-command`. Refuses an empty command, which would always pass.
-fn script(text: &str) -> Result<String, &'static str> {
+fn parse_script(text: &str) -> Result<String, &'static str> {
     if text.trim().is_empty() { Err("must not be empty") } else { Ok(text.to_owned()) }
 }
 
@@ -139,7 +139,7 @@ async fn check_command(script: &str) -> Result<(), String> {
     let reading = async {
         if let Some(mut stderr) = stderr {
             // Read errors are ignored: the message only adds detail to the exit status.
-            let _ = (&mut stderr).take(MAX_MESSAGE).read_to_end(&mut message).await;
+            let _ = (&mut stderr).take(MAX_STDERR_BYTES).read_to_end(&mut message).await;
             let _ = tokio::io::copy(&mut stderr, &mut tokio::io::sink()).await;
         }
         std::future::pending().await
@@ -179,9 +179,9 @@ impl Processes {
 
 impl Drop for Processes {
     fn drop(&mut self) {
-        // Some leave the group, as `timeout` does. They can be found while the shell runs.
-        let others = self.shell.id().map(|_| descendants_of(self.group)).unwrap_or_default();
-        let mut killed = [vec![-self.group], others].concat();
+        // Some processes leave the group, as `timeout` does. They can be found while the shell runs.
+        let descendants = self.shell.id().map(|_| descendants_of(self.group)).unwrap_or_default();
+        let mut killed = [vec![-self.group], descendants].concat();
         // SAFETY: the call takes no pointer.
         killed.retain(|pid| unsafe { libc::kill(*pid, libc::SIGKILL) } == 0);
         if !killed.is_empty() {

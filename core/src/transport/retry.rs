@@ -99,16 +99,16 @@ impl Transport {
         policy: &mut RetryPolicy,
     ) -> Outcome {
         let mut attempts = InFlightAttempts::new(call.sent);
-        let mut last = None;
+        let mut last_failure = None;
         let mut next = RetryDecision::Start;
         loop {
             if next == RetryDecision::Start {
                 if call.deadline.has_passed() {
                     // Do not send after the deadline: the response could still arrive before the timer fires.
-                    return Outcome::Response(Err(expired(call, policy, &attempts, last)));
+                    return Outcome::Response(Err(deadline_error(call, policy, &attempts, last_failure)));
                 }
                 let message = Outgoing::Message(message.clone());
-                if !attempts.is_empty() || last.is_some() {
+                if !attempts.is_empty() || last_failure.is_some() {
                     self.monitor().metrics().record_retry(call.op);
                 }
                 attempts.start(message, call.kind, |attempt| router::send_unary(&self.0.router, method, attempt));
@@ -135,21 +135,21 @@ impl Transport {
                     match next {
                         RetryDecision::Stop => {
                             let error = call.server_error(&status, policy.maybe_applied(0));
-                            return Outcome::Response(Err(with_size(error, &status, message.len())));
+                            return Outcome::Response(Err(with_size_detail(error, &status, message.len())));
                         }
                         RetryDecision::NewToken => {
-                            let seen = attempt.target().map_or(self.token_version(), |target| target.token);
-                            return Outcome::StaleToken(seen, status);
+                            let version = attempt.target().map_or(self.token_version(), |target| target.token);
+                            return Outcome::StaleToken(version, status);
                         }
                         RetryDecision::Start | RetryDecision::Wait | RetryDecision::Pause(_) => {
                             tracing::debug!(op = call.op, why = error_class::root_message(&status), "retrying");
-                            last = Some(status);
+                            last_failure = Some(status);
                         }
                     }
                 }
                 () = sleep(wait) => {
                     if call.deadline.has_passed() {
-                        return Outcome::Response(Err(expired(call, policy, &attempts, last)));
+                        return Outcome::Response(Err(deadline_error(call, policy, &attempts, last_failure)));
                     }
                     if let RetryDecision::Pause(_) = next {
                         next = RetryDecision::Start;
@@ -168,7 +168,7 @@ impl Transport {
 }
 
 /// Adds the size of the request and the name of the server's setting. etcd's own message names neither.
-fn with_size(error: Error, status: &Status, size: usize) -> Error {
+fn with_size_detail(error: Error, status: &Status, size: usize) -> Error {
     match error_class::exceeded_limit(status) {
         Some(limit) => error.with_detail(format!("the request has {size} bytes; {limit}")),
         None => error,
@@ -176,18 +176,18 @@ fn with_size(error: Error, status: &Status, size: usize) -> Error {
 }
 
 /// The error when the deadline has passed, either with attempts in flight or in a pause after the last one failed.
-fn expired<F>(
+fn deadline_error<F>(
     call: &Call<'_>,
     policy: &RetryPolicy,
     attempts: &InFlightAttempts<'_, F>,
-    last: Option<Status>,
+    last_failure: Option<Status>,
 ) -> Error {
     let maybe_applied = policy.maybe_applied(attempts.withdraw_unsent());
-    match last {
+    match last_failure {
         Some(status) if attempts.is_empty() => call.server_error(&status, maybe_applied),
-        last => {
+        last_failure => {
             let error = call.error(ErrorKind::DeadlineExceeded).with_maybe_applied(maybe_applied);
-            match last {
+            match last_failure {
                 Some(cause) => error.with_source(error_class::root_message(&cause)),
                 None => error.with_detail("no answer"),
             }

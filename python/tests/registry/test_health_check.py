@@ -15,7 +15,7 @@ from gocore_etcd import Descriptor, InvalidArgumentError, RegistrationState
 from support.async_adapter import each_api
 
 
-async def asynchronous():
+async def async_check():
     return True
 
 
@@ -24,24 +24,24 @@ INSTANCE = Descriptor("billing", "billing-1", "10.0.0.5:8080")
 
 @each_api
 def test_a_registration_is_paused_while_its_health_check_fails_or_does_not_return(client, other_client, until):
-    returns, calls = threading.Event(), itertools.count()
-    health = [returns.wait]
+    may_return, calls = threading.Event(), itertools.count()
+    current_check = [may_return.wait]
 
     def check():
         next(calls)
-        return health[0]()
+        return current_check[0]()
 
     registration = client.register(INSTANCE, check=check, check_interval=0.05, check_timeout=0.5)
     until(lambda: registration.state is RegistrationState.PAUSED)
-    returns.set()
+    may_return.set()
     until(lambda: registration.state is RegistrationState.REGISTERED)
-    true_failures = (ConnectionError, lambda: ConnectionError, lambda: (False, "down"))
-    for fails in (lambda: None, lambda: 1 / 0, asynchronous, *true_failures):
-        health[0] = fails
+    truthy_failures = (ConnectionError, lambda: ConnectionError, lambda: (False, "down"))
+    for fails in (lambda: None, lambda: 1 / 0, async_check, *truthy_failures):
+        current_check[0] = fails
         until(lambda: registration.state is RegistrationState.PAUSED)
         registration.resume()
         assert other_client.discover("billing") == [], "the check fails"
-        health[0] = lambda: "well"
+        current_check[0] = lambda: "well"
         until(lambda: registration.state is RegistrationState.REGISTERED)
     registration.pause()
     before = next(calls)
@@ -113,14 +113,14 @@ def test_a_check_that_awaits_a_cancelled_future_has_failed_at_once(run_with_aio_
     until(lambda: "it raised CancelledError" in caplog.text)
 
 
-FAILED = subprocess.CalledProcessError(3, ["ping", "-a", "s3cret"])
+COMMAND_ERROR = subprocess.CalledProcessError(3, ["ping", "-a", "s3cret"])
 
 
 @pytest.mark.parametrize(
     ("result", "reason"),
     [
-        (RuntimeError(f"redis: {FAILED}"), "redis: Command '***' returned non-zero exit status 3"),
-        (RuntimeError(repr(FAILED)), "RuntimeError: CalledProcessError(***"),
+        (RuntimeError(f"redis: {COMMAND_ERROR}"), "redis: Command '***' returned non-zero exit status 3"),
+        (RuntimeError(repr(COMMAND_ERROR)), "RuntimeError: CalledProcessError(***"),
         (FileNotFoundError(2, "No such file", "ping -a s3cret"), "No such file: 'ping ***'"),
         (ExceptionGroup("tasks", [ConnectionError("refused")]), "ConnectionError: refused"),
         (subprocess.CompletedProcess(["ping", "s3cret"], 3), "its command exited with 3"),
@@ -180,13 +180,13 @@ def test_what_cannot_be_a_health_check_is_refused(client):
         async def __call__(self):
             pass
 
-    for arguments, named in [
+    for arguments, message_part in [
         ({"check": 1}, "check"),
         ({"check": check}, "async"),
         ({"check": Check()}, "async"),
         ({"check_interval": "1"}, "interval"),
     ]:
-        with pytest.raises(TypeError, match=named):
+        with pytest.raises(TypeError, match=message_part):
             client.register(INSTANCE, **arguments)
     for argument in ("check_interval", "check_timeout", "check_failures"):
         with pytest.raises(InvalidArgumentError, match=argument):

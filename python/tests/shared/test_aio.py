@@ -36,10 +36,10 @@ def test_tasks_that_connect_a_client_at_the_same_time_share_the_connection(endpo
     async def scenario():
         client = aio.Client(endpoint, prefix=prefix)
 
-        async def take(number):
+        async def take_lock(number):
             return await (await client).lock(str(number), ttl=10)
 
-        locks = await asyncio.gather(*(take(number) for number in range(8)))
+        locks = await asyncio.gather(*(take_lock(number) for number in range(8)))
         assert await asyncio.create_task(client) is client
         await client.close()
         assert not any(lock.is_held() for lock in locks)
@@ -142,8 +142,8 @@ def test_a_task_that_is_cancelled_at_the_start_causes_no_warning(run_with_aio_cl
 
 
 def test_the_state_of_a_task_can_be_seen(run_with_aio_client, client):
-    async def scenario(other):
-        waiting = asyncio.create_task(other.lock("k", ttl=60))
+    async def scenario(aio_client):
+        waiting = asyncio.create_task(aio_client.lock("k", ttl=60))
         await asyncio.sleep(0)
         assert inspect.getcoroutinestate(waiting.get_coro()) == inspect.CORO_SUSPENDED
         assert "lock" in repr(waiting.get_stack())
@@ -156,7 +156,7 @@ def test_the_state_of_a_task_can_be_seen(run_with_aio_client, client):
 
 def test_a_client_outlives_the_loops_it_is_used_in(endpoint, prefix):
     client = asyncio.run(_connected(endpoint, prefix))
-    lock = asyncio.run(_take(client))
+    lock = asyncio.run(_take_lock(client))
     for _ in range(20):
         assert asyncio.run(_get(client, lock)) is None
     threads = [threading.Thread(target=asyncio.run, args=[_get(client, lock)]) for _ in range(8)]
@@ -172,7 +172,7 @@ async def _connected(endpoint, prefix):
     return await aio.Client(endpoint, prefix=prefix)
 
 
-async def _take(client):
+async def _take_lock(client):
     return await client.lock("k", ttl=30)
 
 
@@ -201,7 +201,7 @@ def test_calls_timeouts_and_events_work_in_uvloop(endpoint, prefix):
 
 @pytest.mark.filterwarnings("ignore:coroutine:RuntimeWarning")
 def test_a_blocking_call_in_a_running_loop_is_refused_with_the_alternatives(run_with_aio_client, client, endpoint):
-    ways = r"notebook: use `await gocore_etcd\.aio\.Client\(\.\.\.\)`, or `await asyncio\.to_thread\(\.\.\.\)`"
+    advice = r"notebook: use `await gocore_etcd\.aio\.Client\(\.\.\.\)`, or `await asyncio\.to_thread\(\.\.\.\)`"
 
     async def scenario(_):
         watch = client.kv.watch("/none")
@@ -215,7 +215,7 @@ def test_a_blocking_call_in_a_running_loop_is_refused_with_the_alternatives(run_
             gocore_etcd.config.Manager("app", {}).read,
             client.close,
         ):
-            with pytest.raises(WrongContextError, match=ways):
+            with pytest.raises(WrongContextError, match=advice):
                 call()
         assert await asyncio.to_thread(client.kv.get, "/none") is None
 

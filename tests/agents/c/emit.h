@@ -1,4 +1,5 @@
-/* The C agent's client, and the functions with which all its parts report events. */
+/* The C agent's client, and the functions with which all its parts report events. An agent is a program that a test
+ * controls: it reads commands and prints events as lines of JSON. */
 #ifndef EMIT_H
 #define EMIT_H
 

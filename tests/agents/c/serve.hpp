@@ -1,4 +1,5 @@
-// The C++ agent's commands for services and configuration.
+// The C++ agent's commands for services and configuration. An agent is a program that a test controls: it reads
+// commands and prints events as lines of JSON (the protocol).
 #ifndef SERVE_HPP
 #define SERVE_HPP
 
@@ -42,7 +43,7 @@ public:
             emit(R"({"event":"registered","key":)", json_string(registration_.key()), R"(,"lease":)",
                  registration_.lease_id(),
                 R"(,"at_ns":)", now(), "}");
-            states_ = registration_.on_state([](etcd::RegistrationState state) {
+            state_subscription_ = registration_.on_state([](etcd::RegistrationState state) {
                 static const char *const names[] = {"", "registered", "suspect", "recovering", "conflict", "deregistered"};
                 emit(R"({"event":"registration","state":")", names[static_cast<int>(state)], R"(","at_ns":)", now(), "}");
             });
@@ -69,7 +70,8 @@ public:
                      json_string(instance->address),
                     R"(,"at_ns":)", now(), "}");
         } else if (what == "watch_service") {
-            events_ = client_.watch_service(string_field(line, "name"), [](const etcd::ServiceEvent &event) {
+            const auto name = string_field(line, "name");
+            service_subscription_ = client_.watch_service(name, [](const etcd::ServiceEvent &event) {
                 static const char *const kinds[] = {"", "added", "modified", "removed"};
                 if (event.kind == etcd::ServiceEventKind::problem)
                     return emit_failure("watch_service", event.problem);
@@ -109,12 +111,12 @@ private:
             return port > 0 && port < 65536 ? "" : "port: is none";
         };
         manager_ = etcd::ConfigManager::create(settings);
-        settings_ = manager_.on_change([](std::string_view before, std::string_view after) {
+        change_subscription_ = manager_.on_change([](std::string_view before, std::string_view after) {
             emit(R"({"event":"changed","old":)", json_string(settings_text(before)), R"(,"new":)",
                  json_string(settings_text(after)),
                 R"(,"at_ns":)", now(), "}");
         });
-        errors_ = manager_.on_error([](const etcd::Error &problem) {
+        error_subscription_ = manager_.on_error([](const etcd::Error &problem) {
             emit(R"({"event":"refused","message":)", json_string(problem.what()), R"(,"at_ns":)", now(), "}");
         });
         manager_.start_watch();
@@ -125,7 +127,7 @@ private:
     etcd::Client &client_;
     etcd::ConfigManager manager_;
     etcd::Registration registration_;
-    etcd::Subscription states_, events_, settings_, errors_;
+    etcd::Subscription state_subscription_, service_subscription_, change_subscription_, error_subscription_;
 };
 
 #endif

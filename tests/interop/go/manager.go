@@ -8,7 +8,7 @@ import (
 	"github.com/valentin-kaiser/go-core/config"
 )
 
-// settings is the configuration that the agents watch.
+// settings is the configuration that the agents (the programs that the tests control) watch.
 type settings struct {
 	Greeting string            `yaml:"greeting"`
 	Port     int               `yaml:"port"`
@@ -31,7 +31,8 @@ func formatSettings(c config.Config) string {
 	return fmt.Sprintf("greeting %s, port %d", s.Greeting, s.Port)
 }
 
-// configure watches a file with an overlay in etcd. The package does not report refused settings.
+// configure watches a configuration file whose values those in etcd override. go-core's config package does not report
+// refused settings.
 func (a *agent) configure(ctx context.Context, c command) error {
 	manager := config.Manager().WithName(c.Name).WithPath(c.Path).WithOverlay(a.client.ConfigSource(c.Name))
 	if err := manager.Register(&settings{Greeting: "hello", Port: 80}); err != nil {
@@ -47,7 +48,7 @@ func (a *agent) configure(ctx context.Context, c command) error {
 	if err := config.StartWatch(ctx); err != nil {
 		return err
 	}
-	now, _ := config.Get().(*settings)
-	emit("configured", event{"settings": formatSettings(now), "labels": now.Labels})
+	current, _ := config.Get().(*settings)
+	emit("configured", event{"settings": formatSettings(current), "labels": current.Labels})
 	return nil
 }

@@ -16,17 +16,17 @@ const TIMEOUT: Duration = Duration::from_secs(1);
 
 type GetResult = Result<Option<KeyValue>, Error>;
 
-/// Starts `many` gets at the same time. The first key does not exist.
-fn start_gets(kv: &Kv, many: usize) -> JoinSet<(usize, GetResult)> {
+/// Starts `count` gets at the same time. The first key does not exist.
+fn start_gets(kv: &Kv, count: usize) -> JoinSet<(usize, GetResult)> {
     let get = |number| {
         let kv = kv.clone();
         async move { (number, kv.get(format!("/k{number}")).await) }
     };
-    (0..many).map(get).collect()
+    (0..count).map(get).collect()
 }
 
-async fn with_keys(client: &Client, many: usize) {
-    for number in 1..many {
+async fn put_numbered_keys(client: &Client, count: usize) {
+    for number in 1..count {
         client.kv().put(format!("/k{number}"), number.to_string()).await.expect("put");
     }
 }
@@ -41,14 +41,14 @@ async fn assert_all_succeed(gets: JoinSet<(usize, GetResult)>) {
 
 #[tokio::test]
 async fn concurrent_gets_share_a_request_and_each_has_its_own_result() {
-    const MANY: usize = 1 + 2 * MAX_GETS + 3;
+    const GET_COUNT: usize = 1 + 2 * MAX_GETS + 3;
     let (server, client) = server_and_client().await;
-    with_keys(&client, MANY).await;
+    put_numbered_keys(&client, GET_COUNT).await;
     let before = server.metrics().await;
-    assert_all_succeed(start_gets(&client.kv(), MANY)).await;
-    let spent = &server.metrics().await - &before;
+    assert_all_succeed(start_gets(&client.kv(), GET_COUNT)).await;
+    let delta = &server.metrics().await - &before;
     // tests/cost checks the exact numbers. Here, a request without a response for a second may be sent again.
-    assert!(spent.requests_of("Range") < 10 && spent.requests_of("Txn") >= 3, "{:?}", spent.requests());
+    assert!(delta.requests_of("Range") < 10 && delta.requests_of("Txn") >= 3, "{:?}", delta.requests());
 }
 
 #[tokio::test]
@@ -56,16 +56,16 @@ async fn a_server_that_takes_fewer_operations_is_asked_for_fewer() {
     const MAX_TXN_OPS: usize = 4;
     let server = Server::start(ServerOptions::new().flag(format!("--max-txn-ops={MAX_TXN_OPS}"))).await;
     let client = client_of(&server).await;
-    with_keys(&client, 1 + MAX_GETS).await;
+    put_numbered_keys(&client, 1 + MAX_GETS).await;
     // Requests with 32, 16 and 8 gets are refused.
     for _ in 0..3 {
         assert_all_succeed(start_gets(&client.kv(), 1 + MAX_GETS)).await;
     }
     let before = server.metrics().await;
     assert_all_succeed(start_gets(&client.kv(), 1 + MAX_GETS)).await;
-    let spent = &server.metrics().await - &before;
-    assert!(spent.requests_of("Txn") >= (MAX_GETS / MAX_TXN_OPS) as u64, "{:?}", spent.requests());
-    assert!(spent.requests_of("Range") < 10, "nothing was refused: {:?}", spent.requests());
+    let delta = &server.metrics().await - &before;
+    assert!(delta.requests_of("Txn") >= (MAX_GETS / MAX_TXN_OPS) as u64, "{:?}", delta.requests());
+    assert!(delta.requests_of("Range") < 10, "nothing was refused: {:?}", delta.requests());
 }
 
 #[tokio::test]
@@ -86,7 +86,7 @@ async fn a_get_that_times_out_fails_no_other() {
 #[tokio::test]
 async fn after_large_values_gets_share_no_requests_for_a_while() {
     let (server, client) = server_and_client().await;
-    with_keys(&client, 1 + MAX_GETS).await;
+    put_numbered_keys(&client, 1 + MAX_GETS).await;
     for key in ["/large0", "/large1"] {
         client.kv().put(key, vec![b'v'; 600 << 10]).await.expect("put");
     }
@@ -96,16 +96,16 @@ async fn after_large_values_gets_share_no_requests_for_a_while() {
     // Two of these values are too large for one request.
     let before = server.metrics().await;
     assert_all_succeed(start_gets(&kv, 1 + MAX_GETS)).await;
-    let spent = &server.metrics().await - &before;
-    assert!(spent.requests_of("Range") > MAX_GETS as u64, "{:?}", spent.requests());
+    let delta = &server.metrics().await - &before;
+    assert!(delta.requests_of("Range") > MAX_GETS as u64, "{:?}", delta.requests());
     // After 1,000 gets, they share requests again.
     for _ in 0..1000 / MAX_GETS {
         assert_all_succeed(start_gets(&kv, 1 + MAX_GETS)).await;
     }
     let before = server.metrics().await;
     assert_all_succeed(start_gets(&kv, 1 + MAX_GETS)).await;
-    let spent = &server.metrics().await - &before;
-    assert!(spent.requests_of("Range") < 10 && spent.requests_of("Txn") >= 1, "{:?}", spent.requests());
+    let delta = &server.metrics().await - &before;
+    assert!(delta.requests_of("Range") < 10 && delta.requests_of("Txn") >= 1, "{:?}", delta.requests());
 }
 
 #[tokio::test]
@@ -117,7 +117,7 @@ async fn a_cancelled_get_fails_no_other() {
     let mut first = pin!(kv.get("/k"));
     assert!(first.as_mut().poll(&mut context).is_pending());
     {
-        // This get waits for others to join, and would send the common request.
+        // This get waits for other gets to join, and would send the common request.
         let abandoned = pin!(kv.get("/k"));
         assert!(abandoned.poll(&mut context).is_pending());
     }
@@ -135,7 +135,7 @@ async fn a_cancelled_get_fails_no_other() {
 }
 
 #[tokio::test]
-async fn closing_ends_them_all() {
+async fn closing_the_client_ends_all_batched_gets() {
     let (server, client) = server_and_client().await;
     server.freeze();
     let gets = start_gets(&client.kv(), 8);

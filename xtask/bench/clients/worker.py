@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
     from gocore_etcd import ServiceView, WatchUpdate
 
-PICKS = 1000
+PICKS_PER_SAMPLE = 1000
 
 
 def repeat(work: Callable[[], object], until: int, took: list[int]) -> None:
@@ -54,7 +54,7 @@ class Events:
         with self._changed:
             self._changed.wait_for(lambda: self._watching)
 
-    def took(self, wanted: int) -> int:
+    def measure_cpu_time(self, wanted: int) -> int:
         """Wait for this many changes, and return the processor time used meanwhile."""
         start = time.process_time_ns()
         with self._changed:
@@ -69,13 +69,13 @@ def lock(client: Client) -> None:
     client.lock("sync", ttl=60).unlock()
 
 
-def picks(view: ServiceView, until: int) -> list[int]:
+def measure_picks(view: ServiceView, until: int) -> list[int]:
     """Pick instances until this time. Return the average time of each 1,000 picks."""
     took: list[int] = []
     while (start := time.perf_counter_ns()) < until:
-        for _ in range(PICKS):
+        for _ in range(PICKS_PER_SAMPLE):
             view.pick()
-        took.append((time.perf_counter_ns() - start) // PICKS)
+        took.append((time.perf_counter_ns() - start) // PICKS_PER_SAMPLE)
     return took
 
 
@@ -83,7 +83,7 @@ def main() -> None:
     """Run the commands."""
     with gocore_etcd.Client([sys.argv[1]]) as client:
         kv, events, view = client.kv, Events(), client.service_view("bench")
-        works: dict[str, Callable[[], object]] = {"get": lambda: kv.get(KEY), "lock": lambda: lock(client)}
+        operations: dict[str, Callable[[], object]] = {"get": lambda: kv.get(KEY), "lock": lambda: lock(client)}
         for what, number in commands():
             took: list[int] = []
             until = time.perf_counter_ns() + number * 1_000_000
@@ -91,18 +91,19 @@ def main() -> None:
                 kv.watch(Range.prefix(prefix(number)), handler=events.handle)
                 events.wait_started()
             elif what == "events":
-                took = [events.took(number)]
+                took = [events.measure_cpu_time(number)]
             elif what == "pick":
                 view.wait_synced(min_instances=1000)
-                took = picks(view, time.perf_counter_ns() + number * 1_000_000)
+                took = measure_picks(view, time.perf_counter_ns() + number * 1_000_000)
             elif what == "gets":
-                threads = [threading.Thread(target=repeat, args=[works["get"], until, took]) for _ in range(AT_ONCE)]
+                get = operations["get"]
+                threads = [threading.Thread(target=repeat, args=[get, until, took]) for _ in range(AT_ONCE)]
                 for thread in threads:
                     thread.start()
                 for thread in threads:
                     thread.join()
             else:
-                repeat(works[what], until, took)
+                repeat(operations[what], until, took)
             answer(took)
 
 

@@ -19,7 +19,7 @@ use super::work::VALUE;
 /// The number of events in one round. It is less than a watch buffers for a slow consumer.
 const EVENTS: usize = 2000;
 /// The number of events in one transaction.
-const EVENTS_AT_ONCE: usize = 100;
+const EVENTS_PER_TXN: usize = 100;
 
 pub(crate) struct Worker {
     name: &'static str,
@@ -37,7 +37,7 @@ impl Worker {
         let (commands, responses) = (child.stdin.take(), child.stdout.take());
         let responses = BufReader::new(responses.context("no pipe")?);
         let errors = BufReader::new(child.stderr.take().context("no pipe")?);
-        let errors = Some(thread::spawn(move || forward(errors)));
+        let errors = Some(thread::spawn(move || forward_stderr(errors)));
         Ok(Worker { name, child, commands, responses, errors })
     }
 
@@ -78,7 +78,7 @@ impl Worker {
         format!("{reason} ({status})")
     }
 
-    /// Repeats `get`, `gets` or `lock` in each round.
+    /// Repeats `get`, `gets` (concurrent gets) or `lock` in each round.
     pub(crate) fn work(&mut self, what: &'static str) -> impl Work + '_ {
         async move |until: Instant| {
             self.send(what, until.saturating_duration_since(Instant::now()).as_millis())?;
@@ -87,14 +87,14 @@ impl Worker {
     }
 
     /// Measures the processor time per event, in a burst of events that `writer` writes. Each worker watches its own
-    /// prefix, so that it is idle while others are measured.
+    /// prefix, so that it is idle while other workers are measured.
     pub(crate) fn events<'a>(&'a mut self, writer: &'a PlainClient) -> Result<impl Work + 'a> {
         let pid = self.child.id();
         self.send("watch", pid)?;
         self.read_response()?;
         Ok(async move |_| {
             self.send("events", EVENTS)?;
-            burst(writer, pid).await?;
+            write_event_burst(writer, pid).await?;
             let took = self.read_response()?;
             Ok(took.into_iter().map(|took| took / EVENTS as u32).collect())
         })
@@ -102,7 +102,7 @@ impl Worker {
 }
 
 /// Prints the standard error of the process. Returns the message of a panic in Go, else the last line.
-fn forward(errors: impl BufRead) -> String {
+fn forward_stderr(errors: impl BufRead) -> String {
     let mut reason = String::new();
     for line in errors.lines().map_while(Result::ok) {
         eprintln!("{line}");
@@ -122,12 +122,12 @@ impl Drop for Worker {
 }
 
 /// Writes the events of one round, as fast as etcd accepts them.
-async fn burst(writer: &PlainClient, pid: u32) -> Result<()> {
+async fn write_event_burst(writer: &PlainClient, pid: u32) -> Result<()> {
     let mut writes = JoinSet::new();
-    for number in 0..EVENTS / EVENTS_AT_ONCE {
+    for number in 0..EVENTS / EVENTS_PER_TXN {
         let mut kv = writer.kv_client();
-        let puts = (0..EVENTS_AT_ONCE)
-            .map(|event| TxnOp::put(format!("/bench/events/{pid}/{}", number * EVENTS_AT_ONCE + event), VALUE, None));
+        let puts = (0..EVENTS_PER_TXN)
+            .map(|event| TxnOp::put(format!("/bench/events/{pid}/{}", number * EVENTS_PER_TXN + event), VALUE, None));
         let txn = Txn::new().and_then(puts.collect::<Vec<_>>());
         writes.spawn(async move { kv.txn(txn).await });
     }

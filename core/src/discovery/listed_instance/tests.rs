@@ -23,15 +23,15 @@ fn after_a_failure_one_call_tries_the_instance_every_20_seconds_until_one_succee
 #[test]
 fn only_one_of_many_concurrent_threads_tries_a_failed_instance() {
     for _ in 0..20 {
-        let (health, together) = (Health::default(), std::sync::Barrier::new(100));
+        let (health, barrier) = (Health::default(), std::sync::Barrier::new(100));
         health.failed(at(1));
         let tries = std::thread::scope(|scope| {
-            let take = || {
-                together.wait();
+            let try_call = || {
+                barrier.wait();
                 health.admit_call(|| at(21))
             };
-            let threads: Vec<_> = (0..100).map(|_| scope.spawn(take)).collect();
-            threads.into_iter().map(|thread| thread.join().expect("no panic")).filter(|took| *took).count()
+            let threads: Vec<_> = (0..100).map(|_| scope.spawn(try_call)).collect();
+            threads.into_iter().map(|thread| thread.join().expect("no panic")).filter(|admitted| *admitted).count()
         });
         assert_eq!(tries, 1);
     }

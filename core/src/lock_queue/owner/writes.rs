@@ -28,8 +28,9 @@ impl Owner {
         Ok(result.revision)
     }
 
-    /// Replaces the value of the contender's own key, under the same lease. The ownership and its token do not change.
-    /// `seen` is the last known mod revision of the key. It is updated, also if this call fails or is dropped.
+    /// Replaces the value of the owner's key in the queue of contenders, under the same lease. The ownership and its
+    /// fencing token do not change. `seen` is the last known mod revision of the key. It is updated, also if this call
+    /// fails or is dropped.
     ///
     /// # Errors
     /// `Lost` if the lock or leadership is not held. `DeadlineExceeded` and similar errors with `maybe_applied`: the
@@ -54,7 +55,7 @@ impl Owner {
             // written after `seen`. So if the comparison fails, the get in the else branch shows whether an earlier one
             // was applied.
             let committed = self.while_held(op, kv_client.commit(txn, CallKind::Repeatable)).await;
-            let result = committed.map_err(|error| self.unless_lost(op, error))?;
+            let result = committed.map_err(|error| self.map_lease_not_found(op, error))?;
             if result.succeeded {
                 *seen = result.revision;
                 return Ok(());
@@ -89,7 +90,7 @@ impl Owner {
     }
 
     /// Converts `NotFound`, which means that the lease is gone, to `Lost`. Adds the key to other errors.
-    fn unless_lost(&self, op: &'static str, error: Error) -> Error {
+    fn map_lease_not_found(&self, op: &'static str, error: Error) -> Error {
         if error.kind() == ErrorKind::NotFound {
             self.lease.mark_lost(LEASE_NOT_FOUND);
             return self.lost_error(op);

@@ -1,4 +1,7 @@
 //! A request is sent twice only if that is harmless.
+//!
+//! An attempt is withdrawn if it is given up before it was sent. A repeatable write is one whose second copy is
+//! harmless, such as a lease revoke.
 
 use proptest::prelude::*;
 
@@ -33,14 +36,14 @@ fn a_write_that_was_never_sent_or_was_refused_is_sent_again() {
 }
 
 #[test]
-fn a_silent_write_waits_for_its_own_response_unless_it_could_be_withdrawn() {
+fn an_unanswered_write_waits_for_its_own_response_unless_it_could_be_withdrawn() {
     assert_eq!(policy_with_one_attempt(CallKind::Write).on_no_response(0, true), RetryDecision::Wait);
     assert_eq!(policy_with_one_attempt(CallKind::Write).on_no_response(1, true), RetryDecision::Start);
     assert!(policy_with_one_attempt(CallKind::Write).maybe_applied(1));
 }
 
 #[test]
-fn a_silent_read_is_hedged_a_limited_number_of_times() {
+fn an_unanswered_read_is_hedged_a_limited_number_of_times() {
     let mut policy = policy_with_one_attempt(CallKind::Read);
     for _ in 1..MAX_ATTEMPTS {
         assert_eq!(policy.on_no_response(0, true), RetryDecision::Start);
@@ -93,7 +96,7 @@ fn a_repeatable_write_whose_attempt_was_dropped_may_have_been_applied() {
 #[derive(Clone, Copy, Debug)]
 enum Event {
     Fails(SendOutcome, RetryAction),
-    Silence { withdrawn: bool },
+    NoResponse { withdrawn: bool },
 }
 
 fn event() -> impl Strategy<Value = Event> {
@@ -101,7 +104,7 @@ fn event() -> impl Strategy<Value = Event> {
     let action = prop_oneof![Just(RetryAction::None), Just(RetryAction::Retry), Just(RetryAction::NewToken)];
     prop_oneof![
         (outcome, action).prop_map(|(outcome, action)| Event::Fails(outcome, action)),
-        any::<bool>().prop_map(|withdrawn| Event::Silence { withdrawn }),
+        any::<bool>().prop_map(|withdrawn| Event::NoResponse { withdrawn }),
     ]
 }
 
@@ -118,7 +121,7 @@ proptest! {
                     unknown |= outcome == SendOutcome::Unknown;
                     policy.on_attempt_failed(class(outcome, action))
                 }
-                Event::Silence { withdrawn } => {
+                Event::NoResponse { withdrawn } => {
                     in_flight -= i32::from(withdrawn);
                     policy.on_no_response(u32::from(withdrawn), true)
                 }
@@ -138,7 +141,7 @@ proptest! {
     }
 
     #[test]
-    fn a_read_never_may_have_been_applied(events in prop::collection::vec(event(), 1..40)) {
+    fn a_read_is_never_reported_as_maybe_applied(events in prop::collection::vec(event(), 1..40)) {
         let mut policy = policy_with_one_attempt(CallKind::Read);
         for event in events {
             if let Event::Fails(outcome, action) = event {

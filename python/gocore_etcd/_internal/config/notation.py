@@ -1,4 +1,4 @@
-"""Durations, times and decimals, which a document holds as strings."""
+"""Durations, times and decimals, which a configuration document holds as strings."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 _MICROSECOND: Final = timedelta(microseconds=1)
 
 
-def _duration(text: str) -> timedelta:
+def _parse_duration(text: str) -> timedelta:
     nanoseconds = config_parse_duration(text)
     if nanoseconds is None:
         raise ValueError
@@ -23,7 +23,7 @@ def _duration(text: str) -> timedelta:
 
 
 NOTATIONS: Final[dict[type, tuple[Callable[[str], Any], str]]] = {
-    timedelta: (_duration, "a duration such as 30s or 1h30m"),
+    timedelta: (_parse_duration, "a duration such as 30s or 1h30m"),
     datetime: (datetime.fromisoformat, "a time such as 2006-01-02T15:04:05Z"),
     date: (date.fromisoformat, "a date such as 2006-01-02"),
     time: (time.fromisoformat, "a time of day such as 15:04:05"),

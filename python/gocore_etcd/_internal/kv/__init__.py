@@ -1,1 +1,1 @@
-"""Keys and values, views of them, and published keys."""
+"""Keys and values, views (local copies kept up to date), and published keys (kept in etcd under a lease)."""

@@ -21,7 +21,7 @@ should exit within 5 s."""
 _MIN_TIMEOUT: Final = 0.001
 """The timeout of a release once ``TIMEOUT`` is used up. The release starts and continues in the background."""
 
-_WAITED: Final = "_gocore_etcd_waited"
+_WAITED_ATTRIBUTE: Final = "_gocore_etcd_waited"
 """The attribute of an exception that says for how many seconds it was delayed so far."""
 
 
@@ -55,49 +55,50 @@ class BlockExit:
     raised. Both are logged, and what was not released ends with its TTL.
     """
 
-    def __init__(self, outage: OutageWaitTime, body: BaseException | None) -> None:
+    def __init__(self, outage: OutageWaitTime, body_error: BaseException | None) -> None:
         self._outage = outage
-        self._body = body
+        self._body_error = body_error
         self._started = 0.0
 
     def __enter__(self) -> Timeout:
-        waited = self._outage.waited() if self._body is None else max(self._outage.waited(), _waited(self._body))
+        error = self._body_error
+        waited = self._outage.waited() if error is None else max(self._outage.waited(), _waited(error))
         self._started = monotonic()
         return max(TIMEOUT - waited, _MIN_TIMEOUT)
 
     def __exit__(
         self, kind: type[BaseException] | None, failure: BaseException | None, trace: TracebackType | None
     ) -> bool:
-        body, waited = self._body, monotonic() - self._started
+        body_error, waited = self._body_error, monotonic() - self._started
         # If the body raised nothing, the failure itself is the exception that leaves the surrounding blocks.
-        leaves = failure if body is None else body
-        if leaves is not None:
-            vars(leaves)[_WAITED] = _waited(leaves) + waited
+        propagating = failure if body_error is None else body_error
+        if propagating is not None:
+            vars(propagating)[_WAITED_ATTRIBUTE] = _waited(propagating) + waited
         if not isinstance(failure, Exception):
             return False
         if was_unavailable := isinstance(failure, UnavailableError | DeadlineExceededError):
             self._outage.add(waited)
-        if body is None:
+        if body_error is None:
             if was_unavailable:
                 emit(logging.WARNING, "etcd was unavailable, so not everything could be released: %s", failure)
             return was_unavailable
-        if isinstance(failure, LostError) and isinstance(body, Exception):
-            return isinstance(body, LostError)
-        body.add_note(f"and while releasing what the block held: {failure}")
-        emit(logging.WARNING, "not everything could be released after %s: %s", type(body).__name__, failure)
+        if isinstance(failure, LostError) and isinstance(body_error, Exception):
+            return isinstance(body_error, LostError)
+        body_error.add_note(f"and while releasing what the block held: {failure}")
+        emit(logging.WARNING, "not everything could be released after %s: %s", type(body_error).__name__, failure)
         return True
 
 
 def _waited(error: BaseException) -> float:
     """Return how long releases have delayed this exception or its causes, such as a TimeoutError's CancelledError."""
     found, seconds = {id(error): error}, 0.0
-    following = [error]
-    while following:
-        each = following.pop()
-        seconds = max(seconds, vars(each).get(_WAITED, 0.0))
+    to_visit = [error]
+    while to_visit:
+        each = to_visit.pop()
+        seconds = max(seconds, vars(each).get(_WAITED_ATTRIBUTE, 0.0))
         grouped = each.exceptions if isinstance(each, BaseExceptionGroup) else ()
         for origin in (each.__cause__, each.__context__, *grouped):
             if origin is not None and id(origin) not in found:
                 found[id(origin)] = origin
-                following.append(origin)
+                to_visit.append(origin)
     return seconds

@@ -91,7 +91,7 @@ private:
     std::vector<T> all_;
 };
 
-/// Deletes the contender's key, which causes the loss of the lock.
+/// Deletes the lock owner's key, which causes the loss of the lock.
 inline void force_loss(etcd::Client &client, etcd::Lock &lock)
 {
     etcd::Error error;

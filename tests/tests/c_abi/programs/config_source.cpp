@@ -29,7 +29,7 @@ struct WatchRecorder {
     }
 };
 
-static void loaded_and_saved(etcd::Client &client)
+static void test_load_and_save(etcd::Client &client)
 {
     auto source = client.config_source("cpp");
     CHECK(thrown_by([&] { source.load(); }) == GOCORE_ETCD_STATUS_NOT_FOUND);
@@ -76,7 +76,7 @@ static void test_watch(etcd::Client &client)
     CHECK(first.json() == R"({"a":{"b":1,"c":2}})");
 }
 
-static void without_blocking(etcd::Client &client)
+static void test_async_calls(etcd::Client &client)
 {
     Counter reported;
     auto source = client.config_source("cpp-async");
@@ -99,7 +99,7 @@ static void without_blocking(etcd::Client &client)
           GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
 }
 
-static void in_a_file()
+static void test_file_source()
 {
     const auto directory = std::filesystem::temp_directory_path() / ("gocore-etcd-" + std::to_string(getpid()));
     WatchRecorder seen;
@@ -140,12 +140,12 @@ static void test_lazy_connect()
 int main(int argc, char **argv)
 {
     CHECK(argc > 1);
-    in_a_file();
+    test_file_source();
     test_lazy_connect();
     auto client = etcd::Client::connect(config_of(argv));
-    loaded_and_saved(client);
+    test_load_and_save(client);
     test_watch(client);
-    without_blocking(client);
+    test_async_calls(client);
     client.close();
     return 0;
 }

@@ -21,7 +21,8 @@ static void expect_leader(int calls, int64_t token, const char *identity)
     CHECK(record.calls[calls - 1].number == token && strcmp(record.calls[calls - 1].text, identity) == 0);
 }
 
-static void leader_is(gocore_etcd_client *client, const char *key, int64_t token, const char *identity, size_t len)
+static void check_queried_leader(gocore_etcd_client *client, const char *key, int64_t token, const char *identity,
+                                 size_t len)
 {
     gocore_etcd_leader *leader, *kept;
     size_t found = 0;
@@ -36,7 +37,7 @@ static void leader_is(gocore_etcd_client *client, const char *key, int64_t token
 /* An observer is notified of each leader, of times without one, and of an identity that is not UTF-8. */
 static void test_observe(gocore_etcd_client *client)
 {
-    const char *foreign = CONTENDER_PREFIX("c/seen") "foreign";
+    const char *foreign_key = CONTENDER_PREFIX("c/seen") "foreign";
     gocore_etcd_subscription *subscription;
     gocore_etcd_leadership *leadership;
     gocore_etcd_leader *leader = (gocore_etcd_leader *)&err_garbage;
@@ -55,7 +56,7 @@ static void test_observe(gocore_etcd_client *client)
     expect_leader(2, token, "one");
     EXPECT(OK, gocore_etcd_leadership_proclaim(leadership, "two \xc3\xa4", 0, &err));
     expect_leader(3, token, "two \xc3\xa4");
-    leader_is(client, "c/seen", token, "two \xc3\xa4", 6);
+    check_queried_leader(client, "c/seen", token, "two \xc3\xa4", 6);
     EXPECT(OK, gocore_etcd_leadership_identity(leadership, &identity, &err));
     CHECK(strcmp(identity, "two \xc3\xa4") == 0);
     gocore_etcd_string_free(identity);
@@ -63,22 +64,22 @@ static void test_observe(gocore_etcd_client *client)
     gocore_etcd_leadership_free(leadership);
     expect_leader(4, 0, "");
 
-    put(client, foreign, "\xff");
+    put(client, foreign_key, "\xff");
     expect_leader(5, 0, "");
     CHECK(record.calls[4].state == GOCORE_ETCD_STATUS_MALFORMED);
     EXPECT(MALFORMED, gocore_etcd_election_leader(client, "c/seen", 0, &leader, &err));
     CHECK(leader == NULL);
     /* An identity with a NUL is returned completely. Only another program can have written it. */
-    EXPECT(OK, gocore_etcd_kv_put(client, foreign, strlen(foreign), "a\0b", 3, NULL, 0, &token, &err));
+    EXPECT(OK, gocore_etcd_kv_put(client, foreign_key, strlen(foreign_key), "a\0b", 3, NULL, 0, &token, &err));
     wait_for_calls(&record, 6);
-    leader_is(client, "c/seen", record.calls[5].number, "a\0b", 3);
+    check_queried_leader(client, "c/seen", record.calls[5].number, "a\0b", 3);
     gocore_etcd_subscription_cancel(subscription);
     CHECK(!gocore_etcd_subscription_is_current(subscription));
     end_subscription(subscription, &record);
 }
 
 /* A leadership's handle can query and observe its election, whoever leads now. */
-static void seen_from_a_leadership(gocore_etcd_client *client)
+static void test_query_and_observe_through_leadership(gocore_etcd_client *client)
 {
     gocore_etcd_leadership *first = campaign(client, "c/own", "first"), *second;
     gocore_etcd_subscription *subscription;
@@ -165,8 +166,8 @@ static void test_lead_and_lose(gocore_etcd_client *client)
     gocore_etcd_leadership_free(leadership);
 }
 
-/* While etcd is unavailable, an observation is not current. */
-static void observed_by_a_non_candidate(void)
+/* While etcd is unavailable, an observation is not current: it may have missed a change of leader. */
+static void test_observe_while_unavailable(void)
 {
     gocore_etcd_client_config config = GOCORE_ETCD_CLIENT_CONFIG_INIT;
     const char *endpoint = unreachable_endpoint("");
@@ -190,9 +191,9 @@ int main(int argc, char **argv)
     CHECK(argc > 1);
     client = connect_to(argv);
     test_observe(client);
-    seen_from_a_leadership(client);
+    test_query_and_observe_through_leadership(client);
     test_lead_and_lose(client);
-    observed_by_a_non_candidate();
+    test_observe_while_unavailable();
     close_and_free(client);
     return 0;
 }

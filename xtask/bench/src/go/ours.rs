@@ -1,5 +1,5 @@
-//! The process that uses this library. It runs the same operations as `tests/interop/go/bench.go` with the Go package
-//! go-core/etcd.
+//! The benchmark process that uses this library. It runs the same operations as `tests/interop/go/bench.go` does with
+//! the Go package go-core/etcd.
 
 use std::collections::{BTreeMap, HashMap};
 use std::time::{Duration, Instant};
@@ -14,7 +14,7 @@ use crate::measure::Round;
 use crate::work::{TTL, VALUE, in_parallel};
 
 const SERVICE_TTL: Duration = Duration::from_secs(15);
-const CONCURRENT: usize = 32;
+const CONCURRENT_READERS: usize = 32;
 const CONTENDERS: usize = 16;
 const REGISTRARS: usize = 50;
 
@@ -22,8 +22,8 @@ struct Bench {
     client: Client,
     registered: Vec<Registration>,
     watch: Option<ServiceWatch>,
-    /// The sources are kept, because a source remembers what is stored. A program that keeps running has the same
-    /// advantage.
+    /// The configuration sources are kept, because a source remembers what is stored. A program that keeps running has
+    /// the same advantage.
     sources: HashMap<String, EtcdSource>,
     saves: usize,
 }
@@ -48,14 +48,14 @@ impl Bench {
         let client = &self.client;
         let (kv, key) = (client.kv(), client.key(["key"]));
         match operation {
-            "get" => times(count, async || kv.get(&*key).await).await,
-            "put" => times(count, async || kv.put(&*key, VALUE).await).await,
+            "get" => time_each(count, async || kv.get(&*key).await).await,
+            "put" => time_each(count, async || kv.put(&*key, VALUE).await).await,
             "gets" => {
                 let reader = |_| {
                     let (kv, key) = (kv.clone(), key.clone());
                     async move {
                         let mut took = Vec::new();
-                        for _ in 0..count / CONCURRENT {
+                        for _ in 0..count / CONCURRENT_READERS {
                             let start = Instant::now();
                             kv.get(&*key).await?;
                             took.push(start.elapsed());
@@ -63,22 +63,22 @@ impl Bench {
                         Ok(took)
                     }
                 };
-                in_parallel(CONCURRENT, reader).await
+                in_parallel(CONCURRENT_READERS, reader).await
             }
-            "lock" => times(count, async || client.lock("free", TTL).await?.unlock().await).await,
+            "lock" => time_each(count, async || client.lock("free", TTL).await?.unlock().await).await,
             "try_lock" => {
                 let attempt = async || match client.try_lock("held", TTL).await {
                     Ok(None) => Ok(()),
                     Ok(Some(_)) => Err(anyhow!("a held lock was acquired")),
                     Err(error) => Err(error.into()),
                 };
-                times(count, attempt).await
+                time_each(count, attempt).await
             }
             "hand_over" => self.hand_over(count).await,
-            "campaign" => times(count, async || client.campaign("free", VALUE, TTL).await?.resign().await).await,
+            "campaign" => time_each(count, async || client.campaign("free", VALUE, TTL).await?.resign().await).await,
             "register" => {
-                let turn = async || client.register(instance("one", 0), SERVICE_TTL).await?.deregister().await;
-                times(count, turn).await
+                let cycle = async || client.register(instance("one", 0), SERVICE_TTL).await?.deregister().await;
+                time_each(count, cycle).await
             }
             "discover" => {
                 let discover = async || match client.discover("many").await {
@@ -86,7 +86,7 @@ impl Bench {
                     Ok(found) => Err(anyhow!("{} instances", found.instances.len())),
                     Err(error) => Err(error.into()),
                 };
-                times(count, discover).await
+                time_each(count, discover).await
             }
             "watch" => {
                 let mut watch = client.watch_service("events")?;
@@ -106,7 +106,7 @@ impl Bench {
             "save_10" | "save_100" | "save_one" | "save_recorded" => self.save(operation, count).await,
             "load_10" | "load_100" => {
                 let source = self.source(&operation.replace("load", "save"))?;
-                times(count, async || source.load().await).await
+                time_each(count, async || source.load().await).await
             }
             "register_all" => self.register_all(count).await,
             "deregister_all" => self.deregister_all().await,
@@ -136,11 +136,11 @@ impl Bench {
         let start = Instant::now();
         let each = count / REGISTRARS;
         let mut registrars = tokio::task::JoinSet::new();
-        for place in 0..REGISTRARS {
+        for registrar in 0..REGISTRARS {
             let client = self.client.clone();
             registrars.spawn(async move {
                 let mut registered = Vec::with_capacity(each);
-                for n in place * each..(place + 1) * each {
+                for n in registrar * each..(registrar + 1) * each {
                     registered.push(client.register(instance("all", n), SERVICE_TTL).await?);
                 }
                 Ok::<_, gocore_etcd_core::Error>(registered)
@@ -178,9 +178,10 @@ impl Bench {
         Ok(self.sources[name].clone())
     }
 
-    /// Saves a document with new values each time; `save_one` changes one value of 100.
+    /// Saves a document with new values each time; `save_one` changes one value of 100, and `save_recorded` also
+    /// records the version in the history.
     async fn save(&mut self, operation: &str, count: usize) -> Round {
-        let leaves = if operation == "save_10" { 10 } else { 100 };
+        let value_count = if operation == "save_10" { 10 } else { 100 };
         let mut source = self.source(operation)?;
         if operation == "save_recorded" {
             source = source.with_history(gocore_etcd_core::config::HistoryOptions::default())?;
@@ -188,10 +189,10 @@ impl Bench {
         let saves = &mut self.saves;
         let save = async || {
             *saves += 1;
-            let document = Document::from_serialize(&settings(leaves, *saves, operation == "save_one"))?;
+            let document = Document::from_serialize(&settings(value_count, *saves, operation == "save_one"))?;
             source.save(&document).await
         };
-        times(count, save).await
+        time_each(count, save).await
     }
 }
 
@@ -200,9 +201,9 @@ fn instance(name: &str, n: usize) -> Descriptor {
 }
 
 /// Ten values in each section, half of them strings and half of them numbers.
-fn settings(leaves: usize, version: usize, change_one: bool) -> BTreeMap<String, BTreeMap<String, Value>> {
+fn settings(value_count: usize, version: usize, change_one: bool) -> BTreeMap<String, BTreeMap<String, Value>> {
     let mut sections = BTreeMap::<_, BTreeMap<_, _>>::new();
-    for n in 0..leaves {
+    for n in 0..value_count {
         let version = if change_one && n != 0 { 0 } else { version };
         let value = if n % 2 == 0 { json!(format!("value {version} of {n}")) } else { json!(version + n) };
         sections.entry(format!("section{}", n / 10)).or_default().insert(format!("leaf{n}"), value);
@@ -210,7 +211,7 @@ fn settings(leaves: usize, version: usize, change_one: bool) -> BTreeMap<String,
     sections
 }
 
-async fn times<T, E: Into<anyhow::Error>>(count: usize, mut operation: impl AsyncFnMut() -> Result<T, E>) -> Round {
+async fn time_each<T, E: Into<anyhow::Error>>(count: usize, mut operation: impl AsyncFnMut() -> Result<T, E>) -> Round {
     let mut took = Vec::with_capacity(count);
     for _ in 0..count {
         let start = Instant::now();

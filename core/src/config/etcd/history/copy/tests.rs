@@ -1,3 +1,5 @@
+//! The encoding of a configuration version's content in the history. A leaf is one stored value of the configuration.
+
 use proptest::collection::{btree_map, vec};
 use proptest::prelude::*;
 
