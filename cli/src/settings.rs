@@ -83,15 +83,15 @@ impl Settings {
     pub(crate) async fn connect(&self, how: ConnectMode) -> CliResult<Client> {
         let config = self.client_config(self.endpoints()?)?.lazy(matches!(how, ConnectMode::Lazy));
         let ConnectMode::Wait(deadline) = how else { return Ok(Client::connect(config).await?) };
-        let mut last = None;
+        let mut last_error = None;
         let tries = Box::pin(async {
             loop {
                 match Client::connect(config.clone()).await {
                     Err(error) if matches!(error.kind(), ErrorKind::Unavailable | ErrorKind::DeadlineExceeded) => {
-                        if last.is_none() {
+                        if last_error.is_none() {
                             print_message(&format!("waiting for etcd: {error}"));
                         }
-                        last = Some(error);
+                        last_error = Some(error);
                         sleep(RETRY_INTERVAL).await;
                     }
                     result => return Ok(result?),
@@ -100,7 +100,7 @@ impl Settings {
         });
         let Some(deadline) = deadline else { return tries.await };
         timeout_at(deadline, tries).await.unwrap_or_else(|_| {
-            let cause = last.map_or(String::new(), |error| format!(": {error}"));
+            let cause = last_error.map_or(String::new(), |error| format!(": {error}"));
             Err(Failure::new(failure::UNAVAILABLE, format!("etcd has not answered within the timeout{cause}")))
         })
     }
@@ -121,30 +121,30 @@ impl Settings {
     pub(crate) fn client_config(&self, endpoints: impl IntoIterator<Item = String>) -> CliResult<ClientConfig> {
         for name in UNSUPPORTED {
             if variable(name)?.is_some_and(|value| !is_false(&value)) {
-                return Err(usage(format!("{name} is set, and gocore-etcd has no such setting: unset it")));
+                return Err(usage_error(format!("{name} is set, and gocore-etcd has no such setting: unset it")));
             }
         }
         let mut config = ClientConfig::new(endpoints);
         if let Some(prefix) = flag_or_variable(self.prefix.clone(), "GOCORE_ETCD_PREFIX")? {
             config = config.prefix(prefix);
         }
-        let password_file = file(&self.password_file, "GOCORE_ETCD_PASSWORD_FILE")?;
+        let password_file = path_setting(&self.password_file, "GOCORE_ETCD_PASSWORD_FILE")?;
         config = match (self.user()?, password_file) {
             (Some((name, _)), Some(file)) => config.user_with_password_file(name, file),
             (Some((name, Some(password))), None) => config.user(name, password),
             (Some((name, None)), None) => {
-                return Err(usage(format!("the password of the user {name} is missing: set $ETCDCTL_PASSWORD")));
+                return Err(usage_error(format!("the password of the user {name} is missing: set $ETCDCTL_PASSWORD")));
             }
-            (None, Some(_)) => return Err(usage("--password-file: given without a user")),
+            (None, Some(_)) => return Err(usage_error("--password-file: given without a user")),
             (None, None) => config,
         };
         if let Some(tls) = self.tls()? {
             config = config.tls(tls);
         }
-        if let Some(timeout) = time(self.dial_timeout, "ETCDCTL_DIAL_TIMEOUT")? {
+        if let Some(timeout) = duration_setting(self.dial_timeout, "ETCDCTL_DIAL_TIMEOUT")? {
             config = config.dial_timeout(timeout);
         }
-        if let Some(timeout) = time(self.command_timeout, "ETCDCTL_COMMAND_TIMEOUT")? {
+        if let Some(timeout) = duration_setting(self.command_timeout, "ETCDCTL_COMMAND_TIMEOUT")? {
             config = config.request_timeout(timeout);
         }
         Ok(config)
@@ -152,8 +152,11 @@ impl Settings {
 
     fn tls(&self) -> CliResult<Option<TlsConfig>> {
         let mut tls = TlsConfig::new();
-        let files =
-            (file(&self.cacert, "ETCDCTL_CACERT")?, file(&self.cert, "ETCDCTL_CERT")?, file(&self.key, "ETCDCTL_KEY")?);
+        let files = (
+            path_setting(&self.cacert, "ETCDCTL_CACERT")?,
+            path_setting(&self.cert, "ETCDCTL_CERT")?,
+            path_setting(&self.key, "ETCDCTL_KEY")?,
+        );
         let must_encrypt = variable("ETCDCTL_INSECURE_TRANSPORT")?.is_some_and(|value| is_false(&value));
         let wanted = must_encrypt || matches!(files, (Some(_), ..) | (_, Some(_), _) | (.., Some(_)));
         if let Some(ca) = files.0 {
@@ -171,10 +174,10 @@ impl Settings {
     /// The user's name and password. As for etcdctl, `$ETCDCTL_USER` may contain both.
     fn user(&self) -> CliResult<Option<(String, Option<String>)>> {
         let password = variable("ETCDCTL_PASSWORD")?;
-        let (name, in_name) = match &self.user {
+        let (name, inline_password) = match &self.user {
             Some(name) if name.contains(':') => {
                 let why = "--user: only the name; others could read the password with `ps`. Set $ETCDCTL_PASSWORD";
-                return Err(usage(why));
+                return Err(usage_error(why));
             }
             Some(name) => (name.clone(), None),
             None => match variable("ETCDCTL_USER")? {
@@ -185,12 +188,12 @@ impl Settings {
                 None => return Ok(None),
             },
         };
-        Ok(Some((name, password.or(in_name))))
+        Ok(Some((name, password.or(inline_password))))
     }
 }
 
 /// The path that a flag gives, or else its variable.
-fn file(flag: &Option<PathBuf>, name: &str) -> CliResult<Option<PathBuf>> {
+fn path_setting(flag: &Option<PathBuf>, name: &str) -> CliResult<Option<PathBuf>> {
     match flag {
         Some(path) => Ok(Some(path.clone())),
         None => variable(name).map(|path| path.map(PathBuf::from)),
@@ -226,11 +229,11 @@ pub(crate) fn parse_duration(text: &str) -> Result<Duration, String> {
 }
 
 /// The duration from a flag, or else from the environment variable `name`.
-fn time(flag: Option<Duration>, name: &str) -> CliResult<Option<Duration>> {
+fn duration_setting(flag: Option<Duration>, name: &str) -> CliResult<Option<Duration>> {
     if flag.is_some() {
         return Ok(flag);
     }
-    variable(name)?.map(|text| parse_duration(&text).map_err(|why| usage(format!("{name}: {why}")))).transpose()
+    variable(name)?.map(|text| parse_duration(&text).map_err(|why| usage_error(format!("{name}: {why}")))).transpose()
 }
 
 /// The value of a flag, or else that of the environment variable `name`.
@@ -243,10 +246,10 @@ fn variable(name: &str) -> CliResult<Option<String>> {
     match env::var(name) {
         Ok(value) => Ok(Some(value).filter(|value| !value.is_empty())),
         Err(env::VarError::NotPresent) => Ok(None),
-        Err(env::VarError::NotUnicode(_)) => Err(usage(format!("{name}: is not UTF-8"))),
+        Err(env::VarError::NotUnicode(_)) => Err(usage_error(format!("{name}: is not UTF-8"))),
     }
 }
 
-fn usage(why: impl Into<String>) -> Failure {
+fn usage_error(why: impl Into<String>) -> Failure {
     Failure::new(failure::USAGE, why)
 }

@@ -3,7 +3,7 @@
 //! After an outage, everything that a client keeps in etcd must be written or read again. If a slow etcd gets thousands
 //! of these requests at once, it answers each of them too late, and the client would send them again. So only a few
 //! are in flight. The limit is halved whenever requests fail, down to one, and grows with each success. Failures are
-//! followed by a pause that all of them share.
+//! followed by a pause whose length all requests share.
 
 use std::sync::Mutex;
 use std::time::Duration;
@@ -22,13 +22,13 @@ const MAX_PAUSE: Duration = Duration::from_secs(2);
 #[derive(Debug)]
 pub(crate) struct ConcurrencyLimit {
     state: Mutex<State>,
-    free: Notify,
+    slot_freed: Notify,
 }
 
 impl ConcurrencyLimit {
     /// A limit that is never above `max`.
     pub(crate) fn new(max: u32) -> Self {
-        Self { state: Mutex::new(State::new(max)), free: Notify::new() }
+        Self { state: Mutex::new(State::new(max)), slot_freed: Notify::new() }
     }
 
     /// Runs `work` as soon as the limit allows it. An error that is retryable counts as a failure of etcd. Then this
@@ -56,7 +56,7 @@ impl ConcurrencyLimit {
             if let Some(reductions) = locked(&self.state).begin() {
                 return Permit { limit: self, reductions };
             }
-            self.free.notified().await;
+            self.slot_freed.notified().await;
         }
     }
 }
@@ -64,7 +64,7 @@ impl ConcurrencyLimit {
 /// Work that counts as in flight until this is dropped.
 pub(crate) struct Permit<'a> {
     limit: &'a ConcurrencyLimit,
-    /// The number of reductions of the limit when it started.
+    /// The number of reductions of the limit when the work started.
     reductions: u32,
 }
 
@@ -72,7 +72,7 @@ impl Drop for Permit<'_> {
     fn drop(&mut self) {
         // Each call wakes the next waiter. If there are fewer waiters, a later one has a spurious wakeup.
         for _ in 0..locked(&self.limit.state).left() {
-            self.limit.free.notify_one();
+            self.limit.slot_freed.notify_one();
         }
     }
 }

@@ -18,6 +18,7 @@ static bool is_healthy(void *drain_file, char *why, size_t why_len)
 int main(int argc, char **argv)
 {
     const gocore_etcd_config_flag flags[] = {{.path = "server.port", .description = "the port to serve on"}};
+    /* strict: a value must have the type of its default. save_defaults = -1: the defaults are not written to a file. */
     const gocore_etcd_config_manager_settings setup = {sizeof setup, .name = "billing", .environment = 1, .strict = 1,
         .save_defaults = -1, .defaults = "{\"etcd\": \"127.0.0.1:2379\", \"server\": {\"port\": 8080}, \"check\": \"5s\"}"};
     char *help, *endpoint, address[64], drain_file[] = "drain";

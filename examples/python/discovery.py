@@ -1,7 +1,7 @@
 """A client that finds the instances of a service.
 
 ``python discovery.py [ENDPOINT]...`` (default: 127.0.0.1:2379). Start and stop instances with ``registry.py``. The
-program exits with the last instance, or at SIGTERM.
+program exits when the last instance is gone, or at SIGTERM.
 """
 
 import signal

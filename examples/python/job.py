@@ -17,6 +17,7 @@ def main() -> None:
             return
         # The end of the block records whether the run has succeeded.
         with run, client.lock("exports", ttl=10, limit=3):
+            # The contenders are the holders and the waiters of the lock.
             print(f"exporting as one of {sum(each.holds for each in client.contenders('exports'))}")
             run.put(client.key("exports", "last"), b"done")  # refused by etcd if the run has lost its lock
         print("finished")

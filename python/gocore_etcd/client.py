@@ -1,4 +1,4 @@
-"""The blocking client. Each capability adds its methods in a file of its own."""
+"""The blocking client. Each feature (locks, elections, ...) adds its methods through a mixin in its own file."""
 
 from __future__ import annotations
 
@@ -79,10 +79,10 @@ class Client(
     process of :mod:`multiprocessing` or Celery. In a forked child, the parent's clients raise WrongContextError; create
     a new one.
 
-    If etcd is unavailable at the end of a ``with`` block, that raises no exception, and one that leaves the block is
-    passed on. All blocks that are left, of clients and of what they hold, together wait for etcd for at most 4 s. What
-    is not released by then ends with its TTL, and a warning is logged. If a lock or leadership was lost, its block
-    raises LostError, with the exception as its ``__context__``.
+    If etcd is unavailable at the end of a ``with`` block, that raises no exception, and an exception from the block's
+    body is passed on. All blocks that are exited, of clients and of what they hold, together wait for etcd for at most
+    4 s. What is not released by then ends with its TTL, and a warning is logged. If a lock or leadership was lost, its
+    block raises LostError, with the body's exception as its ``__context__``.
 
     """
 

@@ -29,7 +29,8 @@ impl Lock {
 
 lock_like_methods! { Lock, "lock", is_held, unlock as "lock.unlock", {} }
 
-/// Starts waiting for a lock; the result is a `Lock`. `sharing` is (shared, limit).
+/// Starts waiting for a lock; the result is a `Lock`. `sharing` is (whether the lock is taken in shared mode, the
+/// maximum number of holders).
 #[pyfunction]
 pub(crate) fn lock_acquire(
     py: Python<'_>,
@@ -44,9 +45,9 @@ pub(crate) fn lock_acquire(
     let (key, ttl) = (key.to_owned(), Duration::from_nanos(ttl));
     let options = LockOptions::new().shared(sharing.0).limit(sharing.1);
     catch_errors(py, op, || {
-        let owner = client.connection(op)?.clone();
+        let connection = client.connection(op)?.clone();
         let acquire = |client: CoreClient| async move { client.lock_with(&key, ttl, options).await };
-        client.prepare(call, acquire, |py, lock| Lock::new(owner, lock).into_py_any(py))
+        client.prepare(call, acquire, |py, lock| Lock::new(connection, lock).into_py_any(py))
     })
 }
 
@@ -65,13 +66,14 @@ pub(crate) fn lock_try_acquire(
     let (key, ttl) = (key.to_owned(), Duration::from_nanos(ttl));
     let options = LockOptions::new().shared(sharing.0).limit(sharing.1);
     catch_errors(py, op, || {
-        let owner = client.connection(op)?.clone();
+        let connection = client.connection(op)?.clone();
         let acquire = |client: CoreClient| async move { client.try_lock_with(&key, ttl, options).await };
-        client.prepare(call, acquire, |py, lock| lock.map(|lock| Lock::new(owner, lock)).into_py_any(py))
+        client.prepare(call, acquire, |py, lock| lock.map(|lock| Lock::new(connection, lock)).into_py_any(py))
     })
 }
 
-/// Starts listing the contenders of a lock or election; the result is a list with the fields of each `Contender`.
+/// Starts listing the holders and waiters of a lock or election; the result is a list with the fields of each
+/// `Contender`.
 #[pyfunction]
 pub(crate) fn contenders_list(
     py: Python<'_>,

@@ -1,4 +1,4 @@
-//! Builds the agent program for the Go package `go-core/etcd`.
+//! Builds the Go agent: a program through which the interoperability tests use the Go package `go-core/etcd`.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -10,7 +10,7 @@ use crate::build_cache::build_if_changed;
 
 const SOURCES: &str = "tests/interop/go";
 
-/// What this machine lacks to build it: Go, or the modules. None if nothing is missing.
+/// What this machine lacks to build the agent: Go, or the modules. None if nothing is missing.
 pub fn missing_requirement() -> Option<String> {
     if !Command::new("go").arg("version").output().is_ok_and(|output| output.status.success()) {
         return Some("there is no `go`".to_owned());
@@ -29,7 +29,7 @@ pub fn agent() -> Result<PathBuf> {
     let program = target().join("go/agent");
     build_if_changed(&program, &[SOURCES], "", || {
         eprintln!("gocore_etcd: building the program on the Go package ...");
-        go(&["build", "-trimpath", "-o", &path(&program)?, "."])
+        go(&["build", "-trimpath", "-o", &utf8_path(&program)?, "."])
     })?;
     Ok(program)
 }
@@ -44,7 +44,7 @@ fn go(args: &[&str]) -> Result<()> {
     Err(anyhow!("go {}: {}\n{}", args[0], output.status, String::from_utf8_lossy(&output.stderr)))
 }
 
-fn path(path: &Path) -> Result<String> {
+fn utf8_path(path: &Path) -> Result<String> {
     path.to_str().map(str::to_owned).context("the target directory's name is not UTF-8")
 }
 

@@ -14,14 +14,14 @@ use gocore_etcd_release::cargo::{build_files, cargo};
 use crate::run::run_command;
 use crate::simulate;
 
-/// Also runs the tests that take long and check special cases.
+/// The flag that also runs the tests that take long and check special cases.
 const ALL: &str = "--all";
 
 /// How many tests run at the same time. More than there are cores, because tests mostly wait, for example for a lease
 /// to expire or a leader to be elected.
 pub(crate) const THREADS: &str = "6";
 
-/// Terminates a test program that hangs, so that the others still run. It allows each program 75 minutes: with
+/// Terminates a test binary that hangs, so that the others still run. It allows each binary 75 minutes: with
 /// `--all`, three of them share the cores, and one builds the library with sanitizers.
 const TIMEOUT_COMMAND: [&str; 4] = ["timeout", "--foreground", "--kill-after=10", "4500"];
 
@@ -93,7 +93,7 @@ fn summary(args: &[String], any_was_run: bool, skipped: &str) -> String {
     if !any_was_run {
         return "no test was run".to_owned();
     }
-    // Several tests may have reported the same.
+    // Several tests may have reported the same line.
     let mut reasons = BTreeMap::<&str, BTreeSet<&str>>::new();
     for line in skipped.lines() {
         let (what, why) = line.split_once(": ").unwrap_or((line, "no reason was given"));

@@ -35,6 +35,7 @@ pub(crate) struct YamlError {
     pub(crate) line: usize,
     /// The column in characters, from 1.
     pub(crate) column: usize,
+    /// The description of the problem.
     pub(crate) what: String,
 }
 

@@ -45,7 +45,7 @@ struct Voter {
     reported: Option<(SuspendAwareInstant, SuspendAwareInstant)>,
     /// The number of these reports.
     reports: u32,
-    /// When a probe last got no response.
+    /// When it was last found that no etcd answers at the address.
     failed: Option<SuspendAwareInstant>,
 }
 
@@ -64,6 +64,7 @@ impl Voter {
 
 #[derive(Debug)]
 pub(super) struct ClusterVote {
+    /// By the number of the endpoint, which the methods call `address`.
     voters: BTreeMap<u32, Voter>,
     chosen: Option<u64>,
     first_response: Option<SuspendAwareInstant>,

@@ -52,10 +52,10 @@ impl<F: FnOnce(&'static str, &Arc<Publication>) -> Result<Request<()>>> Change f
 
 fn start_update(value: *const c_void, len: usize) -> impl Change {
     move |op, held: &Arc<Publication>| -> Result<Request<()>> {
-        let (updated, kept) =
+        let (updated, kept_alive) =
             (checked_publication_update(held, bytes(op, "value", value, len)?.to_vec())?, held.clone());
         // If the handle is freed meanwhile, the key is removed only after the change.
-        Ok(Box::pin(async move { updated.await.inspect(|()| drop(kept)) }))
+        Ok(Box::pin(async move { updated.await.inspect(|()| drop(kept_alive)) }))
     }
 }
 

@@ -18,11 +18,11 @@ from pathlib import Path
 import gocore_etcd
 
 RUN_ALL = "GOCORE_ETCD_ALL" in os.environ
-"""Whether to run what is left out by default."""
+"""Whether to run the slow tests and cases that are left out by default."""
 
 
 def interrupt_points():
-    """Count the bytecodes before which a call is interrupted: by default every third."""
+    """Return the numbers of the bytecodes before which a test interrupts a call: by default every third."""
     return itertools.count(step=1 if RUN_ALL else 3)
 
 
@@ -91,37 +91,37 @@ class Proxy:
         self.answers = bytearray()
         """Everything that etcd has sent."""
         host, port = endpoint.removeprefix("http://").rsplit(":", 1)
-        self._to = host, int(port)
-        self._passes = threading.Event()
-        self._passes.set()
+        self._etcd_address = host, int(port)
+        self._unpaused = threading.Event()
+        self._unpaused.set()
         self._listener = socket.create_server(("127.0.0.1", 0))
         self.endpoint = f"127.0.0.1:{self._listener.getsockname()[1]}"
         threading.Thread(target=self._accept, daemon=True).start()
 
     def pause(self):
         """Pause all traffic."""
-        self._passes.clear()
+        self._unpaused.clear()
 
     def resume(self):
         """Resume the traffic."""
-        self._passes.set()
+        self._unpaused.set()
 
     def _accept(self):
         while True:
-            near, _ = self._listener.accept()
+            client, _ = self._listener.accept()
             try:
-                far = socket.create_connection(self._to)
+                upstream = socket.create_connection(self._etcd_address)
             except OSError:  # etcd has ended while a client is still closing in the background
-                near.close()
+                client.close()
                 continue
-            for ends in ((near, far, bytearray()), (far, near, self.answers)):
+            for ends in ((client, upstream, bytearray()), (upstream, client, self.answers)):
                 threading.Thread(target=self._pump, args=ends, daemon=True).start()
 
-    def _pump(self, source, sink, passed):
+    def _pump(self, source, sink, recorded):
         with contextlib.suppress(OSError), source, sink:
             while data := source.recv(65536):
-                self._passes.wait()
-                passed += data
+                self._unpaused.wait()
+                recorded += data
                 sink.sendall(data)
 
 

@@ -104,16 +104,16 @@ async fn the_examples_of_watches_show_each_flag_and_report_when_etcd_is_unavaila
     let server = Server::plain().await;
     let (client, proxy) = (server.client().await, Proxy::start(server.address()));
     for example in examples("watch") {
-        let shows = async |program: &mut Agent, lines: &[&str]| {
+        let expect_lines = async |program: &mut Agent, lines: &[&str]| {
             for expected in lines {
                 assert_eq!(line(program).await.as_deref(), Some(*expected), "{example}");
             }
         };
         client.kv_client().put("/go-core/flags/dark", "on", None).await.expect("put");
         let mut program = Agent::spawn(compile(&root().join(&example).to_string_lossy()), [proxy.endpoint()]);
-        shows(&mut program, &["1 flags:", "/go-core/flags/dark = on", "up to date"]).await;
+        expect_lines(&mut program, &["1 flags:", "/go-core/flags/dark = on", "up to date"]).await;
         proxy.cut();
-        shows(&mut program, &["etcd is unavailable: changes will come later"]).await;
+        expect_lines(&mut program, &["etcd is unavailable: changes will come later"]).await;
         client.kv_client().delete("/go-core/flags/dark", None).await.expect("delete");
         proxy.pass();
         let mut last = [line(&mut program).await, line(&mut program).await].map(|line| line.expect("it goes on"));
@@ -124,8 +124,8 @@ async fn the_examples_of_watches_show_each_flag_and_report_when_etcd_is_unavaila
     }
 }
 
-/// The settings come from a file with an overlay in etcd. Each change is reported, an invalid one changes nothing, and
-/// the setting `end` ends the example.
+/// The settings come from a file and are overridden by keys in etcd. Each change is reported, an invalid one changes
+/// nothing, and the setting `end` ends the example.
 #[tokio::test]
 async fn the_examples_of_configuration_follow_their_file_and_etcd_until_their_end() {
     let server = Server::plain().await;
@@ -136,30 +136,30 @@ async fn the_examples_of_configuration_follow_their_file_and_etcd_until_their_en
         command.arg(server.endpoint()).current_dir(directory.path());
         let mut program = Agent::spawn_command(command);
         let file = directory.path().join("billing.yaml");
-        let shown = |end: bool, host: &str, port: u16| format!(r#"{{"end":{end},"host":"{host}","port":{port}}}"#);
+        let as_json = |end: bool, host: &str, port: u16| format!(r#"{{"end":{end},"host":"{host}","port":{port}}}"#);
         let put = async |key: &str, value: &str| {
             client.kv_client().put(format!("/go-core/config/billing/{key}"), value, None).await.expect("put");
         };
 
-        let start = format!("started with {}", shown(false, "localhost", 8080));
+        let start = format!("started with {}", as_json(false, "localhost", 8080));
         assert_eq!(line(&mut program).await, Some(start), "{example}");
         assert!(fs::read_to_string(&file).expect("it keeps its file").contains("port: 8080"));
-        let mut before = shown(false, "localhost", 8080);
-        let mut is_now = async |program: &mut Agent, now: String| {
+        let mut before = as_json(false, "localhost", 8080);
+        let mut expect_change = async |program: &mut Agent, now: String| {
             assert_eq!(line(program).await, Some(format!("{before} is now {now}")), "{example}");
             before = now;
         };
         put("port", "8081").await;
-        is_now(&mut program, shown(false, "localhost", 8081)).await;
+        expect_change(&mut program, as_json(false, "localhost", 8081)).await;
         fs::write(&file, "host: here\nport: 80\n").expect("written");
-        is_now(&mut program, shown(false, "here", 8081)).await;
+        expect_change(&mut program, as_json(false, "here", 8081)).await;
         put("port", "0").await;
         let refused = line(&mut program).await.expect("a line");
         assert!(refused.starts_with("nothing changes: ") && refused.contains("port: must not be 0"), "{refused}");
         put("port", "8082").await;
-        is_now(&mut program, shown(false, "here", 8082)).await;
+        expect_change(&mut program, as_json(false, "here", 8082)).await;
         put("end", "true").await;
-        is_now(&mut program, shown(true, "here", 8082)).await;
+        expect_change(&mut program, as_json(true, "here", 8082)).await;
         assert!(program.wait(WAIT_TIMEOUT).await.success(), "{example}");
         for key in ["port", "end"] {
             client.kv_client().delete(format!("/go-core/config/billing/{key}"), None).await.expect("deleted");
@@ -183,11 +183,11 @@ async fn the_example_of_a_service_takes_flags_and_is_listed_while_it_is_healthy(
     let mut service = Agent::spawn_command(command);
     assert_eq!(line(&mut service).await.as_deref(), Some("serving at 127.0.0.1:9000"));
     let listed = async |count: usize| {
-        let is_so = async || {
+        let has_count = async || {
             let found = client.kv_client().get("/go-core/services/billing/127.0.0.1:9000", None).await.expect("get");
             (found.kvs().len() == count).then_some(())
         };
-        gocore_etcd_tests::eventually(WAIT_TIMEOUT, "the list follows the check", is_so).await;
+        gocore_etcd_tests::eventually(WAIT_TIMEOUT, "the list follows the check", has_count).await;
     };
     listed(1).await;
     fs::write(directory.path().join("drain"), "").expect("written");
@@ -213,7 +213,7 @@ async fn calls_over_grpc_continue_in_cplusplus_while_an_instance_is_killed_and_a
         let address = line(&mut instance).await.expect("it serves").replace("serving at ", "");
         (instance, format!("{address} has answered"))
     };
-    let ((mut dies, first), (stays, second)) = (serve().await, serve().await);
+    let ((mut killed, first), (survivor, second)) = (serve().await, serve().await);
     let mut client = Agent::spawn(calling, [server.endpoint()]);
     assert_eq!(line(&mut client).await.as_deref(), Some("waiting for an instance"));
     let mut answered = [line(&mut client).await, line(&mut client).await];
@@ -221,13 +221,13 @@ async fn calls_over_grpc_continue_in_cplusplus_while_an_instance_is_killed_and_a
     answered.sort();
     expected.sort();
     assert_eq!(answered, expected);
-    dies.kill();
-    let (comes, third) = serve().await;
+    killed.kill();
+    let (replacement, third) = serve().await;
     assert_eq!(line(&mut client).await, Some(third));
     client.terminate();
     let expected = line(&mut client).await.expect("a summary");
     assert!(expected.ends_with(" calls of 3 instances, 0 failed"), "{expected}");
-    for mut instance in [stays, comes] {
+    for mut instance in [survivor, replacement] {
         instance.terminate();
         assert_eq!(line(&mut instance).await.as_deref(), Some("ended"));
     }

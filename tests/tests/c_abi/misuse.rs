@@ -4,6 +4,9 @@
 //! The types determine what is valid. `programs/fixtures.h` creates handles, and structs that need more than their
 //! `_INIT`. New functions, structs and fields are tested without a change here. A new kind of handle or enumeration
 //! fails the test until it is described there. The header's documentation says which pointers may be NULL.
+//!
+//! Prefixes of the generated variables: `p_` a parameter, `o_` the target of an output parameter, `s_` a struct, `n_` a
+//! nested struct, `a_` an array or other data that a parameter points to, `f_` a handle from `fixtures.h`.
 
 use std::path::PathBuf;
 
@@ -48,12 +51,12 @@ struct Generator {
 
 impl Generator {
     /// Declares a struct with valid contents.
-    fn declare_valid_struct(&self, of: &str, variable: &str) -> String {
-        let short = of.trim_start_matches("gocore_etcd_");
-        let init = if self.header.has_init(of) {
-            format!("{of} {variable} = {}_INIT;", of.to_uppercase())
+    fn declare_valid_struct(&self, c_type: &str, variable: &str) -> String {
+        let short = c_type.trim_start_matches("gocore_etcd_");
+        let init = if self.header.has_init(c_type) {
+            format!("{c_type} {variable} = {}_INIT;", c_type.to_uppercase())
         } else {
-            format!("{of} {variable};\n        memset(&{variable}, 0, sizeof {variable});")
+            format!("{c_type} {variable};\n        memset(&{variable}, 0, sizeof {variable});")
         };
         match self.fixtures.contains(&format!(" valid_{short}(")) {
             true => format!("{init}\n        valid_{short}(&{variable}, argv);"),
@@ -63,24 +66,25 @@ impl Generator {
 
     /// Declares the variable for a parameter, with a valid value.
     fn declare_parameter(&self, parameter: &Item, function: &Function) -> String {
-        let Item { of, name } = parameter;
-        if let Some((_, declared)) = ARGUMENTS.iter().find(|(known, _)| known == name) {
+        let (c_type, name) = (&parameter.of, &parameter.name);
+        if let Some((_, declared)) = PARSE_ARGS_PARAMETERS.iter().find(|(known, _)| known == name) {
             return (*declared).to_owned();
         }
-        if let Some(place) = parameter.output_type() {
-            let garbage = if place.ends_with('*') { format!("({place})&err_garbage") } else { "7".to_owned() };
-            return format!("{place} o_{name} = {garbage};\n        {of} p_{name} = &o_{name};");
+        if let Some(output_type) = parameter.output_type() {
+            let garbage =
+                if output_type.ends_with('*') { format!("({output_type})&err_garbage") } else { "7".to_owned() };
+            return format!("{output_type} o_{name} = {garbage};\n        {c_type} p_{name} = &o_{name};");
         }
-        if let Some(of) = parameter.points_to() {
-            if !self.header.fields(of).is_empty() {
+        if let Some(c_type) = parameter.points_to() {
+            if !self.header.fields(c_type).is_empty() {
                 return format!(
-                    "{}\n        const {of} *p_{name} = &s_{name};",
-                    self.declare_valid_struct(of, &format!("s_{name}"))
+                    "{}\n        const {c_type} *p_{name} = &s_{name};",
+                    self.declare_valid_struct(c_type, &format!("s_{name}"))
                 );
             }
-            return format!("{} p_{name} = f_{of};", parameter.of);
+            return format!("{} p_{name} = f_{c_type};", parameter.of);
         }
-        let valid = match (of.as_str(), name.as_str()) {
+        let valid = match (c_type.as_str(), name.as_str()) {
             ("const char *", "name") => "\"misuse\"".to_owned(),
             ("const char *", "method") => "\"/etcdserverpb.KV/Range\"".to_owned(),
             // A `RangeRequest` of 7 bytes.
@@ -105,31 +109,31 @@ impl Generator {
             },
             ("size_t", _) => "0".to_owned(),
             ("gocore_etcd_user_free", _) => "count_free".to_owned(),
-            (of, _) if self.header.callback(of).is_some() => format!("stub_{of}"),
+            (c_type, _) if self.header.callback(c_type).is_some() => format!("stub_{c_type}"),
             // For an enumeration, fixtures.h defines the valid value.
             ("int32_t", name) => format!("VALID_{}", name.to_uppercase()),
-            (of, name) => panic!("{}: a parameter `{of} {name}`: say here what is valid", function.name),
+            (c_type, name) => panic!("{}: a parameter `{c_type} {name}`: say here what is valid", function.name),
         };
-        format!("{of} p_{name} = {valid};")
+        format!("{c_type} p_{name} = {valid};")
     }
 
     /// The pointer to which this length belongs.
     fn pointer_of<'a>(&self, function: &'a Function, length: &str) -> &'a Item {
-        let of = length.trim_end_matches("_len");
-        let pointer = function.parameters.iter().find(|parameter| parameter.name == of);
+        let pointer_name = length.trim_end_matches("_len");
+        let pointer = function.parameters.iter().find(|parameter| parameter.name == pointer_name);
         pointer.unwrap_or_else(|| panic!("{}: {length} is the length of nothing", function.name))
     }
 
     /// The invalid cases for a pointer to bytes or to an array, and for its length.
-    fn lengths(name: &str, pointer: &str, length: &str) -> Vec<Case> {
+    fn length_cases(name: &str, pointer: &str, length: &str) -> Vec<Case> {
         let huge = format!("{pointer} = \"x\"; {length} = (size_t)-1;");
         vec![refused(name, format!("{pointer} = NULL; {length} = 3;")), refused(name, huge)]
     }
 
     /// The invalid cases for a number, or for a pointer without a length.
-    fn scalar(&self, of: &str, name: &str, variable: &str) -> Vec<Case> {
+    fn scalar_cases(&self, c_type: &str, name: &str, variable: &str) -> Vec<Case> {
         let set = |value: &str| format!("{variable} = {value};");
-        match of {
+        match c_type {
             "const char *" => ["\"\\xff\"", "\"a\\xc3\\x28\""].map(|text| refused(name, set(text))).into(),
             // -1 turns it off.
             "int32_t" if name == "save_defaults" => {
@@ -149,9 +153,9 @@ impl Generator {
     }
 
     /// The invalid cases for a struct that is accessed through `variable`. An invalid size is reported with the name of
-    /// the pointer to the struct.
-    fn struct_cases(&self, of: &str, variable: &str, pointer: &str, name: &str, above: &[&str]) -> Vec<Case> {
-        let fields = self.header.fields(of);
+    /// the pointer to the struct. `ancestors` are the types of this struct and of those that lead to it.
+    fn struct_cases(&self, c_type: &str, variable: &str, pointer: &str, name: &str, ancestors: &[&str]) -> Vec<Case> {
+        let fields = self.header.fields(c_type);
         let mut cases = Vec::new();
         if fields.first().is_some_and(|field| field.name == "struct_size") {
             for size in ["0", "sizeof(size_t)", "(size_t)-1"] {
@@ -159,9 +163,10 @@ impl Generator {
             }
             let newer = |tail: &str| {
                 format!(
-                    "union {{ {of} known; unsigned char bytes[sizeof({of}) + 16]; }} newer;\n        \
+                    "union {{ {c_type} known; unsigned char bytes[sizeof({c_type}) + 16]; }} newer;\n        \
                      memset(&newer, 0, sizeof newer);\n        newer.known = {variable};\n        \
-                     newer.known.struct_size = sizeof newer;\n        newer.bytes[sizeof({of}) + 7] = {tail};\n        \
+                     newer.known.struct_size = sizeof newer;\n        \
+                     newer.bytes[sizeof({c_type}) + 7] = {tail};\n        \
                      {pointer} = &newer.known;"
                 )
             };
@@ -170,31 +175,33 @@ impl Generator {
             cases.push(case(Expected::Status("UNSUPPORTED"), newer("1")));
         }
         for field in fields.iter().filter(|field| field.name != "struct_size") {
-            let at = format!("{variable}.{}", field.name);
+            let member = format!("{variable}.{}", field.name);
             let length = fields.iter().any(|other| other.name == format!("{}_len", field.name));
-            let context = CONTEXTS.iter().find(|(a, b, _)| (*a, *b) == (of, &field.name));
-            let context = context.map_or(String::new(), |(.., set)| set.replace('@', variable));
+            let precondition = PRECONDITIONS.iter().find(|(a, b, _)| (*a, *b) == (c_type, &field.name));
+            let precondition = precondition.map_or(String::new(), |(.., set)| set.replace('@', variable));
             let mut found = match field.points_to() {
-                Some(inner) if above.contains(&inner) => Vec::new(),
+                Some(inner) if ancestors.contains(&inner) => Vec::new(),
                 Some(inner) if !self.header.fields(inner).is_empty() => {
-                    let own = format!("n_{inner}");
-                    let set_length = if length { format!("{at}_len = 1; ") } else { String::new() };
-                    let declared =
-                        format!("{}\n        {at} = &{own}; {set_length}", self.declare_valid_struct(inner, &own));
-                    let above: Vec<_> = above.iter().copied().chain([inner]).collect();
-                    let mut found = self.struct_cases(inner, &own, &at, &field.name, &above);
+                    let nested = format!("n_{inner}");
+                    let set_length = if length { format!("{member}_len = 1; ") } else { String::new() };
+                    let declared = format!(
+                        "{}\n        {member} = &{nested}; {set_length}",
+                        self.declare_valid_struct(inner, &nested)
+                    );
+                    let ancestors: Vec<_> = ancestors.iter().copied().chain([inner]).collect();
+                    let mut found = self.struct_cases(inner, &nested, &member, &field.name, &ancestors);
                     found.iter_mut().for_each(|case| case.change = format!("{declared}{}", case.change));
                     found
                 }
-                _ if field.of == "const char *const *" => string_array_cases(&field.name, &at),
-                _ => self.scalar(&field.of, &field.name, &at),
+                _ if field.of == "const char *const *" => string_array_cases(&field.name, &member),
+                _ => self.scalar_cases(&field.of, &field.name, &member),
             };
             if length && field.of == "const void *" {
-                found.extend(Self::lengths(&field.name, &at, &format!("{at}_len")));
+                found.extend(Self::length_cases(&field.name, &member, &format!("{member}_len")));
             } else if length {
-                found.push(refused(&field.name, format!("{at} = NULL; {at}_len = 3;")));
+                found.push(refused(&field.name, format!("{member} = NULL; {member}_len = 3;")));
             }
-            found.iter_mut().for_each(|case| case.change = format!("{context}{}", case.change));
+            found.iter_mut().for_each(|case| case.change = format!("{precondition}{}", case.change));
             cases.extend(found);
         }
         cases
@@ -204,13 +211,13 @@ impl Generator {
     fn cases(&self, function: &Function) -> Vec<Case> {
         let mut cases = Vec::new();
         for parameter in &function.parameters {
-            let Item { of, name } = parameter;
+            let (c_type, name) = (&parameter.of, &parameter.name);
             let variable = format!("p_{name}");
-            let is_pointer = of.ends_with('*') || self.header.callback(of).is_some();
+            let is_pointer = c_type.ends_with('*') || self.header.callback(c_type).is_some();
             let has_length = function.parameters.iter().any(|other| other.name == format!("{name}_len"));
             if name == "err" || name == "user_data" {
                 continue;
-            } else if ARGUMENTS.iter().any(|(known, _)| known == name) {
+            } else if PARSE_ARGS_PARAMETERS.iter().any(|(known, _)| known == name) {
                 let without = refused(name, format!("{variable} = NULL;"));
                 cases.push(if name == "flags_len" {
                     refused("flags", format!("{variable} = (size_t)-1;"))
@@ -218,11 +225,11 @@ impl Generator {
                     without
                 });
                 continue;
-            } else if of == "const char *const *" {
+            } else if c_type == "const char *const *" {
                 cases.extend(string_array_cases(name, &variable));
                 cases.push(refused(name, format!("{variable} = NULL;")));
             } else if has_length {
-                cases.extend(Self::lengths(name, &variable, &format!("{variable}_len")));
+                cases.extend(Self::length_cases(name, &variable, &format!("{variable}_len")));
                 // Bytes may contain NUL.
                 let bytes = if name == "request" { r"\n\2a\0" } else { r"/a\0b" };
                 cases.push(case(Expected::Accepted, format!("{variable} = \"{bytes}\"; {variable}_len = 4;")));
@@ -231,10 +238,10 @@ impl Generator {
             } else if is_pointer {
                 cases.push(refused(name, format!("{variable} = NULL;")));
             }
-            cases.extend(self.scalar(of, name, &variable));
+            cases.extend(self.scalar_cases(c_type, name, &variable));
             // Names in etcd must not be blank, but file names may be. The functions for files take a path instead of a
             // handle as their first parameter.
-            let is_name = of == "const char *" && ["key", "name", "identity"].contains(&name.as_str());
+            let is_name = c_type == "const char *" && ["key", "name", "identity"].contains(&name.as_str());
             if is_name && function.parameters[0].points_to().is_some() {
                 cases.push(refused(name, format!("{variable} = \" \";")));
             }
@@ -253,8 +260,8 @@ impl Generator {
         let (err, inputs) = function.parameters.split_last().expect("a status has an error");
         assert_eq!(err.name, "err", "{}: the error comes last", function.name);
         let arguments: String = inputs.iter().map(|one| format!("p_{}, ", one.name)).collect();
-        let place = if matches!(case.expected, Expected::NoErrorOutput) { "NULL" } else { "&err" };
-        let call = format!("{}({arguments}{place})", function.name);
+        let err_argument = if matches!(case.expected, Expected::NoErrorOutput) { "NULL" } else { "&err" };
+        let call = format!("{}({arguments}{err_argument})", function.name);
         let mut text = "    {\n".to_owned();
         for parameter in inputs {
             text += &format!("        {}\n", self.declare_parameter(parameter, function));
@@ -270,12 +277,12 @@ impl Generator {
             Expected::NoCrash => format!("        ACCEPTED(1, {call});\n"),
             Expected::NoErrorOutput => format!("        CHECK({call} != GOCORE_ETCD_STATUS_INTERNAL);\n"),
         };
-        for (name, place) in
+        for (name, output_type) in
             inputs.iter().filter(|one| one.name != "argv").filter_map(|one| Some((&one.name, one.output_type()?)))
         {
             if matches!(case.expected, Expected::Refused(_) | Expected::Status(_)) {
                 text += &format!("        CHECK(p_{name} == NULL || o_{name} == 0);\n");
-            } else if let Some(handle) = place.strip_suffix(" *") {
+            } else if let Some(handle) = output_type.strip_suffix(" *") {
                 let free = if handle == "char" { "gocore_etcd_string" } else { handle };
                 text += &format!("        if (p_{name} != NULL)\n            {free}_free(o_{name});\n");
             }
@@ -288,21 +295,21 @@ impl Generator {
     /// Calls a getter with each pointer NULL in turn, and with indices beyond the end.
     fn getter(&self, function: &Function) -> String {
         let mut text = String::new();
-        let zero = function.result_for_null();
+        let null_result = function.result_for_null();
         for (at, wrong) in function.parameters.iter().enumerate() {
             let arguments = function.parameters.iter().enumerate().map(|(n, one)| match one {
                 _ if n == at && wrong.of.ends_with('*') => "NULL".to_owned(),
                 _ if n == at => "(size_t)-1".to_owned(),
-                one => one.points_to().map_or("0".to_owned(), |of| format!("f_{of}")),
+                one => one.points_to().map_or("0".to_owned(), |c_type| format!("f_{c_type}")),
             });
             let arguments = arguments.collect::<Vec<_>>().join(", ");
             let call = format!("{}({arguments})", function.name);
             // NULL for an output, such as a length, does not change the result.
-            let is_place = wrong.output_type().is_some();
-            text += &match zero {
-                _ if is_place => format!("    (void){call};\n"),
-                zero if wrong.of == "int32_t" => check_statement(&call.replace("(size_t)-1", "-1"), zero),
-                zero => check_statement(&call, zero),
+            let is_output = wrong.output_type().is_some();
+            text += &match null_result {
+                _ if is_output => format!("    (void){call};\n"),
+                condition if wrong.of == "int32_t" => check_statement(&call.replace("(size_t)-1", "-1"), condition),
+                condition => check_statement(&call, condition),
             };
         }
         text
@@ -327,7 +334,7 @@ fn string_array_cases(name: &str, variable: &str) -> Vec<Case> {
 }
 
 /// The parameters of gocore_etcd_config_manager_parse_args, which are inputs and outputs at once, with valid values.
-const ARGUMENTS: [(&str, &str); 4] = [
+const PARSE_ARGS_PARAMETERS: [(&str, &str); 4] = [
     ("argc", "int a_argc = 2, *p_argc = &a_argc;"),
     ("argv", "char a_arg[] = \"--other\", *a_argv[] = {a_arg, a_arg, NULL}, **p_argv = a_argv;"),
     ("flags", "const gocore_etcd_config_flag a_flag = {\"misuse\", NULL, 0, 0}, *p_flags = &a_flag;"),
@@ -335,7 +342,8 @@ const ARGUMENTS: [(&str, &str); 4] = [
 ];
 
 /// Fields that are only checked under a condition: the struct, the field, and the statement that fulfils the condition.
-const CONTEXTS: [(&str, &str, &str); 3] = [
+/// `@` stands for the struct's variable.
+const PRECONDITIONS: [(&str, &str, &str); 3] = [
     ("gocore_etcd_op", "range", "@.kind = GOCORE_ETCD_OP_GET; "),
     ("gocore_etcd_op", "txn", "@.kind = GOCORE_ETCD_OP_TXN; "),
     ("gocore_etcd_client_config", "tls", "@.endpoints = https_endpoints(); @.dial_timeout_ms = 300; "),
@@ -350,29 +358,31 @@ fn program() -> (String, usize) {
     // Callbacks that free what they own. A callback with a status owns all its arguments, and the others own none.
     let callbacks =
         generator.header.functions.iter().flat_map(|function| &function.parameters).map(|one| one.of.clone());
-    let mut callbacks: Vec<_> = callbacks.filter(|of| of.ends_with("_callback")).collect();
+    let mut callbacks: Vec<_> = callbacks.filter(|c_type| c_type.ends_with("_callback")).collect();
     callbacks.sort_unstable();
     callbacks.dedup();
-    for of in &callbacks {
-        let (returns, parameters) = generator.header.callback(of).unwrap_or_else(|| panic!("{of} is no callback"));
+    for c_type in &callbacks {
+        let (returns, parameters) =
+            generator.header.callback(c_type).unwrap_or_else(|| panic!("{c_type} is no callback"));
         let owns = parameters.iter().any(|one| one.of == "gocore_etcd_status");
         let list: Vec<_> = parameters.iter().map(|one| format!("{} {}", one.of, one.name)).collect();
-        program += &format!("static {returns} stub_{of}({})\n{{\n", list.join(", "));
+        program += &format!("static {returns} stub_{c_type}({})\n{{\n", list.join(", "));
         for one in &parameters {
             let text = (one.of == "char *").then_some("gocore_etcd_string");
-            let owned = one.points_to().or(text).filter(|of| owns && generator.header.has(&format!("{of}_free")));
-            program +=
-                &owned.map_or(format!("    (void){};\n", one.name), |of| format!("    {of}_free({});\n", one.name));
+            let owned =
+                one.points_to().or(text).filter(|c_type| owns && generator.header.has(&format!("{c_type}_free")));
+            program += &owned
+                .map_or(format!("    (void){};\n", one.name), |c_type| format!("    {c_type}_free({});\n", one.name));
         }
         program += if returns == "void" { "}\n\n" } else { "    return 0;\n}\n\n" };
     }
     let mut calls = String::new();
     for function in generator.header.functions.iter().filter(|function| !function.parameters.is_empty()) {
         let handles = function.parameters.iter().filter_map(Item::points_to);
-        let mut handles: Vec<_> = handles.filter(|of| generator.header.fields(of).is_empty()).collect();
+        let mut handles: Vec<_> = handles.filter(|c_type| generator.header.fields(c_type).is_empty()).collect();
         handles.dedup();
         // A handle that is only borrowed inside a callback.
-        let is_borrowed = handles.iter().any(|of| !generator.header.has(&format!("{of}_free")));
+        let is_borrowed = handles.iter().any(|c_type| !generator.header.has(&format!("{c_type}_free")));
         if is_borrowed || function.name.ends_with("_free") {
             let zeros = vec!["0"; function.parameters.len()].join(", ");
             calls += &check_statement(&format!("{}({zeros})", function.name), function.result_for_null());
@@ -384,9 +394,9 @@ fn program() -> (String, usize) {
             "static void test_{}(char **argv)\n{{\n    gocore_etcd_client *client = connect_to(argv);\n",
             function.name
         );
-        for of in &handles {
-            let short = of.trim_start_matches("gocore_etcd_");
-            program += &format!("    {of} *f_{of} = a_{short}(client);\n");
+        for c_type in &handles {
+            let short = c_type.trim_start_matches("gocore_etcd_");
+            program += &format!("    {c_type} *f_{c_type} = a_{short}(client);\n");
         }
         if has_status {
             for case in generator.cases(function) {
@@ -405,8 +415,8 @@ fn program() -> (String, usize) {
             program += &generator.getter(function);
             count += function.parameters.len();
         }
-        for of in &handles {
-            program += &format!("    {of}_free(f_{of});\n");
+        for c_type in &handles {
+            program += &format!("    {c_type}_free(f_{c_type});\n");
         }
         program += "    finish(client);\n}\n\n";
         calls += &format!("    test_{}(argv);\n", function.name);

@@ -1,4 +1,4 @@
-//! Leases by their id, which only their user renews.
+//! Leases that are used by their id. The client does not keep them alive: the caller renews them.
 
 use std::time::Duration;
 
@@ -41,12 +41,12 @@ async fn a_lease_is_known_by_its_id_until_it_is_revoked() {
 async fn a_lease_lives_as_long_as_it_is_renewed_and_no_longer() {
     let (server, client) = server_and_client().await;
     let leases = client.leases();
-    let (renewed, left) =
+    let (renewed, unrenewed) =
         (leases.grant(SHORT_TTL).await.expect("grant"), leases.grant(SHORT_TTL).await.expect("grant"));
     const SHORT_TTL: Duration = Duration::from_secs(3);
     let ended = async || {
         assert_eq!(leases.renew(renewed).await.expect("renew"), SHORT_TTL);
-        leases.time_to_live(left, false).await.expect("read").is_none().then_some(())
+        leases.time_to_live(unrenewed, false).await.expect("read").is_none().then_some(())
     };
     eventually(WAIT_TIMEOUT, "the lease that is not renewed has expired", ended).await;
     assert!(leases.time_to_live(renewed, false).await.expect("read").is_some());

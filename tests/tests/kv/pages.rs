@@ -4,7 +4,7 @@ use gocore_etcd_core::{Client, ErrorKind, Listing, Order, Range};
 
 use crate::fixtures::{expect_error, names, server_and_client, with_keys};
 
-/// Reads all pages and returns them. After each one, writes a key between the others.
+/// Reads all pages and returns them. After each one, writes a new key below `/p/`.
 async fn pages(client: &Client, range: Range) -> Vec<Listing> {
     let (mut pages, mut next) = (Vec::new(), Some(range));
     while let Some(range) = next {
@@ -21,7 +21,7 @@ async fn the_pages_of_a_range_have_every_key_once_as_of_the_first_page() {
     let (_server, client) = server_and_client().await;
     let keys = ["/p/", "/p/a", "/p/a\0", "/p/a\0b", "/p/b", "/p/z", "/p0", "/q"];
     with_keys(&client, &keys).await;
-    let of_prefix = &keys[..6];
+    let prefix_keys = &keys[..6];
     for limit in [1, 2, 3, 5, 6, 7, 0] {
         for descending in [false, true] {
             client.kv().delete(Range::prefix("/p/new")).await.expect("delete");
@@ -31,8 +31,8 @@ async fn the_pages_of_a_range_have_every_key_once_as_of_the_first_page() {
             if descending {
                 found.reverse();
             }
-            assert_eq!(found, of_prefix, "limit {limit}, descending: {descending}");
-            let expected = if limit == 0 { 1 } else { of_prefix.len().div_ceil(limit as usize) };
+            assert_eq!(found, prefix_keys, "limit {limit}, descending: {descending}");
+            let expected = if limit == 0 { 1 } else { prefix_keys.len().div_ceil(limit as usize) };
             assert_eq!(read.len(), expected, "limit {limit}");
         }
     }

@@ -23,23 +23,24 @@ struct FreshMachine {
 impl FreshMachine {
     async fn new() -> Self {
         let dir = tempfile::tempdir().expect("a directory");
-        let machine = env::var_os("CARGO_HOME").map(PathBuf::from);
-        let machine = machine.or_else(|| Some(PathBuf::from(env::var_os("HOME")?).join(".cargo"))).expect("a home");
+        let cargo_home = env::var_os("CARGO_HOME").map(PathBuf::from);
+        let cargo_home =
+            cargo_home.or_else(|| Some(PathBuf::from(env::var_os("HOME")?).join(".cargo"))).expect("a home");
         // Share the downloaded crates.
-        link_entries(&machine, &dir.path().join("cargo"), "registry");
-        link_entries(&machine.join("registry"), &dir.path().join("cargo/registry"), "src");
+        link_entries(&cargo_home, &dir.path().join("cargo"), "registry");
+        link_entries(&cargo_home.join("registry"), &dir.path().join("cargo/registry"), "src");
         Self { dir, server: Server::plain().await }
     }
 
     /// Installs the package into an empty environment, as the documents say, and acquires a lock there.
-    fn installs(&self, what: &str) {
-        println!("{what}");
+    fn install_and_lock(&self, package: &str) {
+        println!("{package}");
         let env = self.dir.path().join("env");
-        let place = env.to_str().expect("text");
-        Python::of_machine().run(["-m", "venv", "--clear", place]).unwrap_or_else(|why| panic!("{why:#}"));
+        let env_path = env.to_str().expect("text");
+        Python::of_machine().run(["-m", "venv", "--clear", env_path]).unwrap_or_else(|why| panic!("{why:#}"));
         let python = Python::at(&env.join("bin/python"));
         let mut install = python.command();
-        install.args(["-m", "pip", "--disable-pip-version-check", "install", "--no-deps", what]);
+        install.args(["-m", "pip", "--disable-pip-version-check", "install", "--no-deps", package]);
         remove_package_env(&mut install).env_remove("PROTOC").env("PATH", without_protoc()).current_dir("/");
         install.env("CARGO_HOME", self.dir.path().join("cargo"));
         // All builds use the same folder, so that common parts are built once.
@@ -50,11 +51,11 @@ impl FreshMachine {
         let mut run = python.command();
         run.current_dir("/").args(["-c", &program.replace("127.0.0.1:2379", &self.server.endpoint())]);
         run_checked(run);
-        let licences = "import importlib.metadata as m; print(*m.files('gocore-etcd'))";
-        let files = python.output(["-c", licences]).expect("it is installed");
+        let list_files = "import importlib.metadata as m; print(*m.files('gocore-etcd'))";
+        let files = python.output(["-c", list_files]).expect("it is installed");
         assert!(files.contains("licenses/LICENSE"), "{files}");
         // A build from git is not distributed, so it needs no licences of third parties.
-        assert!(files.contains("licenses/THIRD_PARTY_LICENSES") || what.starts_with("git"), "{files}");
+        assert!(files.contains("licenses/THIRD_PARTY_LICENSES") || package.starts_with("git"), "{files}");
     }
 }
 
@@ -68,8 +69,8 @@ fn link_entries(from: &Path, to: &Path, left_out: &str) {
 
 fn without_protoc() -> OsString {
     let path = env::var_os("PATH").unwrap_or_default();
-    let has = |dir: &Path| dir.join("protoc").exists();
-    env::join_paths(env::split_paths(&path).filter(|dir| !has(dir))).expect("it came from there")
+    let has_protoc = |dir: &Path| dir.join("protoc").exists();
+    env::join_paths(env::split_paths(&path).filter(|dir| !has_protoc(dir))).expect("it came from there")
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -78,10 +79,10 @@ async fn the_package_installs_from_git_and_from_the_sdist_where_there_is_no_prot
         return;
     }
     let machine = FreshMachine::new().await;
-    let clone = Path::new(env!("CARGO_MANIFEST_DIR")).join("..").canonicalize().expect("the workspace");
+    let repository = Path::new(env!("CARGO_MANIFEST_DIR")).join("..").canonicalize().expect("the workspace");
     tokio::task::block_in_place(|| {
-        machine.installs(&format!("git+file://{}#subdirectory=python", clone.display()));
+        machine.install_and_lock(&format!("git+file://{}#subdirectory=python", repository.display()));
         let sdist = python::sdist(machine.dir.path()).unwrap_or_else(|why| panic!("{why:#}"));
-        machine.installs(sdist.to_str().expect("text"));
+        machine.install_and_lock(sdist.to_str().expect("text"));
     });
 }

@@ -61,13 +61,13 @@ impl Python {
         let pyenv = env::var_os("PYENV_ROOT").map(PathBuf::from);
         let pyenv = pyenv.or_else(|| Some(PathBuf::from(env::var_os("HOME")?).join(".pyenv")));
         let pyenv = pyenv.and_then(|root| fs::read_dir(root.join("versions")).ok()).into_iter().flatten().flatten();
-        let places: Vec<_> =
+        let bin_dirs: Vec<_> =
             std::iter::once(PathBuf::new()).chain(pyenv.map(|entry| entry.path().join("bin"))).collect();
         let mut known = vec![version(&Self::of_machine())];
         let mut others = Vec::new();
         for minor in 11..20 {
-            for place in &places {
-                let python = Self(place.join(format!("python3.{minor}")));
+            for bin_dir in &bin_dirs {
+                let python = Self(bin_dir.join(format!("python3.{minor}")));
                 let version = version(&python);
                 if version.is_some() && !known.contains(&version) {
                     known.push(version);
@@ -88,7 +88,7 @@ impl Python {
         let stamp = tools.join("tools.txt");
         let python = Self(tools.join("bin/python"));
         let _lock = lock(&dir.join("lock"))?;
-        if fs::read_to_string(&stamp).is_ok_and(|made| made == TOOLS) {
+        if fs::read_to_string(&stamp).is_ok_and(|installed| installed == TOOLS) {
             return Ok(python);
         }
         eprintln!("gocore_etcd: installing the Python tools from PyPI, once ...");
@@ -107,15 +107,15 @@ impl Python {
     /// If a step fails; the error names it.
     pub fn with_package() -> Result<Self> {
         let (dir, machine) = (directory()?, Self::of_machine());
-        let (place, out) = (dir.join("package"), dir.join("wheel"));
+        let (venv_dir, out) = (dir.join("package"), dir.join("wheel"));
         let version = machine.output(["-c", "import sys; print(sys.executable, sys.version)"])?;
-        build_if_changed(&place, &SOURCES, &version, || {
+        build_if_changed(&venv_dir, &SOURCES, &version, || {
             eprintln!("gocore_etcd: building the Python package ...");
             // Remove the previous wheel, so that the directory contains only one.
             let _ = fs::remove_dir_all(&out);
-            machine.install(&wheel("dev", &out)?, &place).map(drop)
+            machine.install(&wheel("dev", &out)?, &venv_dir).map(drop)
         })?;
-        Ok(Self(place.join("bin/python")))
+        Ok(Self(venv_dir.join("bin/python")))
     }
 
     /// The interpreter of an environment with the compiler zig (100 MB) and cargo-zigbuild. Installs it from PyPI if
@@ -124,15 +124,15 @@ impl Python {
     /// # Errors
     /// If a step fails; the error names it.
     pub fn with_zig() -> Result<Self> {
-        let place = directory()?.join("zig");
-        build_if_changed(&place, &[""; 0], &ZIG.join(" "), || {
+        let venv_dir = directory()?.join("zig");
+        build_if_changed(&venv_dir, &[""; 0], &ZIG.join(" "), || {
             eprintln!("gocore_etcd: downloading the compiler zig from PyPI, once ...");
-            Self::of_machine().run(["-m", "venv", "--clear", &place.to_string_lossy()])?;
-            let zig = Self(place.join("bin/python"));
+            Self::of_machine().run(["-m", "venv", "--clear", &venv_dir.to_string_lossy()])?;
+            let zig = Self(venv_dir.join("bin/python"));
             let install = ["-m", "pip", "--quiet", "--disable-pip-version-check", "install", "--no-deps"];
             zig.run(install.into_iter().chain(ZIG))
         })?;
-        Ok(Self(place.join("bin/python")))
+        Ok(Self(venv_dir.join("bin/python")))
     }
 
     /// What this interpreter lacks to build and run the package; None if nothing is missing.
@@ -158,12 +158,12 @@ impl Python {
     /// # Errors
     /// If a step fails; the error names it.
     pub fn install(&self, package: &Path, dir: &Path) -> Result<Self> {
-        let (place, package) = (dir.to_string_lossy(), package.to_string_lossy());
-        self.run(["-m", "venv", "--clear", "--without-pip", &place])?;
+        let (venv_dir, package) = (dir.to_string_lossy(), package.to_string_lossy());
+        self.run(["-m", "venv", "--clear", "--without-pip", &venv_dir])?;
         let python = Self(dir.join("bin/python"));
         let tools = Self::with_tools()?;
-        let own = python.0.to_string_lossy().into_owned();
-        let quiet = ["-m", "pip", "--quiet", "--disable-pip-version-check", "--python", &own];
+        let interpreter = python.0.to_string_lossy().into_owned();
+        let quiet = ["-m", "pip", "--quiet", "--disable-pip-version-check", "--python", &interpreter];
         tools.run(quiet.into_iter().chain(["install", "--no-index", "--no-deps", &package]))?;
         // Append the tools' packages to the search path, so that the environment's own packages have precedence.
         let site = "import site; print(site.getsitepackages()[0])";

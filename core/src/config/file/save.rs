@@ -28,7 +28,7 @@ impl NewFile {
         let mut temporary = tempfile::Builder::new().prefix(&prefix).suffix(".tmp").tempfile_in(directory)?;
         temporary.write_all(content)?;
         match fs::metadata(&target) {
-            Ok(before) => keep_access(temporary.as_file(), &before)?,
+            Ok(before) => copy_mode_and_owner(temporary.as_file(), &before)?,
             Err(error) if error.kind() == io::ErrorKind::NotFound => {}
             Err(error) => return Err(error),
         }
@@ -39,14 +39,14 @@ impl NewFile {
     /// Replaces the file atomically. Readers find either the old or the new content, even after a crash.
     pub(super) fn replace(self) -> io::Result<()> {
         self.temporary.persist(&self.target)?;
-        sync(directory(&self.target));
+        sync_directory(directory(&self.target));
         Ok(())
     }
 
     /// Puts the file in place. Fails with `AlreadyExists` if there is one.
     pub(super) fn create(self) -> io::Result<()> {
         self.temporary.persist_noclobber(&self.target)?;
-        sync(directory(&self.target));
+        sync_directory(directory(&self.target));
         Ok(())
     }
 }
@@ -59,7 +59,7 @@ fn directory(file: &Path) -> &Path {
 }
 
 /// Makes the renaming of a file durable. Some file systems do not support that, but the file is already in place.
-fn sync(directory: &Path) {
+fn sync_directory(directory: &Path) {
     if let Err(error) = File::open(directory).and_then(|directory| directory.sync_all()) {
         tracing::debug!(%error, directory = %directory.display(), "the directory could not be synced");
     }
@@ -67,7 +67,7 @@ fn sync(directory: &Path) {
 
 /// Gives a new file the mode, owner and group of the previous one. Only root may change the owner, so for other users
 /// it usually changes; the group can usually be kept.
-fn keep_access(file: &File, before: &fs::Metadata) -> io::Result<()> {
+fn copy_mode_and_owner(file: &File, before: &fs::Metadata) -> io::Result<()> {
     let now = file.metadata()?;
     let mut mode = before.mode() & 0o7777;
     if (now.uid(), now.gid()) != (before.uid(), before.gid())

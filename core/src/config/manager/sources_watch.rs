@@ -21,25 +21,27 @@ const OP: &str = "config.watch";
 /// A watch on all sources of a configuration. Dropping it ends the watch.
 pub struct Watch<V> {
     shared: Arc<SharedState<V>>,
+    /// How often the manager had been reset when the watch started. Another reset ends the watch.
     epoch: u64,
+    /// Signals that the active configuration has changed.
     updates: watch::Receiver<()>,
     /// The watches, each with the index of its source.
     sources: Vec<(usize, Box<dyn SourceWatch>)>,
-    /// The version of each source's document after the last report.
+    /// The version of each source's document after the last result of its watch.
     versions: Vec<u64>,
     /// A liveness marker: each `SourceState` has a weak reference to it, to know whether it is still watched.
     alive: Arc<()>,
-    /// The document that was offered last, and the generation that was active then. The same document is not offered
-    /// twice.
+    /// The merged document that `next` last offered as a candidate, and the generation of the configuration that was
+    /// active then. The same document is not offered twice.
     offered: Option<(Generation, RawMap)>,
 }
 
 impl<V: Clone + Send + Sync + 'static> Watch<V> {
     pub(super) fn start(shared: &Arc<SharedState<V>>) -> Result<Self> {
         let mut sources = Vec::new();
-        for (at, source) in shared.settings().sources.iter().enumerate() {
+        for (index, source) in shared.settings().sources.iter().enumerate() {
             match source.watch() {
-                Ok(watch) => sources.push((at, watch)),
+                Ok(watch) => sources.push((index, watch)),
                 Err(error) if error.kind() == ErrorKind::Unsupported => {
                     tracing::debug!(source = source.name(), "this source cannot be watched");
                 }
@@ -52,8 +54,8 @@ impl<V: Clone + Send + Sync + 'static> Watch<V> {
         }
         let alive = Arc::default();
         let mut layers = shared.layers();
-        for (at, watch) in &sources {
-            layers.set_watch(*at, &alive, watch.as_ref());
+        for (index, watch) in &sources {
+            layers.set_watch(*index, &alive, watch.as_ref());
         }
         let (epoch, updates) = (layers.epoch(), shared.updates());
         let versions = layers.sources().iter().map(SourceState::version).collect();
@@ -85,19 +87,19 @@ impl<V: Clone + Send + Sync + 'static> Watch<V> {
                 return candidate;
             }
             let next = select_all(self.sources.iter_mut().map(|(_, watch)| watch.next()));
-            let (change, which) = tokio::select! {
-                (change, which, _) = next => (change, which),
+            let (change, watch_index) = tokio::select! {
+                (change, watch_index, _) = next => (change, watch_index),
                 // The active configuration has changed. It may have been merged before the latest changes of the
                 // sources.
                 _ = self.updates.changed() => continue,
             };
-            let (source, _) = self.sources[which];
+            let (source, _) = self.sources[watch_index];
             // If the base could not be read before, the defaults were not saved yet.
             if source == 0 && matches!(&change, Ok(change) if change.document.is_none()) && !self.shared.has_base() {
                 self.shared.load(0, MissingBase::SaveDefaults).await?;
                 continue;
             }
-            let reported = {
+            let outcome = {
                 let mut layers = self.shared.layers();
                 if layers.epoch() != self.epoch {
                     continue;
@@ -108,21 +110,21 @@ impl<V: Clone + Send + Sync + 'static> Watch<V> {
                     // newer. A new watch starts with the newest one.
                     let watch = self.shared.settings().sources[source].watch()?;
                     layers.set_watch(source, &self.alive, watch.as_ref());
-                    self.sources[which].1 = watch;
+                    self.sources[watch_index].1 = watch;
                     continue;
                 }
-                let reported = layers.on_watch_result(source, change);
+                let outcome = layers.on_watch_result(source, change);
                 self.versions[source] = layers.sources()[source].version();
-                reported
+                outcome
             };
-            if let Err(error) = reported {
+            if let Err(error) = outcome {
                 if error.kind() != ErrorKind::Closed {
                     tracing::warn!(%error, name = self.shared.settings().name, "a source of the configuration cannot be read");
                     return Err(error);
                 }
                 // The program has closed this source. Returning the error would end the watch, but the other sources
                 // continue.
-                drop(self.sources.swap_remove(which));
+                drop(self.sources.swap_remove(watch_index));
             }
         }
     }

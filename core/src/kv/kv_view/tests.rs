@@ -19,15 +19,15 @@ fn event(change: Change, is_consistent: bool) -> Update {
 #[test]
 fn a_view_shows_only_states_that_existed() {
     let (mut updater, mut map) = (KeyMapUpdater::default(), KeyMap::default());
-    let mut after = |update| {
+    let mut keys_after = |update| {
         updater.update(Ok(update));
         updater.apply(&mut map);
         (String::from_utf8(map.keys.keys().flatten().copied().collect()).expect("UTF-8"), map.progress().revision)
     };
-    assert_eq!(after(Update::Resync(Snapshot { revision: 5, kvs: vec![kv("a", 4)] })), ("a".into(), 5));
-    assert_eq!(after(event(Change::delete(b"a".to_vec(), 6), false)), ("a".into(), 5));
-    assert_eq!(after(Update::Connected(false)), ("a".into(), 5));
-    assert_eq!(after(event(Change::put(kv("b", 9)), true)), ("b".into(), 9));
-    assert_eq!(after(event(Change::put(kv("c", 10)), false)), ("b".into(), 9));
-    assert_eq!(after(Update::Resync(Snapshot { revision: 20, kvs: vec![kv("d", 15)] })), ("d".into(), 20));
+    assert_eq!(keys_after(Update::Resync(Snapshot { revision: 5, kvs: vec![kv("a", 4)] })), ("a".into(), 5));
+    assert_eq!(keys_after(event(Change::delete(b"a".to_vec(), 6), false)), ("a".into(), 5));
+    assert_eq!(keys_after(Update::Connected(false)), ("a".into(), 5));
+    assert_eq!(keys_after(event(Change::put(kv("b", 9)), true)), ("b".into(), 9));
+    assert_eq!(keys_after(event(Change::put(kv("c", 10)), false)), ("b".into(), 9));
+    assert_eq!(keys_after(Update::Resync(Snapshot { revision: 20, kvs: vec![kv("d", 15)] })), ("d".into(), 20));
 }

@@ -59,7 +59,7 @@ pub(in crate::transport) struct Target {
     tls: Option<Tls>,
     /// Set once it is known that etcd's gRPC proxy answers here.
     grpc_proxy: GrpcProxyFlag,
-    /// Whether the server has ended a connection because of its pings.
+    /// Whether the server has ended a connection because of the client's HTTP/2 pings.
     refuses_pings: AtomicBool,
 }
 
@@ -171,7 +171,7 @@ impl Target {
         self.refuses_pings.load(Ordering::Relaxed) || self.grpc_proxy.is_detected()
     }
 
-    /// Records that the server has ended a connection because of its pings.
+    /// Records that the server has ended a connection because of the client's HTTP/2 pings.
     pub(super) fn mark_pings_refused(&self) {
         self.refuses_pings.store(true, Ordering::Relaxed);
     }

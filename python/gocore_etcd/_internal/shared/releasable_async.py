@@ -1,4 +1,4 @@
-"""The asyncio base class of what a client holds until it is released."""
+"""The asyncio base class of objects that a client holds until they are released, such as locks."""
 
 from __future__ import annotations
 

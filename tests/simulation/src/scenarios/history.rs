@@ -19,8 +19,8 @@ const CONFIG: &str = "/go-core/config/app/";
 const HISTORY: &str = "/go-core/.gocore-history/app/";
 const TIMEOUT: Duration = Duration::from_secs(10);
 const MAX_VERSIONS: usize = 5;
-/// The value of each document of the saver without a history begins with this.
-const PLAIN: &str = "plain";
+/// The name of the client that saves without recording. Each value in its documents begins with this.
+const NON_RECORDING: &str = "plain";
 
 /// The changes of all keys by revision; None for a deletion.
 type Changes = BTreeMap<i64, Vec<(String, Option<String>)>>;
@@ -37,7 +37,7 @@ pub(super) async fn run(world: World) {
         observed.lock().expect("no panic").entry(kv.mod_revision).or_default().push(change);
     }));
     let mut clients: Vec<_> = (0..random::number(2..4)).map(|number| format!("client{number}")).collect();
-    clients.push(PLAIN.to_owned());
+    clients.push(NON_RECORDING.to_owned());
     // Some documents are so large that their copy for the history is written in a separate request before the save.
     let (values, padding) =
         if random::happens(0.05) { (2, 140_000) } else { (random::millis(1..120).as_millis() as usize, 0) };
@@ -60,7 +60,7 @@ pub(super) async fn run(world: World) {
 async fn save(world: World, name: String, (values, padding): (usize, usize), end: Instant) -> Vec<(i64, String)> {
     let client = world.client(&name).await;
     let mut source = client.config_source("app").expect("the client is open").with_timeout(TIMEOUT);
-    if name != PLAIN {
+    if name != NON_RECORDING {
         source = source.with_history(HistoryOptions::default().max_versions(MAX_VERSIONS)).expect("a valid limit");
     }
     let mut confirmed = Vec::new();
@@ -68,13 +68,13 @@ async fn save(world: World, name: String, (values, padding): (usize, usize), end
         if Instant::now() >= end {
             break;
         }
-        sleep(random::millis(1..if name == PLAIN { 8000 } else { 2000 })).await;
+        sleep(random::millis(1..if name == NON_RECORDING { 8000 } else { 2000 })).await;
         let message = format!("{name}-{number}");
         let value = Value::Text(message.clone() + &"_".repeat(padding));
         let document = Document::new((0..values).map(|at| (format!("v{at:03}"), value.clone())).collect::<Map>());
-        let saved = match name == PLAIN {
+        let saved = match name == NON_RECORDING {
             true => source.save(&document).await.map(|_| None),
-            false => record(&source.clone().with_message(&message), &document).await,
+            false => change_with_history(&source.clone().with_message(&message), &document).await,
         };
         trace!("{message}: {:?}", saved.as_ref().map_err(ToString::to_string));
         confirmed.extend(saved.ok().flatten().map(|revision| (revision, message)));
@@ -85,7 +85,7 @@ async fn save(world: World, name: String, (values, padding): (usize, usize), end
 
 /// Rolls back, saves or saves conditionally, at random. Returns the revision of a save, but not that of a rollback,
 /// which may have changed nothing.
-async fn record(source: &EtcdSource, document: &Document) -> Result<Option<i64>> {
+async fn change_with_history(source: &EtcdSource, document: &Document) -> Result<Option<i64>> {
     // A pause between two attempts may end after the timeout.
     let call_timeout = TIMEOUT + Duration::from_secs(1);
     if random::happens(0.2) {
@@ -114,26 +114,29 @@ fn check(changes: &Changes, confirmed: &[(i64, String)]) {
         let mut entries: Vec<_> =
             changed.iter().filter_map(|(key, value)| Some((key.strip_prefix(&log)?, value.as_ref()?))).collect();
         entries.sort_unstable();
-        let mut has_own = false;
+        let mut has_save_entry = false;
         for (version, entry) in &entries {
             let entry: serde_json::Value = serde_json::from_str(entry).expect("JSON");
             newest += 1;
             if version.parse() != Ok(newest) {
                 report_violation(format!("revision {revision} records version {version} in place of {newest}"));
             }
-            let is_own = entry.get("others_revision").is_none();
-            if is_own && (has_own || recorded != before || !messages.insert(entry["message"].to_string())) {
+            // An entry with `others_revision` records, afterwards, a change that was made without recording.
+            let is_save_entry = entry.get("others_revision").is_none();
+            if is_save_entry
+                && (has_save_entry || recorded != before || !messages.insert(entry["message"].to_string()))
+            {
                 report_violation(format!("version {newest} repeats a save, or the state before it was not recorded"));
             }
             let parts = format!("{HISTORY}doc/{version}/{}/", entry["digest"].as_str().unwrap_or_default());
             let copy: String = below(&keys, &parts).map(|(_, part)| part).collect();
-            if copy == recorded || copy != *if is_own { &after } else { &before } {
+            if copy == recorded || copy != *if is_save_entry { &after } else { &before } {
                 report_violation(format!("the copy of version {newest} is not the new state of revision {revision}"));
             }
-            (recorded, has_own) = (copy, is_own);
+            (recorded, has_save_entry) = (copy, is_save_entry);
             saves.extend(entry["message"].as_str().map(|message| (*revision, message.to_owned())));
         }
-        if after != before && !has_own && !after.contains(PLAIN) {
+        if after != before && !has_save_entry && !after.contains(NON_RECORDING) {
             report_violation(format!("the recording save at revision {revision} has no entry"));
         }
         let kept: Vec<i64> = below(&keys, &log).filter_map(|(version, _)| version.parse().ok()).collect();
@@ -155,7 +158,7 @@ fn below<'a>(keys: &BTreeMap<&'a str, &'a str>, prefix: &str) -> impl Iterator<I
     keys.iter().filter_map(move |(key, value)| Some((key.strip_prefix(prefix)?, *value)))
 }
 
-/// The stored document in the documented format of a copy.
+/// The stored document in the format in which the history stores a version's content.
 fn copy_of_document(keys: &BTreeMap<&str, &str>) -> String {
     below(keys, CONFIG).map(|(key, value)| format!("{} {} {key} {value}\n", key.len(), value.len())).collect()
 }
