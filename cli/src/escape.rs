@@ -19,7 +19,7 @@ fn replace_controls(text: &str, escape: impl Fn(char) -> String) -> String {
     out
 }
 
-/// Whether a terminal may interpret the character, or show others in another order.
+/// Whether a terminal may interpret the character, or show other characters in another order.
 fn is_control(c: char) -> bool {
     let changes_order =
         matches!(c, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}');

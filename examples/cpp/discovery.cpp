@@ -2,7 +2,7 @@
 //
 //   c++ -std=c++17 discovery.cpp -lgocore_etcd -o discovery && ./discovery [ENDPOINT]...      (default: 127.0.0.1:2379)
 //
-// Start and stop instances with the example `registry`. It ends when the last instance is gone.
+// Start and stop instances with the example `registry`. This program ends when the last instance is gone.
 
 #include <gocore_etcd.hpp>
 
@@ -35,7 +35,7 @@ try {
     // A live list of the instances. Reading it sends no request.
     const auto view = client.service_view("billing");
     std::cout << "waiting for an instance" << std::endl;
-    view.wait_synced(1);
+    view.wait_synced(1); // until it has at least one instance
     if (const auto instance = view.pick())
         std::cout << "a request would go to " << instance->address << std::endl;
 

@@ -10,7 +10,7 @@
 #if __cplusplus >= 201703L
 GOCORE_ETCD_BEGIN
 
-/// One recorded version of a configuration.
+/// One recorded version of a configuration. "Changes by others" are those of programs that record no history.
 struct ConfigVersion {
     /// In place of a version: the document before the last change, also if that change was not recorded.
     static constexpr int64_t previous = GOCORE_ETCD_PREVIOUS_VERSION;
@@ -28,9 +28,9 @@ struct ConfigVersion {
     /// cannot be read.
     std::string action;
     std::string message;
-    /// Whether programs without a history wrote this state, with one or several changes.
+    /// Whether programs that record no history wrote this state, with one or several changes.
     bool by_others = false;
-    /// The size of the copy in bytes. 0 for a deletion.
+    /// The size of this version's stored content in bytes. 0 for a deletion.
     uint64_t size = 0;
 };
 

@@ -35,7 +35,7 @@ class Descriptor:
         """Check that the instance can be registered, as :meth:`Client.register` does. Needs no client.
 
         Raises:
-            InvalidArgumentError: a field, which is named, is blank or invalid.
+            InvalidArgumentError: a field is blank or invalid. The error names it.
             TypeError: a field is not a string.
 
         """
@@ -52,7 +52,7 @@ class RegistrationState(enum.StrEnum):
     REGISTERED = "registered"
     """The instance is in etcd, and its lease is renewed."""
     SUSPECT = "suspect"
-    """A renewal is overdue, so etcd may be unavailable. Others still see the instance."""
+    """A renewal is overdue, so etcd may be unavailable. Other clients still see the instance."""
     RECOVERING = "recovering"
     """The instance is not in etcd, or may not be. It is registered again as soon as etcd answers."""
     CONFLICT = "conflict"

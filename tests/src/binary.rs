@@ -90,7 +90,8 @@ impl Etcd {
         if format!("{major}.{minor}") == line { Ok(etcd) } else { Err(format!("apt-get has {}", etcd.version)) }
     }
 
-    /// Whether this version has the lease fixes. Without them any lock can fail, so tests do not check exclusion.
+    /// Whether this version has the lease fixes. Without them any lock can fail, so tests do not check mutual
+    /// exclusion.
     pub fn has_lease_fixes(&self) -> bool {
         self.version.has_lease_fixes()
     }

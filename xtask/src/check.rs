@@ -21,21 +21,22 @@ pub(crate) fn run() -> Result<()> {
     module_cycles::check()?;
     run_command(cargo(&["clippy", "--workspace", "--all-targets", "--locked", "--", "-D", "warnings"]))?;
     // The core must also build without TLS.
-    let bare = ["clippy", "--package", "gocore-etcd-core", "--no-default-features", "--locked", "--", "-D", "warnings"];
-    run_command(cargo(&bare))?;
+    let no_tls =
+        ["clippy", "--package", "gocore-etcd-core", "--no-default-features", "--locked", "--", "-D", "warnings"];
+    run_command(cargo(&no_tls))?;
     simulate::check()?;
     let mut doc = cargo(&["doc", "--workspace", "--no-deps", "--locked"]);
     doc.env("RUSTDOCFLAGS", "-D warnings");
     run_command(doc)?;
     run_command(cargo(&["run", "--locked", "--package", "gocore-etcd-header", "--", "--check"]))?;
-    macos()?;
-    go()?;
-    workflows()?;
+    check_macos()?;
+    check_go()?;
+    check_workflows()?;
     wheel::check()
 }
 
 /// Compiles everything for macOS, where colleagues develop.
-fn macos() -> Result<()> {
+fn check_macos() -> Result<()> {
     add_target(MACOS)?;
     let mut clippy = Zig::get()?.cargo();
     clippy.current_dir(workspace()).args([
@@ -52,7 +53,7 @@ fn macos() -> Result<()> {
 }
 
 /// Checks the test program for the Go package go-core/etcd, if Go is installed.
-fn go() -> Result<()> {
+fn check_go() -> Result<()> {
     let go = |program: &str, args: &[&str]| {
         let mut go = Command::new(program);
         go.current_dir(workspace().join("tests/interop/go")).args(args);
@@ -66,7 +67,7 @@ fn go() -> Result<()> {
 }
 
 /// Checks the workflows for GitHub Actions, if Go is installed.
-fn workflows() -> Result<()> {
+fn check_workflows() -> Result<()> {
     if Command::new("go").arg("version").output().is_err() {
         return Ok(());
     }

@@ -161,7 +161,7 @@ impl EtcdSource {
             }
         };
         let document = stored.document(OP, &self.prefix)?;
-        // A manager must learn that this is not etcd's answer, and must not wait to save its defaults.
+        // A configuration manager must learn that this is not etcd's answer, and must not wait to save its defaults.
         let is_cached_for_manager = age.is_some() && self.known.is_managed;
         let document = document.or_else(|| is_cached_for_manager.then(Document::default));
         let not_found = || self.error(ErrorKind::NotFound, OP, "nothing is stored");
@@ -169,7 +169,7 @@ impl EtcdSource {
     }
 
     /// Reads in the background after a load has returned the last known document. Otherwise, each load would return
-    /// that again while etcd answers, but too late for the cache. Does not keep the client alive.
+    /// that again as long as etcd needs more than half a second to answer. Does not keep the client alive.
     fn read_in_background(&self, mut fallback: CacheFallback) {
         if self.known.is_reading.swap(true, Ordering::Relaxed) {
             return;

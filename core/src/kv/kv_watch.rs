@@ -154,14 +154,14 @@ impl KvWatch {
                 () = self.tasks.closing() => return Err(Error::closed("kv.watch")),
                 update = self.watch.try_next() => update.map_err(|error| error.with_op("kv.watch"))?,
             };
-            if let Some(update) = self.public(update) {
+            if let Some(update) = self.to_public_update(update) {
                 return Ok(update);
             }
         }
     }
 
     /// None if the filter removes all changes.
-    fn public(&self, update: watch::Update) -> Option<WatchUpdate> {
+    fn to_public_update(&self, update: watch::Update) -> Option<WatchUpdate> {
         match update {
             watch::Update::Events { revision, mut changes, coalesced, .. } => {
                 changes.retain(|change| self.options.wants(change));
@@ -183,9 +183,9 @@ impl Kv {
     /// one before the watch connects to it. To avoid this, stop watchers during a restore, or give the restored cluster
     /// a new token (`--initial-cluster-token`).
     ///
-    /// The first watch of a client opens a stream, which the others share. A snapshot is at most one request per 1,000
-    /// keys. A watch buffers at most 4,096 changes or 32 MiB. Beyond that, it keeps only the newest change of each key,
-    /// and if that is still too much, it returns a new snapshot.
+    /// The first watch of a client opens a stream, which later watches share. A snapshot is at most one request per
+    /// 1,000 keys. A watch buffers at most 4,096 changes or 32 MiB. Beyond that, it keeps only the newest change of
+    /// each key, and if that is still too much, it returns a new snapshot.
     ///
     /// # Errors
     /// InvalidArgument for an empty key or an end that is not after the key. Closed if the client was closed.

@@ -182,7 +182,7 @@ fn check_id(op: &'static str, id: i64) -> Result<()> {
 /// Retries until the deadline. Sets `sent` once the request may have reached a server.
 async fn renew(kv_client: &KvClient, id: i64, sent: &AtomicBool) -> Result<i64> {
     let deadline = kv_client.deadline();
-    let (mut last, mut has_new_token) = (None, false);
+    let (mut last_error, mut has_new_token) = (None, false);
     let renewed = deadline.limit(async {
         let mut backoff = Backoff::new(MIN_PAUSE, MAX_PAUSE);
         loop {
@@ -201,13 +201,13 @@ async fn renew(kv_client: &KvClient, id: i64, sent: &AtomicBool) -> Result<i64> 
             if !error.is_retryable() {
                 return Err(error);
             }
-            last = Some(error);
+            last_error = Some(error);
             backoff.pause().await;
         }
     });
     let renewed = renewed.await.unwrap_or_else(|_| {
         let error = Error::new(ErrorKind::DeadlineExceeded, kv_client.op());
-        Err(match last {
+        Err(match last_error {
             Some(cause) => error.with_source(cause),
             None => error.with_detail("no answer"),
         })

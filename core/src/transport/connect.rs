@@ -1,9 +1,9 @@
 //! Connecting: builds the transport and checks, within the dial timeout, that etcd answers and accepts the user.
 //!
 //! All endpoints are probed at once, and one healthy endpoint is enough. An endpoint that does not respond causes a
-//! delay of half a second, and only if its cluster id could change which cluster has the majority. Then the user is
-//! authenticated. A final read with the user's permissions reveals any other refusal. A lazy client does the same in
-//! the background and repeats it until it succeeds.
+//! delay of half a second, and only if its cluster id could change which cluster most endpoints belong to. Then the
+//! user is authenticated. A final read with the user's permissions reveals any other refusal. A lazy client does the
+//! same in the background and repeats it until it succeeds.
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicU32;
@@ -52,14 +52,14 @@ impl Transport {
             let (dial_timeout, request_timeout) = (config.dial_timeout, config.request_timeout);
             tasks.spawn(async move {
                 transport.verify_until_connected(dial_timeout).await;
-                transport.connected(&prefix, request_timeout).await;
+                transport.on_connected(&prefix, request_timeout).await;
             });
         } else {
             if let Err(error) = transport.verify(config.dial_timeout).await {
                 transport.endpoints().iter().for_each(|endpoint| endpoint.remove());
                 return Err(error.with_op(OP));
             }
-            tasks.spawn(transport.connected(keyspace.prefix(), config.request_timeout));
+            tasks.spawn(transport.on_connected(keyspace.prefix(), config.request_timeout));
         }
         tasks.spawn(transport.clone().probe_while_idle());
         if transport.has_user() {
@@ -96,7 +96,7 @@ impl Transport {
     }
 
     /// Logs that the client is connected. The returned future checks the server's version.
-    fn connected(&self, prefix: &str, request_timeout: Duration) -> impl Future<Output = ()> + Send + use<> {
+    fn on_connected(&self, prefix: &str, request_timeout: Duration) -> impl Future<Output = ()> + Send + use<> {
         tracing::info!(prefix, "connected");
         self.clone().warn_of_version(Deadline::after(request_timeout))
     }

@@ -14,7 +14,7 @@ use crate::common::error::gocore_etcd_status;
 use crate::common::out::OutValue;
 use crate::common::releasable::HeldShared;
 
-/// Reads the guard in a condition of a transaction: the owner's key and its fencing token.
+/// Reads the guard in a condition of a transaction: the key of the lock's owner and its fencing token.
 pub(super) fn read(op: &'static str, key: *const c_void, key_len: usize, token: i64) -> Result<Guard> {
     // With 0, the condition would hold as soon as the lock is lost.
     if token <= 0 {

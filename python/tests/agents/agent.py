@@ -30,7 +30,7 @@ class Agent(Elections, Services, Configuration):
 
     def __init__(self, client, follow, begin):
         super().__init__(client, follow, begin)
-        self.held = None
+        self.held_lock = None
         self.closed = False
 
     def execute(self, line):
@@ -47,21 +47,21 @@ class Agent(Elections, Services, Configuration):
         self._on_acquired((yield self.client.lock(key, ttl_ms / 1000, shared=bool(shared))))
 
     def do_is_held(self):
-        emit("held", held=self.held is not None and self.held.is_held(), at_ns=boottime_ns())
+        emit("held", held=self.held_lock is not None and self.held_lock.is_held(), at_ns=boottime_ns())
 
     def do_put(self, key="", value=""):
         # Not `lock.put`, which would notice the loss itself. Here etcd must decide.
-        result = yield self.client.kv.txn(then=[Op.put(key, value.encode())], guard=self.held)
+        result = yield self.client.kv.txn(then=[Op.put(key, value.encode())], guard=self.held_lock)
         emit("written", revision=result.revision)
 
     def do_unlock(self):
-        held, self.held = self.held, None
+        held, self.held_lock = self.held_lock, None
         if held is not None:
             yield held.unlock()
         emit("unlocked", at_ns=boottime_ns())
 
     def do_count(self, key="", ttl_ms=0, counter="", turns=0):
-        # Reads, adds one and writes, all without a guard. So the sum is only right if the lock excludes others.
+        # Reads, adds one and writes, all without a guard. So the sum is only right if the lock is exclusive.
         for _ in range(turns):
             lock = yield self.client.lock(key, ttl_ms / 1000)
             found = yield self.client.kv.get(counter)
@@ -82,7 +82,7 @@ class Agent(Elections, Services, Configuration):
     def _on_acquired(self, lock):
         emit("acquired", key=lock.key, token=lock.token, at_ns=boottime_ns())
         lock.on_lost(lambda: emit("lost", at_ns=boottime_ns()))
-        self.held = lock
+        self.held_lock = lock
 
 
 def run_blocking(steps):
@@ -119,7 +119,7 @@ pool = ThreadPoolExecutor()
 
 
 def cache_options():
-    """Return the arguments of a client that may start without etcd, if the agent was asked to be one."""
+    """Return the arguments of a client that may start without etcd, if GOCORE_ETCD_AGENT_CACHE is set."""
     cache = os.environ.get("GOCORE_ETCD_AGENT_CACHE")
     return {"lazy": True, "cache_dir": cache} if cache else {}
 

@@ -26,7 +26,7 @@ def test_keys_under_a_lease_live_until_it_is_released(client):
     assert lease.loss_reason is None
 
 
-def test_operations_and_comparisons_take_a_lease_itself(client):
+def test_operations_and_comparisons_take_a_lease_object(client):
     key = client.key("k")
     with client.lease(60) as lease:
         client.kv.txn(then=[Op.put(key, "a", lease=lease)])
@@ -82,7 +82,7 @@ def test_a_lease_is_known_by_its_id_until_it_is_revoked(api, endpoint, client):
 
 
 @each_api
-def test_wrong_arguments_are_refused_by_name(client):
+def test_the_error_for_a_wrong_argument_names_it(client):
     leases = client.leases
     for ttl in (0, -1, float("nan")):
         for grant in (client.lease, leases.grant):

@@ -12,13 +12,13 @@ def leave(monkeypatch):
     """Leave a block whose release fails, on a clock that advances only while it waits for an unavailable etcd."""
     now = 0.0
 
-    def leave(outage, body=None, failure=DeadlineExceededError):
+    def leave(outage, body_error=None, failure=DeadlineExceededError):
         nonlocal now
-        with block_exit.BlockExit(outage, body) as timeout:
+        with block_exit.BlockExit(outage, body_error) as timeout:
             now += timeout
             raise failure("the release failed")
-        if body is not None:
-            raise body
+        if body_error is not None:
+            raise body_error
         return now
 
     monkeypatch.setattr(block_exit, "monotonic", lambda: now)
@@ -37,27 +37,27 @@ def with_cause(error, origin):
 
 
 @pytest.mark.parametrize(
-    "replaced",
+    "next_error",
     [
         lambda error: error,
         lambda error: with_cause(RuntimeError("the caller's own"), error),
         lambda error: ExceptionGroup("of tasks", [error]),
     ],
 )
-def test_an_exception_that_leaves_blocks_of_several_clients_has_one_timeout(leave, replaced):
+def test_an_exception_that_leaves_blocks_of_several_clients_has_one_timeout(leave, next_error):
     error = ValueError("the first")
     for _ in range(5):
         with pytest.raises(type(error)) as caught:
             leave(block_exit.OutageWaitTime(), error)
         assert caught.value is error
-        error = replaced(error)
+        error = next_error(error)
     assert leave(block_exit.OutageWaitTime(), None) - block_exit.TIMEOUT == pytest.approx(block_exit.TIMEOUT, abs=0.1)
 
 
-@pytest.mark.parametrize(("body", "is_kept"), [(ValueError, False), (LostError, True), (KeyboardInterrupt, True)])
-def test_a_loss_replaces_the_exception_of_the_body_but_no_interrupt_and_no_loss(leave, body, is_kept):
-    error = body("of the body")
-    with pytest.raises(body if is_kept else LostError) as caught:
+@pytest.mark.parametrize(("error_type", "is_kept"), [(ValueError, False), (LostError, True), (KeyboardInterrupt, True)])
+def test_lost_error_replaces_the_bodys_exception_except_an_interrupt_or_lost_error(leave, error_type, is_kept):
+    error = error_type("of the body")
+    with pytest.raises(error_type if is_kept else LostError) as caught:
         leave(block_exit.OutageWaitTime(), error, LostError)
     assert (caught.value is error) == is_kept
 

@@ -73,7 +73,7 @@ static int unlock(void)
 }
 
 /* Reads the counter, adds one and writes it back, without a guard. The sum is correct only if the lock excludes
- * others. */
+ * other processes. */
 static int increment_counter(const char *key, int64_t ttl_ms, const char *counter)
 {
     gocore_etcd_lock_options options = GOCORE_ETCD_LOCK_OPTIONS_INIT;
@@ -108,33 +108,33 @@ static int increment_counter(const char *key, int64_t ttl_ms, const char *counte
     return err == NULL ? 0 : emit_failure("count", err);
 }
 
-static void execute(const char *what, const char *line)
+static void execute(const char *command, const char *line)
 {
     char key[1024], value[1024];
     long long turns, n;
     string_field(line, "key", key, sizeof key);
-    if (strcmp(what, "lock") == 0) {
+    if (strcmp(command, "lock") == 0) {
         lock(key, number_field(line, "ttl_ms"), number_field(line, "shared"));
-    } else if (strcmp(what, "is_held") == 0) {
+    } else if (strcmp(command, "is_held") == 0) {
         EMIT("{\"event\":\"held\",\"held\":%s,\"at_ns\":%lld}",
              gocore_etcd_lock_is_held(held_lock) ? "true" : "false", now());
-    } else if (strcmp(what, "put") == 0) {
+    } else if (strcmp(command, "put") == 0) {
         string_field(line, "value", value, sizeof value);
         put(key, value);
-    } else if (strcmp(what, "unlock") == 0) {
+    } else if (strcmp(command, "unlock") == 0) {
         unlock();
-    } else if (strcmp(what, "count") == 0) {
+    } else if (strcmp(command, "count") == 0) {
         string_field(line, "counter", value, sizeof value);
         turns = number_field(line, "turns");
         for (n = 0; n < turns; n++)
             if (increment_counter(key, number_field(line, "ttl_ms"), value) != 0)
                 return;
         EMIT("{\"event\":\"counted\",\"turns\":%lld}", turns);
-    } else if (execute_election_command(what, key, line)) {
+    } else if (execute_election_command(command, key, line)) {
         /* It was about elections. */
-    } else if (execute_service_command(what, line)) {
+    } else if (execute_service_command(command, line)) {
         /* It was about services or configuration. */
-    } else if (strcmp(what, "close") == 0) {
+    } else if (strcmp(command, "close") == 0) {
         gocore_etcd_error *err;
         if (gocore_etcd_client_close(client, 0, &err) != GOCORE_ETCD_STATUS_OK)
             emit_failure("close", err);
@@ -142,7 +142,7 @@ static void execute(const char *what, const char *line)
             EMIT("{\"event\":\"closed\"}");
     } else {
         EMIT("{\"event\":\"failed\",\"do\":%s,\"kind\":\"Unknown\",\"message\":\"no such command\"}",
-             json_quoted(what));
+             json_quoted(command));
     }
 }
 
@@ -150,7 +150,7 @@ int main(int argc, char **argv)
 {
     gocore_etcd_client_config config = GOCORE_ETCD_CLIENT_CONFIG_INIT;
     gocore_etcd_error *err;
-    char line[8192], what[64] = "";
+    char line[8192], command[64] = "";
 
     config.prefix = argc > 1 ? argv[1] : "";
     config.dial_timeout_ms = 15000;
@@ -161,9 +161,9 @@ int main(int argc, char **argv)
     if (gocore_etcd_client_connect(&config, &client, &err) != GOCORE_ETCD_STATUS_OK)
         return emit_failure("connect", err) != 0;
     EMIT("{\"event\":\"connected\"}");
-    while (strcmp(what, "close") != 0 && fgets(line, sizeof line, stdin) != NULL) {
-        string_field(line, "do", what, sizeof what);
-        execute(what, line);
+    while (strcmp(command, "close") != 0 && fgets(line, sizeof line, stdin) != NULL) {
+        string_field(line, "do", command, sizeof command);
+        execute(command, line);
     }
     gocore_etcd_subscription_free(lock_subscription);
     gocore_etcd_lock_free(held_lock);

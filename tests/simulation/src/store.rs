@@ -50,7 +50,7 @@ impl Store {
 
     /// The state of a key at `revision`.
     pub(crate) fn at(&self, key: &[u8], revision: i64) -> Option<&PbKeyValue> {
-        newest(self.keys.get(key)?, revision)
+        state_at(self.keys.get(key)?, revision)
     }
 
     /// Reads keys as they are at the revision `now`, which may be that of a transaction in progress.
@@ -95,7 +95,7 @@ impl Store {
     fn within(&self, key: &[u8], end: &[u8], revision: i64) -> impl Iterator<Item = &PbKeyValue> {
         let (key, end) = (key.to_vec(), end.to_vec());
         let keys = self.keys.range(key.clone()..).take_while(move |(at, _)| contains(&key, &end, at));
-        keys.filter_map(move |(_, states)| newest(states, revision))
+        keys.filter_map(move |(_, states)| state_at(states, revision))
     }
 
     /// Changes the store in one revision. `change` gets the number of that revision, and its result is returned. If it
@@ -138,7 +138,7 @@ impl Store {
             version: before.as_ref().map_or(1, |kv| kv.version + 1),
             lease: request.lease,
         };
-        self.change(revision, PUT, kv, before.clone());
+        self.record_event(revision, PUT, kv, before.clone());
         PbPutResponse { header: None, prev_kv: before.filter(|_| request.prev_kv) }
     }
 
@@ -146,13 +146,13 @@ impl Store {
         let deleted: Vec<_> = self.within(&request.key, &request.range_end, revision).cloned().collect();
         for kv in &deleted {
             let gone = PbKeyValue { key: kv.key.clone(), mod_revision: revision, ..Default::default() };
-            self.change(revision, DELETE, gone, Some(kv.clone()));
+            self.record_event(revision, DELETE, gone, Some(kv.clone()));
         }
         let number = deleted.len() as i64;
         PbDeleteResponse { header: None, deleted: number, prev_kvs: if request.prev_kv { deleted } else { Vec::new() } }
     }
 
-    fn change(&mut self, revision: i64, kind: i32, kv: PbKeyValue, before: Option<PbKeyValue>) {
+    fn record_event(&mut self, revision: i64, kind: i32, kv: PbKeyValue, before: Option<PbKeyValue>) {
         self.leases.detach(before.as_ref());
         self.leases.attach(&kv);
         self.keys.entry(kv.key.clone()).or_default().push((revision, (kind == PUT).then(|| kv.clone())));
@@ -189,6 +189,6 @@ pub(crate) fn contains(start: &[u8], end: &[u8], key: &[u8]) -> bool {
 }
 
 /// The state of a key at `revision`, given all its states. None if it did not exist then.
-fn newest(states: &[(i64, Option<PbKeyValue>)], revision: i64) -> Option<&PbKeyValue> {
+fn state_at(states: &[(i64, Option<PbKeyValue>)], revision: i64) -> Option<&PbKeyValue> {
     states.iter().rev().find(|(since, _)| *since <= revision)?.1.as_ref()
 }

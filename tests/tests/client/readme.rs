@@ -4,6 +4,7 @@ use std::sync::OnceLock;
 
 use gocore_etcd_tests::Server;
 
+// Defines `billing()`, the README's program. build.rs replaces its address with a call of `endpoint()`.
 include!(concat!(env!("OUT_DIR"), "/readme.rs"));
 
 static ENDPOINT: OnceLock<String> = OnceLock::new();

@@ -11,7 +11,7 @@ use gocore_etcd_tests::{Proxy, Server};
 use crate::fixtures::{KEY, LONG_TTL, billing, client_of, stored, until_state};
 
 #[tokio::test]
-async fn an_instance_is_stored_as_go_stores_it_and_is_gone_after_deregistering() {
+async fn an_instance_is_stored_as_the_go_package_stores_it_and_is_gone_after_deregistering() {
     let server = Server::plain().await;
     let (ours, etcd) = (client_of(&server).await, server.client().await);
     let instance = billing("10.0.0.5:8080").with_metadata("zone", "<a>");
@@ -54,7 +54,7 @@ async fn an_update_keeps_the_lease_and_what_is_not_given() {
 }
 
 #[tokio::test]
-async fn an_invalid_registration_is_refused_by_name_before_anything_is_sent() {
+async fn an_invalid_registration_is_refused_with_the_arguments_name_before_anything_is_sent() {
     let server = Server::plain().await;
     let ours = client_of(&server).await;
     let before = server.metrics().await.requests_of("LeaseGrant");

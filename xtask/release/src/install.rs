@@ -45,10 +45,10 @@ fn shared_names() -> [String; 3] {
 /// If a step fails; the error names it.
 pub fn install(library: &Library, to: &Path, lib: &str) -> Result<Vec<PathBuf>> {
     let mut target = Target { to: to.to_owned(), lib: lib.to_owned(), installed: Vec::new() };
-    let [file, loaded, linked] = shared_names();
+    let [file, soname, linker_name] = shared_names();
     target.file(&library.shared, &format!("{lib}/{file}"), 0o755)?;
-    target.link(&file, &format!("{lib}/{loaded}"))?;
-    target.link(&loaded, &format!("{lib}/{linked}"))?;
+    target.link(&file, &format!("{lib}/{soname}"))?;
+    target.link(&soname, &format!("{lib}/{linker_name}"))?;
     target.file(&library.archive, &format!("{lib}/libgocore_etcd.a"), 0o644)?;
 
     let workspace = workspace();
@@ -77,9 +77,9 @@ fn examples(workspace: &Path) -> Result<Vec<PathBuf>> {
     let mut examples = Vec::new();
     for language in ["c", "cpp"] {
         let dir = workspace.join("examples").join(language);
-        let named = || dir.display().to_string();
-        for entry in fs::read_dir(&dir).with_context(named)? {
-            examples.push(entry.with_context(named)?.path());
+        let dir_name = || dir.display().to_string();
+        for entry in fs::read_dir(&dir).with_context(dir_name)? {
+            examples.push(entry.with_context(dir_name)?.path());
         }
     }
     examples.sort_unstable();
@@ -108,15 +108,15 @@ struct Target {
 
 impl Target {
     fn file(&mut self, from: &Path, name: &str, mode: u32) -> Result<()> {
-        self.place(name, |new| {
+        self.replace_file(name, |new| {
             fs::copy(from, new)?;
             fs::set_permissions(new, fs::Permissions::from_mode(mode))
         })
         .with_context(|| from.display().to_string())
     }
 
-    fn link(&mut self, of: &str, name: &str) -> Result<()> {
-        self.place(name, |new| symlink(of, new))
+    fn link(&mut self, original: &str, name: &str) -> Result<()> {
+        self.replace_file(name, |new| symlink(original, new))
     }
 
     /// Installs a file of `ffi/install` in a directory below that of the libraries, with the version, the libraries and
@@ -126,8 +126,8 @@ impl Target {
         let text = fs::read_to_string(&from).with_context(|| from.display().to_string())?;
         let up = vec![".."; Path::new(&self.lib).components().count()].join("/");
         let text = text.replace("@VERSION@", VERSION).replace("@STATIC_LIBS@", libs).replace("@PREFIX@", &up);
-        let [file, loaded, _] = shared_names();
-        let text = text.replace("@SHARED@", &file).replace("@SONAME@", &loaded);
+        let [file, soname, _] = shared_names();
+        let text = text.replace("@SHARED@", &file).replace("@SONAME@", &soname);
         self.text(&text, &format!("{}/{dir}/{name}", self.lib))
     }
 
@@ -138,14 +138,14 @@ impl Target {
     }
 
     fn text(&mut self, text: &str, name: &str) -> Result<()> {
-        self.place(name, |new| {
+        self.replace_file(name, |new| {
             fs::write(new, text)?;
             fs::set_permissions(new, fs::Permissions::from_mode(0o644))
         })
     }
 
     /// Creates the file under a temporary name and renames it.
-    fn place(&mut self, name: &str, make: impl FnOnce(&Path) -> std::io::Result<()>) -> Result<()> {
+    fn replace_file(&mut self, name: &str, make: impl FnOnce(&Path) -> std::io::Result<()>) -> Result<()> {
         let at = self.to.join(name);
         let new = at.with_file_name(format!(".{}.new", at.file_name().unwrap_or_default().to_string_lossy()));
         let installed = || {

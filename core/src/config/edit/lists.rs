@@ -1,5 +1,7 @@
 //! Changes of lists. A list is stored as one value, so a change replaces all of it, also the parts that the program has
 //! not read. These functions keep those parts, or refuse the change. No I/O.
+//!
+//! A layer is one of the sources that are merged into the configuration, such as the defaults, a file or etcd.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -9,7 +11,7 @@ use crate::config::letter_case::normalize_name;
 use crate::config::raw_value::typical_item;
 use crate::config::value::Value;
 
-/// The fields that identify an item, if every item has another value there. The first one that does so counts.
+/// The fields that identify an item, if no two items have the same value there. The first such field is used.
 const KEY_FIELDS: [&str; 2] = [".id", ".name"];
 
 /// A changed list, and the two lists that it is compared with.
@@ -17,7 +19,7 @@ const KEY_FIELDS: [&str; 2] = [".id", ".name"];
 pub(super) struct ListChange<'a> {
     /// What the program wants to store.
     pub(super) items: &'a [Value],
-    /// What the program had.
+    /// The list as the program had it before the change.
     pub(super) before: &'a [Value],
     /// What is stored.
     pub(super) stored: &'a [Value],
@@ -69,11 +71,11 @@ impl ListChange<'_> {
         if unmatched.iter().any(|gone| before[*gone].as_map().is_none() && before[*gone] != stored[*gone]) {
             return self.without_origins();
         }
-        let has_unknown = |at: usize| !fields(&stored[at..=at]).is_subset(&fields(&before[at..=at]));
-        // An item that is gone was removed, unless it may be one of the others, or has moved to another list.
+        let has_unknown_fields = |at: usize| !fields(&stored[at..=at]).is_subset(&fields(&before[at..=at]));
+        // An item that is gone was removed, unless it may be one of the new items, or has moved to another list.
         let has_new_items = origins.contains(&None);
         let has_moved = |gone: usize| written.0.contains(&json::write_value(&before[gone]));
-        if unmatched.iter().any(|gone| has_unknown(*gone) && (has_new_items || has_moved(*gone))) {
+        if unmatched.iter().any(|gone| has_unknown_fields(*gone) && (has_new_items || has_moved(*gone))) {
             return Err(AmbiguousChange);
         }
         Ok(Some(origins))
@@ -84,8 +86,8 @@ impl ListChange<'_> {
     fn without_origins(self) -> Result<Option<Vec<Option<usize>>>, AmbiguousChange> {
         let Self { items, before, stored } = self;
         let was_filtered = stored.iter().map(json::write_value).collect::<BTreeSet<_>>().len() > before.len();
-        let has_unknown = was_filtered || !fields(stored).is_subset(&fields(before));
-        if has_unknown && !items.is_empty() { Err(AmbiguousChange) } else { Ok(None) }
+        let has_unknown_parts = was_filtered || !fields(stored).is_subset(&fields(before));
+        if has_unknown_parts && !items.is_empty() { Err(AmbiguousChange) } else { Ok(None) }
     }
 
     /// False if the program's type has sorted or filtered the items, as a set does.

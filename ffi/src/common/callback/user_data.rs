@@ -14,7 +14,7 @@ pub(crate) struct UserData {
     created_in: ForkGeneration,
 }
 
-// SAFETY: by the conventions `user_data` may be used on the library's threads. The library only passes it on.
+// SAFETY: the C API's contract allows using `user_data` on the library's threads. The library only passes it on.
 unsafe impl Send for UserData {}
 // SAFETY: as above. A shared reference only returns the pointer.
 unsafe impl Sync for UserData {}

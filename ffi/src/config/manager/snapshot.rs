@@ -76,8 +76,8 @@ fn get(
     getter(snapshot, None, |snapshot| Some(read(&snapshot.0, path))).unwrap_or_else(missing).map(|()| OK)
 }
 
-/// The same for a plain value.
-fn get_plain<T: Default>(
+/// Like `get`, for a number or a boolean, which it writes to `*value`.
+fn get_scalar<T: Default>(
     (snapshot, path): (*const gocore_etcd_config_snapshot, *const c_char),
     value: *mut T,
     err: *mut *mut gocore_etcd_error,
@@ -104,7 +104,7 @@ pub extern "C" fn gocore_etcd_config_snapshot_get_int(
     value: *mut i64,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    get_plain((snapshot, path), value, err, typed_at)
+    get_scalar((snapshot, path), value, err, typed_at)
 }
 
 /// Reads the integer at `path`, which must not be negative. `*value` (which may be NULL) is the integer.
@@ -118,7 +118,7 @@ pub extern "C" fn gocore_etcd_config_snapshot_get_uint(
     value: *mut u64,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    get_plain((snapshot, path), value, err, typed_at)
+    get_scalar((snapshot, path), value, err, typed_at)
 }
 
 /// Reads the number at `path`, which may be an integer. `*value` (which may be NULL) is the number.
@@ -132,7 +132,7 @@ pub extern "C" fn gocore_etcd_config_snapshot_get_double(
     value: *mut f64,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    get_plain((snapshot, path), value, err, typed_at)
+    get_scalar((snapshot, path), value, err, typed_at)
 }
 
 /// Reads the boolean at `path`. `*value` (which may be NULL) is the boolean.
@@ -146,7 +146,7 @@ pub extern "C" fn gocore_etcd_config_snapshot_get_bool(
     value: *mut bool,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    get_plain((snapshot, path), value, err, typed_at)
+    get_scalar((snapshot, path), value, err, typed_at)
 }
 
 /// Reads the duration at `path`, which is written as in Go: "30s", "1h30m", "250ms". `*value` (which may be NULL) is
@@ -161,7 +161,7 @@ pub extern "C" fn gocore_etcd_config_snapshot_get_duration_ms(
     value: *mut i64,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    get_plain((snapshot, path), value, err, |document, path| {
+    get_scalar((snapshot, path), value, err, |document, path| {
         let milliseconds = parse_duration(&typed_at::<String>(document, path)?).and_then(|nanoseconds| {
             let rounded = i64::try_from(nanoseconds.unsigned_abs().div_ceil(1_000_000)).ok()?;
             Some(if nanoseconds < 0 { -rounded } else { rounded })
@@ -181,7 +181,7 @@ pub extern "C" fn gocore_etcd_config_snapshot_get_len(
     value: *mut usize,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    get_plain((snapshot, path), value, err, |document, path| {
+    get_scalar((snapshot, path), value, err, |document, path| {
         value_at(document, path)?.as_list().map(<[Value]>::len).ok_or_else(|| malformed(path, "expected a list"))
     })
 }

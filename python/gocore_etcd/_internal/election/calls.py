@@ -47,8 +47,8 @@ class LeadershipBase(LockLikeBase):
 
     def _proclaim(self, identity: str, timeout: Timeout) -> Call[None]:
         op, native = "election.proclaim", self._native
-        name, nanos = check_str(op, "identity", identity), request_timeout_ns(op, timeout)
-        return Call(op, lambda: _native.leadership_proclaim(native, nanos, name), discard_result)
+        identity, nanos = check_str(op, "identity", identity), request_timeout_ns(op, timeout)
+        return Call(op, lambda: _native.leadership_proclaim(native, nanos, identity), discard_result)
 
     def _leader(self, timeout: Timeout) -> Call[Leader | None]:
         op, native, nanos = "election.leader", self._native, request_timeout_ns("election.leader", timeout)
@@ -87,7 +87,7 @@ class Observer(ObservationBase, Subscription):
 
 def campaign(  # noqa: PLR0917
     client: ClientBase,
-    make: Callable[[ClientBase, _native.Leadership], L],
+    leadership_class: Callable[[ClientBase, _native.Leadership], L],
     key: str,
     identity: str,
     ttl: Seconds,
@@ -95,24 +95,25 @@ def campaign(  # noqa: PLR0917
 ) -> Call[L]:
     """Campaign for a leadership, or try once if the timeout is 0."""
     op = "election.campaign"
-    native, name, shown = client._native_client(op), check_str(op, "key", key), check_str(op, "identity", identity)  # noqa: SLF001
+    native = client._native_client(op)  # noqa: SLF001
+    key, identity = check_str(op, "key", key), check_str(op, "identity", identity)
     nanos, ttl_nanos = wait_timeout_ns(op, timeout), nanoseconds(op, "ttl", ttl)
-    wrap = partial(make, client)
+    wrap = partial(leadership_class, client)
     if nanos != 0:
-        return Call(op, lambda: _native.election_campaign(native, nanos, name, shown, ttl_nanos), wrap)
-    finish = raise_if_taken(op, name, "another client leads or campaigns", wrap)
-    return Call(op, lambda: _native.election_try_campaign(native, name, shown, ttl_nanos), finish)
+        return Call(op, lambda: _native.election_campaign(native, nanos, key, identity, ttl_nanos), wrap)
+    finish = raise_if_taken(op, key, "another client leads or campaigns", wrap)
+    return Call(op, lambda: _native.election_try_campaign(native, key, identity, ttl_nanos), finish)
 
 
 def leader(client: ClientBase, key: str, timeout: Timeout) -> Call[Leader | None]:
     """Read who leads."""
     op = "election.leader"
-    native, name, nanos = client._native_client(op), check_str(op, "key", key), request_timeout_ns(op, timeout)  # noqa: SLF001
-    return Call(op, lambda: _native.election_leader(native, nanos, name), lazy.election.convert_leader)
+    native, key, nanos = client._native_client(op), check_str(op, "key", key), request_timeout_ns(op, timeout)  # noqa: SLF001
+    return Call(op, lambda: _native.election_leader(native, nanos, key), lazy.election.convert_leader)
 
 
 def observe(client: ClientBase, key: str) -> Events[Leader | None]:
     """Start observing who leads."""
     op = "election.observe"
-    native, name = client._native_client(op), check_str(op, "key", key)  # noqa: SLF001
-    return Events(client, op, lambda: _native.election_observe(native, name), lazy.election.convert_leader)
+    native, key = client._native_client(op), check_str(op, "key", key)  # noqa: SLF001
+    return Events(client, op, lambda: _native.election_observe(native, key), lazy.election.convert_leader)

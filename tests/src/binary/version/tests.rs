@@ -1,7 +1,7 @@
 use super::Version;
 
 #[test]
-fn the_lease_fixes_are_known_per_release_line() {
+fn the_fixes_for_lease_expiry_are_known_per_release_line() {
     for (fixed, text) in [
         (false, "3.4.37"),
         (true, "3.4.38"),

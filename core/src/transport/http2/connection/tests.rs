@@ -19,15 +19,15 @@ use crate::transport::http2::failure::{is_connect_error, is_unsent};
 use crate::transport::http2::target::ConnectionSettings;
 
 #[tokio::test]
-async fn a_head_and_its_message_are_written_at_once_and_the_message_ends_the_request() {
+async fn headers_and_message_are_written_at_once_and_the_message_ends_the_request() {
     let (listener, address) = listener().await;
     let connection = connection(&address, |config| config);
     let peer = async {
         let mut peer = Peer::accept(&listener).await;
         for stream in [1, 3] {
-            let head = peer.next(HEADERS).await;
+            let headers = peer.next(HEADERS).await;
             let message = peer.frame().await.unwrap();
-            assert_eq!((head.stream, message.kind, &*message.bytes), (stream, DATA, &b"put"[..]));
+            assert_eq!((headers.stream, message.kind, &*message.bytes), (stream, DATA, &b"put"[..]));
             assert!(message.is_in_same_read, "one write for both");
             assert_eq!(message.flags & END_STREAM, END_STREAM, "no frame of its own for the end");
             peer.respond(stream).await;
@@ -42,7 +42,7 @@ async fn a_head_and_its_message_are_written_at_once_and_the_message_ends_the_req
 }
 
 #[tokio::test]
-async fn requests_that_find_no_connection_wait_for_the_same() {
+async fn requests_that_find_no_connection_wait_for_the_same_new_one() {
     let (listener, address) = listener().await;
     let connection = connection(&address, |config| config);
     let peer = async {

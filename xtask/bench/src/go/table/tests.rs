@@ -1,17 +1,21 @@
 use super::{Line, Table};
 use crate::go::rows::{Kind, ROWS};
 
+/// The indexes of the two sides that a line compares: this library and the Go package.
+const OURS: usize = 0;
+const GO: usize = 1;
+
 fn tables() -> [Table; 2] {
     [false, true].map(|markdown| Table { environment: "here".to_owned(), markdown })
 }
 
 #[test]
-fn a_row_that_went_wrong_afterwards_keeps_its_measurements_and_says_so() {
+fn a_row_that_failed_after_measuring_keeps_its_measurements_and_says_so() {
     let row = ROWS.iter().find(|row| row.kind == Kind::Registrations).expect("there is one");
     let mut lines: Vec<_> = row.lines.iter().map(Line::new).collect();
     for line in &mut lines {
-        line.add(0, vec![0.002]);
-        line.add(1, vec![0.004]);
+        line.add(OURS, vec![0.002]);
+        line.add(GO, vec![0.004]);
     }
     for table in tables() {
         let text = table.row(&lines, &["round 1: not all instances were deregistered: why".to_owned()]);
