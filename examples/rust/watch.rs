@@ -14,12 +14,12 @@ async fn main() -> Result<()> {
         endpoints.push("127.0.0.1:2379".to_owned());
     }
     let client = Client::connect(ClientConfig::new(endpoints)).await?;
-    let below = client.key(["flags"]) + "/";
-    let end = format!("{below}end").into_bytes();
+    let flags_prefix = client.key(["flags"]) + "/";
+    let end_key = format!("{flags_prefix}end").into_bytes();
 
     let mut flags = BTreeMap::new();
-    let mut watch = client.kv().watch(Range::prefix(below))?;
-    while !flags.contains_key(&end) {
+    let mut watch = client.kv().watch(Range::prefix(flags_prefix))?;
+    while !flags.contains_key(&end_key) {
         let update = match watch.next().await {
             Err(error) if error.kind() != ErrorKind::Closed => {
                 eprintln!("{error}"); // the watch continues

@@ -1,4 +1,4 @@
-//! Keeps the last instances of a service when a view would become empty. No I/O.
+//! Keeps the last instances of a service when a view (the local list of its instances) would become empty. No I/O.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -11,7 +11,7 @@ use crate::time::SuspendAwareInstant;
 /// Those that were removed within this time are kept together.
 const GROUP_WINDOW: Duration = Duration::from_secs(30);
 
-/// How many of them are remembered, besides those that the view has shown until now.
+/// How many removed instances are remembered, besides those that the view has shown until now.
 const MAX_REMOVED: usize = 10_000;
 
 #[derive(Debug, Default)]

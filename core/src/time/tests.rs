@@ -21,7 +21,7 @@ async fn the_earlier_deadline_applies_and_a_huge_one_is_never() {
 }
 
 #[test]
-fn boot_time_runs_forward_and_saturates() {
+fn suspend_aware_time_runs_forward_and_saturates() {
     let earlier = SuspendAwareInstant::now();
     assert!(earlier > SuspendAwareInstant::ZERO && SuspendAwareInstant::now() >= earlier);
     assert_eq!(SuspendAwareInstant::from_nanos(5).minus(Duration::from_secs(1)), SuspendAwareInstant::ZERO);

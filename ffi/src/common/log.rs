@@ -55,9 +55,9 @@ pub type gocore_etcd_log_callback =
 /// number. A callback that calls the library may receive records about its own calls.
 ///
 /// Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is freed by `user_free`.
-/// Threads: any; never waits. The callback runs on a thread of the library, also if the clients dispatch their
-/// callbacks. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. After an error the
-/// callback never runs. Since 0.1.
+/// Threads: any; never waits. The callback runs on a thread of the library, also if the application runs its clients'
+/// callbacks in its own event loop. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread.
+/// After an error the callback never runs. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_log_subscribe(
     level: i32,
@@ -78,7 +78,7 @@ pub extern "C" fn gocore_etcd_log_subscribe(
         let log = Log::new(level);
         let subscriber = Subscriber::new(
             CallbackExecutor::Threads,
-            Sink { callback, user, log: log.clone(), _reservation: reservation },
+            LogHandler { callback, user, log: log.clone(), _reservation: reservation },
         );
         out.give(subscriber.clone().into());
         log.listen(move || subscriber.wake());
@@ -144,14 +144,14 @@ pub extern "C" fn gocore_etcd_log_record_dropped(record: *const gocore_etcd_log_
 }
 
 /// A subscription to the log.
-struct Sink {
+struct LogHandler {
     callback: extern "C" fn(user_data: *mut c_void, record: *const gocore_etcd_log_record),
     user: UserData,
     log: Arc<Log>,
     _reservation: ThreadReservation,
 }
 
-impl Handler for Sink {
+impl Handler for LogHandler {
     fn call(&mut self, cancelled: &CancelToken) -> NextStep {
         // One record at a time, so that cancelling takes effect between two callbacks.
         let (taken, dropped) = self.log.take(1);

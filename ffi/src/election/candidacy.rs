@@ -112,9 +112,9 @@ pub extern "C" fn gocore_etcd_election_candidacy(
         let client = handle(op, "client", client)?;
         let Candidate { key, identity, ttl, .. } = Candidate::read(op, key, identity, options)?;
         let started = client.client.candidacy(&key, &identity, ttl)?;
-        let full = started.key().to_owned();
+        let full_key = started.key().to_owned();
         // Cannot fail: the core refuses names with NUL.
-        let key = CString::new(full.as_str()).unwrap_or_default();
+        let key = CString::new(full_key.as_str()).unwrap_or_default();
         let states = candidacy_states(&started);
         let mut state = CandidacyState::Waiting { place: None };
         let call = move |user_data, update: Result<CandidacyState>| {
@@ -125,18 +125,18 @@ pub extern "C" fn gocore_etcd_election_candidacy(
             };
             state = now;
             let problem = problem.as_ref().map_or(ptr::null(), ptr::from_ref);
-            callback(user_data, number(state), place(state), token(state), problem);
+            callback(user_data, state_code(state), place(state), token(state), problem);
         };
         subscribe(op, &client, states, user, call, |subscriber| {
             subscriber.make_urgent();
-            let shared = CandidacyShared { key: full, candidacy: started, client: client.clone(), subscriber };
+            let shared = CandidacyShared { key: full_key, candidacy: started, client: client.clone(), subscriber };
             out.give(gocore_etcd_candidacy { shared: ForkGuarded::new(Arc::new(shared)), key });
         })?;
         Ok(OK)
     })
 }
 
-fn number(state: CandidacyState) -> i32 {
+fn state_code(state: CandidacyState) -> i32 {
     match state {
         CandidacyState::Leading { .. } => GOCORE_ETCD_CANDIDACY_LEADING,
         CandidacyState::Lost => GOCORE_ETCD_CANDIDACY_LOST,
@@ -161,7 +161,7 @@ fn token(state: CandidacyState) -> i64 {
 }
 
 /// Reads the current state. Returns `zero` for NULL and in a forked child.
-fn read<T: Copy>(candidacy: *const gocore_etcd_candidacy, zero: T, select: impl FnOnce(&Candidacy) -> T) -> T {
+fn read_or<T: Copy>(candidacy: *const gocore_etcd_candidacy, zero: T, select: impl FnOnce(&Candidacy) -> T) -> T {
     getter_with_signals_blocked(candidacy, zero, |candidacy| {
         candidacy.shared.get("candidacy").map_or(zero, |shared| select(&shared.candidacy))
     })
@@ -183,7 +183,7 @@ pub extern "C" fn gocore_etcd_candidacy_key(candidacy: *const gocore_etcd_candid
 /// child. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_candidacy_state(candidacy: *const gocore_etcd_candidacy) -> i32 {
-    read(candidacy, 0, |candidacy| number(candidacy.state()))
+    read_or(candidacy, 0, |candidacy| state_code(candidacy.state()))
 }
 
 /// How many candidates are ahead in the queue while it waits: 1 when only the leader is. 0 until it has entered the
@@ -194,7 +194,7 @@ pub extern "C" fn gocore_etcd_candidacy_state(candidacy: *const gocore_etcd_cand
 /// child. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_candidacy_place(candidacy: *const gocore_etcd_candidacy) -> u64 {
-    read(candidacy, 0, |candidacy| place(candidacy.state()))
+    read_or(candidacy, 0, |candidacy| place(candidacy.state()))
 }
 
 /// The fencing token while it leads, as gocore_etcd_leadership_token returns it. Otherwise 0.
@@ -203,7 +203,7 @@ pub extern "C" fn gocore_etcd_candidacy_place(candidacy: *const gocore_etcd_cand
 /// child. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_candidacy_token(candidacy: *const gocore_etcd_candidacy) -> i64 {
-    read(candidacy, 0, |candidacy| token(candidacy.state()))
+    read_or(candidacy, 0, |candidacy| token(candidacy.state()))
 }
 
 /// Whether it leads now. This read compares clocks itself, see gocore_etcd_leadership_is_leader.
@@ -212,7 +212,7 @@ pub extern "C" fn gocore_etcd_candidacy_token(candidacy: *const gocore_etcd_cand
 /// forked child. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_candidacy_is_leader(candidacy: *const gocore_etcd_candidacy) -> bool {
-    read(candidacy, false, |candidacy| token(candidacy.state()) != 0)
+    read_or(candidacy, false, |candidacy| token(candidacy.state()) != 0)
 }
 
 /// The leadership while it leads, else NULL. Resigning the leadership ends the candidacy. Freeing the returned handle

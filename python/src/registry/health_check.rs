@@ -15,9 +15,9 @@ use crate::shared::event_stream::EventStream;
 const OP: &str = "registration.check";
 
 /// A value that is used once, and never in a forked child.
-struct Once<T>(ForkGuarded<Mutex<Option<T>>>);
+struct TakeOnce<T>(ForkGuarded<Mutex<Option<T>>>);
 
-impl<T> Once<T> {
+impl<T> TakeOnce<T> {
     fn new(value: T) -> Self {
         Self(ForkGuarded::new(Mutex::new(Some(value))))
     }
@@ -29,7 +29,7 @@ impl<T> Once<T> {
 
 /// A health check, until `registry_register` takes it.
 #[pyclass(frozen, module = "gocore_etcd._native")]
-pub(crate) struct HealthCheck(Once<CoreCheck>);
+pub(crate) struct HealthCheck(TakeOnce<CoreCheck>);
 
 impl HealthCheck {
     pub(crate) fn take(&self) -> Option<CoreCheck> {
@@ -39,7 +39,7 @@ impl HealthCheck {
 
 /// Asks for one check.
 #[pyclass(frozen, module = "gocore_etcd._native")]
-pub(crate) struct CheckRequest(Once<bridge::CheckRequest>);
+pub(crate) struct CheckRequest(TakeOnce<bridge::CheckRequest>);
 
 #[pymethods]
 impl CheckRequest {
@@ -64,9 +64,9 @@ pub(crate) fn registry_health_check(
         let runtime = &client.connection("registry.register")?.runtime;
         let (check, requests) = bridge::health_check();
         let check = check.interval(Duration::from_nanos(interval)).timeout(Duration::from_nanos(timeout));
-        let convert = |py: Python<'_>, request| CheckRequest(Once::new(request)).into_py_any(py);
+        let convert = |py: Python<'_>, request| CheckRequest(TakeOnce::new(request)).into_py_any(py);
         Ok((
-            HealthCheck(Once::new(check.failure_threshold(failures))),
+            HealthCheck(TakeOnce::new(check.failure_threshold(failures))),
             EventStream::new(runtime, OP, requests, convert),
         ))
     })

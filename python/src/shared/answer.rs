@@ -12,7 +12,8 @@ use pyo3::prelude::*;
 use crate::shared::call::catch_errors;
 use crate::shared::error::to_py_exception;
 
-/// Converts a result to a Python object. This happens on the thread that takes the answer, not on the dispatcher's.
+/// Converts a result to a Python object. This happens on the thread that takes the answer, not on the dispatcher (the
+/// Python thread that passes answers on to waiting threads).
 pub(crate) type ToPython = Box<dyn FnOnce(Python<'_>) -> PyResult<Py<PyAny>> + Send>;
 
 /// The answer to a call. It can be taken once. If it is not taken, dropping it releases the result, except in a forked
@@ -60,7 +61,7 @@ enum State {
     /// It has not arrived. `has_blocked_thread` is whether a thread is waiting for it.
     Awaited { has_blocked_thread: bool },
     /// It has not arrived. It goes to the waiter with this number.
-    Sent(Arc<dyn Waiters>, u64),
+    WaiterRegistered(Arc<dyn Waiters>, u64),
     /// It has arrived and can be taken.
     Arrived(Answer),
     /// It was taken, delivered or abandoned.
@@ -85,7 +86,7 @@ impl PendingAnswer {
                     self.arrived.notify_one();
                 }
             }
-            State::Sent(waiters, waiter) => {
+            State::WaiterRegistered(waiters, waiter) => {
                 drop(state);
                 waiters.deliver(waiter, answer);
             }
@@ -123,7 +124,7 @@ impl PendingAnswer {
     pub(crate) fn deliver_to(&self, waiters: Arc<dyn Waiters>, waiter: u64) {
         let mut state = self.state();
         match mem::replace(&mut *state, State::Finished) {
-            State::Awaited { .. } => *state = State::Sent(waiters, waiter),
+            State::Awaited { .. } => *state = State::WaiterRegistered(waiters, waiter),
             State::Arrived(answer) => {
                 drop(state);
                 waiters.deliver(waiter, answer);

@@ -56,9 +56,9 @@ impl Operation {
     ) -> Self {
         let Call { op, key, writes, timeout } = call;
         let (pending, key) = (Arc::new(PendingAnswer::default()), key.to_vec());
-        let arrives = pending.clone();
+        let destination = pending.clone();
         let complete = move |result: Result<T>| {
-            arrives.put(Answer::new(match result {
+            destination.put(Answer::new(match result {
                 Ok(value) => Ok(Box::new(move |py: Python<'_>| convert(py, value)) as ToPython),
                 Err(error) => Err(with_key(error, &key)),
             }));

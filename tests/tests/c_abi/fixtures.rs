@@ -54,7 +54,7 @@ pub(crate) fn check_unless_cached(name: &str, test: &str, check: impl FnOnce()) 
     result.unwrap_or_else(|why| panic!("{why:#}"));
 }
 
-/// Whether C++ programs can be compiled here. If not, this reports it each time.
+/// Whether C++ programs can be compiled here. If not, each call reports them as not run.
 pub(crate) fn has_cplusplus() -> bool {
     let has = c::has("g++");
     if !has {
@@ -80,10 +80,10 @@ pub(crate) fn compile_with(source: &str, args: &[&str]) -> PathBuf {
     program
 }
 
-/// The path of the program that is compiled from `source`. `way` distinguishes different builds of one source.
-pub(crate) fn program_path(source: &Path, way: &impl Hash) -> PathBuf {
+/// The path of the program that is compiled from `source`. `variant` distinguishes different builds of one source.
+pub(crate) fn program_path(source: &Path, variant: &impl Hash) -> PathBuf {
     let mut hasher = DefaultHasher::new();
-    (source, way).hash(&mut hasher);
+    (source, variant).hash(&mut hasher);
     let name = source.file_name().expect("a file").to_string_lossy().replace('.', "_");
     programs_dir().join(format!("{name}.{:016x}", hasher.finish()))
 }

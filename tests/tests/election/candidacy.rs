@@ -11,6 +11,7 @@ use tokio::time::timeout;
 
 use crate::fixtures::{TTL, WAIT_TIMEOUT, candidates, client_of, put, state, until_candidates, until_leading};
 
+/// `place` is the number of candidates ahead, None until they are counted.
 const WAITING: CandidacyState = CandidacyState::Waiting { place: None };
 
 #[tokio::test]
@@ -41,7 +42,7 @@ async fn a_candidacy_waits_with_its_place_leads_and_resigns() {
 }
 
 #[tokio::test]
-async fn a_try_succeeds_right_after_a_candidacy_was_dropped_at_any_step_of_its_campaign() {
+async fn try_campaign_succeeds_right_after_a_candidacy_was_dropped_at_any_step_of_its_campaign() {
     let server = Server::plain().await;
     let client = client_of(&server).await;
     for round in 0..40 {
@@ -94,7 +95,7 @@ async fn a_candidacy_whose_key_is_deleted_reports_lost_and_queues_again() {
     let server = Server::plain().await;
     let (ours, other, etcd) = (client_of(&server).await, client_of(&server).await, server.client().await);
     let mut candidacy = ours.candidacy("k", "me", TTL).expect("candidacy");
-    let first = until_leading(&mut candidacy).await;
+    let first_token = until_leading(&mut candidacy).await;
     let next = other.candidacy("k", "next", TTL).expect("candidacy");
     until_candidates(&etcd, "k", 2).await;
     let leader = candidates(&etcd, "k").await.swap_remove(0);
@@ -104,13 +105,13 @@ async fn a_candidacy_whose_key_is_deleted_reports_lost_and_queues_again() {
     deleted.expect("delete");
     assert_eq!(lost, CandidacyState::Lost);
     assert_eq!(state(&mut candidacy).await, CandidacyState::Waiting { place: Some(1) }, "at the end of the queue");
-    let place = candidates(&etcd, "k").await.swap_remove(1);
-    kv.delete(place, None).await.expect("delete");
+    let our_key = candidates(&etcd, "k").await.swap_remove(1);
+    kv.delete(our_key, None).await.expect("delete");
     // The candidacy checks the queue when its predecessor leaves, and finds that its own key is gone.
     let (lost, resigned) = tokio::join!(state(&mut candidacy), next.resign());
     resigned.expect("resign");
     assert_eq!(lost, CandidacyState::Lost);
-    assert!(until_leading(&mut candidacy).await > first);
+    assert!(until_leading(&mut candidacy).await > first_token);
 }
 
 #[tokio::test]
@@ -121,7 +122,7 @@ async fn a_candidacy_that_is_cut_off_reports_lost_within_its_ttl_and_leads_as_so
     let ours = Client::connect(config).await.expect("connect");
     let ttl = Duration::from_secs(2);
     let mut leads = ours.candidacy("k", "me", ttl).expect("candidacy");
-    let first = until_leading(&mut leads).await;
+    let first_token = until_leading(&mut leads).await;
     put(&etcd, "/go-core/elections/other/x", "leader", 0).await;
     let mut waits = ours.candidacy("other", "me", ttl).expect("candidacy");
     while state(&mut waits).await != (CandidacyState::Waiting { place: Some(1) }) {}
@@ -143,7 +144,7 @@ async fn a_candidacy_that_is_cut_off_reports_lost_within_its_ttl_and_leads_as_so
     abandoned.resign().await.expect("there is nothing to resign, so nothing asks etcd");
     etcd.kv_client().delete("/go-core/elections/other/x", None).await.expect("delete");
     proxy.pass();
-    assert!(until_leading(&mut leads).await > first);
+    assert!(until_leading(&mut leads).await > first_token);
     until_leading(&mut waits).await;
     until_leading(&mut started).await;
 }
@@ -183,9 +184,9 @@ async fn resigning_the_leadership_of_a_candidacy_ends_it_at_once() {
 #[tokio::test]
 async fn a_candidacy_whose_resignation_is_dropped_at_any_await_leads_no_longer_and_is_finished_by_dropping_it() {
     let server = Server::plain().await;
-    let (etcd, warm) = (server.client().await, client_of(&server).await);
+    let (etcd, ours) = (server.client().await, client_of(&server).await);
     for polls in 0..6 {
-        let mut candidacy = warm.candidacy("k", "me", TTL).expect("candidacy");
+        let mut candidacy = ours.candidacy("k", "me", TTL).expect("candidacy");
         until_leading(&mut candidacy).await;
         let leadership = candidacy.leadership().expect("leading");
         drop(poll_at_most(candidacy.resign(), polls, SHORT_WAIT).await);

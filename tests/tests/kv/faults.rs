@@ -54,8 +54,8 @@ async fn while_the_server_is_frozen_calls_end_at_their_deadline_and_writes_may_h
         assert!(took >= TIMEOUT && took < TIMEOUT + SLACK, "{took:?}");
         server.thaw();
     };
-    let default_timeout = client.kv();
-    let ((), waited) = tokio::join!(calls, default_timeout.get("/unchanged"));
+    let kv_with_default_timeout = client.kv();
+    let ((), waited) = tokio::join!(calls, kv_with_default_timeout.get("/unchanged"));
     assert!(waited.expect("a read that can wait is answered afterwards").is_some());
     client.kv().put("/k", "after").await.expect("the same client continues");
 }
@@ -68,10 +68,10 @@ async fn a_write_that_was_never_sent_is_sent_as_soon_as_etcd_is_available() {
     // The first put may still use the old connection. The second one cannot connect, so nothing of it is sent.
     let error = client.kv().with_timeout(TIMEOUT).put("/k", "lost").await.expect_err("etcd is unavailable");
     assert!(matches!(error.kind(), ErrorKind::Unavailable | ErrorKind::DeadlineExceeded), "{error}");
-    let never = client.kv().with_timeout(TIMEOUT).put("/k", "lost").await.expect_err("etcd is unavailable");
-    assert!(!never.maybe_applied() && never.is_retryable(), "{never}");
-    let waits = client.kv().with_timeout(WAIT_TIMEOUT);
-    let (put, ()) = tokio::join!(waits.put("/k", "waited"), server.restart());
+    let unsent = client.kv().with_timeout(TIMEOUT).put("/k", "lost").await.expect_err("etcd is unavailable");
+    assert!(!unsent.maybe_applied() && unsent.is_retryable(), "{unsent}");
+    let patient_kv = client.kv().with_timeout(WAIT_TIMEOUT);
+    let (put, ()) = tokio::join!(patient_kv.put("/k", "waited"), server.restart());
     put.expect("it waited for the server");
     assert_eq!(client.kv().get("/k").await.expect("get").expect("there").version, 1, "once");
 }
@@ -97,16 +97,16 @@ async fn with_lost_response<T>(
 async fn a_write_whose_response_was_lost_is_never_sent_again() {
     let server = Server::plain().await;
     let proxy = Proxy::start(server.address());
-    let (path, kv) = ((&server, &proxy), client([proxy.endpoint()]).await.kv());
+    let (route, kv) = ((&server, &proxy), client([proxy.endpoint()]).await.kv());
     kv.put("/deleted", "v").await.expect("put");
     // Writes only because its condition does not hold.
     let txn = Txn::new().when(Compare::version("/none", Cmp::Greater, 0)).then(Op::get("/put"));
     let txn = txn.otherwise(Op::put("/txn", "v"));
     let results = [
-        with_lost_response(path, "Put", kv.put("/put", "v")).await.map(drop),
-        with_lost_response(path, "Put", kv.put_with_prev("/prev", "v", 0)).await.map(drop),
-        with_lost_response(path, "Txn", kv.commit(txn)).await.map(drop),
-        with_lost_response(path, "DeleteRange", kv.delete("/deleted")).await.map(drop),
+        with_lost_response(route, "Put", kv.put("/put", "v")).await.map(drop),
+        with_lost_response(route, "Put", kv.put_with_prev("/prev", "v", 0)).await.map(drop),
+        with_lost_response(route, "Txn", kv.commit(txn)).await.map(drop),
+        with_lost_response(route, "DeleteRange", kv.delete("/deleted")).await.map(drop),
     ];
     for result in results {
         let error = result.expect_err("its answer is lost, and it is not sent again");
@@ -124,12 +124,12 @@ async fn a_read_a_renewal_and_a_revocation_whose_responses_were_lost_are_sent_ag
     let server = Server::plain().await;
     let proxy = Proxy::start(server.address());
     let client = client([proxy.endpoint()]).await;
-    let (path, leases) = ((&server, &proxy), client.leases());
+    let (route, leases) = ((&server, &proxy), client.leases());
     let lease = leases.grant(Duration::from_secs(60)).await.expect("grant");
     client.kv().put("/k", "v").await.expect("put");
-    let got = with_lost_response(path, "Range", client.kv().get("/k")).await.expect("get");
+    let got = with_lost_response(route, "Range", client.kv().get("/k")).await.expect("get");
     assert_eq!(got.expect("there").value, b"v");
-    with_lost_response(path, "LeaseKeepAlive", leases.renew(lease)).await.expect("renew");
-    with_lost_response(path, "LeaseRevoke", leases.revoke(lease)).await.expect("revoke");
+    with_lost_response(route, "LeaseKeepAlive", leases.renew(lease)).await.expect("renew");
+    with_lost_response(route, "LeaseRevoke", leases.revoke(lease)).await.expect("revoke");
     assert_eq!(leases.time_to_live(lease, false).await.expect("read"), None);
 }

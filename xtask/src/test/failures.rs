@@ -5,11 +5,11 @@ use std::collections::HashMap;
 use std::fmt;
 
 /// How many of the last output lines of a failed test are printed again.
-const LINES: usize = 15;
+const MAX_LINES_PER_TEST: usize = 15;
 /// The maximum length of such a line, in characters. The rest is cut off.
-const WIDTH: usize = 400;
+const MAX_LINE_LENGTH: usize = 400;
 /// The output of at most this many tests is printed again. The other failed tests are only named.
-const TESTS: usize = 10;
+const MAX_TESTS_WITH_OUTPUT: usize = 10;
 
 /// Reads the output of a test run line by line.
 #[derive(Debug, Default)]
@@ -61,8 +61,8 @@ impl Failures {
             self.add_target(rest.trim_end_matches('`'));
         } else if line == "failures:" {
             self.names.clear();
-            let lists = matches!(self.section, Section::Output(Some(_)));
-            self.section = if lists { Section::Names } else { Section::Output(None) };
+            let names_follow = matches!(self.section, Section::Output(Some(_)));
+            self.section = if names_follow { Section::Names } else { Section::Output(None) };
         } else if let (Some(name), Section::Output(_) | Section::Names) = (output_of, &self.section) {
             self.section = Section::Output(Some(name.to_owned()));
         } else {
@@ -85,11 +85,11 @@ impl Failures {
 
 impl fmt::Display for Failures {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for test in self.targets.iter().flat_map(|target| &target.tests).take(TESTS) {
+        for test in self.targets.iter().flat_map(|target| &target.tests).take(MAX_TESTS_WITH_OUTPUT) {
             writeln!(f, "\n{} printed last:", test.name)?;
             let relevant: Vec<_> = test.output.iter().filter(|line| is_relevant(line)).collect();
-            for line in &relevant[relevant.len().saturating_sub(LINES)..] {
-                writeln!(f, "  {}", line.chars().take(WIDTH).collect::<String>())?;
+            for line in &relevant[relevant.len().saturating_sub(MAX_LINES_PER_TEST)..] {
+                writeln!(f, "  {}", line.chars().take(MAX_LINE_LENGTH).collect::<String>())?;
             }
         }
         for target in &self.targets {

@@ -106,7 +106,7 @@ fn yaml_is_read_as_in_a_file_and_round_trips() {
 }
 
 #[test]
-fn a_number_with_a_tag_is_written_as_in_a_copy_of_its_document() {
+fn a_number_with_a_yaml_tag_round_trips() {
     let document = Document::from_yaml("a: !!float 1\nb: !!int '5'\nc: !!int 010\n").unwrap();
     assert_eq!(Document::from_yaml(&document.to_yaml()).unwrap().raw(), document.raw());
 }
@@ -124,7 +124,7 @@ fn json_keeps_the_digits_of_a_long_integer() {
 }
 
 #[test]
-fn equal_items_that_move_keep_one_text_each() {
+fn equal_numbers_that_move_in_a_list_each_keep_one_original_spelling() {
     let mut moved = (*Document::from_json(r#"{"l": [1.2, 1.1, 1.1]}"#).unwrap().raw()).clone();
     moved.keep_texts_of(&Document::from_yaml("l: [1.1, 1.10, 1.20]").unwrap().raw());
     assert_eq!(Document::from_raw(moved).to_yaml(), Document::from_yaml("l: [1.20, 1.1, 1.10]").unwrap().to_yaml());

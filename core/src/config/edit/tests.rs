@@ -30,7 +30,7 @@ fn edited(edit: &Edit, stored: &Map) -> Result<Map> {
 
 /// The program knows the stored document as `before`, and wants it to be `wanted`.
 #[track_caller]
-fn stores(stored: &str, before: &str, wanted: &str, expected: &str) {
+fn assert_stores(stored: &str, before: &str, wanted: &str, expected: &str) {
     let (stored, edit) = (map(stored), edit(&map(before), &map(wanted), &map(stored)));
     assert_eq!(edited(&edit, &stored).unwrap(), map(expected));
 }
@@ -38,30 +38,30 @@ fn stores(stored: &str, before: &str, wanted: &str, expected: &str) {
 #[test]
 fn what_is_wanted_is_stored_in_the_stored_spelling() {
     let (before, wanted) = ("{server: {max_conn: 1}, a: 1}", "{server: {max_conn: 2}, a: 1, b: 3}");
-    stores("{Server: {MaxConn: 1}}", before, wanted, "{Server: {MaxConn: 2}, b: 3}");
-    stores("{server.maxconn: 1}", before, wanted, "{server.maxconn: 2, b: 3}");
-    stores("{server: {maxconn: 1}, B: 2}", before, wanted, "{server: {maxconn: 2}, B: 2, b: 3}");
+    assert_stores("{Server: {MaxConn: 1}}", before, wanted, "{Server: {MaxConn: 2}, b: 3}");
+    assert_stores("{server.maxconn: 1}", before, wanted, "{server.maxconn: 2, b: 3}");
+    assert_stores("{server: {maxconn: 1}, B: 2}", before, wanted, "{server: {maxconn: 2}, B: 2, b: 3}");
 }
 
 #[test]
 fn keys_with_dots_are_changed_where_they_are() {
     let (before, wanted) = ("{labels: {k8s.io/app: a}}", "{labels: {k8s.io/app: b, k8s.io/new: c}}");
-    stores("{labels: {k8s: {io/app: a}}}", before, wanted, "{labels: {k8s: {io/app: b}, k8s.io/new: c}}");
-    stores("{labels: {k8s.io/app: a}}", before, wanted, wanted);
+    assert_stores("{labels: {k8s: {io/app: a}}}", before, wanted, "{labels: {k8s: {io/app: b}, k8s.io/new: c}}");
+    assert_stores("{labels: {k8s.io/app: a}}", before, wanted, wanted);
 }
 
 #[test]
 fn an_entry_can_be_renamed_to_a_similar_name() {
     let (before, wanted) = ("{labels: {Zone-A: 1}}", "{labels: {zone_a: 1}}");
-    stores("{Labels: {Zone-A: 1}}", before, wanted, "{Labels: {zone_a: 1}}");
-    stores("{Labels: {Zone-A: 1, b: 2}}", before, wanted, "{Labels: {zone_a: 1, b: 2}}");
+    assert_stores("{Labels: {Zone-A: 1}}", before, wanted, "{Labels: {zone_a: 1}}");
+    assert_stores("{Labels: {Zone-A: 1, b: 2}}", before, wanted, "{Labels: {zone_a: 1, b: 2}}");
 }
 
 #[test]
 fn what_the_program_does_not_change_stays_and_what_it_leaves_out_goes() {
     let (before, wanted) = ("{labels: {a: 1, b: 2}, tls: {cert: x}, old: {x: 1}}", "{labels: {b: 2}, tls: null}");
     let stored = "{labels: {a: 1, b: 2, new: 3}, TLS: {cert: x}, old: {x: 1}, newer: {x: 1}}";
-    stores(stored, before, wanted, "{labels: {b: 2, new: 3}, TLS: null, newer: {x: 1}}");
+    assert_stores(stored, before, wanted, "{labels: {b: 2, new: 3}, TLS: null, newer: {x: 1}}");
 }
 
 #[test]
@@ -80,14 +80,14 @@ fn a_value_that_both_have_changed_is_a_conflict_and_others_are_not() {
 }
 
 #[test]
-fn if_nothing_is_stored_the_whole_document_is() {
+fn if_nothing_is_stored_the_whole_document_is_written() {
     let edit = edit(&map("{a: 1, b: 1}"), &map("{a: 1, b: 2}"), &map("{a: 1, b: 1}"));
     let changes = edit.changes(None).unwrap();
     assert_eq!(changes, difference(&Map::new(), &map("{a: 1, b: 2}")));
 }
 
 #[test]
-fn what_a_higher_layer_gives_is_not_a_part_of_the_whole() {
+fn values_from_an_overriding_layer_are_left_out_of_the_whole_document() {
     let (wanted, before) = ("{port: 9000, host: db, labels: {a: 1, b: 2}}", "{port: 9000, host: web, labels: {a: 1}}");
     let upper = map("{port: '9000', host: web, labels: {a: 1}}");
     assert_eq!(without_upper_layer_values(&map(wanted), &map(before), &upper), map("{host: db, labels: {b: 2}}"));
@@ -110,6 +110,8 @@ fn a_removed_value_that_has_a_default_is_named() {
 }
 
 /// The program has read the list `stored` as `before`. Returns what is stored when it wants `wanted`.
+///
+/// In the lists below, `z` is a field that the program's type does not know, and `hush` is a secret value.
 fn list_after(stored: &str, before: &str, wanted: &str) -> Result<Map> {
     let [stored, before, wanted] = [stored, before, wanted].map(|list| map(&format!("l: {list}")));
     edited(&edit(&before, &wanted, &stored), &stored)
@@ -187,7 +189,7 @@ fn a_change_is_refused_if_unknown_fields_cannot_be_assigned_to_an_item() {
 }
 
 #[test]
-fn a_list_from_another_layer_is_neither_stored_nor_written_over_the_hidden_one() {
+fn a_list_from_another_layer_is_neither_stored_nor_written_over_the_stored_list_that_it_hides() {
     let after = |stored: &str, before: &str, wanted: &str| {
         let [stored, before, wanted] = [stored, before, wanted].map(|list| map(&format!("l: {list}")));
         edited(&Edit { from_other_layers: before.clone(), ..edit(&before, &wanted, &stored) }, &stored)
@@ -247,7 +249,7 @@ proptest! {
     }
 
     #[test]
-    fn nothing_changed_is_nothing_lost(known in any_leaves(), stored in any_leaves()) {
+    fn an_empty_edit_keeps_the_stored_document(known in any_leaves(), stored in any_leaves()) {
         prop_assert_eq!(edited(&edit(&known, &known, &known), &stored).unwrap(), stored);
     }
 

@@ -135,7 +135,7 @@ fn what_somebody_else_saves_during_a_save_stays() {
 }
 
 #[tokio::test]
-async fn what_is_ignored_in_a_file_is_known_with_its_line() {
+async fn ignored_parts_of_a_file_cause_warnings_with_their_lines() {
     let fixture = with_file("port: 1\npassword: !Pa55word\n---\nport: 2\n");
     assert_eq!(fixture.source.load().await.unwrap(), document("port: 1\npassword: ''"));
     let line = |warning: &String| warning.split([' ', ',']).nth(1).unwrap().parse::<usize>().unwrap();
@@ -147,7 +147,7 @@ async fn what_is_ignored_in_a_file_is_known_with_its_line() {
 }
 
 #[tokio::test]
-async fn only_if_nothing_is_stored() {
+async fn save_if_supports_only_the_condition_that_nothing_is_stored() {
     let fixture = without_file();
     let (one, two) = (document("port: 1"), document("port: 2"));
     assert_eq!(fixture.source.save_if(&one, 5).await.unwrap_err().kind(), ErrorKind::Unsupported);
@@ -177,6 +177,7 @@ async fn files_are_read_as_people_save_them() {
 
 #[tokio::test]
 async fn an_error_names_file_line_and_column_and_no_value() {
+    // `hush` is a secret value.
     for (text, place) in [
         ("a: 1\npassword: \"hush\n", "line "),
         ("a: 1\npassword: [hush\nb: 2", "line "),

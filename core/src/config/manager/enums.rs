@@ -1,10 +1,10 @@
-//! Finds the enums in a program's defaults that have their values and the choice of a variant in one map:
-//! `#[serde(tag = "…")]` and `#[serde(untagged)]`.
+//! Finds the enums in a program's default configuration that have their values and the choice of a variant in one
+//! map: `#[serde(tag = "…")]` and `#[serde(untagged)]`.
 //!
-//! A source may choose another variant than the defaults have, and then the default variant's values must not apply to
-//! it. But documents are merged before they are converted, and serde does not describe types. Its errors do: they name
-//! what was expected. So each map of the defaults is replaced by a boolean in turn, and the resulting error is
-//! examined.
+//! A configuration source may choose another variant than the defaults have, and then the default variant's values must
+//! not apply to it. But documents are merged before they are converted, and serde does not describe types. Its errors
+//! do: they name what was expected. So each map of the defaults is replaced by a boolean in turn, and the resulting
+//! error is examined.
 
 use serde::de::DeserializeOwned;
 

@@ -1,4 +1,4 @@
-//! The last known document of one source, and which of two results is newer. No I/O.
+//! The last known document of one configuration source, and which of two results is newer. No I/O.
 
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -9,7 +9,7 @@ use crate::config::source::{ConfigChange, PendingLoad, SourceWatch};
 use crate::time::SuspendAwareInstant;
 use crate::watch::Staleness;
 
-/// How long the load of a watch may take before the known document counts as outdated.
+/// How long a watch may take to load the document before the known document counts as outdated.
 const MAX_NORMAL_LOAD_TIME: Duration = Duration::from_secs(1);
 
 /// The last known document of a source.
@@ -18,18 +18,18 @@ pub(super) struct SourceState {
     document: Option<Arc<RawMap>>,
     revision: i64,
     /// The revision that the watch has reported last.
-    watched: i64,
+    watched_revision: i64,
     /// Incremented with each new document.
     version: u64,
     /// A liveness marker: the watch on the source holds the strong reference until it ends.
     watch: Weak<()>,
-    /// The staleness of the watch.
+    /// Tells for how long the watch may have missed changes.
     staleness: Option<Staleness>,
     pending_load: Option<PendingLoad>,
     /// When the document was last loaded or saved.
     current_at: Option<SuspendAwareInstant>,
     /// The age of the document at `current_at`. None unless it comes from a cache.
-    age_then: Option<Duration>,
+    cached_age: Option<Duration>,
 }
 
 impl SourceState {
@@ -66,17 +66,17 @@ impl SourceState {
     pub(super) fn age(&self) -> Option<Duration> {
         let since_read = self.current_at?.elapsed();
         if self.is_cached() {
-            return Some(since_read + self.age_then.unwrap_or_default());
+            return Some(since_read + self.cached_age.unwrap_or_default());
         }
-        let of_watch =
+        let watch_age =
             self.staleness.as_ref().map(Staleness::age).or_else(|| self.load_overdue_for()).unwrap_or_default();
-        Some(if self.is_watched() { of_watch.min(since_read) } else { since_read })
+        Some(if self.is_watched() { watch_age.min(since_read) } else { since_read })
     }
 
     /// Whether the document comes from a cache, and its source has not answered since.
     pub(super) fn is_cached(&self) -> bool {
         let has_answered = self.is_watched() && self.staleness.as_ref().is_some_and(Staleness::has_snapshot);
-        self.age_then.is_some() && !has_answered
+        self.cached_age.is_some() && !has_answered
     }
 
     pub(super) fn is_watched(&self) -> bool {
@@ -98,24 +98,25 @@ impl SourceState {
         self.set(Some(document), document.revision());
     }
 
-    /// Applies a change that the watch has reported. `keeps` says whether the document is kept when it was deleted.
-    pub(super) fn on_change(&mut self, change: ConfigChange, keeps: bool) {
+    /// Applies a change that the watch has reported.
+    pub(super) fn on_change(&mut self, change: ConfigChange, keep_if_deleted: bool) {
         // The change is older than what was saved or loaded since; newer ones will follow. Revisions also decrease
         // after a restore of the store, but then they are lower than the last one that the watch reported.
-        let is_late = change.revision < self.revision && change.revision >= self.watched && self.age_then.is_none();
-        self.watched = change.revision;
+        let is_late =
+            change.revision < self.revision && change.revision >= self.watched_revision && self.cached_age.is_none();
+        self.watched_revision = change.revision;
         if is_late {
             return;
         }
         match change.document {
-            None if keeps => self.revision = change.revision,
+            None if keep_if_deleted => self.revision = change.revision,
             document => self.set(document.as_ref(), change.revision),
         }
     }
 
     fn set(&mut self, document: Option<&Document>, revision: i64) {
         self.current_at = Some(SuspendAwareInstant::now());
-        self.age_then = document.and_then(Document::age);
+        self.cached_age = document.and_then(Document::age);
         self.document = document.map(Document::raw);
         self.revision = revision;
         self.version += 1;

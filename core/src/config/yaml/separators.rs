@@ -2,8 +2,8 @@
 //!
 //! NEL is treated as an ordinary line break. A separator stays part of a value where a line feed would be folded into a
 //! space. Go writes separators unescaped, followed by an indented line. So before parsing, each separator is replaced
-//! by a space, a mark and a line feed, and afterwards the marks in scalars are replaced by separators again. Strings in
-//! which that would be ambiguous are refused.
+//! by a space, a mark (a private-use character) and a line feed, and afterwards the marks in scalars are replaced by
+//! separators again. Strings in which that would be ambiguous are refused.
 
 use std::borrow::Cow;
 
@@ -16,7 +16,7 @@ const PARAGRAPH: char = '\u{2029}';
 pub(super) struct Separators {
     marks: [char; 2],
     /// The number of marks that were not restored yet.
-    left: usize,
+    unrestored: usize,
 }
 
 impl Separators {
@@ -26,9 +26,9 @@ impl Separators {
             text = Cow::Owned(text.replace("\r\u{85}", "\n\n").replace("\u{85}", "\n"));
         }
         // Counting the two characters separately takes a tenth of the time of counting both at once.
-        let left = text.matches("\u{2028}").count() + text.matches("\u{2029}").count();
-        if left == 0 {
-            return Ok((text, Self { marks: [LINE, PARAGRAPH], left }));
+        let unrestored = text.matches("\u{2028}").count() + text.matches("\u{2029}").count();
+        if unrestored == 0 {
+            return Ok((text, Self { marks: [LINE, PARAGRAPH], unrestored }));
         }
         if text.contains("\\\u{2028}") || text.contains("\\\u{2029}") {
             return Err("a line or paragraph separator after a backslash");
@@ -41,12 +41,12 @@ impl Separators {
         let (Some(line), Some(paragraph)) = (unused.next(), unused.next()) else {
             return Err("line separators beside characters for private use");
         };
-        let hidden = text.replace(LINE, &format!(" {line}\n")).replace(PARAGRAPH, &format!(" {paragraph}\n"));
-        Ok((Cow::Owned(hidden), Self { marks: [line, paragraph], left }))
+        let masked = text.replace(LINE, &format!(" {line}\n")).replace(PARAGRAPH, &format!(" {paragraph}\n"));
+        Ok((Cow::Owned(masked), Self { marks: [line, paragraph], unrestored }))
     }
 
     pub(super) fn restore<'a>(&mut self, scalar: &'a str, style: ScalarStyle) -> Result<Cow<'a, str>, &'static str> {
-        if self.left == 0 || !scalar.contains(self.marks) {
+        if self.unrestored == 0 || !scalar.contains(self.marks) {
             return Ok(Cow::Borrowed(scalar));
         }
         if style == ScalarStyle::Folded {
@@ -57,7 +57,7 @@ impl Separators {
         let mut rest = scalar;
         while let Some((before, after)) = rest.split_once(self.marks) {
             let separator = if rest[before.len()..].starts_with(self.marks[0]) { LINE } else { PARAGRAPH };
-            self.left -= 1;
+            self.unrestored -= 1;
             out.push_str(before);
             if out.ends_with(' ') {
                 out.pop();
@@ -75,7 +75,7 @@ impl Separators {
             if style == ScalarStyle::Plain && out.is_empty() {
                 return Err("a line or paragraph separator where a value starts");
             }
-            // The line feed was added by `hide`. The parser has folded it into a space, except in a literal scalar.
+            // The line feed was added by `mask`. The parser has folded it into a space, except in a literal scalar.
             let folded = after.strip_prefix(if literal { '\n' } else { ' ' });
             // A plain or stripped scalar does not include its last line break.
             if !after.is_empty() {
@@ -102,6 +102,6 @@ impl Separators {
 
     /// Fails if a separator was outside of every value. There it ended a line that the parser may have read as longer.
     pub(super) fn finish(&self) -> Result<(), &'static str> {
-        if self.left == 0 { Ok(()) } else { Err("a line or paragraph separator outside of a value") }
+        if self.unrestored == 0 { Ok(()) } else { Err("a line or paragraph separator outside of a value") }
     }
 }

@@ -64,13 +64,14 @@ fn an_overflow_requires_a_snapshot_and_frees_the_buffer() {
 #[test]
 fn a_slow_consumer_is_reported_once_until_it_has_caught_up() {
     let mut queue = Queue::default();
-    let pushed = |queue: &mut Queue, revisions: std::ops::RangeInclusive<i64>| {
+    // Pushes these revisions, and returns those at which the consumer is reported as slow.
+    let slow_reports = |queue: &mut Queue, revisions: std::ops::RangeInclusive<i64>| {
         revisions.filter(|revision| queue.push(vec![change(0, *revision)], 10, 1_000_000)).collect::<Vec<_>>()
     };
-    assert_eq!(pushed(&mut queue, 1..=10), [0i64; 0]);
-    assert_eq!(pushed(&mut queue, 11..=100), [11]);
+    assert_eq!(slow_reports(&mut queue, 1..=10), [0i64; 0]);
+    assert_eq!(slow_reports(&mut queue, 11..=100), [11]);
     while queue.take().is_some() {}
-    assert_eq!(pushed(&mut queue, 101..=120), [111]);
+    assert_eq!(slow_reports(&mut queue, 101..=120), [111]);
 }
 
 #[test]

@@ -1,6 +1,7 @@
 """Finds the fields of pydantic models in which a value would be lost without an error.
 
-The core merges documents by their keys. It does not know that two aliases are one field, or what a serializer does.
+The Rust core merges configuration documents by their keys. It does not know that two aliases are one field, or what a
+serializer does.
 """
 
 from __future__ import annotations
@@ -50,16 +51,16 @@ def changed_by_serializer(settings: Any, reread: Any, path: Path = ()) -> Iterat
     infos, after = getattr(type(settings), "model_fields", {}), entries_of(reread)
     for name, entry in entries_of(settings).items():
         if name in after and entry != after[name]:
-            below = (*path, field_key(name, infos[name]) if name in infos else name)
+            field_path = (*path, field_key(name, infos[name]) if name in infos else name)
             if name in infos and _has_serializer(type(settings), name):
-                yield below
+                yield field_path
             else:
-                yield from changed_by_serializer(entry, after[name], below)
+                yield from changed_by_serializer(entry, after[name], field_path)
 
 
-def _has_serializer(kind: Any, name: str) -> bool:
-    decorators = kind.__pydantic_decorators__.field_serializers.values()
-    annotations = (type(each).__name__ for each in kind.model_fields[name].metadata)
+def _has_serializer(model_type: Any, name: str) -> bool:
+    decorators = model_type.__pydantic_decorators__.field_serializers.values()
+    annotations = (type(each).__name__ for each in model_type.model_fields[name].metadata)
     return any({name, "*"} & set(each.info.fields) for each in decorators) or any(
         each in {"PlainSerializer", "WrapSerializer"} for each in annotations
     )

@@ -21,7 +21,7 @@ T = TypeVar("T")
 
 
 def lead_until_done(campaign: Callable[[], Leadership], work: Callable[[Leadership], T | Again]) -> T:
-    """Campaign, run the work while leading, and resign. Repeat this until the work returns a result."""
+    """Campaign, run the work while leading, and resign. Repeat this until the work returns a result, not ``AGAIN``."""
     backoff = Backoff()
     while True:
         leadership = _retry(campaign)
@@ -63,10 +63,10 @@ def _release(leadership: Leadership) -> None:
         leadership.resign()
 
 
-def _resign(leadership: Leadership, body: BaseException | None = None) -> bool:
+def _resign(leadership: Leadership, work_error: BaseException | None = None) -> bool:
     """Resign after the work has returned or raised. Return whether the leadership had been lost before."""
     try:
-        with leadership._block_exit(body) as timeout:  # noqa: SLF001
+        with leadership._block_exit(work_error) as timeout:  # noqa: SLF001
             leadership.resign(timeout=timeout)
     except EtcdError as failure:
         return was_lost(failure)

@@ -9,7 +9,7 @@ use crate::checks::exclusion::Sharing;
 use crate::random;
 use crate::world::World;
 
-/// The lock `a` has readers, and `b` has a limit. Both also have writers.
+/// The lock `a` has readers, and `b` is a semaphore with `limit` holders. Both also have writers.
 pub(super) async fn run(world: World) {
     let limit = random::number(2..4);
     contend(&world, move |worker| work(worker, limit)).await;

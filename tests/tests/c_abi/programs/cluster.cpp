@@ -13,7 +13,7 @@ static void members(const etcd::Client &client)
     CHECK(status.db_size >= status.db_size_in_use && status.db_size_in_use > 0);
 }
 
-static void history(const etcd::Client &client)
+static void watch_filters_and_compaction(const etcd::Client &client)
 {
     const auto first = client.kv().put("/c/a", "v");
     client.kv().remove("/c/a");
@@ -70,7 +70,7 @@ int main(int argc, char **argv)
     CHECK(argc > 1);
     const auto client = etcd::Client::connect(config_of(argv));
     members(client);
-    history(client);
+    watch_filters_and_compaction(client);
     raw_calls(client);
     without_blocking(client);
 }

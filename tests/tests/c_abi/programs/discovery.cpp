@@ -27,13 +27,13 @@ static void test_discover(etcd::Client &client)
     const auto names = client.services();
     CHECK(std::count(names.begin(), names.end(), "cpp/shop") == 1);
 
-    Recorder<etcd::Instances> later;
+    Recorder<etcd::Instances> async_instances;
     Recorder<std::vector<std::string>> named;
     client.discover_async("cpp/shop", 0s, [&](etcd::Instances reported, const etcd::Error &error) {
         CHECK(!error);
-        later.add(std::move(reported));
+        async_instances.add(std::move(reported));
     });
-    CHECK(later.nth(0).instances == instances.instances && later.nth(0).problems.size() == 1);
+    CHECK(async_instances.nth(0).instances == instances.instances && async_instances.nth(0).problems.size() == 1);
     client.services_async(0s, [&](std::vector<std::string> reported, const etcd::Error &) { named.add(std::move(reported)); });
     CHECK(named.nth(0) == names);
     client.kv().remove("/go-core/services/cpp/shop/broken");
@@ -58,6 +58,7 @@ static void test_watch(etcd::Client &client)
     auto one = client.register_service({"cpp/watched", "one", "10.0.0.5:80"});
     CHECK(events.nth(0).kind == etcd::ServiceEventKind::added && events.nth(0).info == one.info());
     view.wait_synced(1, 20s);
+    // age() is how long changes may have been missing from the view.
     CHECK(view.pick()->id == "one" && view.age() == 0s && counts.nth(1) == 1);
     etcd::DescriptorUpdate update;
     update.address = "10.0.0.6:80";
@@ -100,7 +101,7 @@ static void test_pick(etcd::Client &client)
     CHECK(thrown_by([&] { view.pick_with(options); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
 
     etcd::ViewOptions keeping;
-    keeping.keep_last = 60s;
+    keeping.keep_last = 60s; // how long the view still shows the last instances when etcd has none left
     CHECK(!client.service_view("cpp/picked", keeping).keeps_last());
 
     view.report_failure(two.info());
@@ -108,14 +109,15 @@ static void test_pick(etcd::Client &client)
     view.report_success(two.info());
     CHECK(view.pick()->id != view.pick()->id);
 
-    const etcd::Metadata near = {{"zone", "b"}};
-    const auto older = view.call({}, near), failing = view.call({}, near);
+    const etcd::Metadata preferred = {{"zone", "b"}};
+    // call() picks an instance for a request whose result is then reported.
+    const auto older = view.call({}, preferred), failing = view.call({}, preferred);
     CHECK(older->instance() == two.info() && failing->instance() == two.info());
     failing->failed();
     older->succeeded();
-    CHECK(view.pick_with({}, near)->id == "one" && view.call()->instance().id == "one");
-    view.call({near})->succeeded();
-    CHECK(view.pick_with({}, near)->id == "two" && !view.call({{{"zone", "c"}}}));
+    CHECK(view.pick_with({}, preferred)->id == "one" && view.call()->instance().id == "one");
+    view.call({preferred})->succeeded();
+    CHECK(view.pick_with({}, preferred)->id == "two" && !view.call({{{"zone", "c"}}}));
 }
 
 int main(int argc, char **argv)

@@ -3,17 +3,17 @@
 
 static const char *const keys[] = {"/r/a", "/r/b", "/r/c", "/r/d", "/r/e"};
 
-#define KEYS (sizeof keys / sizeof keys[0])
+#define KEY_COUNT (sizeof keys / sizeof keys[0])
 
 /* Checks that the entry has this key. */
-static void is_key(const gocore_etcd_kv_listing *page, size_t index, const char *expected)
+static void check_key(const gocore_etcd_kv_listing *page, size_t index, const char *expected)
 {
     size_t len;
     const uint8_t *key = gocore_etcd_kv_entry_key(gocore_etcd_kv_listing_entry(page, index), &len);
     CHECK(len == strlen(expected) && memcmp(key, expected, len) == 0);
 }
 
-static gocore_etcd_range_options below(uint32_t limit)
+static gocore_etcd_range_options prefix_options(uint32_t limit)
 {
     gocore_etcd_range_options options = GOCORE_ETCD_RANGE_OPTIONS_INIT;
     options.scope = GOCORE_ETCD_SCOPE_PREFIX;
@@ -31,16 +31,16 @@ static gocore_etcd_kv_listing *list(gocore_etcd_client *client, const char *key,
 
 static void parts_of_entries(gocore_etcd_client *client)
 {
-    gocore_etcd_range_options options = below(2);
+    gocore_etcd_range_options options = prefix_options(2);
     gocore_etcd_kv_listing *listing, *none = (gocore_etcd_kv_listing *)&err_garbage;
     size_t len = 7;
     options.order = GOCORE_ETCD_ORDER_OLDEST_CREATED;
     options.content = GOCORE_ETCD_CONTENT_KEYS;
     listing = list(client, "/r/", 3, &options);
-    CHECK(gocore_etcd_kv_listing_len(listing) == 2 && gocore_etcd_kv_listing_count(listing) == KEYS);
+    CHECK(gocore_etcd_kv_listing_len(listing) == 2 && gocore_etcd_kv_listing_count(listing) == KEY_COUNT);
     CHECK(gocore_etcd_kv_listing_more(listing) && gocore_etcd_kv_listing_revision(listing) > 0);
     /* The last one was written first. */
-    is_key(listing, 0, keys[KEYS - 1]);
+    check_key(listing, 0, keys[KEY_COUNT - 1]);
     gocore_etcd_kv_entry_value(gocore_etcd_kv_listing_entry(listing, 0), &len);
     CHECK(len == 0 && gocore_etcd_kv_listing_entry(listing, 2) == NULL);
     /* Only an order by key has a next page. */
@@ -53,18 +53,18 @@ static void in_pages(gocore_etcd_client *client)
 {
     int descending;
     for (descending = 0; descending <= 1; descending++) {
-        gocore_etcd_range_options options = below(2);
+        gocore_etcd_range_options options = prefix_options(2);
         gocore_etcd_kv_listing *page, *next;
         size_t n, read = 0;
         options.order = descending ? GOCORE_ETCD_ORDER_KEY_DESCENDING : GOCORE_ETCD_ORDER_KEY;
         options.serializable = descending;
         for (page = list(client, "/r/", 3, &options); page != NULL; page = next) {
             for (n = 0; n < gocore_etcd_kv_listing_len(page); n++, read++)
-                is_key(page, n, keys[descending ? KEYS - 1 - read : read]);
+                check_key(page, n, keys[descending ? KEY_COUNT - 1 - read : read]);
             EXPECT(OK, gocore_etcd_kv_next_page(client, page, 0, &next, &err));
             gocore_etcd_kv_listing_free(page);
         }
-        CHECK(read == KEYS);
+        CHECK(read == KEY_COUNT);
     }
 }
 
@@ -75,7 +75,7 @@ static void on_page(void *user_data, gocore_etcd_status status, gocore_etcd_kv_l
 
 static void without_blocking(gocore_etcd_client *client)
 {
-    gocore_etcd_range_options options = below(4);
+    gocore_etcd_range_options options = prefix_options(4);
     static struct record done;
     gocore_etcd_kv_listing *page;
     record_init(&done);
@@ -86,7 +86,7 @@ static void without_blocking(gocore_etcd_client *client)
     gocore_etcd_kv_listing_free(page);
     page = wait_for_result(&done, GOCORE_ETCD_STATUS_OK).object;
     CHECK(gocore_etcd_kv_listing_len(page) == 1);
-    is_key(page, 0, keys[4]);
+    check_key(page, 0, keys[4]);
     EXPECT(OK, gocore_etcd_kv_next_page_async(client, page, 0, on_page, &done, on_free, &err));
     CHECK(wait_for_result(&done, GOCORE_ETCD_STATUS_OK).object == NULL);
     gocore_etcd_kv_listing_free(page);
@@ -95,23 +95,23 @@ static void without_blocking(gocore_etcd_client *client)
 /* A range may begin at any key, and end before another one. */
 static void from_a_key(gocore_etcd_client *client)
 {
-    gocore_etcd_range_options options = below(0);
+    gocore_etcd_range_options options = prefix_options(0);
     gocore_etcd_kv_listing *page;
     uint64_t deleted;
     put(client, "/r0", ""); /* right after all keys that begin with "/r/" */
-    options.prefix_len = 3;
+    options.prefix_len = 3; /* from the key on, while keys begin with its first 3 bytes */
     page = list(client, "/r/c\0", 5, &options);
     CHECK(gocore_etcd_kv_listing_len(page) == 2);
-    is_key(page, 0, keys[3]);
+    check_key(page, 0, keys[3]);
     gocore_etcd_kv_listing_free(page);
-    options.prefix_len = -1;
+    options.prefix_len = -1; /* all keys from the key on */
     options.limit = 2; /* there may be keys of other programs */
     page = list(client, "/r/e", 4, &options);
     CHECK(gocore_etcd_kv_listing_len(page) == 2);
-    is_key(page, 1, "/r0");
+    check_key(page, 1, "/r0");
     gocore_etcd_kv_listing_free(page);
 
-    options = below(0);
+    options = prefix_options(0);
     options.scope = GOCORE_ETCD_SCOPE_BETWEEN;
     REFUSED("options.end", gocore_etcd_kv_delete(client, "/r/a", 4, &options, 0, &deleted, &err));
     options.end = "/r/c";
@@ -123,31 +123,31 @@ static void from_a_key(gocore_etcd_client *client)
 /* Options that contradict each other or the call. Each is valid alone. */
 static void test_invalid_options(gocore_etcd_client *client)
 {
-    gocore_etcd_range_options options = below(0);
+    gocore_etcd_range_options options = prefix_options(0);
     gocore_etcd_kv_listing *page;
     options.prefix_len = 5;
     REFUSED("options.prefix_len", gocore_etcd_kv_list(client, "/r/e", 4, &options, 0, &page, &err));
     options.prefix_len = 1;
     options.scope = GOCORE_ETCD_SCOPE_KEY;
     REFUSED("options.prefix_len", gocore_etcd_kv_list(client, "/r/e", 4, &options, 0, &page, &err));
-    options = below(0);
+    options = prefix_options(0);
     options.end = "z";
     options.end_len = 1;
     REFUSED("options.end", gocore_etcd_kv_list(client, "/r", 2, &options, 0, &page, &err));
     options.scope = GOCORE_ETCD_SCOPE_BETWEEN;
     REFUSED("end", gocore_etcd_kv_list(client, "zz", 2, &options, 0, &page, &err));
-    options = below(0);
+    options = prefix_options(0);
     options.start_revision = 1;
     REFUSED("options.start_revision", gocore_etcd_kv_list(client, "/r", 2, &options, 0, &page, &err));
-    options = below(1);
+    options = prefix_options(1);
     REFUSED("options.limit", gocore_etcd_kv_delete(client, "/r", 2, &options, 0, NULL, &err));
-    options = below(0);
+    options = prefix_options(0);
     options.prev_kv = 1;
     REFUSED("options.prev_kv", gocore_etcd_kv_delete(client, "/r", 2, &options, 0, NULL, &err));
-    options = below(0);
+    options = prefix_options(0);
     options.content = GOCORE_ETCD_CONTENT_KEYS;
     REFUSED("options.content", gocore_etcd_kv_delete(client, "/r", 2, &options, 0, NULL, &err));
-    options = below(0);
+    options = prefix_options(0);
     options.serializable = 1;
     REFUSED("options.serializable", gocore_etcd_kv_delete(client, "/r", 2, &options, 0, NULL, &err));
 }
@@ -158,7 +158,7 @@ int main(int argc, char **argv)
     size_t n;
     CHECK(argc > 1);
     client = connect_to(argv);
-    for (n = KEYS; n > 0; n--)
+    for (n = KEY_COUNT; n > 0; n--)
         put(client, keys[n - 1], "v");
     parts_of_entries(client);
     in_pages(client);

@@ -51,7 +51,7 @@ impl TestConnection {
     }
 
     /// Waits for the next ping and returns its payload.
-    async fn ping(&mut self) -> [u8; 8] {
+    async fn next_ping(&mut self) -> [u8; 8] {
         loop {
             let (head, bytes) = self.frame().await;
             if head[3] == PING {
@@ -60,8 +60,8 @@ impl TestConnection {
         }
     }
 
-    /// Waits for the next request that checks the connection, and returns its stream. There must be no ping before.
-    async fn request(&mut self) -> [u8; 4] {
+    /// Waits for the next request that checks the connection, and returns its stream id. There must be no ping before.
+    async fn next_request(&mut self) -> [u8; 4] {
         loop {
             let (head, _) = self.frame().await;
             assert_ne!(head[3], PING);
@@ -89,7 +89,7 @@ impl TestConnection {
 async fn without_a_request_there_is_no_ping() {
     let mut connection = TestConnection::new().await;
     drop(Arc::clone(&connection.liveness).begin_request());
-    let pinged = tokio::time::timeout(20 * INTERVAL, connection.ping()).await;
+    let pinged = tokio::time::timeout(20 * INTERVAL, connection.next_ping()).await;
     assert!(pinged.is_err(), "etcd counts it against the client");
 }
 
@@ -104,23 +104,23 @@ async fn a_request_that_receives_data_causes_no_ping() {
         }
     };
     tokio::select! {
-        _ = connection.ping() => panic!("it is not silent"),
+        _ = connection.next_ping() => panic!("it is not silent"),
         () = receiving => {}
     }
-    connection.ping().await;
+    connection.next_ping().await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_ping_never_comes_sooner_than_the_interval_after_the_last_response() {
     let mut connection = TestConnection::new().await;
     let _in_flight = Arc::clone(&connection.liveness).begin_request();
-    let mut ping = connection.ping().await;
+    let mut ping = connection.next_ping().await;
     for _ in 0..5 {
         // Deliberately not a whole number of milliseconds.
         advance(Duration::from_micros(700)).await;
         let answered = Instant::now();
         connection.respond(ping).await;
-        ping = connection.ping().await;
+        ping = connection.next_ping().await;
         assert!(answered.elapsed() >= INTERVAL, "etcd closes the connection at the third early ping");
     }
 }
@@ -130,7 +130,7 @@ async fn a_ping_timeout_closes_the_connection_and_its_requests_report_that() {
     let mut connection = TestConnection::new().await;
     let in_flight = Arc::clone(&connection.liveness).begin_request();
     let began = Instant::now();
-    connection.ping().await;
+    connection.next_ping().await;
     connection.stopped.await.unwrap();
     assert!(began.elapsed() >= INTERVAL + TIMEOUT && began.elapsed() < INTERVAL + 2 * TIMEOUT);
     assert!(in_flight.explain(h2::Reason::CANCEL.into()).to_string().contains("no answer to a ping"));
@@ -140,7 +140,7 @@ async fn a_ping_timeout_closes_the_connection_and_its_requests_report_that() {
 async fn a_response_that_keeps_arriving_extends_the_ping_timeout() {
     let mut connection = TestConnection::new().await;
     let in_flight = Arc::clone(&connection.liveness).begin_request();
-    connection.ping().await;
+    connection.next_ping().await;
     for _ in 0..10 {
         sleep(TIMEOUT / 2).await;
         assert!(!connection.stopped.is_finished());
@@ -171,29 +171,29 @@ async fn a_series_of_cancelled_requests_still_detects_a_dead_connection() {
 async fn a_process_that_was_stopped_waits_for_the_response_once_more() {
     let mut connection = TestConnection::new().await;
     let _in_flight = Arc::clone(&connection.liveness).begin_request();
-    let ping = connection.ping().await;
+    let ping = connection.next_ping().await;
     advance(TIMEOUT + 2 * MAX_TIMER_DELAY).await;
     tokio::task::yield_now().await;
     assert!(!connection.stopped.is_finished(), "the response may be in the socket's buffer");
     connection.respond(ping).await;
-    connection.ping().await;
+    connection.next_ping().await;
     connection.stopped.await.unwrap();
 }
 
 #[tokio::test(start_paused = true)]
-async fn without_pings_requests_detect_a_dead_connection_as_fast() {
+async fn with_a_grpc_proxy_requests_replace_pings_and_detect_a_dead_connection_as_fast() {
     let mut connection = TestConnection::new().await;
     connection.target.grpc_proxy().mark_detected();
     let _watch = Arc::clone(&connection.liveness).begin_request();
     for _ in 0..5 {
-        let stream = connection.request().await;
+        let stream = connection.next_request().await;
         // Responds like a server that lacks the method: with headers that have status 200 and end the stream.
         connection.peer.write_all(&[0, 0, 1, HEADERS, 5]).await.unwrap();
         connection.peer.write_all(&stream).await.unwrap();
         connection.peer.write_all(&[0x88]).await.unwrap();
     }
     let began = Instant::now();
-    connection.request().await;
+    connection.next_request().await;
     connection.stopped.await.unwrap();
     assert!(began.elapsed() < INTERVAL + 2 * TIMEOUT);
 }
