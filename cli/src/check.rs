@@ -12,15 +12,15 @@ use crate::output::{Output, print_json};
 use crate::settings::{ConnectMode, Settings};
 
 /// How many reads each endpoint gets. The fastest counts, because the first one includes connecting.
-const READS: u32 = 5;
+const READS_PER_ENDPOINT: u32 = 5;
 /// The Date header has a resolution of one second, and the response itself takes time.
 const CLOCK_TOLERANCE: Duration = Duration::from_secs(2);
 /// How long the status of a member may take.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(5);
-/// How often to check whether all addresses of a name have been probed.
+/// How often to check whether all addresses of a host name have been probed.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// The parts of the prefix that programs write to.
-const AREAS: [&str; 5] = ["config", "elections", "locks", "services", ".gocore"];
+const WRITTEN_DIRECTORIES: [&str; 5] = ["config", "elections", "locks", "services", ".gocore"];
 
 #[derive(Debug, Default, Serialize)]
 struct Endpoint {
@@ -48,7 +48,7 @@ struct Report {
 
 pub(crate) async fn run(settings: &Settings, output: Output) -> CliResult<ExitCode> {
     let mut report = Report::default();
-    let result = fill(&mut report, settings).await;
+    let result = fill_report(&mut report, settings).await;
     report.error = result.as_ref().err().map(|failure| failure.why.clone());
     if output.json {
         print_json(&report)?;
@@ -66,7 +66,7 @@ pub(crate) async fn run(settings: &Settings, output: Output) -> CliResult<ExitCo
 }
 
 /// Adds the findings to the report, until one step fails.
-async fn fill(report: &mut Report, settings: &Settings) -> CliResult<()> {
+async fn fill_report(report: &mut Report, settings: &Settings) -> CliResult<()> {
     report.prefix = settings.connect(ConnectMode::Lazy).await?.prefix().to_owned();
     for endpoint in settings.endpoints()? {
         report.endpoints.push(examine(settings, endpoint).await?);
@@ -120,7 +120,7 @@ async fn examine(settings: &Settings, endpoint: String) -> CliResult<Endpoint> {
         Err(error) => return Err(error.into()),
     };
     let key = client.key([".gocore", "probe"]);
-    for _ in 0..READS {
+    for _ in 0..READS_PER_ENDPOINT {
         let start = Instant::now();
         // PermissionDenied also shows that the member responds.
         if let Err(error) = client.kv().get(key.as_str()).await
@@ -177,11 +177,12 @@ async fn examine_addresses(client: &Client, found: &mut Endpoint) {
 async fn clock_offset(endpoint: &str) -> Option<f64> {
     let uri = format!("http://{}/version", endpoint.trim_start_matches("http://").trim_end_matches('/'));
     let response = get(uri.parse().ok()?).await.ok()?;
-    let theirs = httpdate::parse_http_date(response.headers().get(http::header::DATE)?.to_str().ok()?).ok()?;
+    let member_time = httpdate::parse_http_date(response.headers().get(http::header::DATE)?.to_str().ok()?).ok()?;
     // The date is truncated to seconds, so on average it is half a second old.
-    let theirs = theirs + Duration::from_millis(500);
-    let ours = SystemTime::now();
-    Some(ours.duration_since(theirs).map_or_else(|error| -error.duration().as_secs_f64(), |ahead| ahead.as_secs_f64()))
+    let member_time = member_time + Duration::from_millis(500);
+    let local_time = SystemTime::now();
+    let offset = local_time.duration_since(member_time);
+    Some(offset.map_or_else(|error| -error.duration().as_secs_f64(), |ahead| ahead.as_secs_f64()))
 }
 
 /// What the user may not do below the prefix. etcd checks the permissions for a transaction also if its condition does
@@ -192,11 +193,11 @@ async fn missing_permissions(client: &Client) -> CliResult<Vec<String>> {
     if is_denied(client.kv().list(everything).await)? {
         denied.push("may not read everything".to_owned());
     }
-    for area in AREAS {
-        let key = client.key([area, ".gocore-probe"]);
+    for directory in WRITTEN_DIRECTORIES {
+        let key = client.key([directory, ".gocore-probe"]);
         let never = Compare::version(key.as_str(), Cmp::Less, 0);
         if is_denied(client.kv().commit(Txn::new().when(never).then(Op::put(key.as_str(), ""))).await)? {
-            denied.push(format!("may not write {}", client.key([area])));
+            denied.push(format!("may not write {}", client.key([directory])));
         }
     }
     Ok(denied)

@@ -1,4 +1,4 @@
-//! The signals that terminate this program or are passed on to its command.
+//! The signals that terminate this program or are passed on to its command, the child process that it runs.
 
 use std::future::poll_fn;
 use std::mem::MaybeUninit;
@@ -16,19 +16,19 @@ pub(crate) const FORWARDED_SIGNALS: [i32; 6] =
 /// Whether this program has received SIGINT.
 static IS_INTERRUPTED: AtomicBool = AtomicBool::new(false);
 /// Whether a command runs, and so may handle SIGINT.
-static HAS_COMMAND: AtomicBool = AtomicBool::new(false);
+static IS_COMMAND_RUNNING: AtomicBool = AtomicBool::new(false);
 /// Whether the first SIGINT came while no command was running.
-static IS_UNHANDLED: AtomicBool = AtomicBool::new(false);
+static IS_INTERRUPTED_WITHOUT_COMMAND: AtomicBool = AtomicBool::new(false);
 
 extern "C" fn note_interrupt(_: i32) {
     if !IS_INTERRUPTED.swap(true, Ordering::Relaxed) {
-        IS_UNHANDLED.store(!HAS_COMMAND.load(Ordering::Relaxed), Ordering::Relaxed);
+        IS_INTERRUPTED_WITHOUT_COMMAND.store(!IS_COMMAND_RUNNING.load(Ordering::Relaxed), Ordering::Relaxed);
     }
 }
 
 /// Records that a command has started or exited.
 pub(crate) fn set_command_running(is_running: bool) {
-    HAS_COMMAND.store(is_running, Ordering::Relaxed);
+    IS_COMMAND_RUNNING.store(is_running, Ordering::Relaxed);
 }
 
 /// Receives signals. Those that were ignored when this program started, such as SIGHUP under `nohup`, stay ignored.
@@ -80,7 +80,9 @@ pub(crate) fn terminated_by(signal: i32) -> Failure {
 /// returns the exit code, also that of a command which has handled SIGINT and exited in its own way.
 pub(crate) fn reraise_if_interrupted(code: ExitCode) -> ExitCode {
     let is_not_handled = [128 + libc::SIGINT as u8, failure::LOST].map(ExitCode::from).contains(&code);
-    if (is_not_handled && IS_INTERRUPTED.load(Ordering::Relaxed)) || IS_UNHANDLED.load(Ordering::Relaxed) {
+    if (is_not_handled && IS_INTERRUPTED.load(Ordering::Relaxed))
+        || IS_INTERRUPTED_WITHOUT_COMMAND.load(Ordering::Relaxed)
+    {
         // SAFETY: plain system calls.
         unsafe {
             libc::signal(libc::SIGINT, libc::SIG_DFL);

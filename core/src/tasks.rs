@@ -17,15 +17,16 @@ pub(crate) use crate::simulation::Handle;
 pub(crate) use tokio::runtime::Handle;
 
 /// How many writes of background tasks are in flight if a caller waits for them. etcd handles many together faster.
-const MAX_AWAITED: u32 = 256;
+const MAX_AWAITED_WRITES: u32 = 256;
 
 /// The same for writes for which no caller waits. It is low, so that etcd still has room for other requests if eight
 /// clients recover at once.
-const MAX_RECOVERIES: u32 = 32;
+const MAX_RECOVERY_WRITES: u32 = 32;
 
-/// How many contenders of a client enter their queues at the same time. If a slow etcd got more, it would answer them
-/// too late. Then each would raise the fence of the session that they share, and all others would have to start again.
-const MAX_ENTERING: u32 = 32;
+/// How many contenders (calls that acquire a lock or leadership) of a client enter their queues at the same time. If a
+/// slow etcd got more, it would answer them too late. Then each would invalidate the transactions in flight of the
+/// session that they share (see [`crate::lock_session`]), and all other contenders would have to start again.
+const MAX_ENTERING_CONTENDERS: u32 = 32;
 
 /// The tasks of one client. Clones share them.
 ///
@@ -57,9 +58,9 @@ impl Tasks {
             tracker: TaskTracker::new(),
             closing: CancellationToken::new(),
             terminated: CancellationToken::new(),
-            awaited: ConcurrencyLimit::new(MAX_AWAITED),
-            recoveries: ConcurrencyLimit::new(MAX_RECOVERIES),
-            entering: ConcurrencyLimit::new(MAX_ENTERING),
+            awaited: ConcurrencyLimit::new(MAX_AWAITED_WRITES),
+            recoveries: ConcurrencyLimit::new(MAX_RECOVERY_WRITES),
+            entering: ConcurrencyLimit::new(MAX_ENTERING_CONTENDERS),
         }))
     }
 

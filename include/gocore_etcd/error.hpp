@@ -32,7 +32,7 @@
 // their size, and inline functions in `detail` whose own classes or results have grown get a new name. So does
 // ConfigManagerSettings, which has grown.
 #define GOCORE_ETCD_ABI_TAG [[gnu::abi_tag("v4")]]
-// Its name in 0.2.0.
+// The name of GOCORE_ETCD_ABI_TAG in 0.2.0.
 #define GOCORE_ETCD_CHANGED GOCORE_ETCD_ABI_TAG
 
 GOCORE_ETCD_BEGIN
@@ -45,8 +45,8 @@ inline constexpr Milliseconds wait_forever{GOCORE_ETCD_WAIT_FOREVER};
 /// How long a call may take: a duration or a point in time. A duration of zero is the call's default, and -1 ms
 /// (`wait_forever`) is no timeout. A duration of more than a year is refused. Computed timeouts are best passed as a
 /// point in time. If that has passed, the call is a single try, as with a duration below -1 ms. A single try only waits
-/// for etcd, within the client's request timeout, and not for other owners. A call that can do nothing but wait then
-/// only checks the current state.
+/// for etcd, within the client's request timeout, and not for other owners of a lock or leadership. A call that can
+/// do nothing but wait then only checks the current state.
 class Timeout : public Milliseconds {
 public:
     constexpr Timeout() noexcept : Milliseconds(0) {}
@@ -75,7 +75,7 @@ public:
     }
 
 private:
-    // A point in time is stored in the same number as a duration, as `epoch` and the clock's microseconds. So the
+    // A point in time is stored in the same number as a duration, as `epoch` plus the clock's microseconds. So the
     // options of calls have the same size as in version 0.1.0. No duration is stored as a number below `min_duration`.
     static constexpr int64_t min_duration = Milliseconds::min().count() / 2;
     static constexpr int64_t epoch = min_duration + min_duration / 2;

@@ -19,7 +19,9 @@ class Txn;
 struct Op {
     int32_t kind = GOCORE_ETCD_OP_PUT;
     Range range;
+    /// The value of a put.
     std::string bytes;
+    /// The lease id of a put. Zero is none.
     int64_t under = 0;
     std::shared_ptr<const Txn> inner;
 
@@ -31,7 +33,7 @@ struct Op {
     static Op get(Range range) { return {GOCORE_ETCD_OP_GET, std::move(range), {}, 0, nullptr}; }
     static Op remove(Range range) { return {GOCORE_ETCD_OP_DELETE, std::move(range), {}, 0, nullptr}; }
     /// A nested transaction. If its conditions do not hold, the outer transaction still continues. That
-    /// applies to its guards too, so put guards on the outer one.
+    /// applies to its guards (Txn::guarded_by) too, so put guards on the outer one.
     static Op txn(Txn inner);
 };
 
@@ -43,8 +45,8 @@ public:
     Txn &when(Compare compare) { return compares_.push_back(std::move(compare)), *this; }
     /// Adds the condition that the owner of `lock` still holds it. The transaction may outlive the lock. The
     /// condition fails once etcd has released it: after unlock(), or shortly after the destructor, which releases it in
-    /// the background. After an empty lock, the commit is refused. A transaction may have several guards; all must
-    /// hold.
+    /// the background. If `lock` is empty (has no handle), the commit is refused. A transaction may have several such
+    /// conditions, called guards; all must hold.
     Txn &guarded_by(const Lock &lock)
     {
         guard_ = lock.get();
@@ -64,7 +66,8 @@ public:
     const std::vector<Compare> &compares() const noexcept { return compares_; }
     const std::vector<Op> &then_ops() const noexcept { return then_; }
     const std::vector<Op> &else_ops() const noexcept { return else_; }
-    /// The handles of the last guards, which are valid as long as these. Their conditions are among `compares`.
+    /// The handles of the last Lock and Leadership passed to guarded_by(), valid as long as those objects. Their
+    /// conditions are among `compares`.
     const gocore_etcd_lock *guard() const noexcept { return guard_; }
     const gocore_etcd_leadership *leadership() const noexcept { return leadership_; }
 

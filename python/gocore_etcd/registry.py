@@ -124,8 +124,9 @@ class WithRegistry(ClientBase):
 
         Args:
             descriptor: the instance. Its name, id and address must not be blank, and its id must not contain ``/``.
-            ttl: how long after this process dies or loses its network others still see the instance, in seconds. 0 is
-                the default of 15 s; anything else is rounded up to whole seconds, and what the server grants counts.
+            ttl: how long after this process dies or loses its network other clients still see the instance, in seconds.
+                0 is the default of 15 s; anything else is rounded up to whole seconds, and the TTL that the server
+                grants counts.
             exclusive: refuse an id that is already registered, instead of taking it over. By default the newer
                 registration takes over the id.
             background: return at once, without waiting for etcd. The instance is registered as soon as etcd answers.

@@ -8,6 +8,8 @@ use serde_json::Value;
 
 use crate::shell::{Job, Shell};
 
+const EXIT_UNAVAILABLE: i32 = 69;
+
 #[tokio::test]
 async fn commands_wait_for_an_etcd_that_starts_later() {
     let (shell, proxy) = Shell::open().await.set("ETCDCTL_DIAL_TIMEOUT", "300ms").behind_proxy();
@@ -28,8 +30,8 @@ async fn commands_wait_for_an_etcd_that_starts_later() {
     let mut stopped = jobs.pop().unwrap();
     Job::signal(stopped.pid(), libc::SIGTERM);
     assert_eq!(stopped.exited().await.code(), Some(128 + 15));
-    let late = shell.run(&["lock", "c", "--wait-for-etcd", "--timeout", "1", "--", "echo", "started"]).await;
-    assert_eq!((late.code, late.out.as_str()), (69, ""), "{late:?}");
+    let timed_out = shell.run(&["lock", "c", "--wait-for-etcd", "--timeout", "1", "--", "echo", "started"]).await;
+    assert_eq!((timed_out.code, timed_out.out.as_str()), (EXIT_UNAVAILABLE, ""), "{timed_out:?}");
     proxy.pass();
     for job in &mut jobs {
         assert_eq!(job.line().await, "started");
@@ -50,14 +52,14 @@ async fn a_lazy_service_starts_at_once_and_is_registered_later() {
 }
 
 #[tokio::test]
-async fn a_timeout_that_passes_while_etcd_does_not_answer_is_69() {
+async fn a_timeout_that_passes_while_etcd_does_not_answer_exits_as_unavailable() {
     let (shell, proxy) = Shell::open().await.behind_proxy();
     let _held = shell.client.lock("a", Duration::from_secs(30)).await.unwrap();
     let mut job = shell.start(&["lock", "a", "--timeout", "3", "--", "echo", "started"]);
     let queued = async || shell.client.kv().list(shell.client.below(["locks"])).await.unwrap().kvs.get(1).map(drop);
     eventually(WAIT_TIMEOUT, "it waits", queued).await;
     proxy.black_hole();
-    assert_eq!(job.exited().await.code(), Some(69));
+    assert_eq!(job.exited().await.code(), Some(EXIT_UNAVAILABLE));
 }
 
 #[tokio::test]
@@ -69,7 +71,7 @@ async fn a_check_that_fails_prints_json_with_every_endpoint() {
     let (first, second) = (first.endpoint(), second.endpoint());
     let finished = shell.run(&["--endpoints", &first, "check", "--json", &format!("--endpoints={second}")]).await;
     let report: Value = serde_json::from_str(&finished.out).unwrap();
-    assert_eq!((finished.code, report["error"].as_str()), (69, Some("no endpoint answers")));
+    assert_eq!((finished.code, report["error"].as_str()), (EXIT_UNAVAILABLE, Some("no endpoint answers")));
     assert_eq!([&report["endpoints"][0]["endpoint"], &report["endpoints"][1]["endpoint"]], [&first, &second]);
     assert!(report["endpoints"][1]["problems"][0].is_string(), "{report}");
 }

@@ -13,7 +13,7 @@ fn the_message_has_the_operation_the_kind_the_key_and_the_flags() {
 }
 
 #[test]
-fn the_numbers_are_fixed_and_without_gap() {
+fn the_numbers_of_error_kinds_are_fixed_and_without_gap() {
     for (index, kind) in ErrorKind::ALL.iter().enumerate() {
         assert_eq!(*kind as i32, index as i32 + 1, "{kind}");
     }

@@ -11,7 +11,7 @@ impl Client {
     /// Lists who holds the lock `name` or leads the election `name`, and who waits, in order of arrival. If both exist,
     /// the contenders of the lock come first. If the user may read only locks or only elections, those are listed.
     ///
-    /// 2 requests and no proposal, and 1 request for each 100 sessions of the contenders.
+    /// Costs 2 requests and no Raft proposal, and 1 request for each 100 sessions (shared leases) of the contenders.
     ///
     /// # Errors
     /// InvalidArgument for `name`. Unavailable, DeadlineExceeded, PermissionDenied, Unauthenticated, Closed.
@@ -29,8 +29,8 @@ impl Client {
     /// # }
     /// ```
     pub async fn contenders(&self, name: &str) -> Result<Vec<Contender>> {
-        let of = |kind| Box::pin(self.contenders_of(kind, Some(name)));
-        match tokio::join!(of(ContenderKind::Lock), of(ContenderKind::Election)) {
+        let list_kind = |kind| Box::pin(self.contenders_of(kind, Some(name)));
+        match tokio::join!(list_kind(ContenderKind::Lock), list_kind(ContenderKind::Election)) {
             (Ok(locks), Ok(elections)) => Ok([locks, elections].concat()),
             (Ok(permitted), Err(error)) | (Err(error), Ok(permitted))
                 if error.kind() == ErrorKind::PermissionDenied =>

@@ -1,5 +1,6 @@
 //! Deletes a contender's key in the background and retries until the key is gone.
 //!
+//! A contender is a key in the queue of a lock or election. A session is the lease that a client's contenders share.
 //! The fence is the mod revision of the session's record. Raising it makes all earlier transactions of the session fail
 //! (see [`crate::lock_session`]).
 
@@ -51,7 +52,7 @@ impl Withdrawals {
 
     /// Waits for the withdrawals from `queue` that are in progress now.
     pub(super) async fn finished(&self, queue: &str) {
-        // Twice, because one that was only announced starts the real one as it ends.
+        // Twice, because a placeholder from `announce_withdrawal` starts the real withdrawal as it ends.
         for _ in 0..2 {
             let pending: Vec<_> = locked(&self.0).get(queue).into_iter().flat_map(HashMap::values).cloned().collect();
             for withdrawal in pending {
@@ -78,7 +79,7 @@ impl Drop for Withdrawal {
 /// which also deletes it.
 pub(super) async fn withdraw(kv_client: &KvClient, session: &Session, key: &str, presence: Presence) {
     let lease = session.lease();
-    let mut unsettled_at = SuspendAwareInstant::now().plus(lease.ttl());
+    let mut give_up_at = SuspendAwareInstant::now().plus(lease.ttl());
     let mut backoff = Backoff::new(MIN_PAUSE, MAX_PAUSE);
     while lease.is_held() {
         match try_withdraw(kv_client, session, key, presence).await {
@@ -88,11 +89,11 @@ pub(super) async fn withdraw(kv_client: &KvClient, session: &Session, key: &str,
                 if is_absent && error.kind() == ErrorKind::ResourceExhausted {
                     // A full store does not accept the put that raises the fence. But it does not accept an earlier put
                     // of the key either, so the timeout starts again.
-                    unsettled_at = SuspendAwareInstant::now().plus(lease.ttl());
+                    give_up_at = SuspendAwareInstant::now().plus(lease.ttl());
                 }
             }
         }
-        if SuspendAwareInstant::now() >= unsettled_at {
+        if SuspendAwareInstant::now() >= give_up_at {
             // End the session. Otherwise, its renewals might keep the key alive without an owner.
             lease.mark_lost("the key of a released contender could not be deleted within the TTL");
             return;

@@ -1,4 +1,5 @@
-//! A response body that ends when its endpoint is abandoned, or if it comes from another cluster.
+//! A response body that ends when its endpoint is abandoned (the client drops its connections to it), or if it comes
+//! from another cluster.
 
 use std::future::Future;
 use std::pin::Pin;
@@ -22,9 +23,9 @@ pub(super) struct GuardedBody<B, F> {
     abandoned: Pin<Box<WaitForCancellationFutureOwned>>,
     endpoint: Arc<Endpoint>,
     class: TrafficClass,
-    start: ClusterIdReader,
+    cluster_id_reader: ClusterIdReader,
     on_trailers: F,
-    over: bool,
+    has_ended: bool,
 }
 
 impl<B, F> GuardedBody<B, F> {
@@ -41,9 +42,9 @@ impl<B, F> GuardedBody<B, F> {
             abandoned: Box::pin(abandoned),
             endpoint,
             class,
-            start: ClusterIdReader::default(),
+            cluster_id_reader: ClusterIdReader::default(),
             on_trailers,
-            over: false,
+            has_ended: false,
         }
     }
 }
@@ -63,7 +64,7 @@ where
 
     fn poll_frame(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, Status>>> {
         let this = &mut *self;
-        if this.over {
+        if this.has_ended {
             return Poll::Ready(None);
         }
         let frame = match Pin::new(&mut this.inner).poll_frame(cx) {
@@ -74,10 +75,10 @@ where
             },
         };
         if let Some(Ok(frame)) = &frame
-            && let Some(id) = frame.data_ref().and_then(|data| this.start.read(data))
+            && let Some(id) = frame.data_ref().and_then(|data| this.cluster_id_reader.read(data))
             && let Err(status) = this.endpoint.check_cluster(id, this.class)
         {
-            this.over = true;
+            this.has_ended = true;
             return Poll::Ready(Some(Err(status)));
         }
         if let Some(Ok(frame)) = &frame
@@ -86,7 +87,7 @@ where
             (this.on_trailers)(trailers);
         }
         if !matches!(frame, Some(Ok(_))) {
-            this.over = true;
+            this.has_ended = true;
             // The stream failed. The other connections to this endpoint may be dead too.
             if matches!(frame, Some(Err(_))) {
                 this.endpoint.report(HealthSignal::Failed);
@@ -96,7 +97,7 @@ where
     }
 
     fn is_end_stream(&self) -> bool {
-        self.over || self.inner.is_end_stream()
+        self.has_ended || self.inner.is_end_stream()
     }
 
     fn size_hint(&self) -> SizeHint {

@@ -59,7 +59,7 @@ pub(super) struct Cursor {
     may_lie_ahead: bool,
     /// For a watch that starts at the current revision, until it has started: the revision up to which the consumer
     /// knows the state.
-    now_after: Option<i64>,
+    known_before_start: Option<i64>,
     /// Whether a response has arrived.
     has_started: bool,
     /// Whether a member whose revision is below the start revision may merely be lagging.
@@ -77,7 +77,7 @@ impl Cursor {
         Self {
             next: revision.max(1),
             may_lie_ahead: false,
-            now_after: None,
+            known_before_start: None,
             has_started: false,
             may_lag: true,
             cluster: 0,
@@ -101,7 +101,7 @@ impl Cursor {
     /// every 100 ms, and no newer events until then. A watch from the current revision gets its events at once. If the
     /// store changed after `known`, that costs one read.
     pub(super) fn at_current_revision(known: i64) -> Self {
-        Self { now_after: Some(known), ..Self::new(1) }
+        Self { known_before_start: Some(known), ..Self::new(1) }
     }
 
     /// The revision to start or resume from. None means the current revision.
@@ -111,7 +111,7 @@ impl Cursor {
     /// revision, before etcd 3.4.36 and 3.5.18.
     pub(super) fn start(&self) -> Option<i64> {
         let start = if self.has_started { self.next.saturating_sub(1).max(1) } else { self.next };
-        self.now_after.is_none().then_some(start)
+        self.known_before_start.is_none().then_some(start)
     }
 
     /// Records that the start revision was read so long ago that every member has reached it, unless the store was
@@ -142,11 +142,11 @@ impl Cursor {
         }
         self.term = self.term.max(message.term);
         if message.created
-            && let Some(known) = self.now_after.take()
+            && let Some(known) = self.known_before_start.take()
         {
             self.next = message.revision.saturating_add(1);
-            let is_behind = message.revision > known;
-            return if is_behind { Step::Gap } else { Step::Deliver(Vec::new()) };
+            let has_gap = message.revision > known;
+            return if has_gap { Step::Gap } else { Step::Deliver(Vec::new()) };
         }
         let is_progress = !message.created && message.events.is_empty();
         let mut events = message.events;

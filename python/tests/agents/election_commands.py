@@ -5,12 +5,16 @@ from output import boottime_ns, emit
 
 
 class Elections:
-    """The commands. ``follow`` and ``begin`` run something in the background, each agent in its own way."""
+    """The commands. Each agent (a test program that is driven by commands) has its own way to run in the background.
 
-    def __init__(self, client, follow, begin):
+    ``run_candidacy(candidacy, while_leading)`` calls ``while_leading`` whenever the candidacy leads.
+    ``start_call(call)`` starts one call and returns its future.
+    """
+
+    def __init__(self, client, run_candidacy, start_call):
         self.client = client
-        self._follow = follow
-        self._begin = begin
+        self._run_candidacy = run_candidacy
+        self._start_call = start_call
         self._leadership = None
         self.candidate_runs = []
 
@@ -48,35 +52,36 @@ class Elections:
 
     def do_candidacy(self, key="", identity="", ttl_ms=0, journal=""):
         candidacy = self.client.candidacy(key, identity, ttl_ms / 1000)
-        self.candidate_runs.append(self._follow(candidacy, lambda leadership: self._believe(leadership, journal)))
+        run = self._run_candidacy(candidacy, lambda leadership: self._report_leading(leadership, journal))
+        self.candidate_runs.append(run)
 
-    def _believe(self, leadership, journal):
+    def _report_leading(self, leadership, journal):
         """Report the period in which this candidate believes that it leads. A generator that pauses 1 ms at each step.
 
         The clock is read before each check of the belief. So if the process is suspended in between, the reported time
         is earlier than the belief, and never later. After it has stopped believing, it continues to write for a while,
-        because etcd must refuse these writes.
+        because etcd must refuse these writes. ``journal`` is the key to which it writes its fencing token.
         """
         token, identity, started = leadership.token, leadership.identity, boottime_ns()
         if not leadership.is_leader():
             return
         emit("leading", identity=identity, token=token, at_ns=started)
         writing = proclaiming = None
-        until, turn, late = started, 0, 0
-        while late < 100:
+        until, step, steps_after_loss = started, 0, 0
+        while steps_after_loss < 100:
             moment = boottime_ns()
-            if late == 0 and leadership.is_leader():
+            if steps_after_loss == 0 and leadership.is_leader():
                 until = moment
             else:
-                late += 1
-            if turn % 20 == 0 or late == 1:
+                steps_after_loss += 1
+            if step % 20 == 0 or steps_after_loss == 1:
                 emit("believes", token=token, from_ns=started, until_ns=until)
                 if writing is None or writing.done():
                     put = Op.put(journal, b"%d" % token)
-                    writing = self._begin(lambda put=put: self.client.kv.txn(then=[put], guard=leadership))
-            if turn % 200 == 199 and (proclaiming is None or proclaiming.done()):
-                proclaiming = self._begin(lambda name=f"{identity}#{turn}": leadership.proclaim(name))
-            turn += 1
+                    writing = self._start_call(lambda put=put: self.client.kv.txn(then=[put], guard=leadership))
+            if step % 200 == 199 and (proclaiming is None or proclaiming.done()):
+                proclaiming = self._start_call(lambda name=f"{identity}#{step}": leadership.proclaim(name))
+            step += 1
             yield
 
 

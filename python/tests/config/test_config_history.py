@@ -15,6 +15,7 @@ def test_a_wrong_save_is_undone_and_a_manager_follows(api, client, until):
     client.kv.put(client.key("config", "app", "zip"), "01234")
     source.save({"port": 0})
     versions = source.history()
+    # `by_others`: written by a program that records no history, like the plain put above.
     assert [(each.version, each.message, each.by_others) for each in versions] == [
         (1, "first", False),
         (2, "", True),

@@ -49,7 +49,7 @@ class Node:
 
 
 @dataclasses.dataclass
-class Everything:
+class AllFieldTypes:
     node: Node = dataclasses.field(default_factory=lambda: Node("root"))
     either: int | str = 1
     both: tuple[int, str] = (1, "a")
@@ -91,10 +91,10 @@ class Everything:
 )
 def test_values_are_converted_to_the_annotated_type(make_manager, config_dir, text, field, value):
     config_dir.write(text)
-    settings = make_manager(Everything())
+    settings = make_manager(AllFieldTypes())
     assert getattr(settings.read(), field) == value
     settings.write(settings.get())
-    assert getattr(make_manager(Everything()).read(), field) == value
+    assert getattr(make_manager(AllFieldTypes()).read(), field) == value
 
 
 @pytest.mark.parametrize(
@@ -120,5 +120,5 @@ def test_values_are_converted_to_the_annotated_type(make_manager, config_dir, te
 def test_a_value_of_a_wrong_type_is_refused_with_its_path_and_type(make_manager, config_dir, text, why):
     config_dir.write(text)
     with pytest.raises(MalformedError, match=why) as caught:
-        make_manager(Everything()).read()
+        make_manager(AllFieldTypes()).read()
     assert "hush" not in "".join(traceback.format_exception(caught.value))

@@ -37,6 +37,7 @@ impl Machine {
         let mut tried = Vec::new();
         let on_path = self.in_path("etcd").ok_or_else(|| "there is none".to_owned());
         let on_path = match on_path.and_then(|path| Etcd::at(&path, Origin::Path)) {
+            // These are etcd's fixes for bugs in the expiry of leases.
             Ok(etcd) if etcd.has_lease_fixes() => return Ok(etcd),
             Ok(etcd) => Some(etcd),
             Err(why) => {

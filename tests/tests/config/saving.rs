@@ -1,4 +1,4 @@
-//! What a save stores in etcd, and what a load returns.
+//! What a save stores in etcd, and what a load returns. Each leaf, a value at a path of the document, has its own key.
 
 use gocore_etcd_core::{ConfigSourceOptions, ErrorKind, Source};
 use gocore_etcd_tests::Server;
@@ -47,7 +47,7 @@ async fn names_of_entries_are_loaded_as_they_were_saved() {
     let labels = source.load().await.expect("load").get("labels").expect("labels").clone();
     assert_eq!(labels.as_map().expect("a map")["k8s.io/app"], "db".into());
 
-    // The name of `db.url` would also apply to `db.pool`, so that needs its own.
+    // The comment with the path of `db.url` would also apply to `db.pool`, so that key needs its own comment.
     let document = json(r#"{"db.url": "x", "db": {"pool": 5}}"#);
     source.save(&document).await.expect("save");
     assert_eq!(source.load().await.expect("load").nested(), document.nested());
@@ -60,18 +60,18 @@ async fn a_document_of_any_size_replaces_another_in_one_revision() {
     for neighbour in neighbours {
         client.kv().put(neighbour, "1").await.expect("put");
     }
-    let new = client.config_source("app").expect("a source that knows nothing of what is stored");
-    let mut last = client.kv().put("/other", "").await.expect("put");
-    let sizes = [(&source, 1100), (&new, 5), (&source, 101), (&new, 1100)];
+    let other_source = client.config_source("app").expect("a source that knows nothing of what is stored");
+    let mut last_revision = client.kv().put("/other", "").await.expect("put");
+    let sizes = [(&source, 1100), (&other_source, 5), (&source, 101), (&other_source, 1100)];
     for (value, (source, size)) in sizes.into_iter().enumerate() {
         let document = leaves(size, value as i64);
         let revision = source.save(&document).await.unwrap_or_else(|error| panic!("{size} leaves: {error}"));
-        assert_eq!(revision, last + 1, "{size} leaves: one write");
+        assert_eq!(revision, last_revision + 1, "{size} leaves: one write");
         let stored = stored(&client).await;
         assert_eq!(stored.len(), size);
         assert!(stored.values().all(|leaf| *leaf == (value.to_string(), revision)), "{size} leaves");
-        assert_eq!(new.load().await.expect("load"), document.with_revision(revision));
-        last = revision;
+        assert_eq!(other_source.load().await.expect("load"), document.with_revision(revision));
+        last_revision = revision;
     }
     for neighbour in neighbours {
         assert!(client.kv().get(neighbour).await.expect("get").is_some(), "{neighbour}");

@@ -14,8 +14,8 @@ use self::table::{Cell, LANGUAGES, Row, matches_pattern, missing};
 fn apis() -> [BTreeSet<String>; 4] {
     let python = surface::python(Variant::Blocking).union(&surface::python(Variant::Asyncio)).cloned().collect();
     let all = [surface::rust(), surface::c(), surface::cplusplus(), python];
-    for (names, surface) in all.iter().zip(LANGUAGES) {
-        assert!(names.len() > 60, "{surface}: only {} names were found: {names:?}", names.len());
+    for (names, language) in all.iter().zip(LANGUAGES) {
+        assert!(names.len() > 60, "{language}: only {} names were found: {names:?}", names.len());
     }
     all
 }
@@ -25,7 +25,7 @@ fn capabilities() -> Vec<Row> {
 }
 
 /// The names that asyncio takes from the blocking package, because they never wait.
-const SHARED: [&str; 4] = ["Guard", "Range.next_page", "Subscription", "Subscription.cancel"];
+const SHARED_WITH_ASYNCIO: [&str; 4] = ["Guard", "Range.next_page", "Subscription", "Subscription.cancel"];
 
 /// The features that have a different form in each language.
 fn language_specific() -> Vec<Row> {
@@ -36,9 +36,9 @@ fn language_specific() -> Vec<Row> {
 fn every_name_in_the_table_exists() {
     let apis = apis();
     for row in capabilities() {
-        for ((cell, names), surface) in row.cells.iter().zip(&apis).zip(LANGUAGES) {
+        for ((cell, names), language) in row.cells.iter().zip(&apis).zip(LANGUAGES) {
             for name in cell.names() {
-                assert!(names.contains(name), "{}: {surface} has no {name}", row.about);
+                assert!(names.contains(name), "{}: {language} has no {name}", row.about);
             }
         }
     }
@@ -49,7 +49,7 @@ fn both_variants_of_python_have_what_the_table_names() {
     for (variant, names) in [Variant::Blocking, Variant::Asyncio].map(|variant| (variant, surface::python(variant))) {
         for row in capabilities() {
             for name in row.cells[3].names() {
-                let shared = SHARED.contains(&name.as_str());
+                let shared = SHARED_WITH_ASYNCIO.contains(&name.as_str());
                 assert!(shared || names.contains(name), "{}: {variant:?} has no {name}", row.about);
             }
         }
@@ -58,10 +58,10 @@ fn both_variants_of_python_have_what_the_table_names() {
 
 #[test]
 fn every_public_name_of_every_language_is_in_the_table() {
-    let (rows, own) = (capabilities(), language_specific());
-    for (at, (names, surface)) in apis().iter().zip(LANGUAGES).enumerate() {
-        let missing = missing(names, at, &rows, &own);
-        assert!(missing.is_empty(), "{surface} has, and docs/parity.md has not: {missing:?}");
+    let (rows, specific) = (capabilities(), language_specific());
+    for (language_index, (names, language)) in apis().iter().zip(LANGUAGES).enumerate() {
+        let missing = missing(names, language_index, &rows, &specific);
+        assert!(missing.is_empty(), "{language} has, and docs/parity.md has not: {missing:?}");
     }
 }
 
@@ -70,11 +70,11 @@ fn language_specific_features_exist_and_have_a_reason() {
     let apis = apis();
     for row in language_specific() {
         assert!(row.why.is_some(), "{}: why?", row.about);
-        for ((cell, names), surface) in row.cells.iter().zip(&apis).zip(LANGUAGES) {
+        for ((cell, names), language) in row.cells.iter().zip(&apis).zip(LANGUAGES) {
             for pattern in cell.names() {
                 assert!(
                     names.iter().any(|name| matches_pattern(pattern, name)),
-                    "{}: {surface} has no {pattern}",
+                    "{}: {language} has no {pattern}",
                     row.about
                 );
             }
@@ -95,11 +95,11 @@ fn a_cell_has_names_or_a_reason() {
 fn a_name_that_is_in_no_row_is_detected() {
     let text =
         "| capability | Rust | C | C++ | Python |\n|---|---|---|---|---|\n| put | `put` | `put` | — why | `Put` |\n";
-    let own = "| different in each language | Rust | C | C++ | Python | why |\n|--|--|--|--|--|--|\n| ends | — x | `*_free` | — x | — x | y |\n";
-    let (rows, own) = (table::rows(text, "capability"), table::rows(own, "different in each language"));
+    let specific = "| different in each language | Rust | C | C++ | Python | why |\n|--|--|--|--|--|--|\n| ends | — x | `*_free` | — x | — x | y |\n";
+    let (rows, specific) = (table::rows(text, "capability"), table::rows(specific, "different in each language"));
     let names = ["put", "a_free", "b_free_it", "get"].map(str::to_owned).into();
-    assert_eq!(missing(&names, 1, &rows, &own), ["b_free_it", "get"]);
-    assert_eq!(missing(&names, 2, &rows, &own), ["a_free", "b_free_it", "get", "put"]);
+    assert_eq!(missing(&names, 1, &rows, &specific), ["b_free_it", "get"]);
+    assert_eq!(missing(&names, 2, &rows, &specific), ["a_free", "b_free_it", "get", "put"]);
 }
 
 /// `DeadlineExceeded` → `DEADLINE_EXCEEDED`.

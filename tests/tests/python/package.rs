@@ -9,8 +9,9 @@ use crate::pytest;
 #[test]
 fn the_installed_wheel_passes_pytest() {
     let python = Python::with_package().unwrap_or_else(|why| panic!("{why:#}"));
-    let place = python.output(["-c", "import gocore_etcd; print(gocore_etcd.__file__)"]).expect("it can be imported");
-    assert!(place.contains("site-packages"), "{place}");
+    let module_path =
+        python.output(["-c", "import gocore_etcd; print(gocore_etcd.__file__)"]).expect("it can be imported");
+    assert!(module_path.contains("site-packages"), "{module_path}");
     pytest(&python);
 }
 

@@ -16,6 +16,7 @@ use super::workers::{Workers, number, text, time};
 
 const SERVICE: &str = "shop";
 
+// The indexes of the workers (the five programs), named for what each does.
 const KILLED: usize = 0;
 const DEREGISTERS: usize = 1;
 const MOVES: usize = 2;
@@ -24,7 +25,7 @@ const WATCHER: usize = 4;
 
 /// The TTL of the instance that is killed. It is short, so that the instance disappears soon.
 const SHORT_TTL: Duration = Duration::from_secs(2);
-/// The TTL of the others, which must stay registered while etcd restarts.
+/// The TTL of the other instances, which must stay registered while etcd restarts.
 const TTL: Duration = Duration::from_secs(15);
 /// How long after its TTL a lease may still exist. etcd looks for expired leases twice a second, and revoking one takes
 /// a proposal; the rest is a margin for busy machines.

@@ -4,7 +4,7 @@
 //! module around it defines, as a file with methods of that module's type does.
 //!
 //! Reads the text of the sources: their imports, and the paths that begin with `crate`, `super` or `self`. An import
-//! with another name (`as`) or of everything (`*`) counts only where it stands.
+//! with another name (`as`) or of everything (`*`) counts itself, but paths that go through it are not followed.
 
 use std::collections::{BTreeMap, HashMap};
 use std::fs;
@@ -17,14 +17,14 @@ use gocore_etcd_release::paths::workspace;
 const CRATES: &[&str] = &["core", "cli", "ffi"];
 
 /// The names from the crate's root to a module or an item.
-type Names<'a> = Vec<&'a str>;
+type ItemPath<'a> = Vec<&'a str>;
 
 /// The longest chain of re-exports that is followed. The imports of an inline module count as those of its file, so a
 /// chain can appear to be endless.
-const MAX_EXPORTS: usize = 8;
+const MAX_REEXPORTS: usize = 8;
 
 /// For each module, the sibling modules that it uses, each with the first line that uses it.
-type Uses<'a> = BTreeMap<Names<'a>, BTreeMap<Names<'a>, String>>;
+type Uses<'a> = BTreeMap<ItemPath<'a>, BTreeMap<ItemPath<'a>, String>>;
 
 /// # Errors
 /// Names the modules of a cycle, and the lines that make it.
@@ -71,17 +71,17 @@ fn cycle(files: &BTreeMap<String, String>) -> Option<Vec<String>> {
             break;
         }
     }
-    let (mut module, mut passed) = (uses.keys().next()?, Vec::new());
-    while !passed.contains(&module) {
-        passed.push(module);
+    let (mut module, mut visited) = (uses.keys().next()?, Vec::new());
+    while !visited.contains(&module) {
+        visited.push(module);
         module = uses[module].keys().next()?;
     }
-    let cycle = passed.iter().skip_while(|passed| **passed != module);
+    let cycle = visited.iter().skip_while(|visited| **visited != module);
     cycle.map(|module| uses[*module].values().next().cloned()).collect()
 }
 
 fn uses(files: &BTreeMap<String, String>) -> Uses<'_> {
-    let modules: BTreeMap<Names<'_>, &String> = files.keys().map(|file| (module(file), file)).collect();
+    let modules: BTreeMap<ItemPath<'_>, &String> = files.keys().map(|file| (module(file), file)).collect();
     let (mut imported, mut found) = (HashMap::new(), Vec::new());
     for (module, file) in &modules {
         for Reference { path, line, is_import } in references(&files[*file]) {
@@ -93,11 +93,11 @@ fn uses(files: &BTreeMap<String, String>) -> Uses<'_> {
         }
     }
     let mut uses = Uses::new();
-    for (user, path, place) in found {
+    for (user, path, location) in found {
         let used = defined_in(path, &modules, &imported);
         let common = user.iter().zip(&used).take_while(|(a, b)| a == b).count();
         if let (Some(user), Some(used)) = (user.get(..=common), used.get(..=common)) {
-            let line = format!("{place} uses {}", used.join("::"));
+            let line = format!("{location} uses {}", used.join("::"));
             uses.entry(user.to_vec()).or_default().entry(used.to_vec()).or_insert(line);
         }
     }
@@ -105,29 +105,33 @@ fn uses(files: &BTreeMap<String, String>) -> Uses<'_> {
 }
 
 /// The module of a file.
-fn module(file: &str) -> Names<'_> {
+fn module(file: &str) -> ItemPath<'_> {
     let names = file.trim_end_matches(".rs").split('/');
     names.filter(|name| !matches!(*name, "mod" | "lib" | "main")).collect()
 }
 
 /// The module that defines the item with this path, following re-exports.
 fn defined_in<'a>(
-    mut path: Names<'a>,
-    modules: &BTreeMap<Names<'a>, &String>,
-    imported: &HashMap<Names<'a>, Names<'a>>,
-) -> Names<'a> {
-    for _ in 0..MAX_EXPORTS {
+    mut path: ItemPath<'a>,
+    modules: &BTreeMap<ItemPath<'a>, &String>,
+    imported: &HashMap<ItemPath<'a>, ItemPath<'a>>,
+) -> ItemPath<'a> {
+    for _ in 0..MAX_REEXPORTS {
         let module = (0..=path.len()).rev().find(|len| modules.contains_key(&path[..*len])).unwrap_or_default();
         match path.get(..=module).and_then(|name| imported.get(name)) {
             Some(origin) => path = [&origin[..], &path[module + 1..]].concat(),
             None => return path[..module].to_vec(),
         }
     }
-    Names::new()
+    ItemPath::new()
 }
 
 /// The path from the crate's root. None for a path in another crate.
-fn absolute<'a>(module: &[&'a str], path: &[&'a str], modules: &BTreeMap<Names<'a>, &String>) -> Option<Names<'a>> {
+fn absolute<'a>(
+    module: &[&'a str],
+    path: &[&'a str],
+    modules: &BTreeMap<ItemPath<'a>, &String>,
+) -> Option<ItemPath<'a>> {
     let above = path.iter().take_while(|name| **name == "super").count();
     let start = match path[0] {
         "crate" => 0,
@@ -139,7 +143,7 @@ fn absolute<'a>(module: &[&'a str], path: &[&'a str], modules: &BTreeMap<Names<'
 }
 
 struct Reference<'a> {
-    path: Names<'a>,
+    path: ItemPath<'a>,
     line: usize,
     is_import: bool,
 }
@@ -171,7 +175,7 @@ fn references(text: &str) -> Vec<Reference<'_>> {
 }
 
 /// Reads one path, or several with braces. Returns the rest of the text.
-fn add_paths<'a>(text: &'a str, start: &mut Names<'a>, paths: &mut Vec<Names<'a>>) -> &'a str {
+fn add_paths<'a>(text: &'a str, start: &mut ItemPath<'a>, paths: &mut Vec<ItemPath<'a>>) -> &'a str {
     if let Some(mut rest) = text.strip_prefix('{') {
         loop {
             rest = rest.trim_start_matches(|c: char| c.is_whitespace() || c == ',');

@@ -31,16 +31,16 @@ impl Store {
         if !Self::writes(request) {
             return self.run(request, now);
         }
-        self.check_path(request)?;
+        self.check_chosen_branches(request)?;
         self.commit(|store, revision| store.run(request, revision))
     }
 
     /// Refuses the whole transaction if an operation of a chosen branch would fail.
-    fn check_path(&self, request: &PbTxnRequest) -> Result<(), RpcError> {
+    fn check_chosen_branches(&self, request: &PbTxnRequest) -> Result<(), RpcError> {
         for operation in self.branch(request, self.revision).1 {
             match &operation.request {
                 Some(PbTxnOpRequest::RequestPut(put)) => self.check_put(put)?,
-                Some(PbTxnOpRequest::RequestTxn(inner)) => self.check_path(inner)?,
+                Some(PbTxnOpRequest::RequestTxn(inner)) => self.check_chosen_branches(inner)?,
                 _ => {}
             }
         }

@@ -95,21 +95,21 @@ static inline int64_t put(gocore_etcd_client *client, const char *key, const cha
     return revision;
 }
 
-/* The number of keys that begin with this. */
+/* The number of keys that begin with `prefix`. */
 static inline uint64_t count_keys(gocore_etcd_client *client, const char *prefix)
 {
-    gocore_etcd_range_options below = GOCORE_ETCD_RANGE_OPTIONS_INIT;
+    gocore_etcd_range_options options = GOCORE_ETCD_RANGE_OPTIONS_INIT;
     gocore_etcd_kv_listing *listing;
     uint64_t count;
-    below.scope = GOCORE_ETCD_SCOPE_PREFIX;
-    below.content = GOCORE_ETCD_CONTENT_COUNT;
-    EXPECT(OK, gocore_etcd_kv_list(client, prefix, strlen(prefix), &below, 0, &listing, &err));
+    options.scope = GOCORE_ETCD_SCOPE_PREFIX;
+    options.content = GOCORE_ETCD_CONTENT_COUNT;
+    EXPECT(OK, gocore_etcd_kv_list(client, prefix, strlen(prefix), &options, 0, &listing, &err));
     count = gocore_etcd_kv_listing_count(listing);
     gocore_etcd_kv_listing_free(listing);
     return count;
 }
 
-/* Waits until this many keys begin with this, such as those of the contenders for a lock. */
+/* Waits until `count` keys begin with `prefix`, such as those of the contenders for a lock. */
 static inline void wait_for_key_count(gocore_etcd_client *client, const char *prefix, uint64_t count)
 {
     int n;
@@ -119,13 +119,13 @@ static inline void wait_for_key_count(gocore_etcd_client *client, const char *pr
     }
 }
 
-/* Deletes all keys that begin with this, as an operator might, and returns how many there were. */
+/* Deletes all keys that begin with `prefix`, as an operator might, and returns how many there were. */
 static inline uint64_t delete_prefix(gocore_etcd_client *client, const char *prefix)
 {
-    gocore_etcd_range_options below = GOCORE_ETCD_RANGE_OPTIONS_INIT;
+    gocore_etcd_range_options options = GOCORE_ETCD_RANGE_OPTIONS_INIT;
     uint64_t deleted;
-    below.scope = GOCORE_ETCD_SCOPE_PREFIX;
-    EXPECT(OK, gocore_etcd_kv_delete(client, prefix, strlen(prefix), &below, 0, &deleted, &err));
+    options.scope = GOCORE_ETCD_SCOPE_PREFIX;
+    EXPECT(OK, gocore_etcd_kv_delete(client, prefix, strlen(prefix), &options, 0, &deleted, &err));
     return deleted;
 }
 

@@ -9,7 +9,8 @@ static_assert(std::is_convertible_v<std::chrono::seconds, etcd::Timeout>);
 static_assert(std::is_convertible_v<Clock::time_point, etcd::Timeout>);
 static_assert(!std::is_convertible_v<std::chrono::nanoseconds, etcd::Timeout>, "rounded, it could become no timeout");
 
-/// Timeouts that do not fit into milliseconds or into a difference of points in time.
+/// Timeouts that do not fit into milliseconds or into a difference of points in time. A single try is a call whose
+/// timeout has already passed.
 static void test_huge_timeouts()
 {
     static_assert(etcd::Timeout(std::chrono::hours::max()) == std::chrono::milliseconds::max());
@@ -19,7 +20,7 @@ static void test_huge_timeouts()
 }
 
 /// The fields of options are still durations, as in earlier versions.
-static void fields_are_durations()
+static void test_fields_are_durations()
 {
     etcd::LockOptions options;
     options.timeout = 2s;
@@ -34,7 +35,7 @@ static void fields_are_durations()
 static void test_past_deadline(etcd::Client &client, const etcd::Timeout &timeout)
 {
     auto held = client.lock("limits");
-    const auto leads = client.campaign("limits", "first");
+    const auto leadership = client.campaign("limits", "first");
     const auto began = Clock::now();
     etcd::LockOptions lock;
     lock.timeout = timeout;
@@ -49,12 +50,12 @@ static void test_past_deadline(etcd::Client &client, const etcd::Timeout &timeou
         reported.add();
     });
     reported.until(1);
-    CHECK(!held.wait_lost(timeout) && !leads.wait_lost(timeout));
+    CHECK(!held.wait_lost(timeout) && !leadership.wait_lost(timeout));
     // Requests are still sent and have the time that they need.
     CHECK(client.kv().put("/limits", "v", {0, timeout}) > 0 && client.kv().get("/limits", {0, timeout})->value == "v");
     CHECK(client.kv().list("/limits", timeout).count == 1);
     held.unlock(timeout);
-    leads.resign(timeout);
+    leadership.resign(timeout);
     CHECK(held.wait_lost(timeout));
     CHECK(client.lock("limits", lock).is_held() && client.campaign("limits", "second", candidate).is_leader());
     // No call has waited until a lease expired, which takes 30 s for a lock.
@@ -96,7 +97,7 @@ static void test_no_timeout(etcd::Client &client)
 int main(int, char **argv)
 {
     auto client = etcd::Client::connect(config_of(argv));
-    fields_are_durations();
+    test_fields_are_durations();
     test_huge_timeouts();
     test_past_deadline(client, Clock::now());
     test_past_deadline(client, -2ms);

@@ -108,13 +108,14 @@ impl Store {
         let values = stored.leaves.iter().map(|(key, leaf)| (key.clone(), leaf.value.as_ref().unwrap().value()));
         let document = document.iter().map(|(path, value)| (path.clone().into_bytes(), value.clone()));
         assert!(values.eq(document), "{:?}", stored.leaves.keys());
-        for outside in OUTSIDE {
+        for outside in OUTSIDE_KEYS {
             assert!(self.keys.contains_key(outside.as_bytes()), "{outside} is gone");
         }
     }
 }
 
-/// Checks the width as etcd does (checkTxnRequest).
+/// Checks the width as etcd does (checkTxnRequest): the number of compares or operations, whichever is larger, added up
+/// over the levels of nesting.
 fn check_width(txn: &TxnRequest, left: usize) {
     let width = txn.compare.len().max(txn.success.len()).max(txn.failure.len());
     assert!(width <= left, "{width} wide, {left} are left");
@@ -126,11 +127,11 @@ fn check_width(txn: &TxnRequest, left: usize) {
 }
 
 /// Keys outside the configuration that sort next to it.
-const OUTSIDE: [&str; 4] = ["/p/config/c", "/p/config/c.x", "/p/config/c0", "/p/config/d/a"];
+const OUTSIDE_KEYS: [&str; 4] = ["/p/config/c", "/p/config/c.x", "/p/config/c0", "/p/config/d/a"];
 
 fn store(leaves: &Map) -> Store {
     let mut store = Store::default();
-    for key in OUTSIDE {
+    for key in OUTSIDE_KEYS {
         store.put(key.as_bytes(), "1");
     }
     for (path, value) in leaves {
@@ -139,19 +140,21 @@ fn store(leaves: &Map) -> Store {
     store
 }
 
-/// At least one leaf, as `flatten` returns them. Few different paths, so that old and new documents overlap.
+/// At least one leaf (a value with its path), as `flatten` returns them. Few different paths, so that old and new
+/// documents overlap.
 fn any_leaves() -> impl Strategy<Value = Map> {
     let few = prop::collection::btree_map("[a-c/.]{0,2}|é|\u{10ffff}", any_value(), 1..12);
-    let many = (1..400usize, 0..3i64).prop_map(|(count, value)| many(count, value));
+    let many = (1..400usize, 0..3i64).prop_map(|(count, value)| numbered_leaves(count, value));
     prop_oneof![3 => few, 1 => many]
 }
 
-fn unnamed(leaves: &Map) -> flatten::Leaves {
+/// Leaves without a `name`, the list of map keys that is stored as a YAML comment behind the value.
+fn to_leaves(leaves: &Map) -> flatten::Leaves {
     let leaf = |value: &Value| flatten::Leaf { value: value.into(), name: None };
     leaves.iter().map(|(path, value)| (path.clone(), leaf(value))).collect()
 }
 
-fn many(count: usize, value: i64) -> Map {
+fn numbered_leaves(count: usize, value: i64) -> Map {
     (0..count).map(|n| (format!("k{n}"), Value::from(value + (n % 7) as i64))).collect()
 }
 
@@ -175,7 +178,7 @@ proptest! {
     #[test]
     fn whatever_is_stored_is_replaced_by_the_document(old in any_leaves(), new in any_leaves()) {
         let mut store = store(&old);
-        let plan = SavePlan::replacing_anything(PREFIX, &unnamed(&new));
+        let plan = SavePlan::replacing_anything(PREFIX, &to_leaves(&new));
         prop_assert!(store.commit(plan.txn));
         store.assert_holds(&new);
         prop_assert_eq!(plan.saved.committed_at(store.revision), store.stored());
@@ -203,7 +206,7 @@ proptest! {
             }
         };
         let before = store.clone();
-        let plan = SavePlan::replacing(PREFIX, &known, &unnamed(&new));
+        let plan = SavePlan::replacing(PREFIX, &known, &to_leaves(&new));
         if store.commit(plan.txn) {
             prop_assert!(position.is_none_or(|position| position >= MAX_COMPARED_VALUES), "a change was overlooked");
             store.assert_holds(&new);
@@ -218,9 +221,9 @@ proptest! {
     #[test]
     fn what_was_never_saved_is_saved_only_where_nothing_is_stored(old in any_leaves(), new in any_leaves()) {
         let mut occupied = store(&old);
-        prop_assert!(!occupied.commit(SavePlan::replacing(PREFIX, &StoredState::default(), &unnamed(&new)).txn));
+        prop_assert!(!occupied.commit(SavePlan::replacing(PREFIX, &StoredState::default(), &to_leaves(&new)).txn));
         let mut free = store(&Map::new());
-        prop_assert!(free.commit(SavePlan::replacing(PREFIX, &StoredState::default(), &unnamed(&new)).txn));
+        prop_assert!(free.commit(SavePlan::replacing(PREFIX, &StoredState::default(), &to_leaves(&new)).txn));
         free.assert_holds(&new);
     }
 }
@@ -235,7 +238,7 @@ proptest! {
         let txn = with_operations(Txn::new(), compares, ops).into_request();
         check_width(&txn, MAX_WIDTH);
         prop_assert!(nested_width(&txn) <= MAX_WIDTH - compares, "beside the compares");
-        prop_assert_eq!(operations(&txn), count);
+        prop_assert_eq!(count_operations(&txn), count);
     }
 }
 
@@ -248,9 +251,9 @@ fn nested_width(txn: &TxnRequest) -> usize {
     inner.max().unwrap_or(0)
 }
 
-fn operations(txn: &TxnRequest) -> usize {
+fn count_operations(txn: &TxnRequest) -> usize {
     let count = |op: &wire::RequestOp| match &op.request {
-        Some(Operation::Txn(inner)) => operations(inner),
+        Some(Operation::Txn(inner)) => count_operations(inner),
         _ => 1,
     };
     txn.success.iter().map(count).sum()
@@ -269,33 +272,34 @@ fn writes(txn: Txn) -> BTreeSet<String> {
 
 #[test]
 fn a_small_change_writes_the_change_alone() {
-    let old = many(100, 0);
+    let old = numbered_leaves(100, 0);
     let known = store(&old).stored();
     let mut new = old.clone();
     new.insert("k7".to_owned(), "new".into());
     new.insert("more".to_owned(), 1.into());
     new.remove("k8");
-    let plan = SavePlan::replacing(PREFIX, &known, &unnamed(&new));
+    let plan = SavePlan::replacing(PREFIX, &known, &to_leaves(&new));
     assert_eq!(writes(plan.txn), BTreeSet::from(["put k7", "put more", "delete k8"].map(str::to_owned)));
 }
 
 #[test]
 fn a_save_puts_a_leaf_also_when_none_has_changed() {
-    let old = many(3, 0);
+    let old = numbered_leaves(3, 0);
     let known = store(&old).stored();
     let mut new = old.clone();
-    assert_eq!(writes(SavePlan::replacing(PREFIX, &known, &unnamed(&new)).txn), BTreeSet::from(["put k0".to_owned()]));
+    let plan = SavePlan::replacing(PREFIX, &known, &to_leaves(&new));
+    assert_eq!(writes(plan.txn), BTreeSet::from(["put k0".to_owned()]));
     new.remove("k0");
-    let writes = writes(SavePlan::replacing(PREFIX, &known, &unnamed(&new)).txn);
+    let writes = writes(SavePlan::replacing(PREFIX, &known, &to_leaves(&new)).txn);
     assert_eq!(writes, BTreeSet::from(["put k1", "delete k0"].map(str::to_owned)));
 }
 
 #[test]
 fn an_unchanged_value_keeps_its_text_and_a_new_name_is_a_change() {
-    let mut store = store(&many(200, 0));
+    let mut store = store(&numbered_leaves(200, 0));
     store.put(format!("{PREFIX}zip").as_bytes(), "08523 # as printed");
     let known = store.stored();
-    let mut new = unnamed(&many(200, 1));
+    let mut new = to_leaves(&numbered_leaves(200, 1));
     new.insert("zip".to_owned(), flatten::Leaf { value: (&Value::from(8523.0)).into(), name: None });
     let zip = |store: &Store| String::from_utf8(store.keys[format!("{PREFIX}zip").as_bytes()].0.clone()).unwrap();
     assert!(store.commit(SavePlan::replacing(PREFIX, &known, &new).txn));
