@@ -10,10 +10,10 @@ from gocore_etcd.aio import Client
 async def main() -> None:
     """Keep a copy of the flags, and print their changes."""
     async with Client(sys.argv[1:] or ["127.0.0.1:2379"]) as client:
-        below = client.key("flags") + "/"
-        end = f"{below}end".encode()
+        flags_prefix = client.key("flags") + "/"
+        stop_key = f"{flags_prefix}end".encode()
         flags: dict[bytes, bytes] = {}
-        async with client.kv.watch(Range.prefix(below)) as watch:
+        async with client.kv.watch(Range.prefix(flags_prefix)) as watch:
             async for update in watch:
                 match update:
                     case Snapshot(kvs=kvs):
@@ -30,7 +30,7 @@ async def main() -> None:
                                     flags.pop(key, None)
                     case Connected(connected):
                         print("up to date" if connected else "etcd is unavailable: changes will come later", flush=True)
-                if end in flags:
+                if stop_key in flags:
                     break
 
 

@@ -62,7 +62,7 @@ class RangeOptions(TypedDict, total=False):
     serializable: bool
 
 
-def _number(argument: str, value: int) -> int:
+def _check_i64(argument: str, value: int) -> int:
     if not isinstance(value, int) or isinstance(value, bool):
         raise TypeError(f"{argument} must be int, not {type(value).__name__}")
     if not -(2**63) <= value < 2**63:
@@ -72,7 +72,7 @@ def _number(argument: str, value: int) -> int:
 
 def check_revision(op: str, argument: str, revision: int) -> int:
     """Check a revision; 0 means none."""
-    if _number(argument, revision) < 0:
+    if _check_i64(argument, revision) < 0:
         raise invalid(op, argument, "must not be negative")
     return revision
 
@@ -87,7 +87,7 @@ def _checked_tuple(argument: str, values: Sequence[T], kind: type[T]) -> tuple[T
     return given
 
 
-def _successor(prefix: bytes) -> bytes:
+def _prefix_end(prefix: bytes) -> bytes:
     """Return the first key after all those that begin with ``prefix``."""
     trimmed = prefix.rstrip(b"\xff")
     return trimmed[:-1] + bytes([trimmed[-1] + 1]) if trimmed else b"\0"
@@ -119,7 +119,7 @@ class Range:
     def __post_init__(self) -> None:
         """Check the options, with clearer errors than those of the native module."""
         for name in ("limit", "revision", "created_until"):
-            _number(name, getattr(self, name))
+            _check_i64(name, getattr(self, name))
         for name in ("keys_only", "count_only", "descending", "serializable"):
             if not isinstance(getattr(self, name), bool):
                 raise TypeError(f"{name} must be bool, not {type(getattr(self, name)).__name__}")
@@ -167,7 +167,7 @@ class Range:
     def prefix(cls, prefix: Key, **options: Unpack[RangeOptions]) -> Range:
         """Select every key that begins with ``prefix``. An empty prefix selects all keys."""
         first = key_bytes(_OP, "prefix", prefix)
-        return cls(first or b"\0", _successor(first), **options)
+        return cls(first or b"\0", _prefix_end(first), **options)
 
     @classmethod
     def between(cls, first: Key, end: Key, **options: Unpack[RangeOptions]) -> Range:
@@ -202,17 +202,17 @@ class Compare:
     @classmethod
     def create_revision(cls, key: Key, cmp: Cmp, revision: int) -> Compare:
         """Compare the revision at which this incarnation of the key was created."""
-        return cls("create_revision", key_bytes("kv.commit", "key", key), cmp, _number("revision", revision))
+        return cls("create_revision", key_bytes("kv.commit", "key", key), cmp, _check_i64("revision", revision))
 
     @classmethod
     def mod_revision(cls, key: Key, cmp: Cmp, revision: int) -> Compare:
         """Compare the revision of the key's last change."""
-        return cls("mod_revision", key_bytes("kv.commit", "key", key), cmp, _number("revision", revision))
+        return cls("mod_revision", key_bytes("kv.commit", "key", key), cmp, _check_i64("revision", revision))
 
     @classmethod
     def version(cls, key: Key, cmp: Cmp, version: int) -> Compare:
         """Compare how often the key was put since its creation."""
-        return cls("version", key_bytes("kv.commit", "key", key), cmp, _number("version", version))
+        return cls("version", key_bytes("kv.commit", "key", key), cmp, _check_i64("version", version))
 
     @classmethod
     def lease(cls, key: Key, cmp: Cmp, lease: LeaseBase | int) -> Compare:

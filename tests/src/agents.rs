@@ -1,4 +1,5 @@
-//! The agent programs, one per language. All speak the protocol that `src/bin/agent/main.rs` documents.
+//! The agent programs, one per language: clients in their own process that execute the commands of a test. All speak
+//! the protocol that `src/bin/agent/main.rs` documents.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -55,8 +56,8 @@ impl Language {
             Language::Cplusplus => compiler("g++"),
             Language::Python | Language::Asyncio => {
                 // Determined once, because pip takes long to fail if PyPI cannot be reached.
-                static LACKS: LazyLock<Option<String>> = LazyLock::new(|| Python::of_machine().missing_requirement());
-                LACKS.clone()
+                static MISSING: LazyLock<Option<String>> = LazyLock::new(|| Python::of_machine().missing_requirement());
+                MISSING.clone()
             }
             Language::Go => go::missing_requirement(),
         }
@@ -77,11 +78,11 @@ pub struct Artifacts {
 pub struct Program {
     /// The language in which it is written.
     pub language: Language,
-    run: Run,
+    executable: Executable,
 }
 
 #[derive(Clone, Debug)]
-enum Run {
+enum Executable {
     Binary(PathBuf),
     Script(Python, PathBuf),
 }
@@ -95,7 +96,8 @@ impl Program {
         Agent::spawn_command(self.command(prefix, endpoints))
     }
 
-    /// As [`start`](Program::start), with a lazy client that keeps the last known state in the directory `cache`.
+    /// As [`start`](Program::start), with a client that does not wait for a connection at its start and keeps the last
+    /// known state in the directory `cache`.
     ///
     /// # Panics
     /// If it cannot be started.
@@ -106,9 +108,9 @@ impl Program {
     }
 
     fn command(&self, prefix: &str, endpoints: &[String]) -> Command {
-        let mut command = match &self.run {
-            Run::Binary(path) => Command::new(path),
-            Run::Script(python, script) => {
+        let mut command = match &self.executable {
+            Executable::Binary(path) => Command::new(path),
+            Executable::Script(python, script) => {
                 let mut command = python.command();
                 command.arg(script);
                 command
@@ -120,15 +122,17 @@ impl Program {
 
     fn of(language: Language, built: &Artifacts) -> Result<Program> {
         let source = |path: &str| workspace().join(path);
-        let run = match language {
-            Language::Rust => Run::Binary(built.agent.clone()),
-            Language::C => Run::Binary(compile_agent("agent.c", &built.library)?),
-            Language::Cplusplus => Run::Binary(compile_agent("agent.cpp", &built.library)?),
-            Language::Python => Run::Script(Python::with_package()?, source("python/tests/agents/agent.py")),
-            Language::Asyncio => Run::Script(Python::with_package()?, source("python/tests/agents/agent_async.py")),
-            Language::Go => Run::Binary(go::agent()?),
+        let executable = match language {
+            Language::Rust => Executable::Binary(built.agent.clone()),
+            Language::C => Executable::Binary(compile_agent("agent.c", &built.library)?),
+            Language::Cplusplus => Executable::Binary(compile_agent("agent.cpp", &built.library)?),
+            Language::Python => Executable::Script(Python::with_package()?, source("python/tests/agents/agent.py")),
+            Language::Asyncio => {
+                Executable::Script(Python::with_package()?, source("python/tests/agents/agent_async.py"))
+            }
+            Language::Go => Executable::Binary(go::agent()?),
         };
-        Ok(Program { language, run })
+        Ok(Program { language, executable })
     }
 }
 

@@ -11,27 +11,27 @@ use crate::build_cache::build_if_changed;
 use crate::cargo::output_of;
 
 /// Downloads a package and unpacks this file or directory of it (`./usr/bin/name`) into `to`.
-pub(crate) fn unpack(package: &str, only: &str, to: &Path) -> Result<()> {
-    let named = || to.display().to_string();
-    fs::create_dir_all(to).with_context(named)?;
-    let downloaded = tempfile::tempdir_in(to).with_context(named)?;
+pub(crate) fn unpack(package: &str, path_in_package: &str, to: &Path) -> Result<()> {
+    let to_name = || to.display().to_string();
+    fs::create_dir_all(to).with_context(to_name)?;
+    let downloaded = tempfile::tempdir_in(to).with_context(to_name)?;
     eprintln!("gocore_etcd: downloading the package {package}, once ...");
     output_of(Command::new("apt-get").current_dir(downloaded.path()).args(["-qq", "download", package]))?;
-    let file = fs::read_dir(downloaded.path()).with_context(named)?.next();
-    let file = file.with_context(|| format!("apt-get has downloaded no {package}"))?.with_context(named)?.path();
+    let file = fs::read_dir(downloaded.path()).with_context(to_name)?.next();
+    let file = file.with_context(|| format!("apt-get has downloaded no {package}"))?.with_context(to_name)?.path();
     let contents = downloaded.path().join("contents.tar");
     output_of(
         Command::new("sh").args(["-c", "dpkg-deb --fsys-tarfile \"$1\" > \"$2\"", "sh"]).arg(file).arg(&contents),
     )?;
-    output_of(Command::new("tar").arg("xf").arg(contents).arg("-C").arg(to).arg(only)).map(drop)
+    output_of(Command::new("tar").arg("xf").arg(contents).arg("-C").arg(to).arg(path_in_package)).map(drop)
 }
 
 /// The directory with this file or directory of a package. It is downloaded once.
 ///
 /// # Errors
 /// The output of the tool that failed.
-pub fn unpacked(package: &str, only: &str) -> Result<PathBuf> {
-    let place = target().join("debian").join(package);
-    build_if_changed(&place, &[""; 0], only, || unpack(package, only, &place))?;
-    Ok(place)
+pub fn unpacked(package: &str, path_in_package: &str) -> Result<PathBuf> {
+    let directory = target().join("debian").join(package);
+    build_if_changed(&directory, &[""; 0], path_in_package, || unpack(package, path_in_package, &directory))?;
+    Ok(directory)
 }

@@ -10,7 +10,7 @@ use gocore_etcd_tests::{Etcd, eventually};
 use crate::shell::{Job, Shell};
 
 /// A shell whose test servers have their data in this folder.
-async fn with_etcd(folder: &tempfile::TempDir) -> Shell {
+async fn shell_with_etcd(folder: &tempfile::TempDir) -> Shell {
     let etcd = Etcd::find().path.display().to_string();
     Shell::open().await.set("ETCD_BIN", etcd).set("TMPDIR", folder.path().display().to_string())
 }
@@ -23,7 +23,7 @@ async fn until_removed(folder: &tempfile::TempDir) {
 #[tokio::test]
 async fn a_command_has_a_server_of_its_own() {
     let folder = tempfile::tempdir().unwrap();
-    let shell = with_etcd(&folder).await.set("ETCDCTL_USER", "somebody:else").set("ETCD_NAME", "other");
+    let shell = shell_with_etcd(&folder).await.set("ETCDCTL_USER", "somebody:else").set("ETCD_NAME", "other");
     let program = env!("CARGO_BIN_EXE_gocore-etcd");
     let script = format!("{program} config set app port 1 && {program} config get app port; exit 4");
     let finished = shell.run(&["test-server", "--", "sh", "-c", &script]).await;
@@ -34,7 +34,7 @@ async fn a_command_has_a_server_of_its_own() {
 #[tokio::test]
 async fn a_server_exits_with_standard_input_or_with_gocore_etcd() {
     let folder = tempfile::tempdir().unwrap();
-    let shell = with_etcd(&folder).await;
+    let shell = shell_with_etcd(&folder).await;
     for is_killed in [false, true] {
         let mut child = shell.command(&["test-server"]).stdin(Stdio::piped()).spawn().unwrap();
         let input = child.stdin.take();

@@ -1,5 +1,6 @@
-//! Blocks the application's signals in the library's threads, and in application threads while they run the runtime or
-//! may hold a lock that it needs. A signal handler that blocks or calls `exit` there would stop all renewals.
+//! Blocks the application's signals in the library's threads, and in application threads while they run the Tokio
+//! runtime or may hold a lock that it needs. A signal handler that blocks or calls `exit` there would stop all lease
+//! renewals.
 
 use std::cell::Cell;
 use std::marker::PhantomData;
@@ -35,20 +36,20 @@ pub fn spawn_thread_without_signals(name: &str, work: impl FnOnce() + Send + 'st
     Ok(())
 }
 
-/// Blocks until all threads have exited and the system has released them, or until `may_end` returns false or `timeout`
-/// has elapsed. The caller must have asked them to exit.
-pub fn wait_for_threads(timeout: Duration, may_end: impl Fn() -> bool) {
+/// Blocks until all threads have exited and the system has released them, or until `keep_waiting` returns false or
+/// `timeout` has elapsed. The caller must have asked them to exit.
+pub fn wait_for_threads(timeout: Duration, keep_waiting: impl Fn() -> bool) {
     const CHECK_INTERVAL: Duration = Duration::from_micros(200);
     let began = Instant::now();
-    while may_end() && began.elapsed() < timeout {
+    while keep_waiting() && began.elapsed() < timeout {
         let mut threads = locked(THREADS.get());
         let (ended, running): (Vec<_>, Vec<_>) = threads.drain(..).partition(JoinHandle::is_finished);
         threads.extend(running);
-        let is_over = threads.is_empty();
+        let all_exited = threads.is_empty();
         drop(threads);
         // A panic of a thread was reported when it happened.
         ended.into_iter().for_each(|thread| drop(thread.join()));
-        if is_over {
+        if all_exited {
             return;
         }
         allow_signals(|| thread::sleep(CHECK_INTERVAL));
@@ -115,7 +116,7 @@ fn restore_app_mask() -> bool {
 /// Blocks the application's signals in this thread. Returns the previous mask.
 pub(super) fn block_signals() -> libc::sigset_t {
     // Blocking these is undefined if the thread causes them. SIGABRT is blocked, because `abort` unblocks it.
-    const OWN_FAULTS: [libc::c_int; 6] =
+    const SYNCHRONOUS_SIGNALS: [libc::c_int; 6] =
         [libc::SIGSEGV, libc::SIGBUS, libc::SIGFPE, libc::SIGILL, libc::SIGTRAP, libc::SIGSYS];
     let mut blocked = MaybeUninit::<libc::sigset_t>::uninit();
     let mut before = MaybeUninit::<libc::sigset_t>::uninit();
@@ -123,7 +124,7 @@ pub(super) fn block_signals() -> libc::sigset_t {
     // changes only the calling thread's mask.
     unsafe {
         libc::sigfillset(blocked.as_mut_ptr());
-        for signal in OWN_FAULTS {
+        for signal in SYNCHRONOUS_SIGNALS {
             libc::sigdelset(blocked.as_mut_ptr(), signal);
         }
         libc::pthread_sigmask(libc::SIG_BLOCK, blocked.as_ptr(), before.as_mut_ptr());

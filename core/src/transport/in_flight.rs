@@ -66,7 +66,7 @@ impl<'a, F> InFlightAttempts<'a, F> {
         self.attempts.iter().any(|attempt| attempt.attempt.has_progressed())
     }
 
-    /// Whether, for every attempt, the endpoint has not answered a probe either, or the connection was replaced.
+    /// Whether, for every attempt, the endpoint has not answered a health probe either, or the connection was replaced.
     pub(super) fn are_unresponsive(&self) -> bool {
         self.attempts
             .iter()
@@ -91,7 +91,7 @@ impl<'a, F> InFlightAttempts<'a, F> {
             }
             return 1;
         }
-        // Otherwise it keeps its attempts, because the first response is used.
+        // Otherwise the request keeps its attempts, because the first response is used.
         if kind != CallKind::Write || self.withdraw_unsent() > 0 {
             return 0;
         }

@@ -30,10 +30,10 @@ use crate::wire::RangeRequest;
 /// How often a probe sends its read. A connection that broke while idle fails only when it is used, and the next
 /// attempt makes a new one. The third attempt is for a TLS alert that arrives together with the request, which the
 /// client sees only as "broken pipe".
-const TRIES: u32 = 3;
+const MAX_TRIES: u32 = 3;
 
 /// The response holds a single key without its value.
-const MAX_RESPONSE: usize = 64 << 10;
+const MAX_RESPONSE_BYTES: usize = 64 << 10;
 
 pub(super) struct ProbeResult {
     pub(super) verdict: Verdict,
@@ -41,7 +41,7 @@ pub(super) struct ProbeResult {
     pub(super) cause: String,
     /// Whether only another configuration will help.
     pub(super) is_permanent: bool,
-    /// Whether the connection reached a server that cannot be used.
+    /// Whether the connection reached a server that cannot be used, such as a learner or a member of another cluster.
     is_misdirected: bool,
     /// The connection to use for unary requests, if the current one is stuck, misdirected or without a quorum.
     pub(super) replacement: Option<Connection>,
@@ -66,7 +66,7 @@ impl ProbeResult {
     }
 }
 
-/// The key to read, the token to read it with, and the cluster that must answer.
+/// The key to read, the auth token to read it with, and the cluster that must answer.
 pub(super) struct Probe<'a> {
     key: &'a [u8],
     token: Option<HeaderValue>,
@@ -80,7 +80,7 @@ impl<'a> Probe<'a> {
 
     /// Probes over `connection`; if it is misdirected, or stays silent for half of `timeout`, also over a new one.
     pub(super) async fn run(&self, connection: Connection, connector: &Connector, timeout: Duration) -> ProbeResult {
-        let (is_responding, refusal) = (AtomicBool::new(false), OnceLock::new());
+        let (is_responding, connect_failure) = (AtomicBool::new(false), OnceLock::new());
         let mut existing = pin!(self.send(&connection, false));
         let mut fresh = pin!(async {
             tokio::time::sleep(timeout / 2).await;
@@ -88,7 +88,7 @@ impl<'a> Probe<'a> {
             if result.verdict == Verdict::Unreachable {
                 // The existing connections may stay silent for long, so they must be closed. Waiting for the timeout
                 // gives the verdict Silent, which closes them; Unreachable does not.
-                refusal.get_or_init(|| result.cause);
+                connect_failure.get_or_init(|| result.cause);
                 return std::future::pending().await;
             }
             result
@@ -115,8 +115,8 @@ impl<'a> Probe<'a> {
                 ..ProbeResult::new(Verdict::NoQuorum, format!("no quorum: no linearizable read within {timeout:?}"))
             },
             Err(_) => {
-                let refusal = refusal.get().map(|cause| format!("; a new connection fails: {cause}"));
-                let why = format!("no answer within {timeout:?}{}", refusal.unwrap_or_default());
+                let connect_failure = connect_failure.get().map(|cause| format!("; a new connection fails: {cause}"));
+                let why = format!("no answer within {timeout:?}{}", connect_failure.unwrap_or_default());
                 ProbeResult::new(Verdict::Silent, why)
             }
         }
@@ -164,7 +164,7 @@ impl<'a> Probe<'a> {
             }
             let is_final = failure::is_handshake_error(&cause)
                 || (failure::is_connect_error(source) && !failure::is_closed_by_peer(&cause));
-            if tries == TRIES || is_final {
+            if tries == MAX_TRIES || is_final {
                 return ProbeResult::new(Verdict::Unreachable, cause);
             }
         }
@@ -174,7 +174,7 @@ impl<'a> Probe<'a> {
     async fn read(&self, connection: &Connection, serializable: bool) -> Result<u64, Status> {
         let request = RangeRequest { key: self.key.to_vec(), serializable, keys_only: true, ..Default::default() };
         connection
-            .call(self.token.as_ref(), &request, MAX_RESPONSE)
+            .call(self.token.as_ref(), &request, MAX_RESPONSE_BYTES)
             .await
             .map(|response| cluster_id::of_response(&response))
     }

@@ -1,1 +1,1 @@
-"""The implementation of the public modules, by capability. ``shared`` has what all capabilities use."""
+"""The implementation of the public modules, by feature (lock, lease, ...). ``shared`` has what all features use."""

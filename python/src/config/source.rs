@@ -45,7 +45,7 @@ impl Location {
         }
     }
 
-    fn in_etcd(self, op: &'static str) -> Result<EtcdSource> {
+    fn require_etcd(self, op: &'static str) -> Result<EtcdSource> {
         match self {
             Self::Etcd(source) => Ok(source),
             Self::File(_) => Err(new_error(ErrorKind::Unsupported, op, "a file has no history")),
@@ -56,7 +56,7 @@ impl Location {
     /// Applies the timeout to each request of the source. Returns the timeout that remains for the operation as a
     /// whole. A source in etcd needs none: its request times out itself, and then reports whether it may have been
     /// applied.
-    fn within(&self, timeout: Timeout) -> (Self, Timeout) {
+    fn split_timeout(&self, timeout: Timeout) -> (Self, Timeout) {
         match (self.clone(), timeout.for_request()) {
             (Self::Etcd(source), Some(timeout)) => (Self::Etcd(source.with_timeout(timeout)), Timeout::Never),
             (Self::Etcd(source), None) => (Self::Etcd(source), Timeout::Never),
@@ -76,7 +76,8 @@ impl ConfigSource {
     /// Starts listing the recorded versions; the result is a list of tuples with the fields of `ConfigVersion`.
     fn history(&self, py: Python<'_>, timeout_ns: Option<i64>) -> PyResult<Operation> {
         let op = "config.history";
-        let list = |location: Location| async move { location.in_etcd(op)?.history().await };
+        let list = |location: Location| async move { location.require_etcd(op)?.history().await };
+        // `by_others`: the version was written by programs that record no history.
         let fields =
             |ConfigVersion { version, revision, time, user, host, action, message, by_others, size, .. }| {
                 let time = time.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_secs();
@@ -90,8 +91,8 @@ impl ConfigSource {
     /// Starts reading the document of a version, or the one before the last change; the result is a `Document`.
     fn load_version(&self, py: Python<'_>, timeout_ns: Option<i64>, version: Option<i64>) -> PyResult<Operation> {
         let op = "config.load_version";
-        let load = |location: Location| async move { location.in_etcd(op)?.load_version(version).await };
-        catch_errors(py, op, || self.prepare(Call::read(op, timeout_ns), load, document))
+        let load = |location: Location| async move { location.require_etcd(op)?.load_version(version).await };
+        catch_errors(py, op, || self.prepare(Call::read(op, timeout_ns), load, document_to_py))
     }
 
     /// Starts saving a version again, or undoing the last change; the result is the new revision.
@@ -105,7 +106,7 @@ impl ConfigSource {
     ) -> PyResult<Operation> {
         let op = "config.rollback";
         let save = |location: Location| async move {
-            let source = location.in_etcd(op)?.with_message(&message);
+            let source = location.require_etcd(op)?.with_message(&message);
             match if_revision {
                 Some(revision) => source.rollback_if(version, revision).await,
                 None => source.rollback(version).await,
@@ -119,7 +120,7 @@ impl ConfigSource {
     /// Starts deleting all recorded versions; the result is None.
     fn forget_history(&self, py: Python<'_>, timeout_ns: Option<i64>) -> PyResult<Operation> {
         let op = "config.forget_history";
-        let forget = |location: Location| async move { location.in_etcd(op)?.forget_history().await };
+        let forget = |location: Location| async move { location.require_etcd(op)?.forget_history().await };
         catch_errors(py, op, || self.prepare(Call::write(op, timeout_ns), forget, |py, ()| Ok(py.None())))
     }
 }
@@ -129,7 +130,7 @@ impl ConfigSource {
         Self(ForkGuarded::new(Inner { location: Location::Custom(source), runtime }))
     }
 
-    /// The source, for a manager.
+    /// The source, for a configuration manager.
     ///
     /// # Errors
     /// WrongContext in a forked child.
@@ -152,9 +153,9 @@ impl ConfigSource {
         F: Future<Output = Result<T>> + Send + 'static,
     {
         let Inner { location, runtime } = self.0.get(call.op)?;
-        let (within, timeout) = location.within(call.timeout);
+        let (timed_location, timeout) = location.split_timeout(call.timeout);
         let call = Call { key: location.source().name().as_bytes(), timeout, ..call };
-        Ok(Operation::prepare(runtime, call, work(within), convert))
+        Ok(Operation::prepare(runtime, call, work(timed_location), convert))
     }
 }
 
@@ -178,7 +179,7 @@ pub(crate) fn config_source(
             let options = versions.map_or(options, |max| options.max_versions(max));
             source = source.with_history(bytes.map_or(options, |max| options.max_bytes(max)))?;
         }
-        let (location, _) = Location::Etcd(source).within(timeout_from_ns(timeout_ns));
+        let (location, _) = Location::Etcd(source).split_timeout(timeout_from_ns(timeout_ns));
         Ok(ConfigSource(ForkGuarded::new(Inner { location, runtime: connection.runtime.clone() })))
     })
 }
@@ -198,7 +199,9 @@ pub(crate) fn config_file(py: Python<'_>, path: PathBuf, name: &str) -> PyResult
 pub(crate) fn config_load(py: Python<'_>, source: &ConfigSource, timeout_ns: Option<i64>) -> PyResult<Operation> {
     let op = "config.load";
     let call = Call::read(op, timeout_ns);
-    catch_errors(py, op, || source.prepare(call, |location| async move { location.source().load().await }, document))
+    catch_errors(py, op, || {
+        source.prepare(call, |location| async move { location.source().load().await }, document_to_py)
+    })
 }
 
 /// Starts replacing the document, with `if_revision` only if it still has that revision; the result is the new
@@ -216,8 +219,11 @@ pub(crate) fn config_save(
     let call = Call::write(op, timeout_ns);
     let document = document.0.clone();
     let save = |location: Location| async move {
-        let location =
-            if message.is_empty() { location } else { Location::Etcd(location.in_etcd(op)?.with_message(&message)) };
+        let location = if message.is_empty() {
+            location
+        } else {
+            Location::Etcd(location.require_etcd(op)?.with_message(&message))
+        };
         match if_revision {
             Some(revision) => location.source().save_if(&document, revision).await,
             None => location.source().save(&document).await,
@@ -233,15 +239,15 @@ pub(crate) fn config_watch(py: Python<'_>, source: &ConfigSource) -> PyResult<Ev
     catch_errors(py, op, || {
         let Inner { location, runtime } = source.0.get(op)?;
         let watch = location.source().watch()?;
-        Ok(EventStream::new(runtime, op, stream_until_closed!(watch), change))
+        Ok(EventStream::new(runtime, op, stream_until_closed!(watch), change_to_py))
     })
 }
 
-fn document(py: Python<'_>, document: CoreDocument) -> PyResult<Py<PyAny>> {
+fn document_to_py(py: Python<'_>, document: CoreDocument) -> PyResult<Py<PyAny>> {
     Document(document).into_py_any(py)
 }
 
-fn change(py: Python<'_>, change: ConfigChange) -> PyResult<Py<PyAny>> {
+fn change_to_py(py: Python<'_>, change: ConfigChange) -> PyResult<Py<PyAny>> {
     let ConfigChange { document, revision, changed } = change;
     (document.map(Document), revision, changed).into_py_any(py)
 }

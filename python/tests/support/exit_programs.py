@@ -227,3 +227,4 @@ CLOSING_SCENARIOS = {
         time.sleep(0.1)
     """,
 }
+"""Programs that exit while a client is closing. ``hold()`` waits until the test has paused the proxy at ``PROXY``."""

@@ -51,8 +51,8 @@ async fn after_a_lost_save_the_next_one_is_right_whatever_became_of_it() {
     let source = client.config_source("app").expect("source");
     let observer = client_of(&server).await;
     source.save(&json(r#"{"a": 1, "b": 1}"#)).await.expect("save");
-    for arrives in [true, false] {
-        if arrives {
+    for request_arrives in [true, false] {
+        if request_arrives {
             proxy.hold_responses()
         } else {
             proxy.hold_requests()

@@ -12,9 +12,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::fixtures::{server_with_source, stored};
 
-/// A program that expects strings, except in `any`.
+/// The configuration of a program that expects strings, except in `any`.
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
-struct Program {
+struct AppConfig {
     one: String,
     list: Vec<String>,
     map: BTreeMap<String, String>,
@@ -24,10 +24,10 @@ struct Program {
     sites: Vec<BTreeMap<String, Option<String>>>,
 }
 
-async fn read(source: impl Source + 'static) -> Program {
+async fn read(source: impl Source + 'static) -> AppConfig {
     let optional = Some([("a".to_owned(), "default".to_owned())].into());
     let (one, list, map, items, any, sites) = Default::default();
-    let manager = Manager::new("app", Program { one, list, map, items, optional, any, sites }).source(source);
+    let manager = Manager::new("app", AppConfig { one, list, map, items, optional, any, sites }).source(source);
     let program = manager.read().await.expect("the program reads it");
     drop(manager);
     std::sync::Arc::into_inner(program).expect("the only one")
@@ -51,10 +51,11 @@ fn any_file() -> impl Strategy<Value = String> {
     })
 }
 
+/// A way to save a document and load it again. A route is a sequence of these.
 #[derive(Clone, Copy, Debug)]
-enum Hop {
+enum RoundTrip {
     Etcd,
-    /// A source that does not know what it replaces.
+    /// A new etcd source, which has not read the document that it replaces.
     NewSource,
     /// A file with the previous document.
     File,
@@ -72,23 +73,29 @@ async fn whatever_route_a_file_takes_a_program_reads_the_same_values() {
     let (_server, client, etcd) = server_with_source().await;
     let folder = tempfile::tempdir().unwrap();
     let file = |name| FileSource::new(folder.path(), name).unwrap();
-    let hops = prop::sample::select(vec![Hop::Etcd, Hop::NewSource, Hop::File, Hop::NewFile, Hop::Yaml]);
-    let (cases, mut runner) = ((any_file(), prop::collection::vec(hops, 1..4)), TestRunner::default());
+    let round_trips = prop::sample::select(vec![
+        RoundTrip::Etcd,
+        RoundTrip::NewSource,
+        RoundTrip::File,
+        RoundTrip::NewFile,
+        RoundTrip::Yaml,
+    ]);
+    let (cases, mut runner) = ((any_file(), prop::collection::vec(round_trips, 1..4)), TestRunner::default());
     for _ in 0..60 {
         let (text, route) = cases.new_tree(&mut runner).unwrap().current();
         fs::write(folder.path().join("first.yaml"), &text).unwrap();
         let (expected, mut document) = (read(file("first")).await, file("first").load().await.unwrap());
-        for hop in &route {
+        for round_trip in &route {
             let new_source = || -> EtcdSource { client.config_source("other").unwrap() };
-            document = match hop {
-                Hop::Etcd => save_and_load(&etcd, &document).await,
-                Hop::NewSource => save_and_load(&new_source(), &document).await,
-                Hop::File => save_and_load(&file("used"), &document).await,
-                Hop::NewFile => {
+            document = match round_trip {
+                RoundTrip::Etcd => save_and_load(&etcd, &document).await,
+                RoundTrip::NewSource => save_and_load(&new_source(), &document).await,
+                RoundTrip::File => save_and_load(&file("used"), &document).await,
+                RoundTrip::NewFile => {
                     drop(fs::remove_file(folder.path().join("new.yaml")));
                     save_and_load(&file("new"), &document).await
                 }
-                Hop::Yaml => Document::from_yaml(&document.to_yaml()).unwrap(),
+                RoundTrip::Yaml => Document::from_yaml(&document.to_yaml()).unwrap(),
             };
         }
         etcd.save(&document).await.unwrap();

@@ -8,13 +8,14 @@ use tokio::time::timeout;
 
 use crate::fixtures::{WAIT_TIMEOUT, client, client_of, delete, instance, put};
 
-/// A view of `a` that has at least `instances` instances.
+/// A view of the service `a` that has at least `instances` instances.
 async fn view_of(client: &Client, instances: usize) -> ServiceView {
     let view = client.service_view("a").expect("view");
     timeout(WAIT_TIMEOUT, view.wait_synced(instances)).await.expect("synced").expect("open");
     view
 }
 
+/// Waits until `age()`, the time for which the view may have missed changes, is zero.
 async fn until_current(view: &ServiceView) {
     eventually(WAIT_TIMEOUT, "the view is current", async || view.age().is_zero().then_some(())).await;
 }
@@ -95,13 +96,16 @@ async fn a_view_keeps_its_client_alive_and_closing_wakes_its_waiters() {
     let server = Server::plain().await;
     let client = client_of(&server).await;
     assert_eq!(client.service_view("/").expect_err("blank").kind(), ErrorKind::InvalidArgument);
-    let alone = client_of(&server).await.service_view("a").expect("view");
+    let view_of_dropped_client = client_of(&server).await.service_view("a").expect("view");
     let view = client.service_view("a").expect("view");
     timeout(WAIT_TIMEOUT, view.wait_synced(0)).await.expect("synced").expect("open");
     let one = instance("a", "1", "h");
     put(&client, &one).await;
     timeout(WAIT_TIMEOUT, view.wait_synced(1)).await.expect("synced").expect("open");
-    timeout(WAIT_TIMEOUT, alone.wait_synced(1)).await.expect("synced").expect("nothing else refers to its client");
+    timeout(WAIT_TIMEOUT, view_of_dropped_client.wait_synced(1))
+        .await
+        .expect("synced")
+        .expect("nothing else refers to its client");
 
     let mut changes = view.changes();
     timeout(WAIT_TIMEOUT, changes.next()).await.expect("what is there").expect("open");
@@ -130,6 +134,7 @@ async fn when_all_instances_lose_etcd_a_view_keeps_them_for_the_configured_time(
     for one in &all {
         put(&client, one).await;
     }
+    // `keep_last`: how long the view still lists the last instances after all have left etcd.
     let options = ViewOptions { keep_last: Duration::from_millis(500) };
     let view = client.service_view_with("a", options).expect("view");
     timeout(WAIT_TIMEOUT, view.wait_synced(3)).await.expect("synced").expect("open");

@@ -1,5 +1,5 @@
-//! Members of a cluster that fail or lag behind: contenders use the others, and nothing is lost. Requests that a frozen
-//! member executes late are tested in simulated time (`tests/simulation/src/scenarios/late.rs`).
+//! Members of a cluster that fail or lag behind: lock holders and waiters use the other members, and nothing is lost.
+//! Requests that a frozen member executes late are tested in simulated time (`tests/simulation/src/scenarios/late.rs`).
 
 use std::time::Duration;
 
@@ -15,33 +15,33 @@ const TTL: Duration = Duration::from_secs(10);
 #[tokio::test]
 async fn owners_and_waiters_outlive_every_member_and_every_leader_for_longer_than_the_ttl() {
     let mut cluster = Cluster::start(3).await;
-    let (holder, queued) = (client(cluster.endpoints()).await, client(cluster.endpoints()).await);
+    let (holder, waiting_client) = (client(cluster.endpoints()).await, client(cluster.endpoints()).await);
     let start_time = Instant::now();
-    let (mut all, mut waiters) = (Vec::new(), Vec::new());
+    let (mut ownerships, mut waiters) = (Vec::new(), Vec::new());
     for kind in KINDS {
         let owned = kind.acquire(&holder, "k", TTL).await.expect("free");
-        all.push((owned.token(), owned));
-        waiters.push(kind.spawn_acquire(&queued, "k", TTL));
+        ownerships.push((owned.token(), owned));
+        waiters.push(kind.spawn_acquire(&waiting_client, "k", TTL));
         kind.until_contenders(&cluster.client(0).await, "k", 2).await;
     }
-    let all_own = async || {
-        for (token, owned) in &all {
+    let assert_all_still_owned = async || {
+        for (token, owned) in &ownerships {
             still_owns(owned, *token).await;
         }
     };
     // Each member is killed once, including the leader and those that serve the clients.
     for member in 0..cluster.size() {
-        let led = cluster.leader().await == member;
+        let was_leader = cluster.leader().await == member;
         cluster.kill(member);
-        if led {
+        if was_leader {
             cluster.leader_other_than(member).await;
         }
-        all_own().await;
+        assert_all_still_owned().await;
         cluster.restart(member).await;
     }
     sleep_until(start_time + TTL + TTL / 5).await;
-    all_own().await;
-    for ((token, owned), waiter) in all.iter().zip(waiters) {
+    assert_all_still_owned().await;
+    for ((token, owned), waiter) in ownerships.iter().zip(waiters) {
         assert!(!waiter.is_finished(), "the waiter does not wait: {:?}", outcome(waiter).await);
         owned.release().await.expect("release");
         let next = outcome(waiter).await.expect("the waiter has kept its place");
@@ -57,12 +57,12 @@ async fn client_preferring(cluster: &Cluster, near: usize, far: usize) -> Client
     ours.lock("a warm session", TTL).await.expect("lock").unlock().await.expect("unlock");
     cluster.proxy(far).pass();
     let reads = async || cluster.server(far).metrics().await.requests_of("Range");
-    let mut turns = Vec::new();
-    while !turns.ends_with(&[true, false, true, false, true]) {
+    let mut went_to_far = Vec::new();
+    while !went_to_far.ends_with(&[true, false, true, false, true]) {
         let before = reads().await;
         ours.kv().get("/whatever").await.expect("get");
-        turns.push(reads().await > before);
-        assert!(turns.len() < 1000, "they are not asked in turn: {turns:?}");
+        went_to_far.push(reads().await > before);
+        assert!(went_to_far.len() < 1000, "they are not asked in turn: {went_to_far:?}");
     }
     ours
 }
@@ -73,14 +73,14 @@ async fn a_member_that_lags_behind_is_not_asked_whose_turn_it_is() {
     let (leader, lagging) = (cluster.leader().await, cluster.follower().await);
     let (holder, etcd) = (client([cluster.endpoints()[leader].clone()]).await, cluster.client(leader).await);
     let held = holder.lock("k", TTL).await.expect("lock");
-    let queued = client_preferring(&cluster, leader, lagging).await;
+    let waiting_client = client_preferring(&cluster, leader, lagging).await;
     let metrics = async |member| cluster.server(member).metrics().await;
-    let (watched, before) = (metrics(leader).await.watchers(), metrics(lagging).await);
+    let (watchers_before, before) = (metrics(leader).await.watchers(), metrics(lagging).await);
 
     cluster.isolate(lagging);
-    let waiter = Kind::Lock.spawn_acquire(&queued, "k", TTL);
+    let waiter = Kind::Lock.spawn_acquire(&waiting_client, "k", TTL);
     Kind::Lock.until_contenders(&etcd, "k", 2).await;
-    let watches = async || (metrics(leader).await.watchers() > watched).then_some(());
+    let watches = async || (metrics(leader).await.watchers() > watchers_before).then_some(());
     eventually(WAIT_TIMEOUT, "it watches its predecessor", watches).await;
     held.unlock().await.expect("unlock");
     let owned = outcome(waiter).await.expect("its turn");

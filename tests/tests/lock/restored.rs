@@ -29,30 +29,31 @@ async fn assert_lost(owned: &Ownership) {
 #[tokio::test]
 async fn after_a_restore_only_what_the_backup_has_and_was_not_released_is_held() {
     let mut server = Server::plain().await;
-    let (before, after) = (client_of(&server).await, client_of(&server).await);
-    let mut contending = Vec::new();
+    let (old_client, new_client) = (client_of(&server).await, client_of(&server).await);
+    let mut owned_by_kind = Vec::new();
     for kind in KINDS {
         let mut owned = Vec::new();
         for key in ["kept", "released", "acquired again"] {
-            owned.push(kind.acquire(&before, key, TTL).await.expect("free"));
+            owned.push(kind.acquire(&old_client, key, TTL).await.expect("free"));
         }
-        contending.push((kind, owned));
+        owned_by_kind.push((kind, owned));
     }
     let backup = server.back_up();
     server.restart().await;
     let mut lost = Vec::new();
     let mut waiters = Vec::new();
-    for (kind, owned) in &mut contending {
-        // The backup contains the session of `warm`, but not that of `cold` and of the waiter.
-        lost.push(acquire_when_available(*kind, &before, "warm").await);
-        lost.push(acquire_when_available(*kind, &after, "cold").await);
+    for (kind, owned) in &mut owned_by_kind {
+        // The backup contains the session (lease) of `old_client`, but not that of `new_client`.
+        lost.push(acquire_when_available(*kind, &old_client, "warm").await);
+        lost.push(acquire_when_available(*kind, &new_client, "cold").await);
         for released in owned.drain(1..) {
             released.release().await.expect("release");
         }
-        lost.push(acquire_when_available(*kind, &before, "acquired again").await);
-        waiters.push(kind.spawn_acquire(&after, "kept", TTL));
+        lost.push(acquire_when_available(*kind, &old_client, "acquired again").await);
+        waiters.push(kind.spawn_acquire(&new_client, "kept", TTL));
     }
-    // The watched keys are the records of both sessions, four keys of each kind, and the predecessors of the waiters.
+    // The watched keys are one key per session, four owned keys each for locks and elections, and the predecessors of
+    // the waiters.
     until_watched(&server, 2 + 2 * 4 + 2).await;
 
     server.restore(backup);
@@ -64,9 +65,9 @@ async fn after_a_restore_only_what_the_backup_has_and_was_not_released_is_held()
     for waiter in waiters {
         assert_eq!(outcome(waiter).await.expect_err("its place is gone").kind(), ErrorKind::Lost);
     }
-    for (kind, owned) in contending {
+    for (kind, owned) in owned_by_kind {
         for key in ["released", "acquired again", "warm", "cold"] {
-            for client in [&before, &after] {
+            for client in [&old_client, &new_client] {
                 acquire_when_available(kind, client, key).await.release().await.expect("release");
             }
         }

@@ -1,5 +1,6 @@
 //! The workspace in which the simulation is built: a copy of the core with all mutations applied, and symbolic links to
-//! everything else. Only files that differ are written, so unchanged sources cause no rebuild.
+//! everything else. A mutation is a deliberate bug that can be switched on at run time. Only files that differ are
+//! written, so unchanged sources cause no rebuild.
 
 #[path = "../../../tests/simulation/src/mutations/table.rs"]
 #[allow(dead_code, unreachable_pub, reason = "the simulation exports this module and reads the other fields")]
@@ -17,6 +18,7 @@ use anyhow::{Context, Result, ensure};
 use table::Mutation;
 
 const CORE: &str = "core";
+/// The code that selects the active mutation.
 const SWITCH: &str = "tests/simulation/src/mutations/switch.rs";
 
 /// The content of files, by their relative paths.

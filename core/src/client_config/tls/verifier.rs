@@ -140,10 +140,10 @@ mod tests {
 
     #[test]
     fn keys_on_p521_are_accepted_also_with_the_provider_that_the_program_has_installed() {
-        let has_p521 = || provider().signature_verification_algorithms.supported_schemes();
-        assert!(has_p521().contains(&SignatureScheme::ECDSA_NISTP521_SHA512));
+        let supported_schemes = || provider().signature_verification_algorithms.supported_schemes();
+        assert!(supported_schemes().contains(&SignatureScheme::ECDSA_NISTP521_SHA512));
         // The other tests of this process use it too, and do not notice.
         let _ = ring::default_provider().install_default();
-        assert!(has_p521().contains(&SignatureScheme::ECDSA_NISTP521_SHA512));
+        assert!(supported_schemes().contains(&SignatureScheme::ECDSA_NISTP521_SHA512));
     }
 }

@@ -6,7 +6,7 @@
 //! - `ping_ack_delay`: delays acknowledgements of pings, so that they share a write with the next request
 //! - `connection`: sends requests, and connects when necessary
 //! - `message_body`, `unsent_message`: the bodies sent and received; a message that can still be withdrawn
-//! - `grpc`: heads, frames and status of gRPC
+//! - `grpc`: request headers, message frames and response status of gRPC
 //! - `failure`: errors on our side of the connection
 
 mod check;

@@ -1,4 +1,4 @@
-"""Calls for jobs."""
+"""Calls for jobs: scheduled work that only one host starts for each due time."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ R = TypeVar("R", bound="RunBase")
 
 
 class RunBase(LockLikeBase):
-    """What blocking and asyncio runs share."""
+    """One run of a job: what the blocking and the asyncio class share."""
 
     _op = "job"
     _release_op = "job.finish"
@@ -56,7 +56,7 @@ class RunBase(LockLikeBase):
 
 def once(
     client: ClientBase,
-    make: Callable[[ClientBase, _native.Run], R],
+    make_run: Callable[[ClientBase, _native.Run], R],
     name: str,
     *,
     every: Seconds | None,
@@ -65,7 +65,7 @@ def once(
     retry: bool,
     timeout: Timeout,
 ) -> Call[R | None]:
-    """Start a job if its period was not started."""
+    """Start a job if no host has started it for this due time."""
     op = "job.once"
     native, job = client._native_client(op), check_str(op, "name", name)  # noqa: SLF001
     if (every is None) == (due is None):
@@ -76,20 +76,20 @@ def once(
     )
     nanos, ttl_nanos = request_timeout_ns(op, timeout), nanoseconds(op, "ttl", ttl)
 
-    def started(run: _native.Run | None) -> R | None:
-        return None if run is None else make(client, run)
+    def wrap_run(run: _native.Run | None) -> R | None:
+        return None if run is None else make_run(client, run)
 
-    return Call(op, lambda: _native.job_once(native, nanos, job, schedule, ttl_nanos, bool(retry)), started)
+    return Call(op, lambda: _native.job_once(native, nanos, job, schedule, ttl_nanos, bool(retry)), wrap_run)
 
 
 def jobs(client: ClientBase, timeout: Timeout) -> Call[list[Job]]:
     """List the last run of each job."""
     op = "job.list"
     native, nanos = client._native_client(op), request_timeout_ns(op, timeout)  # noqa: SLF001
-    return Call(op, lambda: _native.job_list(native, nanos), lambda found: [_job(fields) for fields in found])
+    return Call(op, lambda: _native.job_list(native, nanos), lambda found: [_to_job(row) for row in found])
 
 
-def _job(fields: tuple[Any, ...]) -> Job:
+def _to_job(fields: tuple[Any, ...]) -> Job:
     name, due, state, reason, attempt, host, pid, started, duration, token = fields
     due, started = from_unix_millis(due), from_unix_millis(started)
     return lazy.job.Job(name, due, state, reason, attempt, host, pid, started, duration, token)

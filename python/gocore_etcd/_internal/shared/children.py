@@ -10,8 +10,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
 
-def before_exit(end: Callable[[], None]) -> None:
-    """Call ``end`` at exit if this is a child process of multiprocessing or billiard. It may be called twice."""
+def before_exit(shut_down: Callable[[], None]) -> None:
+    """Call ``shut_down`` at exit if this is a child process of multiprocessing or billiard. It may be called twice."""
     # Both packages use these modules. A process that has not imported them is not one of theirs, and importing them
     # here would cost time.
     if "multiprocessing.util" not in sys.modules:
@@ -23,30 +23,30 @@ def before_exit(end: Callable[[], None]) -> None:
     if getattr(current, "_parent_pid", None) is None:
         return
 
-    def end_after_threads() -> None:
+    def shut_down_after_threads() -> None:
         # Finalizers run before the non-daemon threads have ended.
         for thread in threading.enumerate():
             if not thread.daemon and thread is not threading.current_thread():
                 thread.join()
-        end()
+        shut_down()
 
     # These processes call no `atexit` functions, or (3.13) none that were registered before the fork. But they run the
     # finalizers of multiprocessing, whose queues have the exit priority -5 and must end first.
-    util.Finalize(None, end_after_threads, exitpriority=-10)
-    _before_exit_of_worker(getattr(current, "_target", None), end)
+    util.Finalize(None, shut_down_after_threads, exitpriority=-10)
+    _before_exit_of_worker(getattr(current, "_target", None), shut_down)
 
 
-def _before_exit_of_worker(worker: Any, end: Callable[[], None]) -> None:
+def _before_exit_of_worker(worker: Any, shut_down: Callable[[], None]) -> None:
     """Call the function at the end of a worker of billiard's pool, which runs no finalizers but calls ``on_exit``."""
     if not hasattr(worker, "on_exit"):
         return
     on_exit = worker.on_exit
 
-    def on_exit_and_end(*args: object) -> None:
+    def on_exit_and_shut_down(*args: object) -> None:
         try:
             if on_exit is not None:
                 on_exit(*args)
         finally:
-            end()
+            shut_down()
 
-    worker.on_exit = on_exit_and_end
+    worker.on_exit = on_exit_and_shut_down

@@ -1,4 +1,5 @@
-//! The event streams of a manager: candidates from its sources, changes and problems.
+//! The event streams of a configuration manager: candidates (merged configurations that Python has yet to accept),
+//! changes and problems.
 
 use futures_util::stream;
 use gocore_etcd_core::ErrorKind;
@@ -36,7 +37,7 @@ pub(crate) fn config_watch_candidates(py: Python<'_>, manager: &ConfigManager) -
     })
 }
 
-/// The changes of the active configuration. It yields (old, new) and ends with a reset.
+/// The changes of the active configuration. It yields (old, new) and ends when the manager is reset.
 #[pyfunction]
 pub(crate) fn config_changes(py: Python<'_>, manager: &ConfigManager) -> PyResult<EventStream> {
     let op = "config.on_change";
@@ -52,8 +53,8 @@ pub(crate) fn config_changes(py: Python<'_>, manager: &ConfigManager) -> PyResul
     })
 }
 
-/// The problems that occur while the sources are watched. It yields tuples of one `ErrorEvent` each and ends with
-/// a reset.
+/// The problems that occur while the sources are watched. It yields tuples of one `ErrorEvent` each and ends when
+/// the manager is reset.
 #[pyfunction]
 pub(crate) fn config_problems(py: Python<'_>, manager: &ConfigManager) -> PyResult<EventStream> {
     let op = "config.on_error";

@@ -21,7 +21,8 @@ const LAST: u32 = 4;
 pub(super) async fn run(world: World) {
     let exclusion = Exclusion::new(&world);
     let (alice, bob) = (world.client("alice").await, world.client("bob").await);
-    let other = alice.lock("other", TTL).await.expect("etcd is healthy");
+    // This lock keeps the session of alice alive.
+    let session_keeper = alice.lock("other", TTL).await.expect("etcd is healthy");
     let leadership = match random::happens(0.2) {
         true => Some(alice.campaign("chair", "0", TTL).await.expect("etcd is healthy")),
         false => None,
@@ -37,14 +38,14 @@ pub(super) async fn run(world: World) {
     }
     // The first lock is released early, while the member still holds back the request. Later ones are held for longer,
     // so that alice owns the lock when the member resumes.
-    let mut hold = random::millis(1..500);
+    let mut hold_time = random::millis(1..500);
     while Instant::now() < end {
         match timeout(random::millis(100..6000), alice.lock("x", TTL)).await {
             Ok(Ok(lock)) => {
                 trace!("alice owns x ({})", lock.token());
                 let lock = Arc::new(lock);
                 exclusion.record_owner("alice", &lock);
-                sleep(std::mem::replace(&mut hold, random::millis(500..8000))).await;
+                sleep(std::mem::replace(&mut hold_time, random::millis(500..8000))).await;
             }
             failed => trace!("alice does not get x: {failed:?}"),
         }
@@ -53,10 +54,10 @@ pub(super) async fn run(world: World) {
     // This is long enough to withdraw abandoned attempts, and shorter than the lifetime of an idle session.
     sleep(TTL / 2).await;
     let locked = timeout(Duration::from_secs(1), bob.lock("x", TTL)).await;
-    if other.is_held() && !locked.as_ref().is_ok_and(Result::is_ok) {
+    if session_keeper.is_held() && !locked.as_ref().is_ok_and(Result::is_ok) {
         report_violation(format!("only bob wants x, but he does not get it: {locked:?}"));
     }
-    drop((other, locked));
+    drop((session_keeper, locked));
     let _ = tokio::join!(alice.close(), bob.close());
     leftovers::assert_none_after_ttl(&world).await;
 }

@@ -1,4 +1,4 @@
-//! The agent's commands for configuration.
+//! The configuration commands of the agent, the program that tests control (see `main.rs`).
 
 use std::sync::Arc;
 
@@ -22,10 +22,10 @@ pub(crate) struct Configuration {
 }
 
 impl Configuration {
-    /// Executes a command about configuration. Returns false if `what` is another command.
-    pub(crate) async fn execute(&mut self, client: &Client, what: &str, command: &Value) -> Result<bool> {
+    /// Executes a command about configuration. Returns false if `command_name` is another command.
+    pub(crate) async fn execute(&mut self, client: &Client, command_name: &str, command: &Value) -> Result<bool> {
         let text = |field: &str| command[field].as_str().unwrap_or_default();
-        match what {
+        match command_name {
             "configure" => {
                 let settings = Manager::new(text("name"), Settings { greeting: "hello".to_owned(), port: 80 })
                     .path(text("path"))
@@ -55,14 +55,14 @@ impl Configuration {
                 emit(json!({"event": "saved", "revision": revision, "at_ns": now()}));
             }
             "load_config" => emit_document(Some(&client.config_source(text("name"))?.load().await?)),
-            "watch_config" => drop(tokio::spawn(report(client.config_source(text("name"))?.watch()?))),
+            "watch_config" => drop(tokio::spawn(emit_changes(client.config_source(text("name"))?.watch()?))),
             _ => return Ok(false),
         }
         Ok(true)
     }
 }
 
-async fn report(mut watch: ConfigWatch) {
+async fn emit_changes(mut watch: ConfigWatch) {
     loop {
         match watch.next().await {
             Ok(change) => emit_document(change.document.as_ref()),

@@ -1,5 +1,5 @@
 // Calls that do not block in C++: however they end, the handler is called exactly once, with the result or an error. In
-// the second half, the program's only thread dispatches them.
+// the second half, the program's only thread runs the handlers, by calling `dispatch`.
 #include "check.hpp"
 
 #include <functional>
@@ -29,7 +29,7 @@ struct LockResult {
             calls.add();
         };
     }
-    void until_over()
+    void wait_until_called_and_destroyed()
     {
         calls.until(1);
         destroyed.until(1);
@@ -39,15 +39,15 @@ struct LockResult {
 
 static void test_each_outcome(etcd::Client &client)
 {
-    LockResult first, expired, cancelled, late;
+    LockResult first, expired, cancelled, waiter;
     etcd::LockOptions options;
     client.lock_async("async", options, first.handler());
-    first.until_over();
+    first.wait_until_called_and_destroyed();
     CHECK(first.lock->is_held() && first.lock->key() == "/go-core/locks/async");
 
     options.timeout = 100ms;
     client.lock_async("async", options, expired.handler());
-    expired.until_over();
+    expired.wait_until_called_and_destroyed();
     CHECK(expired.error.status() == GOCORE_ETCD_STATUS_DEADLINE_EXCEEDED);
 
     options.timeout = {};
@@ -58,21 +58,21 @@ static void test_each_outcome(etcd::Client &client)
         token.cancel();
         options.cancel = nullptr;
     }
-    cancelled.until_over();
+    cancelled.wait_until_called_and_destroyed();
     CHECK(cancelled.error.status() == GOCORE_ETCD_STATUS_CANCELLED);
 
     // A handler may be a std::function, and the caller may keep a copy.
     const std::function<void(std::optional<etcd::Lock>, etcd::Error)> copied =
         [&](std::optional<etcd::Lock> lock, etcd::Error error) {
-            late.lock = std::move(lock);
-            late.error = error;
-            late.calls.add();
+            waiter.lock = std::move(lock);
+            waiter.error = error;
+            waiter.calls.add();
         };
     client.lock_async("async", {}, copied);
     first.lock->unlock();
-    late.calls.until(1);
-    CHECK(late.lock->is_held() && late.lock->token() > first.lock->token());
-    late.lock->unlock();
+    waiter.calls.until(1);
+    CHECK(waiter.lock->is_held() && waiter.lock->token() > first.lock->token());
+    waiter.lock->unlock();
 }
 
 /// A refused call has destroyed the handler when it returns, and never calls it.
@@ -116,7 +116,7 @@ static void test_throws(etcd::Client &client)
     throw_in_handler(client, "thrown unlogged");
     Counter logged, thrown;
     {
-        const auto errors_alone = etcd::subscribe_log(etcd::LogLevel::error, [&](const etcd::LogRecord &record) {
+        const auto error_subscription = etcd::subscribe_log(etcd::LogLevel::error, [&](const etcd::LogRecord &record) {
             if (record.level == etcd::LogLevel::error && record.message == "a handler threw: thrown and logged")
                 logged.add();
         });
@@ -136,7 +136,7 @@ static void test_throws(etcd::Client &client)
 }
 
 /// Dispatches until the handlers have counted `ended` up to a number.
-struct Loop {
+struct DispatchLoop {
     etcd::Client &client;
     int ended = 0;
 
@@ -148,9 +148,9 @@ struct Loop {
     }
 };
 
-static void keys_and_values(etcd::Client &client)
+static void test_keys_and_values(etcd::Client &client)
 {
-    Loop loop{client};
+    DispatchLoop loop{client};
     auto kv = client.kv();
     int64_t first = 0;
     // A handler may start the next request. It may be a type that can only be moved.
@@ -186,7 +186,8 @@ static void keys_and_values(etcd::Client &client)
     });
     loop.until(7);
     // The handler gets errors of the server. Invalid arguments are refused by the call itself.
-    kv.put_async("/loop/1", "", {77, 0s}, [&](int64_t revision, const etcd::Error &error) {
+    constexpr int64_t unknown_lease = 77;
+    kv.put_async("/loop/1", "", {unknown_lease, 0s}, [&](int64_t revision, const etcd::Error &error) {
         CHECK(revision == 0 && error.status() == GOCORE_ETCD_STATUS_NOT_FOUND && ++loop.ended);
     });
     loop.until(8);
@@ -203,7 +204,7 @@ static void keys_and_values(etcd::Client &client)
 /// Acquires and releases a lock and a leadership, then closes the client, without ever blocking the loop.
 static void test_lock_and_leadership(etcd::Client &client)
 {
-    Loop loop{client};
+    DispatchLoop loop{client};
     const auto ended = [&](const etcd::Error &error) { CHECK(!error && ++loop.ended); };
     std::optional<etcd::Lock> lock;
     client.lock_async("loop", {}, [&](std::optional<etcd::Lock> taken, const etcd::Error &) {
@@ -238,7 +239,7 @@ int main(int, char **argv)
     auto config = config_of(argv);
     config.dispatch = true;
     auto loop = etcd::Client::connect(config);
-    keys_and_values(loop);
+    test_keys_and_values(loop);
     test_lock_and_leadership(loop);
     return 0;
 }

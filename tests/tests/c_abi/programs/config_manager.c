@@ -15,7 +15,7 @@ static bool port_is_set(void *user_data, const char *json, char *why, size_t why
 }
 
 /* Whether the validator ran last on this thread. */
-static int validated_here(void)
+static int validated_on_this_thread(void)
 {
     return pthread_equal(validated.calls[validated.called - 1].thread, pthread_self());
 }
@@ -32,7 +32,7 @@ static void on_error(void *user_data, const gocore_etcd_error *problem)
     record_call(user_data, (int)gocore_etcd_error_status(problem), 0, NULL, gocore_etcd_error_message(problem));
 }
 
-static gocore_etcd_subscription *follow(gocore_etcd_config_manager *manager)
+static gocore_etcd_subscription *subscribe_to_changes(gocore_etcd_config_manager *manager)
 {
     gocore_etcd_subscription *subscription;
     record_init(&changed);
@@ -49,7 +49,7 @@ static gocore_etcd_config_manager_settings settings_of(const char *directory)
     return settings;
 }
 
-static gocore_etcd_config_manager *manage(const gocore_etcd_config_manager_settings *settings)
+static gocore_etcd_config_manager *new_manager(const gocore_etcd_config_manager_settings *settings)
 {
     gocore_etcd_config_manager *manager;
     record_init(&validated);
@@ -83,17 +83,17 @@ static int has_error(gocore_etcd_config_manager *manager, const char *about)
 }
 
 /* A refused configuration changes nothing. */
-static void read_and_written(void)
+static void test_read_and_write(void)
 {
     char directory[200];
     gocore_etcd_config_manager_settings settings = settings_of(fresh_directory(directory));
     gocore_etcd_config_source *file = open_file(directory, "app");
-    gocore_etcd_config_manager *manager = manage(&settings);
+    gocore_etcd_config_manager *manager = new_manager(&settings);
 
     check_active(manager, "{\"host\":\"a\",\"port\":80}");
     EXPECT(OK, gocore_etcd_config_manager_read(manager, 0, &err));
     check_document(file, "{\"host\":\"a\",\"port\":80}");
-    CHECK(validated.called == 1 && validated_here());
+    CHECK(validated.called == 1 && validated_on_this_thread());
     EXPECT(OK, gocore_etcd_config_manager_write(manager, "{\"host\":\"b\",\"port\":81}", 20000, &err));
     check_document(file, "{\"host\":\"b\",\"port\":81}");
     EXPECT(INVALID_ARGUMENT, gocore_etcd_config_manager_write(manager, "{\"host\":\"b\",\"port\":0}", 0, &err));
@@ -109,8 +109,8 @@ static void read_and_written(void)
     remove_directory(directory, "app");
 }
 
-/* Another program changes the port as well, but only once. */
-static void add_one(void *user_data, const char *json, gocore_etcd_config_draft *draft)
+/* If user_data points to a source, first changes the port through it, as another program would; but only once. */
+static void increment_port(void *user_data, const char *json, gocore_etcd_config_draft *draft)
 {
     gocore_etcd_config_source **other = user_data;
     char text[100];
@@ -132,7 +132,7 @@ static void test_update(void)
 {
     char directory[200];
     gocore_etcd_config_manager_settings settings = settings_of(fresh_directory(directory));
-    gocore_etcd_config_source *file = open_file(directory, "app"), *once = file;
+    gocore_etcd_config_source *file = open_file(directory, "app"), *rival_source = file;
     gocore_etcd_config_manager *manager;
 
     /* Overrides have precedence over the environment, and that over the defaults, which are not saved. */
@@ -142,7 +142,8 @@ static void test_update(void)
     settings.environment_prefix = "GOCORE_ETCD_TEST";
     setenv("GOCORE_ETCD_TEST_HOST", "b", 1);
     setenv("GOCORE_ETCD_TEST_PORT", "83", 1);
-    manager = manage(&settings);
+    manager = new_manager(&settings);
+    /* The age is how long the active configuration may have been out of date; -1 before the first read. */
     CHECK(gocore_etcd_config_manager_age(manager) == -1);
     EXPECT(OK, gocore_etcd_config_manager_read(manager, 0, &err));
     check_active(manager, "{\"host\":\"c\",\"port\":83}");
@@ -150,8 +151,8 @@ static void test_update(void)
     free_manager(manager);
 
     settings = settings_of(directory);
-    manager = manage(&settings);
-    EXPECT(OK, gocore_etcd_config_manager_update(manager, add_one, &once, 0, &err));
+    manager = new_manager(&settings);
+    EXPECT(OK, gocore_etcd_config_manager_update(manager, increment_port, &rival_source, 0, &err));
     check_active(manager, "{\"host\":\"a\",\"port\":91}");
     EXPECT(OK, gocore_etcd_config_manager_update(manager, sets_nothing, NULL, 0, &err));
     check_active(manager, "{\"host\":\"a\",\"port\":91}");
@@ -160,7 +161,8 @@ static void test_update(void)
     remove_directory(directory, "app");
 }
 
-/* A file with an overlay in etcd. Changes of both are validated on another thread and reported. */
+/* A file with an overlay in etcd, whose values take precedence. Changes of both are validated on another thread and
+ * reported. */
 static void test_watch(gocore_etcd_client *client)
 {
     char directory[200];
@@ -173,8 +175,8 @@ static void test_watch(gocore_etcd_client *client)
     settings.overlays = overlays;
     settings.overlays_len = 1;
     save(overlay, "{\"port\":90}");
-    manager = manage(&settings);
-    changes = follow(manager);
+    manager = new_manager(&settings);
+    changes = subscribe_to_changes(manager);
     record_init(&failed);
     EXPECT(OK, gocore_etcd_config_manager_on_error(manager, on_error, &failed, on_free, &errors, &err));
     EXPECT(OK, gocore_etcd_config_manager_start_watch(manager, 0, &err));
@@ -183,7 +185,7 @@ static void test_watch(gocore_etcd_client *client)
         usleep(1000);
     write_file(directory, "app", "host: b\n");
     wait_for_text(&changed, "{\"host\":\"a\",\"port\":90} is now {\"host\":\"b\",\"port\":90}");
-    CHECK(!validated_here());
+    CHECK(!validated_on_this_thread());
     save(overlay, "{\"port\":0}");
     wait_for_calls(&failed, 1);
     CHECK(strstr(failed.calls[0].text, "port must not be 0") != NULL && has_error(manager, "port must not be 0"));
@@ -203,23 +205,23 @@ static void test_watch(gocore_etcd_client *client)
 }
 
 /* `update_async` gives its function the user_data of the callback. */
-static void adds_one(void *user_data, const char *json, gocore_etcd_config_draft *draft)
+static void increment_port_async(void *user_data, const char *json, gocore_etcd_config_draft *draft)
 {
     gocore_etcd_config_source *nobody = NULL;
     CHECK(user_data == &done);
-    add_one(&nobody, json, draft);
+    increment_port(&nobody, json, draft);
 }
 
-static void without_blocking(void)
+static void test_async_calls(void)
 {
     char directory[200];
     gocore_etcd_config_manager_settings settings = settings_of(fresh_directory(directory));
-    gocore_etcd_config_manager *manager = manage(&settings);
+    gocore_etcd_config_manager *manager = new_manager(&settings);
 
 #define WRITE(json) gocore_etcd_config_manager_write_async(manager, json, 0, on_done, &done, on_free, &err)
     EXPECT(OK, gocore_etcd_config_manager_read_async(manager, 0, on_done, &done, on_free, &err));
     wait_for_result(&done, GOCORE_ETCD_STATUS_OK);
-    CHECK(validated.called == 1 && !validated_here());
+    CHECK(validated.called == 1 && !validated_on_this_thread());
     EXPECT(OK, WRITE("{\"host\":\"a\",\"port\":81}"));
     wait_for_result(&done, GOCORE_ETCD_STATUS_OK);
     check_active(manager, "{\"host\":\"a\",\"port\":81}");
@@ -227,7 +229,8 @@ static void without_blocking(void)
     wait_for_result(&done, GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
     REFUSED("json", WRITE("{"));
     check_not_started(&done);
-    EXPECT(OK, gocore_etcd_config_manager_update_async(manager, adds_one, 0, on_done, &done, on_free, &err));
+    EXPECT(OK, gocore_etcd_config_manager_update_async(manager, increment_port_async, 0, on_done, &done, on_free,
+                                                       &err));
     wait_for_result(&done, GOCORE_ETCD_STATUS_OK);
     check_active(manager, "{\"host\":\"a\",\"port\":82}");
 
@@ -239,24 +242,25 @@ static void without_blocking(void)
     remove_directory(directory, "app");
 }
 
-static gocore_etcd_config_manager *owned;
+static gocore_etcd_config_manager *manager_to_free;
 
 static void frees_its_manager(void *user_data, const char *old_json, const char *new_json)
 {
     on_change(user_data, old_json, new_json);
-    EXPECT(OK, gocore_etcd_config_manager_stop_watch(owned, 0, &err));
-    gocore_etcd_config_manager_free(owned);
+    EXPECT(OK, gocore_etcd_config_manager_stop_watch(manager_to_free, 0, &err));
+    gocore_etcd_config_manager_free(manager_to_free);
 }
 
-static void freed_inside_a_callback(void)
+static void test_free_inside_a_callback(void)
 {
     char directory[200];
     gocore_etcd_config_manager_settings settings = settings_of(fresh_directory(directory));
     gocore_etcd_subscription *subscription;
-    owned = manage(&settings);
-    EXPECT(OK, gocore_etcd_config_manager_start_watch(owned, 0, &err));
+    manager_to_free = new_manager(&settings);
+    EXPECT(OK, gocore_etcd_config_manager_start_watch(manager_to_free, 0, &err));
     record_init(&changed);
-    EXPECT(OK, gocore_etcd_config_manager_on_change(owned, frees_its_manager, &changed, on_free, &subscription, &err));
+    EXPECT(OK, gocore_etcd_config_manager_on_change(manager_to_free, frees_its_manager, &changed, on_free,
+                                                    &subscription, &err));
     write_file(directory, "app", "port: 81\n");
     CHECK(wait_until_freed(&changed) == 1);
     wait_until_freed(&validated);
@@ -267,7 +271,7 @@ static void freed_inside_a_callback(void)
 static int changing;
 
 /* Ends a little later than the update, which has a timeout. */
-static void is_slow(void *user_data, const char *json, gocore_etcd_config_draft *draft)
+static void slow_update(void *user_data, const char *json, gocore_etcd_config_draft *draft)
 {
     (void)json;
     (void)draft;
@@ -289,10 +293,10 @@ static void test_close(char **argv)
 
     save(source, "{\"port\":92}");
     settings.source = source;
-    manager = manage(&settings);
+    manager = new_manager(&settings);
     gocore_etcd_config_source_free(source);
-    subscription = follow(manager);
-    EXPECT(OK, gocore_etcd_config_manager_update_async(manager, is_slow, 300, on_done, &done, on_free, &err));
+    subscription = subscribe_to_changes(manager);
+    EXPECT(OK, gocore_etcd_config_manager_update_async(manager, slow_update, 300, on_done, &done, on_free, &err));
     wait_for_calls(&done, 1);
     CHECK(__atomic_load_n(&changing, __ATOMIC_SEQ_CST));
     EXPECT(OK, gocore_etcd_client_close(client, 0, &err));
@@ -314,8 +318,8 @@ static void test_dispatch(char **argv, gocore_etcd_client *other)
     gocore_etcd_subscription *subscription;
 
     settings.source = source;
-    manager = manage(&settings);
-    subscription = follow(manager);
+    manager = new_manager(&settings);
+    subscription = subscribe_to_changes(manager);
     EXPECT(OK, gocore_etcd_config_manager_start_watch_async(manager, 0, on_done, &done, on_free, &err));
     while (done.freed == 0)
         EXPECT(OK, gocore_etcd_client_dispatch(client, 0, 20000, NULL, &err));
@@ -323,7 +327,7 @@ static void test_dispatch(char **argv, gocore_etcd_client *other)
     save(same, "{\"port\":81}");
     while (changed.called == 0)
         EXPECT(OK, gocore_etcd_client_dispatch(client, 0, 20000, NULL, &err));
-    CHECK(validated_here());
+    CHECK(validated_on_this_thread());
 
     /* Nobody dispatches at this moment. stop_watch returns nevertheless. */
     EXPECT(OK, gocore_etcd_config_manager_stop_watch(manager, 0, &err));
@@ -341,10 +345,10 @@ int main(int argc, char **argv)
     gocore_etcd_client *client;
     CHECK(argc > 1);
     record_init(&done);
-    read_and_written();
+    test_read_and_write();
     test_update();
-    without_blocking();
-    freed_inside_a_callback();
+    test_async_calls();
+    test_free_inside_a_callback();
     client = connect_to(argv);
     test_watch(client);
     test_close(argv);

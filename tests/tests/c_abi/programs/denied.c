@@ -1,4 +1,4 @@
-/* A user who may not read anything. Every callback that can receive a problem is notified.
+/* A user who may not read anything. Every callback that can receive an error (`problem`) is notified.
  * `denied ENDPOINT USER PASSWORD` */
 #include "record.h"
 
@@ -19,9 +19,10 @@ static void on_leader(void *user_data, const gocore_etcd_leader *leader, const g
     record_call(user_data, status_of(problem), 0, NULL, NULL);
 }
 
-static void on_state(void *user_data, int32_t state, uint64_t place, int64_t token, const gocore_etcd_error *problem)
+static void on_state(void *user_data, int32_t state, uint64_t queue_position, int64_t fencing_token,
+                     const gocore_etcd_error *problem)
 {
-    CHECK(state == GOCORE_ETCD_CANDIDACY_WAITING && place == 0 && token == 0);
+    CHECK(state == GOCORE_ETCD_CANDIDACY_WAITING && queue_position == 0 && fencing_token == 0);
     record_call(user_data, status_of(problem), 0, NULL, NULL);
 }
 

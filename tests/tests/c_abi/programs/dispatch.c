@@ -22,22 +22,22 @@ static void on_lock(void *user_data, gocore_etcd_status status, gocore_etcd_lock
     record_result(user_data, status, 0, lock, err);
 }
 
-static void until_due(gocore_etcd_client *client)
+static void wait_for_pending_callbacks(gocore_etcd_client *client)
 {
     struct pollfd readable = {gocore_etcd_client_dispatch_fd(client), POLLIN, 0};
     CHECK(poll(&readable, 1, 60000) == 1);
 }
 
-/* Waits until callbacks are due, and runs at most `max` of them (0: all). */
+/* Waits until callbacks are pending, and runs at most `max` of them (0: all). */
 static void dispatch(gocore_etcd_client *client, size_t max)
 {
     size_t count = 0;
-    until_due(client);
+    wait_for_pending_callbacks(client);
     EXPECT(OK, gocore_etcd_client_dispatch(client, max, 0, &count, &err));
     CHECK(count > 0 && (max == 0 || count <= max));
 }
 
-static void in_a_loop(gocore_etcd_client *client, gocore_etcd_client *other)
+static void test_poll_loop(gocore_etcd_client *client, gocore_etcd_client *other)
 {
     static struct record locked, one, two;
     gocore_etcd_subscription *first, *second;
@@ -64,11 +64,12 @@ static void in_a_loop(gocore_etcd_client *client, gocore_etcd_client *other)
         dispatch(client, 0);
     CHECK(pthread_equal(one.calls[30].thread, pthread_self()) && pthread_equal(two.calls[30].thread, pthread_self()));
 
-    /* Nobody dispatches at this moment, so `cancel_wait` ends the subscription on this thread. */
+    /* Nobody dispatches at this moment, so `gocore_etcd_subscription_cancel_wait` ends the subscription on this
+     * thread. */
     end_subscription(second, &two);
-    /* A change is due when the client is closed. It is dropped, and only user_free is left to dispatch. */
+    /* A change is pending when the client is closed. It is dropped, and only user_free is left to dispatch. */
     put(other, "/loop", "");
-    until_due(client);
+    wait_for_pending_callbacks(client);
     EXPECT(OK, gocore_etcd_client_close(client, 0, &err));
     while (one.freed == 0)
         EXPECT(OK, gocore_etcd_client_dispatch(client, 0, 10000, &count, &err));
@@ -88,7 +89,7 @@ int main(int argc, char **argv)
     EXPECT(WRONG_CONTEXT, gocore_etcd_client_dispatch(threaded, 0, 0, &count, &err));
     CHECK(count == 0 && gocore_etcd_client_dispatch_fd(threaded) == -1);
     client = connect_with(argv, GOCORE_ETCD_CALLBACKS_DISPATCH);
-    in_a_loop(client, threaded);
+    test_poll_loop(client, threaded);
     gocore_etcd_client_free(client);
 
     /* After the client's handle was freed, nobody dispatches. The remaining callbacks run on threads of the library. */

@@ -1,4 +1,4 @@
-//! Collects the changes of a text.
+//! Collects the changes of a YAML text.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -18,14 +18,15 @@ pub(super) struct Editor<'a> {
     /// Whether the document is JSON, which has quotes everywhere.
     pub(super) is_json: bool,
     newline: &'static str,
-    /// Whether to replace merge keys (`<<`) by the entries that they merge, because earlier passes were not enough.
-    separates_merged: bool,
+    /// Whether to replace merge keys (`<<`) by the entries that they merge, because earlier editing passes did not
+    /// produce the new document.
+    expands_merge_keys: bool,
     changes: Vec<(Range<usize>, String)>,
 }
 
 /// What happens to an entry or item.
 pub(super) enum EntryEdit<'a> {
-    /// The slot, its old value and its new value, which may be equal.
+    /// Its place in the text, its old value and its new value, which may be equal.
     Change(&'a Slot<'a>, &'a Value, &'a Value),
     Remove(&'a Slot<'a>),
     /// A new value, with its key if it is a map entry.
@@ -33,10 +34,10 @@ pub(super) enum EntryEdit<'a> {
 }
 
 impl<'a> Editor<'a> {
-    pub(super) fn new(tree: &'a Tree<'a>, layout: Layout, newline: &'static str, separates_merged: bool) -> Self {
+    pub(super) fn new(tree: &'a Tree<'a>, layout: Layout, newline: &'static str, expands_merge_keys: bool) -> Self {
         let first = tree.nodes().get(..2).and_then(|nodes| tree.text.get(nodes[1].start..));
         let is_json = tree.node(0).is_some_and(|root| root.is_flow) && first.is_some_and(|key| key.starts_with('"'));
-        Self { tree, text: &tree.text, layout, is_json, newline, separates_merged, changes: Vec::new() }
+        Self { tree, text: &tree.text, layout, is_json, newline, expands_merge_keys, changes: Vec::new() }
     }
 
     /// Replaces a range of the text.
@@ -113,21 +114,21 @@ impl<'a> Editor<'a> {
             slots.iter().for_each(|slot| self.remove_lines(slot));
             return Some(());
         }
-        self.entries(root, root.start, old, new)
+        self.edit_map(root, root.start, old, new)
     }
 
     /// Changes the entries of a map.
-    fn entries(&mut self, map: &Node, start: usize, old: &Map, new: &Map) -> Option<()> {
+    fn edit_map(&mut self, map: &Node, start: usize, old: &Map, new: &Map) -> Option<()> {
         let slots = slots(self.tree, map, start)?;
         let mut added = new.clone();
-        let has_merged = slots.iter().any(|slot| slot.name.is_none());
+        let has_merge_key = slots.iter().any(|slot| slot.name.is_none());
         let written: BTreeSet<&String> = slots.iter().filter_map(|slot| slot.name.as_ref()).collect();
         let is_gone = |name| !new.contains_key(name) && !written.contains(name);
-        let separates = has_merged && (self.separates_merged || old.keys().any(is_gone));
-        let mut parts = Vec::with_capacity(slots.len());
+        let expands = has_merge_key && (self.expands_merge_keys || old.keys().any(is_gone));
+        let mut edits = Vec::with_capacity(slots.len());
         for slot in &slots {
-            parts.push(match &slot.name {
-                None if separates => EntryEdit::Remove(slot),
+            edits.push(match &slot.name {
+                None if expands => EntryEdit::Remove(slot),
                 None => EntryEdit::Change(slot, &Value::Null, &Value::Null),
                 Some(name) => {
                     added.remove(name);
@@ -139,33 +140,33 @@ impl<'a> Editor<'a> {
             });
         }
         // What comes from another map is only written if it has changed.
-        added.retain(|name, value| separates || old.get(name) != Some(value));
-        parts.extend(added.iter().map(|(name, value)| EntryEdit::Insert(Some(name), value)));
-        self.parts(map, &slots, &parts)
+        added.retain(|name, value| expands || old.get(name) != Some(value));
+        edits.extend(added.iter().map(|(name, value)| EntryEdit::Insert(Some(name), value)));
+        self.edit_collection(map, &slots, &edits)
     }
 
     /// Changes the items of a list.
-    fn items(&mut self, list: &Node, start: usize, old: &[Value], new: &[Value]) -> Option<()> {
+    fn edit_list(&mut self, list: &Node, start: usize, old: &[Value], new: &[Value]) -> Option<()> {
         let slots = slots(self.tree, list, start)?;
-        let part = |step| {
+        let to_edit = |step| {
             Some(match step {
                 Step::Change(at, to) => EntryEdit::Change(slots.get(at)?, &old[at], &new[to]),
                 Step::Remove(at) => EntryEdit::Remove(slots.get(at)?),
                 Step::Insert(to) => EntryEdit::Insert(None, &new[to]),
             })
         };
-        let parts: Vec<EntryEdit<'_>> = align::steps(old, new).into_iter().map(part).collect::<Option<_>>()?;
-        self.parts(list, &slots, &parts)
+        let edits: Vec<EntryEdit<'_>> = align::steps(old, new).into_iter().map(to_edit).collect::<Option<_>>()?;
+        self.edit_collection(list, &slots, &edits)
     }
 
-    fn parts(&mut self, collection: &Node, slots: &[Slot<'_>], parts: &[EntryEdit<'_>]) -> Option<()> {
+    fn edit_collection(&mut self, collection: &Node, slots: &[Slot<'_>], edits: &[EntryEdit<'_>]) -> Option<()> {
         match collection.is_flow {
             true if self.text[collection.start..].starts_with(['{', '[']) => {
-                self.edit_in_brackets(collection, slots, parts)
+                self.edit_in_brackets(collection, slots, edits)
             }
             // In `[a: 1]` the map has no brackets.
             true => None,
-            false => self.edit_block(slots, parts),
+            false => self.edit_block(slots, edits),
         }
     }
 
@@ -184,10 +185,10 @@ impl<'a> Editor<'a> {
         let before = self.changes.len();
         let changed = match (&slot.node.kind, old, new) {
             (Kind::Map(_), Value::Map(old), Value::Map(new)) if !new.is_empty() && !old.is_empty() => {
-                self.entries(slot.node, slot.content_start, old, new)
+                self.edit_map(slot.node, slot.content_start, old, new)
             }
             (Kind::List(_), Value::List(old), Value::List(new)) if !new.is_empty() && !old.is_empty() => {
-                self.items(slot.node, slot.content_start, old, new)
+                self.edit_list(slot.node, slot.content_start, old, new)
             }
             _ => None,
         };

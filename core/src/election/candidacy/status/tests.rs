@@ -5,8 +5,8 @@ fn leading(token: i64) -> Status {
 }
 
 /// The next state for a consumer.
-fn state(seen: &mut ChangeCursor, status: &Status) -> Option<CandidacyState> {
-    seen.next(status).map(|change| change.expect("a state"))
+fn next_state(consumer: &mut ChangeCursor, status: &Status) -> Option<CandidacyState> {
+    consumer.next(status).map(|change| change.expect("a state"))
 }
 
 fn failure(kind: ErrorKind) -> Error {
@@ -17,24 +17,24 @@ fn failure(kind: ErrorKind) -> Error {
 fn the_current_state_is_reported_first_and_then_only_changes() {
     let mut consumer = ChangeCursor::default();
     let mut status = Status::new();
-    assert_eq!(state(&mut consumer, &status), Some(CandidacyState::Waiting { place: None }));
-    assert_eq!(state(&mut consumer, &status), None);
+    assert_eq!(next_state(&mut consumer, &status), Some(CandidacyState::Waiting { place: None }));
+    assert_eq!(next_state(&mut consumer, &status), None);
     status.queued(2);
-    assert_eq!(state(&mut consumer, &status), Some(CandidacyState::Waiting { place: Some(2) }));
+    assert_eq!(next_state(&mut consumer, &status), Some(CandidacyState::Waiting { place: Some(2) }));
     status.queued(2);
-    assert_eq!(state(&mut consumer, &status), None);
+    assert_eq!(next_state(&mut consumer, &status), None);
     status.resigned();
-    assert_eq!(state(&mut consumer, &status), Some(CandidacyState::Resigned));
-    assert_eq!(state(&mut consumer, &status), None);
+    assert_eq!(next_state(&mut consumer, &status), Some(CandidacyState::Resigned));
+    assert_eq!(next_state(&mut consumer, &status), None);
 }
 
 #[test]
 fn a_slow_consumer_sees_a_state_without_leadership_between_two_leaderships() {
     let mut consumer = ChangeCursor::default();
-    assert_eq!(state(&mut consumer, &leading(5)), Some(CandidacyState::Leading { token: 5 }));
-    assert_eq!(state(&mut consumer, &leading(9)), Some(CandidacyState::Lost));
-    assert_eq!(state(&mut consumer, &leading(9)), Some(CandidacyState::Leading { token: 9 }));
-    assert_eq!(state(&mut consumer, &leading(9)), None);
+    assert_eq!(next_state(&mut consumer, &leading(5)), Some(CandidacyState::Leading { token: 5 }));
+    assert_eq!(next_state(&mut consumer, &leading(9)), Some(CandidacyState::Lost));
+    assert_eq!(next_state(&mut consumer, &leading(9)), Some(CandidacyState::Leading { token: 9 }));
+    assert_eq!(next_state(&mut consumer, &leading(9)), None);
 }
 
 #[test]
@@ -48,7 +48,7 @@ fn a_loss_is_reported_only_after_entering_the_queue() {
     let mut status = Status::new();
     status.failed(failure(ErrorKind::Lost));
     assert_eq!(status.state(), CandidacyState::Lost, "before its position in the queue was known");
-    assert!(state(&mut ChangeCursor::default(), &status).is_some(), "and that is not reported as a failure");
+    assert!(next_state(&mut ChangeCursor::default(), &status).is_some(), "and that is not reported as a failure");
 }
 
 #[test]
@@ -59,14 +59,14 @@ fn a_permanent_failure_is_reported_once_until_it_changes() {
     status.failed(failure(ErrorKind::PermissionDenied));
     let error = consumer.next(&status).expect("a change").expect_err("a failure");
     assert_eq!(error.kind(), ErrorKind::PermissionDenied);
-    assert_eq!(state(&mut consumer, &status), Some(CandidacyState::Waiting { place: None }));
+    assert_eq!(next_state(&mut consumer, &status), Some(CandidacyState::Waiting { place: None }));
     status.failed(failure(ErrorKind::PermissionDenied));
-    assert_eq!(state(&mut consumer, &status), None);
+    assert_eq!(next_state(&mut consumer, &status), None);
     status.failed(failure(ErrorKind::ResourceExhausted));
     assert!(consumer.next(&status).expect("a change").is_err());
     // After a success, the same failure is reported again.
     status.queued(1);
     status.failed(failure(ErrorKind::ResourceExhausted));
     assert!(consumer.next(&status).expect("a change").is_err());
-    assert_eq!(state(&mut consumer, &status), Some(CandidacyState::Lost));
+    assert_eq!(next_state(&mut consumer, &status), Some(CandidacyState::Lost));
 }
