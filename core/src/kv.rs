@@ -5,10 +5,10 @@
 //!
 //! # Costs
 //! Each call is one request. Gets that are started at the same time, for example with `join_all` or by several tasks,
-//! are combined: the first is sent at once, and up to 32 others share one request. A read (`get`, `list`, a transaction
-//! that only reads) uses the leader's read index and needs no proposal. `put`, `delete` and a transaction with a write
-//! in either branch are one raft proposal each, even if the conditions of the transaction do not hold. So is a
-//! transaction with another one inside it, even if both only read.
+//! are combined: the first is sent at once, and up to 32 more gets share one request. A read (`get`, `list`, a
+//! transaction that only reads) uses the leader's read index and needs no proposal. `put`, `delete` and a transaction
+//! with a write in either branch are one raft proposal each, even if the conditions of the transaction do not hold. So
+//! is a transaction with another one inside it, even if both only read.
 //!
 //! # Failure
 //! Every request ends at its deadline, which [`Kv::with_timeout`] or the client's request timeout sets. A request that
@@ -113,7 +113,7 @@ impl Kv {
     ///
     /// # Errors
     /// InvalidArgument if the range has a limit, a revision, `created_until` or `count_only`: etcd would delete all its
-    /// keys. Others as described in the [module documentation](crate::kv). Check [`Error::maybe_applied`].
+    /// keys. Other errors as described in the [module documentation](crate::kv). Check [`Error::maybe_applied`].
     pub async fn delete(&self, range: impl Into<Range>) -> Result<u64> {
         self.kv_client.clone().with_op("kv.delete").delete(range.into()).await
     }
@@ -140,28 +140,28 @@ impl Kv {
     /// A put under a lease also needs the permission for all other keys of that lease.
     pub async fn commit(&self, txn: Txn) -> Result<TxnResult> {
         let kind = if txn.has_writes() { CallKind::Write } else { CallKind::Read };
-        let lost = txn.lost_guard_error("kv.commit");
+        let lost_guard_error = txn.lost_guard_error("kv.commit");
         let mut keys = Vec::new();
-        txn.collect_keys(&mut keys, MAX_NAMED_KEYS + 1);
+        txn.collect_keys(&mut keys, MAX_KEYS_IN_ERROR + 1);
         let result = self.kv_client.clone().with_op("kv.commit").commit(txn, kind).await;
         let result = result.map_err(|error| match error.kind() {
             ErrorKind::PermissionDenied if keys.len() > 1 => denied_for_one_of(&keys),
             _ => keys.iter().fold(error, |error, (key, end)| with_denied_range(error, key, end)),
         })?;
-        lost.filter(|_| !result.succeeded).map_or(Ok(result), Err)
+        lost_guard_error.filter(|_| !result.succeeded).map_or(Ok(result), Err)
     }
 }
 
 /// How many keys of a refused transaction its error names.
-const MAX_NAMED_KEYS: usize = 4;
+const MAX_KEYS_IN_ERROR: usize = 4;
 
 fn denied_for_one_of(keys: &[(Vec<u8>, Vec<u8>)]) -> Error {
     let name = |(key, end): &(Vec<u8>, Vec<u8>)| match end.is_empty() {
         true => printable(key),
         false => format!("{} up to {}", printable(key), printable(end)),
     };
-    let named: Vec<_> = keys.iter().take(MAX_NAMED_KEYS).map(name).collect();
-    let more = if keys.len() > MAX_NAMED_KEYS { " and more" } else { "" };
+    let named: Vec<_> = keys.iter().take(MAX_KEYS_IN_ERROR).map(name).collect();
+    let more = if keys.len() > MAX_KEYS_IN_ERROR { " and more" } else { "" };
     let detail = format!("for at least one of the keys {}{more}; etcd does not say for which", named.join(", "));
     Error::new(ErrorKind::PermissionDenied, "kv.commit").with_detail(detail)
 }

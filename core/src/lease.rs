@@ -28,7 +28,7 @@ impl Client {
     /// below 1 s are raised to 1 s, and fractions are rounded up. The server may grant a longer TTL, which then
     /// applies. There is no default.
     ///
-    /// 1 request, 1 proposal; then one message every third of the TTL.
+    /// Cost: 1 request, 1 raft proposal; then one keep-alive message every third of the TTL.
     ///
     /// # Errors
     /// InvalidArgument if `ttl` is zero or too long; nothing is sent then. DeadlineExceeded or Unavailable if etcd
@@ -56,10 +56,16 @@ impl Client {
         self.check_open(OP)?;
         let kv_client = self.kv_client().clone().with_op(OP);
         let lease = self.lease_client().grant(&kv_client, ttl, LeasePurpose::UserKeys).await?;
-        let listed = self.monitor().add_status_entry(HoldingKind::Lease, Arc::new(lease.clone()));
-        let (end, ended) = (CancellationToken::new(), watch::Sender::new(None));
-        let handle =
-            Lease { lease, end, ended, released: OnceCell::new(), _status_guard: listed, client: self.clone() };
+        let status_guard = self.monitor().add_status_entry(HoldingKind::Lease, Arc::new(lease.clone()));
+        let (release_requested, end_confirmed) = (CancellationToken::new(), watch::Sender::new(None));
+        let handle = Lease {
+            lease,
+            release_requested,
+            end_confirmed,
+            release_result: OnceCell::new(),
+            _status_guard: status_guard,
+            client: self.clone(),
+        };
         self.tasks().spawn_self_terminating(handle.revoke_on_release());
         Ok(handle)
     }
@@ -69,10 +75,11 @@ impl Client {
 /// etcd could not be reached for the TTL, or the lease was revoked by another client.
 pub struct Lease {
     lease: lease_client::Lease,
-    end: CancellationToken,
+    release_requested: CancellationToken,
     /// Whether etcd confirmed the end of the lease. None while the lease is alive or being revoked.
-    ended: watch::Sender<Option<bool>>,
-    released: OnceCell<Result<()>>,
+    end_confirmed: watch::Sender<Option<bool>>,
+    release_result: OnceCell<Result<()>>,
+    /// Lists the lease in the client's status until this is dropped.
     _status_guard: StatusGuard,
     /// Keeps the client alive.
     client: Client,
@@ -81,13 +88,14 @@ pub struct Lease {
 impl Lease {
     /// The task that revokes the lease once it is released, dropped or lost, or the client closes.
     fn revoke_on_release(&self) -> impl Future<Output = ()> + Send + 'static + use<> {
-        let (lease, end, ended) = (self.lease.clone(), self.end.clone(), self.ended.clone());
+        let lease = self.lease.clone();
+        let (release_requested, end_confirmed) = (self.release_requested.clone(), self.end_confirmed.clone());
         let (leases, tasks) = (self.client.lease_client().clone(), self.client.tasks().clone());
         let monitor = self.client.monitor().clone();
         async move {
             let why = tokio::select! {
                 biased;
-                () = end.cancelled() => RELEASED,
+                () = release_requested.cancelled() => RELEASED,
                 () = tasks.closing() => CLIENT_CLOSED,
                 () = lease.lost() => {
                     monitor.metrics().record_loss(HoldingKind::Lease, lease.loss_reason());
@@ -95,7 +103,7 @@ impl Lease {
                 }
             };
             let confirmed = tasks.run_cleanup(leases.end(&lease, why)).await.is_some();
-            ended.send_replace(Some(confirmed));
+            end_confirmed.send_replace(Some(confirmed));
         }
     }
 
@@ -131,7 +139,7 @@ impl Lease {
 
     /// Revokes the lease, which deletes its keys. Idempotent: later calls return the result of the first.
     ///
-    /// 1 request, 1 proposal.
+    /// Cost: 1 request, 1 raft proposal.
     ///
     /// # Errors
     /// DeadlineExceeded after the client's request timeout if etcd cannot be reached. The lease then expires after its
@@ -140,11 +148,11 @@ impl Lease {
     /// # Cancel safety
     /// Once the future was polled, the release continues in the background. Another call waits for it.
     pub async fn release(&self) -> Result<()> {
-        self.end.cancel();
+        self.release_requested.cancel();
         let released = async {
             let deadline = Deadline::after(self.client.kv_client().request_timeout());
-            let mut ended = self.ended.subscribe();
-            match deadline.limit(ended.wait_for(Option::is_some)).await {
+            let mut end_confirmed = self.end_confirmed.subscribe();
+            match deadline.limit(end_confirmed.wait_for(Option::is_some)).await {
                 Ok(Ok(confirmed)) if *confirmed == Some(true) => Ok(()),
                 _ => {
                     let error = Error::new(ErrorKind::DeadlineExceeded, "lease.release").with_retryable(false);
@@ -152,13 +160,13 @@ impl Lease {
                 }
             }
         };
-        self.released.get_or_init(|| released).await.clone()
+        self.release_result.get_or_init(|| released).await.clone()
     }
 }
 
 impl Drop for Lease {
     fn drop(&mut self) {
-        self.end.cancel();
+        self.release_requested.cancel();
     }
 }
 

@@ -15,7 +15,7 @@
 namespace etcd = gocore::etcd;
 
 /// Runs on a thread of the library, one state at a time.
-static void show(etcd::RegistrationState state)
+static void print_state(etcd::RegistrationState state)
 {
     switch (state) {
     case etcd::RegistrationState::registered:
@@ -33,11 +33,11 @@ static void show(etcd::RegistrationState state)
 int main(int argc, char **argv)
 try {
     // Blocked signals do not end the program. sigwait receives them.
-    sigset_t ends;
-    sigemptyset(&ends);
-    sigaddset(&ends, SIGTERM);
-    sigaddset(&ends, SIGINT);
-    sigprocmask(SIG_BLOCK, &ends, nullptr);
+    sigset_t stop_signals;
+    sigemptyset(&stop_signals);
+    sigaddset(&stop_signals, SIGTERM);
+    sigaddset(&stop_signals, SIGINT);
+    sigprocmask(SIG_BLOCK, &stop_signals, nullptr);
 
     etcd::Config config;
     config.endpoints.assign(argv + 1, argv + argc);
@@ -47,12 +47,12 @@ try {
     {
         auto registration = client.register_service({"billing", "billing-1", "10.0.0.5:8080", {{"version", "1.4.2"}}});
         std::cout << "registered as " << registration.key() << std::endl;
-        const auto subscription = registration.on_state(show);
+        const auto subscription = registration.on_state(print_state);
         int signal;
-        sigwait(&ends, &signal); // the program serves until then
+        sigwait(&stop_signals, &signal); // the program serves until then
     }
     // This also deregisters. With the timeout, the program exits in time while etcd is unavailable: 10 s after SIGTERM,
-    // containers are killed. Others then see the instance until its TTL expires.
+    // containers are killed. Other clients then see the instance until its TTL expires.
     etcd::Error error;
     if (client.close(std::chrono::seconds(4), error))
         std::cout << "deregistered\n";

@@ -16,6 +16,7 @@ async def main() -> None:
         if run is None:
             print("this hour's export was started before")
             return
+        # At most 3 clients hold the lock at once. Its contenders are those that hold it or wait for it.
         async with run, client.lock("exports", ttl=10, limit=3):
             print(f"exporting as one of {sum(each.holds for each in await client.contenders('exports'))}")
             await run.put(client.key("exports", "last"), b"done")

@@ -9,7 +9,8 @@ GOCORE_ETCD_BEGIN
 
 /// The base class of a source of your own. Only `load` must be implemented. Its functions run one at a time on a thread
 /// of the library, and may block. They fail by setting `failure` or by throwing. An exception that is not an Error
-/// counts as UNAVAILABLE: a manager then continues without the overlay, or with its last known values.
+/// counts as UNAVAILABLE: a ConfigManager that uses the source as an overlay then continues without it, or with its
+/// last known values.
 class CustomSource {
 public:
     virtual ~CustomSource() = default;
@@ -26,7 +27,7 @@ public:
 struct CustomSourceOptions {
     /// Its name in errors and in the log. Empty: "custom".
     std::string name = {};
-    /// How often a watch loads the document again. Zero: only after `notify` or a failure.
+    /// How often a watch loads the document again. Zero: only after `ConfigSource::notify` or a failure.
     Milliseconds poll_interval{0};
     /// How long `load` and `save` may take until their call fails with DEADLINE_EXCEEDED. Zero: 30 s.
     Milliseconds request_timeout{0};
@@ -36,7 +37,7 @@ namespace detail {
 
 using CustomData = UserData<std::shared_ptr<CustomSource>>;
 
-/// Runs `call(Error &)`. Returns the status for C, and writes the reason.
+/// Runs `call(Error &)`. Returns the status for C, and writes the error message to `why`.
 template <typename Call> int32_t run_custom(const char *name, char *why, size_t why_len, Call &&call) noexcept
 {
     const Error result = catch_as_error(GOCORE_ETCD_STATUS_UNAVAILABLE, name, [&] {

@@ -77,7 +77,7 @@ class Candidacy(CandidacyBase, Releasable):
 
     def __next__(self) -> CandidacyState:
         try:
-            # Not with `next`: if a signal handler raised when `next` returns, the state would be lost.
+            # Does not call `self.next()`: if a signal handler raised when that returns, the state would be lost.
             return self._watch.__next__()
         except ClosedError:
             raise StopIteration from None

@@ -1,4 +1,4 @@
-//! What all capabilities use: how a call starts, and how its result reaches Python.
+//! What all features (locks, watches and so on) use: how a call starts, and how its result reaches Python.
 
 pub(crate) mod answer;
 pub(crate) mod call;

@@ -21,7 +21,7 @@ fn follow<'a>(value: &RawValue, path: &'a str) -> (Vec<Step>, &'a str) {
     let found = match value {
         RawValue::Map(map) => follow_map(map, path),
         RawValue::List(items) => {
-            index(path).and_then(|(at, rest)| Some(follow_after(Step::Item(at), items.get(at)?, rest)))
+            index(path).and_then(|(at, rest)| Some(follow_after_step(Step::Item(at), items.get(at)?, rest)))
         }
         _ => None,
     };
@@ -34,14 +34,14 @@ fn follow_map<'a>(map: &RawMap, path: &'a str) -> Option<(Vec<Step>, &'a str)> {
         // If `a` is a scalar and keys such as `a.b` exist, `a.c` is another such key, not a path into `a`.
         let has_siblings = || map.entries.keys().any(|other| other.starts_with(&format!("{key}.")));
         let is_sibling = rest.starts_with('.') && matches!(value, RawValue::Scalar { .. }) && has_siblings();
-        (!is_sibling).then(|| (follow_after(Step::Key(key.clone()), value, rest), path[1..].starts_with(key)))
+        (!is_sibling).then(|| (follow_after_step(Step::Key(key.clone()), value, rest), path[1..].starts_with(key)))
     });
     // An item of a list may have keys that differ only in case.
     entries.min_by_key(|((_, rest), is_exact)| (rest.len(), !is_exact)).map(|(found, _)| found)
 }
 
 /// As [`follow`], after a first step to `value`.
-fn follow_after<'a>(step: Step, value: &RawValue, path: &'a str) -> (Vec<Step>, &'a str) {
+fn follow_after_step<'a>(step: Step, value: &RawValue, path: &'a str) -> (Vec<Step>, &'a str) {
     let (steps, rest) = follow(value, path);
     ([vec![step], steps].concat(), rest)
 }
@@ -65,7 +65,7 @@ fn index(path: &str) -> Option<(usize, &str)> {
     Some((digits.parse().ok().filter(|_| is_index)?, rest))
 }
 
-fn walk<'a>(value: &'a mut RawValue, steps: &[Step]) -> Option<&'a mut RawValue> {
+fn value_at_mut<'a>(value: &'a mut RawValue, steps: &[Step]) -> Option<&'a mut RawValue> {
     steps.iter().try_fold(value, |value, step| match (value, step) {
         (RawValue::Map(map), Step::Key(key)) => map.entries.get_mut(key),
         (RawValue::List(items), Step::Item(at)) => items.get_mut(*at),
@@ -120,19 +120,19 @@ impl RawMap {
     /// one. Returns the value that was there.
     ///
     /// # Errors
-    /// Why it is refused: other values would be lost.
+    /// The reason for refusing the value, for example that other values would be lost.
     pub(super) fn insert(&mut self, path: &str, value: RawValue) -> Result<Option<RawValue>, String> {
-        self.as_value(|root| {
+        self.modify_as_value(|root| {
             let whole = format!(".{path}");
             let (steps, rest) = follow(root, &whole);
             let existing = whole.get(1..whole.len() - rest.len()).unwrap_or_default();
-            let Some(place) = walk(root, &steps) else { return Ok(None) };
-            if let (RawValue::Map(old), RawValue::Map(new), "") = (&*place, &value, rest)
+            let Some(target) = value_at_mut(root, &steps) else { return Ok(None) };
+            if let (RawValue::Map(old), RawValue::Map(new), "") = (&*target, &value, rest)
                 && let Some(lost) = lost_value(old, new)
             {
                 return Err(format!("{existing}.{lost} would be lost: unset it first, or set single values"));
             }
-            match place {
+            match target {
                 RawValue::Map(map)
                     if rest.is_empty() && !map.entries.is_empty() && !matches!(value, RawValue::Map(_)) =>
                 {
@@ -145,7 +145,7 @@ impl RawMap {
                         "{existing} is a list, whose items would be lost: give a list, or unset it first"
                     ));
                 }
-                _ if rest.is_empty() => return Ok(Some(std::mem::replace(place, value))),
+                _ if rest.is_empty() => return Ok(Some(std::mem::replace(target, value))),
                 RawValue::Map(map) if rest.starts_with('.') => {
                     let first = rest[1..].split('.').next().unwrap_or_default();
                     if let Some(key) = map
@@ -161,7 +161,7 @@ impl RawMap {
                     {
                         return Err(format!("{first}: the brackets after {name} must contain an index from 0"));
                     }
-                    // Beside `org.app: INFO`, `org.web` is another such name.
+                    // Beside the key `org.app` with a scalar value, `org.web` is another key with a dot, not a path.
                     let start = lower(first) + ".";
                     let is_sibling = |(key, value): (&String, &RawValue)| {
                         lower(key) == lower(first)
@@ -186,7 +186,7 @@ impl RawMap {
                     }
                 },
                 RawValue::Scalar { value: Value::Null, .. } if rest.starts_with('.') => {
-                    *place = wrap_in_maps(rest, value)
+                    *target = wrap_in_maps(rest, value)
                 }
                 other => return Err(format!("{existing} is {}, which would be lost: unset it first", other.kind())),
             }
@@ -196,11 +196,11 @@ impl RawMap {
 
     /// Removes the value at a path, and returns it. The items after an item move up. A map stays if it becomes empty.
     pub(super) fn remove(&mut self, path: &str) -> Option<RawValue> {
-        self.as_value(|root| {
+        self.modify_as_value(|root| {
             let path = format!(".{path}");
             let (steps, rest) = follow(root, &path);
-            let (last, above) = steps.split_last().filter(|_| rest.is_empty())?;
-            match (walk(root, above)?, last) {
+            let (last, parent_steps) = steps.split_last().filter(|_| rest.is_empty())?;
+            match (value_at_mut(root, parent_steps)?, last) {
                 (RawValue::Map(map), Step::Key(key)) => map.entries.remove(key),
                 (RawValue::List(items), Step::Item(at)) => Some(items.remove(*at)),
                 _ => None,
@@ -209,7 +209,7 @@ impl RawMap {
     }
 
     /// Calls `change` with this map wrapped in a `RawValue`.
-    fn as_value<T>(&mut self, change: impl FnOnce(&mut RawValue) -> T) -> T {
+    fn modify_as_value<T>(&mut self, change: impl FnOnce(&mut RawValue) -> T) -> T {
         let mut root = RawValue::Map(std::mem::take(self));
         let result = change(&mut root);
         if let RawValue::Map(root) = root {

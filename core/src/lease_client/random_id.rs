@@ -5,8 +5,8 @@ use crate::error::{Error, ErrorKind, Result};
 /// A positive random number from the operating system. With 63 bits, it is unique in practice.
 pub(super) fn random_id(op: &'static str) -> Result<i64> {
     let random = getrandom::u64().map_err(|error| {
-        let none = Error::new(ErrorKind::Internal, op).with_detail("the system provides no random numbers");
-        none.with_source(error.to_string())
+        let failure = Error::new(ErrorKind::Internal, op).with_detail("the system provides no random numbers");
+        failure.with_source(error.to_string())
     })?;
     Ok(i64::try_from(random >> 1).unwrap_or(i64::MAX).max(1))
 }

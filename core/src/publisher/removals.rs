@@ -1,7 +1,7 @@
 //! The keys of a client that their owners have dropped and that may still be in etcd.
 //!
-//! An exclusive publisher waits for them. Otherwise it would be refused because of a key that its own client is about
-//! to remove.
+//! An exclusive publisher, which does not overwrite an existing key, waits for their removal. Otherwise it would be
+//! refused because of a key that its own client is about to remove.
 //!
 //! A publisher keeps one key in etcd under a lease: a registered instance, or a key of `Kv::publish`.
 
@@ -16,16 +16,16 @@ use crate::sync::locked;
 pub(super) struct Removals(Mutex<BTreeMap<Vec<u8>, Vec<Arc<PublisherState>>>>);
 
 impl Removals {
-    pub(super) fn add(&self, shared: &Arc<PublisherState>) {
-        locked(&self.0).entry(shared.key.to_vec()).or_default().push(shared.clone());
+    pub(super) fn add(&self, publisher: &Arc<PublisherState>) {
+        locked(&self.0).entry(publisher.key.to_vec()).or_default().push(publisher.clone());
     }
 
-    pub(super) fn remove(&self, shared: &Arc<PublisherState>) {
+    pub(super) fn remove(&self, publisher: &Arc<PublisherState>) {
         let mut all = locked(&self.0);
-        if let Some(of_key) = all.get_mut(&*shared.key) {
-            of_key.retain(|other| !Arc::ptr_eq(other, shared));
-            if of_key.is_empty() {
-                all.remove(&*shared.key);
+        if let Some(publishers) = all.get_mut(&*publisher.key) {
+            publishers.retain(|other| !Arc::ptr_eq(other, publisher));
+            if publishers.is_empty() {
+                all.remove(&*publisher.key);
             }
         }
     }

@@ -1,4 +1,5 @@
-//! One attempt at sending a request: the state that [`retry`](super::retry) shares with the service that sends it.
+//! One attempt at sending a request: the state that [`retry`](super::retry) shares with the service that sends it
+//! (in `router.rs`).
 
 use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
@@ -22,7 +23,7 @@ pub(super) struct Attempt {
     target: Mutex<Option<AttemptTarget>>,
     /// When `report_no_response` was first called, in nanoseconds of the clock of [`SuspendAwareInstant`]. 0 if it was
     /// never called.
-    suspected: AtomicU64,
+    no_response_at: AtomicU64,
     /// The number of parts of the response received so far, and the number at the last check.
     progress: AtomicU32,
     seen_progress: AtomicU32,
@@ -33,7 +34,7 @@ pub(super) struct Attempt {
 pub(super) struct AttemptTarget {
     pub(super) endpoint: Arc<Endpoint>,
     pub(super) token: TokenVersion,
-    /// [`Endpoint::replacements`] before the attempt took its connection.
+    /// [`Endpoint::connection_replacements`] before the attempt took its connection.
     pub(super) replacements: u32,
 }
 
@@ -77,17 +78,17 @@ impl Attempt {
     pub(super) fn report_no_response(&self) -> Option<Arc<Endpoint>> {
         let target = self.target()?;
         let now = SuspendAwareInstant::now().as_nanos().max(1);
-        let again = self.suspected.compare_exchange(0, now, Ordering::Relaxed, Ordering::Relaxed).is_err();
-        target.endpoint.report(if again { HealthSignal::ProbeRequested } else { HealthSignal::Failed });
-        (!again).then_some(target.endpoint)
+        let is_repeated = self.no_response_at.compare_exchange(0, now, Ordering::Relaxed, Ordering::Relaxed).is_err();
+        target.endpoint.report(if is_repeated { HealthSignal::ProbeRequested } else { HealthSignal::Failed });
+        (!is_repeated).then_some(target.endpoint)
     }
 
-    /// Whether the endpoint was suspected, and has not answered a probe since.
+    /// Whether `report_no_response` was called, and the endpoint has not answered a probe since.
     pub(super) fn is_unresponsive(&self) -> bool {
-        let suspected = self.suspected.load(Ordering::Relaxed);
+        let no_response_at = self.no_response_at.load(Ordering::Relaxed);
         let is_alive =
-            |target: AttemptTarget| target.endpoint.was_alive_after(SuspendAwareInstant::from_nanos(suspected));
-        suspected > 0 && !self.target().is_some_and(is_alive)
+            |target: AttemptTarget| target.endpoint.was_alive_after(SuspendAwareInstant::from_nanos(no_response_at));
+        no_response_at > 0 && !self.target().is_some_and(is_alive)
     }
 
     /// Whether the connection that the attempt waits on was replaced. Another attempt may then reach another member,

@@ -1,8 +1,8 @@
 //! One watch stream, which many watches share: the I/O around the [`Subscription`]s.
 //!
 //! The task always reads, however slow the consumers are. When the stream ends, all watches resume on a new one from
-//! their positions, and no event is lost. So the task also opens a new stream when the token has become stale, and when
-//! the keep-alives have moved to another endpoint.
+//! their positions, and no event is lost. So the task also opens a new stream when the auth token has become stale, and
+//! when the lease keep-alives have moved to another endpoint.
 //!
 //! A silent stream gets a liveness check, and is replaced if the check gets no response (`heartbeat.rs`).
 //!
@@ -42,7 +42,7 @@ const OPEN_TIMEOUT: Duration = Duration::from_secs(5);
 const CHECK_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The pause before a watch starts again after the server ended it, or refused it for lack of permission.
-const PAUSE: Duration = Duration::from_secs(1);
+const RESTART_PAUSE: Duration = Duration::from_secs(1);
 
 #[derive(Debug)]
 pub(super) enum Command {
@@ -54,6 +54,7 @@ pub(super) enum Command {
 #[derive(Clone, Debug)]
 pub(super) struct Handle {
     commands: mpsc::UnboundedSender<Command>,
+    /// The number of watches on the stream, plus the commands that the task has not read yet.
     load: Arc<AtomicUsize>,
 }
 
@@ -69,8 +70,8 @@ impl Handle {
             watches,
             failures: 0,
             is_down: false,
-            is_unanswered: false,
-            misplaced: 0,
+            warned_of_unanswered_creations: false,
+            misplaced_streams: 0,
         };
         tasks.spawn(task.run());
         Self { commands: sender, load }
@@ -107,9 +108,9 @@ struct Task {
     is_down: bool,
     /// Whether a warning was logged that etcd does not answer the creation of watches. It is reset when a watch is
     /// created.
-    is_unanswered: bool,
-    /// The number of streams in a row that did not reach the preferred endpoint.
-    misplaced: u32,
+    warned_of_unanswered_creations: bool,
+    /// The number of streams in a row that did not reach the preferred endpoint, which the lease keep-alives use.
+    misplaced_streams: u32,
 }
 
 impl Task {
@@ -130,7 +131,7 @@ impl Task {
             };
             tracing::debug!(%error, watches = self.watches.len(), "watch stream ended");
             self.is_down = true;
-            // A probe may end a silent stream before its own heartbeat does.
+            // A health probe of the endpoint may end a silent stream before the stream's heartbeat does.
             if let Some(since) = heartbeat.silent_since(SuspendAwareInstant::now()) {
                 self.watches.values().for_each(|watch| watch.mark_unresponsive(since));
             }
@@ -166,19 +167,20 @@ impl Task {
         let Some(first) = requests.creations.pop_front().and_then(|id| self.watches.get(&id)) else { return Ok(()) };
         let mut ids = WatchIds::default();
         ids.sent(first.id());
-        let (first_start, first) = (first.start_revision(), first.request());
+        let (first_start_revision, first) = (first.start_revision(), first.request());
         let Ok(opened) = deadline.limit(self.transport.watch(first)).await else {
             self.check_unanswered(&mut requests, &mut ids, false).await?;
             return Err(failed("no answer to a new watch stream"));
         };
         let WatchStream { requests: sender, mut responses, placement } = opened?;
-        self.misplaced = if placement.is_at_stream_endpoint() { 0 } else { self.misplaced.saturating_add(1) };
-        let mut moved = pin!(placement.wait_until_should_move(self.misplaced));
+        self.misplaced_streams =
+            if placement.is_at_stream_endpoint() { 0 } else { self.misplaced_streams.saturating_add(1) };
+        let mut moved = pin!(placement.wait_until_should_move(self.misplaced_streams));
         *heartbeat = Heartbeat::new(SuspendAwareInstant::now());
-        heartbeat.creation_sent(first_start);
+        heartbeat.creation_sent(first_start_revision);
         let mut tick = pin!(sleep_until(heartbeat.due()));
         // Ordered by time, because all pauses have the same length.
-        let mut later: VecDeque<(SuspendAwareInstant, i64)> = VecDeque::new();
+        let mut delayed_restarts: VecDeque<(SuspendAwareInstant, i64)> = VecDeque::new();
         let mut responded_at: Option<SuspendAwareInstant> = None;
 
         loop {
@@ -209,10 +211,12 @@ impl Task {
                     if heartbeat.answered(revision, response.created && response.canceled, now) {
                         continue;
                     }
-                    match self.answered(response, &mut ids, placement.token())? {
+                    match self.handle_response(response, &mut ids, placement.token())? {
                         FollowUp::Nothing => {}
                         FollowUp::Cancel(id) => requests.push(Request::Cancel(id)),
-                        FollowUp::Later(id) => later.push_back((SuspendAwareInstant::now().plus(PAUSE), id)),
+                        FollowUp::RestartLater(id) => {
+                            delayed_restarts.push_back((SuspendAwareInstant::now().plus(RESTART_PAUSE), id));
+                        }
                     }
                     if ids.server_assigns_ids() {
                         placement.mark_grpc_proxy_detected();
@@ -220,7 +224,7 @@ impl Task {
                     while let Some((id, reason)) = ids.next_refusal() {
                         if let Some(watch) = self.watches.get_mut(&id) {
                             watch.refused(&reason);
-                            later.push_back((SuspendAwareInstant::now().plus(PAUSE), id));
+                            delayed_restarts.push_back((SuspendAwareInstant::now().plus(RESTART_PAUSE), id));
                         }
                     }
                 }
@@ -231,8 +235,8 @@ impl Task {
                 () = &mut moved => {
                     return Err(failed("the lease renewals have moved to another member; the watches follow"));
                 }
-                () = due(later.front()) => {
-                    let refused = later.pop_front().and_then(|(_, id)| self.watches.remove(&id));
+                () = sleep_until_restart(delayed_restarts.front()) => {
+                    let refused = delayed_restarts.pop_front().and_then(|(_, id)| self.watches.remove(&id));
                     refused.iter().for_each(|watch| watch.invalidated(ResyncCause::Refused));
                 }
                 () = overdue.wait_until_passed() => {
@@ -251,7 +255,7 @@ impl Task {
                         Action::Check(CheckKind::Progress) => sender.try_send(WatchRequest::progress()).unwrap_or_default(),
                         Action::Check(CheckKind::EmptyWatch) => sender.try_send(WatchRequest::empty_watch()).unwrap_or_default(),
                         Action::Check(CheckKind::Probe) => placement.request_probe(),
-                        // A probe that was running already counts as ours.
+                        // A probe that was running already counts as this stream's liveness check.
                         Action::Unanswered(CheckKind::Probe, at) if placement.was_alive_after(at.minus(PROBE_TIMEOUT)) => {
                             heartbeat.record_activity(at);
                         }
@@ -293,11 +297,11 @@ impl Task {
         // If etcd is unavailable, it may recover during the read. A snapshot for each watch would only add to its load
         // then.
         let (transport, deadline) = (&self.transport, Deadline::after(CHECK_TIMEOUT));
-        let is_dropped = !transport.is_unreachable()
+        let is_response_dropped = !transport.is_unreachable()
             && transport.is_answering(deadline).await
             // A load balancer may have passed a silent stream to a frozen member, and the read to another.
             && (has_responded || transport.is_grpc_proxy(deadline).await);
-        if !is_dropped {
+        if !is_response_dropped {
             return Err(Error::new(ErrorKind::Unavailable, "watch").with_detail("no answer to the creation of a watch"));
         }
         let mut count = 0;
@@ -308,7 +312,7 @@ impl Task {
             self.watches.remove(&id).into_iter().for_each(Subscription::give_up);
             count += 1;
         }
-        if !std::mem::replace(&mut self.is_unanswered, true) {
+        if !std::mem::replace(&mut self.warned_of_unanswered_creations, true) {
             tracing::warn!(
                 watches = count,
                 "etcd answers requests, but not the creation of watches, which now read a snapshot every few seconds; \
@@ -346,7 +350,7 @@ impl Task {
     /// # Errors
     /// `Unauthenticated` if the stream's `token` is stale. `Unavailable` if a stale token may be the reason why a watch
     /// was refused.
-    fn answered(
+    fn handle_response(
         &mut self,
         response: WatchResponse,
         ids: &mut WatchIds,
@@ -370,14 +374,14 @@ impl Task {
         }
         let canceled = response.canceled;
         let Some(id) = id else { return Ok(FollowUp::Nothing) };
-        self.is_unanswered &= !response.created;
+        self.warned_of_unanswered_creations &= !response.created;
         let Some(watch) = self.watches.get_mut(&id) else {
             // Cancelled, or abandoned, before it was created.
             return Ok(if response.created && !canceled { FollowUp::Cancel(id) } else { FollowUp::Nothing });
         };
         Ok(match watch.answered(response) {
             Progress::Continues => FollowUp::Nothing,
-            Progress::Refused => FollowUp::Later(id),
+            Progress::Refused => FollowUp::RestartLater(id),
             Progress::Over => {
                 self.watches.remove(&id);
                 // The consumer starts a new watch, so the server must end this one.
@@ -394,7 +398,7 @@ enum FollowUp {
     /// Let the consumer start again with a snapshot, after a pause, because the server would refuse the watch again at
     /// once. A user who may not watch the range may not read it either, and gets the error from the snapshot. A user
     /// who may read it gets each change after at most this pause.
-    Later(i64),
+    RestartLater(i64),
 }
 
 impl Drop for Task {
@@ -406,7 +410,7 @@ impl Drop for Task {
     }
 }
 
-async fn due(next: Option<&(SuspendAwareInstant, i64)>) {
+async fn sleep_until_restart(next: Option<&(SuspendAwareInstant, i64)>) {
     match next {
         Some((at, _)) => sleep_until(*at).await,
         None => std::future::pending().await,

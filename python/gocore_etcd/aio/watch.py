@@ -61,16 +61,16 @@ class Watch(WatchBase[E]):
     ) -> None:
         self.close()
 
-    async def _next(self, until: float | None) -> E:
+    async def _next(self, deadline: float | None) -> E:
         self._returned += 1
         if self._returned % UPDATES_PER_TURN == 0:
             # Let other tasks run, even if there is always another update.
             await asyncio.sleep(0)
         # Nothing is awaited between taking an update and returning it, so a cancellation loses none.
         while (event := self._events.pop()) is NO_EVENT:
-            # One event, so that none waits here for a task that is busy, while another waits for the next.
+            # Buffer only one event, so that no event is held for a busy task while another task waits for one.
             if not self._events.fill(1):
-                left = None if until is None else until - asyncio.get_running_loop().time()
+                left = None if deadline is None else deadline - asyncio.get_running_loop().time()
                 await run_async(self._events.ready(left))
         return event
 

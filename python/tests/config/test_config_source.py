@@ -75,7 +75,7 @@ def test_a_watch_yields_the_document_and_then_each_change(source, client):
         assert second == ConfigChange(
             Document({"server": {"port": 2}, "name": "a"}, revision), revision, ("server.port",)
         )
-        if revision:
+        if revision:  # a source in etcd; a file has revision 0
             client.kv.delete(Range.prefix(client.key("config", "billing") + "/"))
         else:
             pathlib.Path(repr(source).split("'")[1]).unlink()

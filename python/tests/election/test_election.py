@@ -16,6 +16,7 @@ def test_a_campaign_wins_the_leadership_until_it_is_resigned(client, other_clien
     leadership = client.campaign("jobs/a", IDENTITY, ttl=TTL)
     assert leadership.is_leader()
     assert (leadership.key, leadership.identity) == (client.key("elections", "jobs/a"), IDENTITY)
+    # Identity, fencing token, and the revision at which the identity was written.
     leader = Leader(IDENTITY, leadership.token, leadership.token)
     assert other_client.leader("jobs/a") == client.leader("jobs/a") == leadership.leader() == leader
     assert repr(leadership) == f"<gocore_etcd.Leadership '{leadership.key}' token={leadership.token} leads>"
@@ -31,13 +32,13 @@ def test_a_campaign_wins_the_leadership_until_it_is_resigned(client, other_clien
 
 @each_api
 def test_invalid_arguments_are_refused_by_name(client, election_queue):
-    calls = (client.campaign, client.candidacy, lambda **run: client.run_as_leader(**run)(lambda _: None)())
+    calls = (client.campaign, client.candidacy, lambda **kwargs: client.run_as_leader(**kwargs)(lambda _: None)())
     wrong = [("key", ""), ("key", "a\0b"), ("key", "\ud800"), ("ttl", -1), ("ttl", float("nan"))]
     wrong += [("identity", each) for each in ("", "\n\t\u2003", "a\0b", "\udfff", "x" * (2**20 + 1))]
     with client.campaign("other", "me", ttl=TTL) as leadership:
         for name, value in wrong:
-            refuse = {"key": [client.leader, client.observe], "identity": [leadership.proclaim]}.get(name, [])
-            for call in refuse:
+            single_argument_calls = {"key": [client.leader, client.observe], "identity": [leadership.proclaim]}
+            for call in single_argument_calls.get(name, []):
                 with pytest.raises(InvalidArgumentError, match=f"{name}: "):
                     call(value)
             for call in calls:
@@ -54,20 +55,20 @@ def test_observers_get_each_leader_and_proclamation_and_none_between(client, oth
     received = queue.SimpleQueue()
     with client.observe("k") as leaders, client.observe("k", received.put):
 
-        def following():
+        def next_leader():
             leader = leaders.next(timeout=60)
             assert received.get(timeout=60) == leader
             return leader
 
-        assert following() is None, "nobody was ever a candidate"
+        assert next_leader() is None, "nobody was ever a candidate"
         for identity in ("a", "b"):
             with other_client.campaign("k", identity, ttl=TTL) as leadership:
-                assert following() == Leader(identity, leadership.token, leadership.token)
+                assert next_leader() == Leader(identity, leadership.token, leadership.token)
                 leadership.proclaim(identity + "2")
-                seen = following()
+                seen = next_leader()
                 assert (seen.identity, seen.token) == (identity + "2", leadership.token), "the token is unchanged"
                 assert seen.revision > leadership.token
-            assert following() is None, "it has resigned"
+            assert next_leader() is None, "it has resigned"
         with pytest.raises(DeadlineExceededError, match=r"election\.observe"):
             leaders.next(timeout=0)
     assert list(leaders) == [], "closed, it ends"

@@ -9,18 +9,18 @@ WAIT_TIMEOUT = 60
 
 
 def data_updates(watch):
-    """Skip the updates about the connection, because a pause may be taken for an outage."""
+    """Skip the updates about the connection, because the library may mistake a pause for an outage."""
     return (update for update in watch if not isinstance(update, Connected))
 
 
-def until_connected(watch, connected=True, take=lambda _: None):
+def until_connected(watch, connected=True, on_other_update=lambda _: None):
     while (update := watch.next(timeout=WAIT_TIMEOUT)) != Connected(connected):
-        take(update)
+        on_other_update(update)
 
 
-def received_by(handler):
+def received_by(handler_queue):
     """Yield what a handler has put into this queue, without the updates about the connection."""
-    return data_updates(iter(lambda: handler.get(timeout=WAIT_TIMEOUT), None))
+    return data_updates(iter(lambda: handler_queue.get(timeout=WAIT_TIMEOUT), None))
 
 
 def put_many(client, revisions, keys=100):
@@ -31,7 +31,7 @@ def put_many(client, revisions, keys=100):
 
 
 async def loop_until(condition):
-    while not condition():  # noqa: ASYNC110 - it may be about another thread
+    while not condition():  # noqa: ASYNC110 - the condition may depend on another thread
         await asyncio.sleep(0.01)
 
 

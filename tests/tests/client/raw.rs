@@ -1,4 +1,4 @@
-//! `raw()`: etcd-client's own client on our connections, with our failover and our token.
+//! `raw()`: etcd-client's own client on this library's connections, with its failover and its auth token.
 
 use std::time::Duration;
 
@@ -35,15 +35,15 @@ async fn assert_raw_calls_work(client: &Client, key: &str) {
 
 #[tokio::test]
 async fn raw_works_as_the_same_user_and_gets_a_new_token_when_its_own_has_expired() {
-    let (life, pki) = (Duration::from_secs(2), Pki::new());
+    let (token_ttl, pki) = (Duration::from_secs(2), Pki::new());
     let gets_a_new_token = async |options: ServerOptions, tls: Option<TlsConfig>| {
-        let server = Server::start(options.auth(Auth::simple(life))).await;
+        let server = Server::start(options.auth(Auth::simple(token_ttl))).await;
         let config = as_user([server.endpoint()], server.auth().expect("authentication is on"));
         let client = connect_with(tls.into_iter().fold(config, ClientConfig::tls)).await;
         let mut kv = client.raw().kv_client();
         kv.get("/go-core/k", None).await.expect("with the first token");
         // No event shows when a token expires.
-        tokio::time::sleep(2 * life).await;
+        tokio::time::sleep(2 * token_ttl).await;
         eventually(WAIT_TIMEOUT, "a new token", async || kv.get("/go-core/k", None).await.ok()).await;
         assert_raw_calls_work(&client, "/go-core/k").await;
     };

@@ -35,7 +35,7 @@ async fn malformed_entries_are_reported_and_hide_no_other() {
     let client = client_of(&server).await;
     put(&client, &instance("a", "good", "h:1")).await;
     let deep = "{\"metadata\":".to_owned() + &"[".repeat(100_000);
-    let hostile: [(&str, Vec<u8>); 8] = [
+    let malformed: [(&str, Vec<u8>); 8] = [
         ("a/0-empty", Vec::new()),
         ("a/1-binary", vec![0xff; 100]),
         ("a/2-null", b"null".to_vec()),
@@ -45,18 +45,18 @@ async fn malformed_entries_are_reported_and_hide_no_other() {
         ("a/6-elsewhere", br#"{"id":"good","name":"a","address":"h:6"}"#.to_vec()),
         ("a/", b"{}".to_vec()),
     ];
-    for (key, value) in &hostile {
+    for (key, value) in &malformed {
         put_raw(&client, key, value.as_slice()).await;
     }
     put_raw(&client, "a/b/unreadable", "not ours").await;
 
     let found = client.discover("a").await.expect("discover");
     assert_eq!(found.instances, [instance("a", "good", "h:1")]);
-    let mut named: Vec<_> = found.problems.iter().map(|problem| problem.key.as_str()).collect();
-    named.sort();
-    let mut expected = hostile.each_ref().map(|(key, _)| format!("/go-core/services/{key}"));
+    let mut problem_keys: Vec<_> = found.problems.iter().map(|problem| problem.key.as_str()).collect();
+    problem_keys.sort();
+    let mut expected = malformed.each_ref().map(|(key, _)| format!("/go-core/services/{key}"));
     expected.sort();
-    assert_eq!(named, expected);
+    assert_eq!(problem_keys, expected);
     for problem in &found.problems {
         let text = problem.error.to_string();
         assert_eq!((problem.error.kind(), problem.error.key()), (ErrorKind::Malformed, Some(problem.key.as_str())));

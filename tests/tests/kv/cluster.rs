@@ -25,12 +25,13 @@ async fn each_member_reports_its_own_status_also_without_a_quorum() {
     assert_eq!(members.len(), 3);
     assert!(members.iter().all(|member| member.client_urls.len() == 1 && !member.is_learner), "{members:?}");
 
-    let settled = async || {
+    let statuses_with_one_leader = async || {
         let all = client.cluster().status().await.expect("status");
         let leader = all.iter().find(|status| status.is_leader)?.member.id;
         all.iter().all(|status| status.leader == leader).then_some(all)
     };
-    for (status, member) in eventually(WAIT_TIMEOUT, "all know one leader", settled).await.iter().zip(&members) {
+    let statuses = eventually(WAIT_TIMEOUT, "all know one leader", statuses_with_one_leader).await;
+    for (status, member) in statuses.iter().zip(&members) {
         assert_eq!((&status.member, &status.error, status.is_leader), (member, &None, status.leader == member.id));
         assert!(status.version.starts_with("3.") && status.db_size >= status.db_size_in_use, "{status:?}");
         assert!(status.db_size_in_use > 0 && status.revision > 0 && status.alarms.is_empty(), "{status:?}");
@@ -117,12 +118,12 @@ async fn a_raw_call_whose_response_is_lost_is_not_sent_again() {
     let proxy = Proxy::start(server.address());
     let client = client([proxy.endpoint()]).await;
     proxy.hold_responses();
-    let lose = async {
+    let lose_response = async {
         eventually(WAIT_TIMEOUT, "it is applied", async || direct.kv().get("/k").await.expect("get")).await;
         proxy.drop_connections();
         proxy.pass();
     };
-    let (result, ()) = tokio::join!(client.raw_call_within(PUT, put_request("/k"), WAIT_TIMEOUT), lose);
+    let (result, ()) = tokio::join!(client.raw_call_within(PUT, put_request("/k"), WAIT_TIMEOUT), lose_response);
     assert!(result.expect_err("no response").maybe_applied());
     assert_eq!(direct.kv().get("/k").await.expect("get").expect("written").version, 1);
 }

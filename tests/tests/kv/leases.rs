@@ -30,7 +30,7 @@ async fn a_lease_is_kept_alive_until_it_is_released_and_takes_its_keys_with_it()
 async fn a_revoked_lease_is_lost_and_one_that_is_dropped_or_whose_client_closes_is_revoked() {
     let server = Server::plain().await;
     let (client, etcd) = (client_of(&server).await, server.client().await);
-    let none_left = async || etcd.lease_client().leases().await.expect("leases").leases().is_empty().then_some(());
+    let no_lease_left = async || etcd.lease_client().leases().await.expect("leases").leases().is_empty().then_some(());
     let lease = client.lease(TTL).await.expect("lease");
     etcd.lease_client().revoke(lease.id()).await.expect("revoke");
     assert_eq!(lease.loss_reason(), None);
@@ -38,10 +38,10 @@ async fn a_revoked_lease_is_lost_and_one_that_is_dropped_or_whose_client_closes_
     assert_eq!(lease.loss_reason(), Some(LossReason::Deleted));
     lease.release().await.expect("it is gone");
     drop(client.lease(Duration::from_secs(60)).await.expect("lease"));
-    eventually(WAIT_TIMEOUT, "the dropped one is revoked", none_left).await;
+    eventually(WAIT_TIMEOUT, "the dropped one is revoked", no_lease_left).await;
     let lease = client.lease(Duration::from_secs(60)).await.expect("lease");
     client.close().await.expect("close");
-    eventually(WAIT_TIMEOUT, "closing has revoked it", none_left).await;
+    eventually(WAIT_TIMEOUT, "closing has revoked it", no_lease_left).await;
     assert!(!lease.loss().await && !lease.is_alive());
 }
 

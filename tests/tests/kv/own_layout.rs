@@ -1,4 +1,5 @@
-//! Keys in a layout of the user's own: publishing, viewing, creating and awaiting them.
+//! Keys that the user names, outside the library's key layout: publishing (keeping a key in etcd under a lease),
+//! viewing (a local copy that a watch keeps current), creating and awaiting them.
 
 use std::time::Duration;
 
@@ -11,7 +12,7 @@ use crate::fixtures::{WAIT_TIMEOUT, client_of, expect_error, names, server_and_c
 
 const LONG_TTL: Duration = Duration::from_secs(60);
 
-async fn until_shown(view: &KvView, wanted: &[&str]) {
+async fn wait_for_view_keys(view: &KvView, wanted: &[&str]) {
     eventually(WAIT_TIMEOUT, "the keys of the view", async || (names(&view.list()) == wanted).then_some(())).await;
 }
 
@@ -32,7 +33,7 @@ async fn a_published_key_comes_back_after_an_outage_with_its_newest_value() {
 }
 
 #[tokio::test]
-async fn the_newer_publication_wins_unless_it_is_exclusive_and_no_error_has_a_value() {
+async fn the_newer_publication_wins_unless_it_is_exclusive_and_no_error_reveals_a_value() {
     let (server, ours) = server_and_client().await;
     let (other, exclusive) = (client_of(&server).await.kv(), PublishOptions::new().exclusive(true));
     let older = ours.kv().publish("/a", "s3cret", LONG_TTL).await.expect("publish");
@@ -57,7 +58,8 @@ async fn a_view_keeps_its_keys_during_an_outage_and_catches_up_after_a_compactio
     let ours = client([proxy.endpoint()]).await;
     with_keys(&other, &["/w/1", "/w/2", "/x"]).await;
     let view = ours.kv().view(Range::prefix("/w/")).expect("view");
-    view.wait_synced(2).await.expect("synced");
+    let min_keys = 2;
+    view.wait_synced(min_keys).await.expect("synced");
     let mut changes = view.changes();
     assert_eq!(changes.next().await.expect("the first read"), view.revision());
     let revision = other.kv().put("/w/1", "new").await.expect("put");
@@ -65,13 +67,14 @@ async fn a_view_keeps_its_keys_during_an_outage_and_catches_up_after_a_compactio
     assert_eq!((view.get("/w/1").expect("shown").value, view.get("/x"), view.len()), (b"new".to_vec(), None, 2));
 
     proxy.cut();
+    // The age is how long changes may have been missing from the view.
     eventually(WAIT_TIMEOUT, "the age grows", async || (!view.age().is_zero()).then_some(())).await;
     other.kv().delete("/w/1").await.expect("delete");
     let last = with_keys(&other, &["/w/3", "/x"]).await[1];
     server.client().await.kv_client().compact(last, None).await.expect("compact");
     assert_eq!(names(&view.list()), ["/w/1", "/w/2"]);
     proxy.pass();
-    until_shown(&view, &["/w/2", "/w/3"]).await;
+    wait_for_view_keys(&view, &["/w/2", "/w/3"]).await;
     eventually(WAIT_TIMEOUT, "it is current", async || view.age().is_zero().then_some(())).await;
     expect_error(ErrorKind::InvalidArgument, ours.kv().view(Range::prefix("/w/").limit(1)));
     ours.close().await.expect("close");

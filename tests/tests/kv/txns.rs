@@ -90,6 +90,7 @@ async fn a_compare_of_a_range_holds_when_it_holds_for_every_key_in_it() {
     let (_server, client) = server_and_client().await;
     let kv = client.kv();
     let revisions = with_keys(&client, &["/a/1", "/a/2", "/b"]).await;
+    // `until` sets the end of the range, which is exclusive.
     let unchanged_since = |revision: i64| Compare::mod_revision("/a/", Cmp::Less, revision + 1).until("/a0");
     assert!(holds(&kv, unchanged_since(revisions[1])).await);
     assert!(!holds(&kv, unchanged_since(revisions[0])).await, "one of them is newer");
@@ -112,8 +113,8 @@ async fn a_guarded_transaction_succeeds_while_its_lock_is_held_and_fails_with_lo
     let lock = client.lock("k", Duration::from_secs(30)).await.expect("lock");
     let guarded = || Txn::new().guarded_by(&lock).then(Op::put("/data", "v"));
     assert!(kv.commit(guarded()).await.expect("any client may use the guard").succeeded);
-    let both = guarded().when(Compare::absent("/data"));
-    assert!(!kv.commit(both).await.expect("the other condition did not hold").succeeded);
+    let guard_and_condition = guarded().when(Compare::absent("/data"));
+    assert!(!kv.commit(guard_and_condition).await.expect("the other condition did not hold").succeeded);
 
     lock.unlock().await.expect("unlock");
     let version = kv.get("/data").await.expect("get").expect("there").version;
@@ -136,11 +137,11 @@ async fn a_transaction_that_etcd_refuses_is_an_invalid_argument_and_changes_noth
     expect_error(ErrorKind::InvalidArgument, kv.commit(twice).await);
     let nested = Txn::new().then(Op::put("/twice", "1")).then(Op::Txn(Txn::new().then(Op::put("/twice", "2"))));
     expect_error(ErrorKind::InvalidArgument, kv.commit(nested).await);
-    let ops = |count| (0..count).fold(Txn::new(), |txn, n| txn.then(Op::put(format!("/many/{n}"), "v")));
-    expect_error(ErrorKind::InvalidArgument, kv.commit(ops(129)).await);
-    let dead = Txn::new().then(Op::put("/x", "v")).then(Op::put_under("/y", "v", 12345));
-    expect_error(ErrorKind::NotFound, kv.commit(dead).await);
+    let txn_of_puts = |count| (0..count).fold(Txn::new(), |txn, n| txn.then(Op::put(format!("/many/{n}"), "v")));
+    expect_error(ErrorKind::InvalidArgument, kv.commit(txn_of_puts(129)).await);
+    let with_unknown_lease = Txn::new().then(Op::put("/x", "v")).then(Op::put_under("/y", "v", 12345));
+    expect_error(ErrorKind::NotFound, kv.commit(with_unknown_lease).await);
     assert_eq!(kv.list(Range::prefix("/")).await.expect("list").revision, before, "nothing was written");
-    assert!(kv.commit(ops(128)).await.expect("the most that is allowed").succeeded);
+    assert!(kv.commit(txn_of_puts(128)).await.expect("the most that is allowed").succeeded);
     assert_eq!(kv.list(Range::prefix("/many/").count_only()).await.expect("list").count, 128);
 }

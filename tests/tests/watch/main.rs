@@ -1,5 +1,6 @@
-//! Watches, which all other capabilities use, tested through `Kv::watch`: no event is lost or reported twice. The
-//! simulation (`tests/simulation/src/scenarios/watch.rs` and `member.rs`) tests many more timings of the faults.
+//! Watches, which all other features of the library use, tested through `Kv::watch`: no event is lost or reported
+//! twice. The simulation (`tests/simulation/src/scenarios/watch.rs` and `member.rs`) tests many more timings of the
+//! faults.
 
 mod filters;
 mod options;
@@ -65,7 +66,7 @@ impl Replica {
     }
 
     /// Applies updates until `key` exists.
-    async fn until(&mut self, watch: &mut KvWatch, key: &str) {
+    async fn apply_until_key_exists(&mut self, watch: &mut KvWatch, key: &str) {
         while !self.keys.contains_key(key.as_bytes()) {
             self.update(next(watch).await);
         }
@@ -161,7 +162,7 @@ async fn no_event_is_lost_or_repeated_while_connections_break_and_the_server_res
     }
     let puts = writer.await.expect("no panic");
     eventually(WAIT_TIMEOUT, "etcd takes writes", async || writing.kv().put("/w/end", "").await.ok()).await;
-    replica.until(&mut watch, "/w/end").await;
+    replica.apply_until_key_exists(&mut watch, "/w/end").await;
     let lost: Vec<_> = puts.into_iter().filter(|put| *put > started && !replica.reported.contains(put)).collect();
     assert_eq!(lost, Vec::<i64>::new());
     replica.assert_matches_etcd(&writing, "/w/").await;
@@ -179,16 +180,16 @@ async fn a_consumer_that_sleeps_gets_the_newest_state_and_delays_nobody() {
     slow_replica.update(next(&mut slow).await);
     // Make sure that the following changes arrive as events.
     kv.put("/w/begin", "").await.expect("put");
-    slow_replica.until(&mut slow, "/w/begin").await;
+    slow_replica.apply_until_key_exists(&mut slow, "/w/begin").await;
     for n in 0..60 {
         // Each transaction changes the same 100 keys in one revision.
         let puts = (0..100).map(|key| Op::put(format!("/w/{key:02}"), n.to_string()));
         kv.commit(puts.fold(Txn::new(), Txn::then)).await.expect("commit");
     }
     kv.put("/w/end", "").await.expect("put");
-    quick_replica.until(&mut quick, "/w/end").await;
+    quick_replica.apply_until_key_exists(&mut quick, "/w/end").await;
     quick_replica.assert_matches_etcd(&client, "/w/").await;
-    slow_replica.until(&mut slow, "/w/end").await;
+    slow_replica.apply_until_key_exists(&mut slow, "/w/end").await;
     slow_replica.assert_matches_etcd(&client, "/w/").await;
     assert!(slow_replica.coalesced && slow_replica.snapshots == 1);
 }

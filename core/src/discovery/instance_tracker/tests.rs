@@ -64,7 +64,7 @@ fn missed_changes_are_reported_in_revision_order_and_removals_last() {
 }
 
 #[test]
-fn failures_stay_with_a_registration_and_end_with_it() {
+fn failed_calls_to_an_instance_are_remembered_until_its_address_or_lease_changes() {
     let mut tracker = tracker();
     let write = |address: &str, version: &str, lease| {
         let instance = Descriptor::new("a", "1", address).with_metadata("version", version);

@@ -26,7 +26,7 @@ fn decided(addresses: u32, answering: u32) -> ClusterVote {
 }
 
 fn keep_reporting(vote: &mut ClusterVote, address: u32, id: u64) {
-    (5..=10).for_each(|fifth| vote.record_answer(address, id, at(fifth * 200)));
+    (5..=10).for_each(|step| vote.record_answer(address, id, at(step * 200)));
 }
 
 #[test]
@@ -46,9 +46,9 @@ fn the_vote_does_not_wait_for_an_address_that_cannot_change_the_result_or_has_ju
     (0..2).for_each(|address| three.record_answer(address, OURS, at(0)));
     assert_eq!(three.count_votes(at(0)), Outcome::Chosen(OURS));
 
-    for (failed, outcome) in [(1900, Outcome::Chosen(OURS)), (0, Outcome::Wait(at(2500)))] {
+    for (failed_at, outcome) in [(1900, Outcome::Chosen(OURS)), (0, Outcome::Wait(at(2500)))] {
         let mut two = vote(2);
-        two.record_failure(1, at(failed));
+        two.record_failure(1, at(failed_at));
         two.record_answer(0, OURS, at(2000));
         assert_eq!(two.count_votes(at(2000)), outcome);
     }
@@ -84,7 +84,7 @@ fn another_cluster_takes_over_when_most_addresses_report_it_and_none_reports_our
 }
 
 #[test]
-fn an_address_that_has_never_answered_does_not_prevent_that() {
+fn an_address_that_has_never_answered_does_not_prevent_a_takeover() {
     let mut vote = decided(2, 1);
     keep_reporting(&mut vote, 0, OTHER);
     assert_eq!(vote.count_votes(at(2000)), Outcome::Replaced { old: OURS, new: OTHER });

@@ -1,8 +1,8 @@
 """The library's log, in the loggers ``gocore_etcd.transport``, ``gocore_etcd.session`` and so on.
 
 It reports connections, endpoints that go down or return, retries, sessions that are lost or whose renewal is overdue,
-and watches that resume. It never contains the client's password or token. The handlers of Python's logging run on a
-daemon thread of their own. If they are slow, only the log is delayed; its oldest records are then dropped, and their
+and watches that resume. It never contains the client's password or auth token. The handlers of Python's logging run on
+a daemon thread of their own. If they are slow, only the log is delayed; its oldest records are then dropped, and their
 number is logged.
 """
 

@@ -29,7 +29,8 @@ impl Cluster {
         let issue = |_: &mut _, _| {
             let users = &mut locked(&self.0.users);
             users.issued += 1;
-            (0..self.members()).for_each(|member| drop(tokio::spawn(self.clone().learn(member, users.issued, ttl))));
+            (0..self.members())
+                .for_each(|member| drop(tokio::spawn(self.clone().replicate_token(member, users.issued, ttl))));
             users.issued
         };
         let (revision, number) = self.propose(member, issue).await?;
@@ -39,7 +40,7 @@ impl Cluster {
     }
 
     /// Lets another member learn a token as soon as it applies what was committed.
-    async fn learn(self, member: usize, token: u64, ttl: Duration) {
+    async fn replicate_token(self, member: usize, token: u64, ttl: Duration) {
         let lag = locked(&self.0.members[member].state).lag;
         sleep(lag).await;
         while let Some(end) = self.isolated_until(member) {

@@ -47,7 +47,7 @@ static etcd::ConfigManagerSettings settings_of(const Directory &directory)
     return settings;
 }
 
-static void read_and_written()
+static void test_read_and_write()
 {
     const Directory directory;
     auto manager = etcd::ConfigManager::create(settings_of(directory));
@@ -82,34 +82,34 @@ static void read_and_written()
 static void test_watch(etcd::Client &client)
 {
     const Directory directory;
-    Recorder<std::string> old_one, new_one, problem;
-    const auto has = [](std::string_view part) {
+    Recorder<std::string> old_configs, new_configs, error_messages;
+    const auto contains = [](std::string_view part) {
         return [=](const std::string &text) { return text.find(part) != std::string::npos; };
     };
-    auto overlay = client.config_source("cpp/overlay", {true});
+    auto overlay = client.config_source("cpp/overlay", {/* allow_nested_name */ true});
     auto settings = settings_of(directory);
     settings.overlays = {&overlay};
     auto manager = etcd::ConfigManager::create(settings);
     const auto changes = manager.on_change([&](std::string_view old_json, std::string_view new_json) {
-        old_one.add(std::string(old_json));
-        new_one.add(std::string(new_json));
+        old_configs.add(std::string(old_json));
+        new_configs.add(std::string(new_json));
     });
-    const auto errors = manager.on_error([&](const etcd::Error &error) { problem.add(error.what()); });
+    const auto errors = manager.on_error([&](const etcd::Error &error) { error_messages.add(error.what()); });
     manager.start_watch();
     directory.write("port: 81\n");
-    new_one.until(has(R"({"host":"a","port":81})"));
-    old_one.until(has(R"({"host":"a","port":80})"));
+    new_configs.until(contains(R"({"host":"a","port":81})"));
+    old_configs.until(contains(R"({"host":"a","port":80})"));
     overlay.save(R"({"host": "c"})");
-    new_one.until(has(R"({"host":"c","port":81})"));
+    new_configs.until(contains(R"({"host":"c","port":81})"));
     overlay.save(R"({"port": 1})");
-    problem.until(has("port 1 is taken"));
+    error_messages.until(contains("port 1 is taken"));
     CHECK(manager.last_error() && manager.get() == R"({"host":"c","port":81})");
     manager.stop_watch();
     manager.reset();
     CHECK(manager.get() == R"({"host":"a","port":80})");
 }
 
-static void started_with_the_last_accepted(char **argv)
+static void test_start_with_last_accepted(char **argv)
 {
     const Directory directory;
     for (const char *stored : {R"({"port": 81})", R"({"port": 1})"}) {
@@ -132,6 +132,7 @@ static void test_update()
     settings.save_defaults = false;
     setenv("GOCORE_ETCD_TEST_PORT", "82", 1);
     auto manager = etcd::ConfigManager::create(settings, "GOCORE_ETCD_TEST");
+    // The age is how long a newer configuration may have existed. It is empty before the first read.
     CHECK(!manager.age());
     manager.read();
     unsetenv("GOCORE_ETCD_TEST_PORT");
@@ -188,7 +189,7 @@ static void an_override_for_a_string_stays_as_it_was_written()
     CHECK(manager.get() == R"({"ratio":1.1,"version":"1.10"})");
 }
 
-static void without_blocking()
+static void test_async_calls()
 {
     const Directory directory;
     Counter done;
@@ -240,7 +241,7 @@ static void destroyed_before_it_validates(char **argv)
     auto config = config_of(argv);
     config.dispatch = true;
     auto client = etcd::Client::connect(config);
-    const auto source = client.config_source("cpp/destroyed", {true});
+    const auto source = client.config_source("cpp/destroyed", {/* allow_nested_name */ true});
     const auto captured = std::make_shared<int>();
     etcd::ConfigManagerSettings settings;
     settings.source = &source;
@@ -250,7 +251,7 @@ static void destroyed_before_it_validates(char **argv)
         auto manager = etcd::ConfigManager::create(settings);
         settings = {};
         manager.read_async(0s, [&](const etcd::Error &error) { failed = static_cast<bool>(error); });
-        // The validator is due.
+        // Wait until the call of the validator is queued for dispatch().
         pollfd ready = {client.dispatch_fd(), POLLIN, 0};
         CHECK(poll(&ready, 1, 60000) == 1);
     }
@@ -263,12 +264,12 @@ static void destroyed_before_it_validates(char **argv)
 int main(int argc, char **argv)
 {
     CHECK(argc > 1);
-    read_and_written();
-    started_with_the_last_accepted(argv);
+    test_read_and_write();
+    test_start_with_last_accepted(argv);
     test_update();
     an_update_fails_with_its_function();
     an_override_for_a_string_stays_as_it_was_written();
-    without_blocking();
+    test_async_calls();
     destroyed_while_it_validates();
     destroyed_before_it_validates(argv);
     auto client = etcd::Client::connect(config_of(argv));

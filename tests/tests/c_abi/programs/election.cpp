@@ -1,5 +1,5 @@
-// Elections in C++: leaderships, candidacies, observations and runs are objects that can be moved, and they call
-// handlers.
+// Elections in C++: leaderships, candidacies, observations and runs (of run_as_leader) are objects that can be
+// moved, and they call handlers.
 #include "check.hpp"
 
 #include <atomic>
@@ -27,14 +27,14 @@ static void delete_leader_key(etcd::Client &client, std::string_view key)
     CHECK(!queue.entries.empty() && client.kv().remove(queue.entries[0].key) == 1);
 }
 
-/// The leaders that an observer has received, or none, also for a problem.
+/// The leaders that an observer has received. An entry is empty if there was no leader, or an error.
 struct LeaderRecorder : Recorder<std::optional<etcd::Leader>> {
     std::atomic<int> problems{0};
 
     /// Returns a handler that can only be moved.
     auto handler()
     {
-        return [this, held = std::make_unique<int>(1)](std::optional<etcd::Leader> leader, etcd::Error problem) {
+        return [this, move_only = std::make_unique<int>(1)](std::optional<etcd::Leader> leader, etcd::Error problem) {
             CHECK(!problem || (problem.status() == GOCORE_ETCD_STATUS_MALFORMED && !leader));
             problems += problem ? 1 : 0;
             add(std::move(leader));
@@ -63,8 +63,8 @@ static void test_campaign(etcd::Client &client)
     leader.reset();
     CHECK(copy.identity() == "uno" && copy.revision() > copy.token());
     CHECK(one.put("/cpp/led", "v") > one.token());
-    const auto plan = etcd::Txn().guarded_by(one).then(etcd::Op::put("/cpp/led", "w"));
-    CHECK(client.kv().commit(plan).succeeded);
+    const auto txn = etcd::Txn().guarded_by(one).then(etcd::Op::put("/cpp/led", "w"));
+    CHECK(client.kv().commit(txn).succeeded);
     auto moved = std::move(one);
     CHECK(!one.is_leader() && moved.is_leader());
     LeaderRecorder own;
@@ -83,16 +83,17 @@ static void test_campaign(etcd::Client &client)
     CHECK(!seen.nth(5) && seen.problems == 1);
 }
 
-static void nul(etcd::Client &client)
+static void test_nul_in_arguments(etcd::Client &client)
 {
-    const std::string cut("a\0b", 3);
-    CHECK(thrown_by([&] { return client.campaign(cut, "i"); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
-    CHECK(thrown_by([&] { client.leader(cut); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
+    const std::string with_nul("a\0b", 3);
+    CHECK(thrown_by([&] { return client.campaign(with_nul, "i"); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
+    CHECK(thrown_by([&] { client.leader(with_nul); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
     etcd::Error error;
-    CHECK(!client.campaign("k", cut, {}, error) && std::string(error.what()).find("identity: ") != std::string::npos);
+    CHECK(!client.campaign("k", with_nul, {}, error) &&
+          std::string(error.what()).find("identity: ") != std::string::npos);
     // If another program has written such an identity, it is returned completely.
-    client.kv().put("/go-core/elections/cpp/nul/foreign", cut);
-    CHECK(client.leader("cpp/nul")->identity() == cut);
+    client.kv().put("/go-core/elections/cpp/nul/foreign", with_nul);
+    CHECK(client.leader("cpp/nul")->identity() == with_nul);
     client.kv().remove("/go-core/elections/cpp/nul/foreign");
 }
 
@@ -123,13 +124,14 @@ static void test_loss(etcd::Client &client)
 static void test_candidacy(etcd::Client &client)
 {
     using etcd::Standing;
-    Counter leading, others;
+    Counter leading, not_leading;
     const auto handler = [&](const etcd::CandidacyState &state, const etcd::Error &problem) {
         CHECK(!problem && (state.token != 0) == (state.standing == Standing::leading));
-        (state.standing == Standing::leading ? leading : others).add();
+        (state.standing == Standing::leading ? leading : not_leading).add();
     };
     auto candidacy = client.candidacy("cpp/cand", "stands", {}, handler);
     leading.until(1);
+    // standing() is the older name of state(). place() is the number of candidates ahead.
     CHECK(candidacy.is_leader() && candidacy.standing() == Standing::leading && candidacy.place() == 0);
     auto leadership = candidacy.leadership();
     CHECK(leadership && leadership->token() == candidacy.token() && leadership->key() == candidacy.key());
@@ -160,17 +162,17 @@ static void test_candidacy(etcd::Client &client)
     // Inside its own handler, destroying a candidacy does not wait for the handler.
     struct SharedState
     {
-        std::mutex made;
+        std::mutex candidacy_mutex;
         std::optional<etcd::Candidacy> candidacy;
         Counter done;
     };
     const auto own = std::make_shared<SharedState>();
     {
-        const std::lock_guard<std::mutex> held(own->made);
+        const std::lock_guard<std::mutex> held(own->candidacy_mutex);
         own->candidacy = client.candidacy("cpp/cand", "own", {}, [own](const etcd::CandidacyState &, const etcd::Error &) {
             // A copy, because the handler and what it has captured are destroyed with the candidacy.
             const auto mine = own;
-            const std::lock_guard<std::mutex> until_made(mine->made);
+            const std::lock_guard<std::mutex> until_assigned(mine->candidacy_mutex);
             if (mine->candidacy) {
                 mine->candidacy.reset();
                 mine->done.add();
@@ -183,48 +185,48 @@ static void test_candidacy(etcd::Client &client)
 static void test_run_as_leader(etcd::Client &client)
 {
     Counter started, stopped;
-    std::atomic<int> inside{0};
-    std::atomic<int64_t> last{0}, reported{0};
-    const auto held = std::make_shared<int>(7);
+    std::atomic<int> running_works{0};
+    std::atomic<int64_t> last_token{0}, stopped_token{0};
+    const auto captured = std::make_shared<int>(7);
     {
-        const auto start = [&, held](const etcd::Leadership &leadership) {
-            CHECK(inside++ == 0 && leadership.token() > last && leadership.is_leader());
-            last = leadership.token();
+        const auto start = [&, captured](const etcd::Leadership &leadership) {
+            CHECK(running_works++ == 0 && leadership.token() > last_token && leadership.is_leader());
+            last_token = leadership.token();
             leadership.put("/cpp/worked", "v");
             started.add();
-            while (reported < leadership.token())
+            while (stopped_token < leadership.token())
                 std::this_thread::sleep_for(1ms);
-            inside--;
+            running_works--;
             // If the work throws, the exception is caught and means Run::again.
             throw std::runtime_error("stopped");
             return etcd::Run::done;
         };
         const auto run = client.run_as_leader("cpp/work", "works", {}, start, [&](int64_t token) {
-            reported = token;
+            stopped_token = token;
             stopped.add();
         });
         started.until(1);
         delete_leader_key(client, "/go-core/elections/cpp/work");
         started.until(2);
     }
-    CHECK(stopped.count() == 2 && inside == 0 && held.use_count() == 1);
+    CHECK(stopped.count() == 2 && running_works == 0 && captured.use_count() == 1);
 
-    Counter once, gone;
-    auto last_words = std::shared_ptr<void>(nullptr, [&](void *) { gone.add(); });
+    Counter once, work_destroyed;
+    auto destruction_probe = std::shared_ptr<void>(nullptr, [&](void *) { work_destroyed.add(); });
     const auto run = client.run_as_leader(
         "cpp/work", "once", {},
-        [&, words = std::move(last_words)](const etcd::Leadership &leadership) {
+        [&, probe = std::move(destruction_probe)](const etcd::Leadership &leadership) {
             leadership.proclaim("once and for all");
             once.add();
             return once.count() < 2 ? etcd::Run::again : etcd::Run::done;
         },
         [](int64_t) {});
-    gone.until(1);
+    work_destroyed.until(1);
     CHECK(once.count() == 2 && !client.leader("cpp/work"));
 }
 
-/// The work of a run is not a handler. If it destroys a candidacy, this waits for the candidacy's handler, which may
-/// therefore use local variables of the work.
+/// The work, the function that run_as_leader runs, is not a handler. If it destroys a candidacy, this waits for the
+/// candidacy's handler, which may therefore use local variables of the work.
 static void destroying_within_work(etcd::Client &client)
 {
     Counter worked;
@@ -253,7 +255,7 @@ int main(int, char **argv)
 {
     auto client = etcd::Client::connect(config_of(argv));
     test_campaign(client);
-    nul(client);
+    test_nul_in_arguments(client);
     test_loss(client);
     test_candidacy(client);
     test_run_as_leader(client);
