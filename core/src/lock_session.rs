@@ -1,5 +1,6 @@
 //! A session: a lease with a local deadline and a record in etcd. The locks of one client that have the same TTL share
-//! it.
+//! it. A contender holds a lock or waits for it, with a key in the lock's queue. The local deadline is the time until
+//! which the client can be sure that the lease has not expired.
 //!
 //! The record, `{prefix}/.gocore/sessions/{lease}`, is put under the lease. It shows which process holds a lock. Its
 //! mod revision also serves as a fence: every transaction with which a contender enters a queue requires the mod
@@ -16,8 +17,9 @@
 //! these, also those that a restore from a backup has recreated.
 //!
 //! # Costs
-//! A new session costs two requests and two proposals (grant, record), one message on the shared watch stream, and a
-//! renewal every third of the TTL. An idle session is kept for one more TTL, so that the next lock needs none of this.
+//! A new session costs two requests and two Raft proposals (grant, record), one message on the shared watch stream, and
+//! a renewal every third of the TTL. An idle session is kept for one more TTL, so that the next lock needs none of
+//! this.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -49,6 +51,7 @@ struct State {
     lease: Lease,
     /// The key of the session's record in etcd.
     record: String,
+    /// The value of the record.
     value: Vec<u8>,
     /// The fence: the last known mod revision of the record.
     fence: AtomicI64,

@@ -65,7 +65,7 @@ impl<T> Releasable<T> {
         Ok(Operation::prepare(&connection.runtime, call, work(held.clone()), convert))
     }
 
-    /// Starts releasing it; the result is None.
+    /// Starts releasing the held object; the result is None. The operation continues even if it is dropped.
     pub(crate) fn release<F: Future<Output = Result<()>> + Send + 'static>(
         &self,
         py: Python<'_>,

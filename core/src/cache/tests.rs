@@ -26,13 +26,14 @@ fn state(revision: i64) -> LazySnapshot {
     LazySnapshot::new(false, move || snapshot(revision))
 }
 
-async fn kept(config: &ClientConfig) -> Option<i64> {
-    fallback_of(&range(config, &Tasks::new())).await
+/// The revision that a new client would start from while etcd is unavailable.
+async fn revision_on_disk(config: &ClientConfig) -> Option<i64> {
+    fallback_revision(&range(config, &Tasks::new())).await
 }
 
-async fn fallback_of(range: &CachedRange) -> Option<i64> {
-    let never = async { Err::<(), _>(Error::new(ErrorKind::Unavailable, "test").with_retryable(true)) };
-    match range.fallback().or_cached(never).await {
+async fn fallback_revision(range: &CachedRange) -> Option<i64> {
+    let unavailable = async { Err::<(), _>(Error::new(ErrorKind::Unavailable, "test").with_retryable(true)) };
+    match range.fallback().or_cached(unavailable).await {
         Ok(ResponseOrCached::Cached(cached)) => Some(cached.snapshot.revision),
         _ => None,
     }
@@ -58,9 +59,9 @@ async fn many_changes_are_one_write_and_closing_does_not_lose_the_last() {
     }
     close(&tasks).await;
     assert_eq!(*locked(&written), [1000]);
-    assert_eq!(kept(&config).await, Some(1000));
-    assert_eq!(kept(&config.clone().lazy(false)).await, None);
-    assert_eq!(kept(&config.clone().user("other", "")).await, None);
+    assert_eq!(revision_on_disk(&config).await, Some(1000));
+    assert_eq!(revision_on_disk(&config.clone().lazy(false)).await, None);
+    assert_eq!(revision_on_disk(&config.clone().user("other", "")).await, None);
 }
 
 #[tokio::test]
@@ -70,15 +71,15 @@ async fn a_client_that_has_had_a_response_never_gets_an_older_state() {
     range(&config, &tasks).managed().persist(stamp(1), state(1));
     close(&tasks).await;
     let cache = Cache::new(&config, &config.resolve().unwrap().addresses, &Tasks::new());
-    assert_eq!(fallback_of(&cache.range("/a/").managed()).await, Some(1));
+    assert_eq!(fallback_revision(&cache.range("/a/").managed()).await, Some(1));
     cache.range("/a/").record_response(stamp(3), &state(3));
     cache.range("/a/").record_response(stamp(2), &state(2));
-    assert_eq!(fallback_of(&cache.range("/a/").managed()).await, Some(3));
+    assert_eq!(fallback_revision(&cache.range("/a/").managed()).await, Some(3));
 
     (0..MAX_RANGES).for_each(|number| drop(cache.range(&format!("/b/{number}/"))));
     assert!(locked(&cache.0.as_ref().unwrap().ranges).by_prefix.len() < MAX_RANGES);
     assert_eq!(
-        fallback_of(&cache.range("/a/").managed()).await,
+        fallback_revision(&cache.range("/a/").managed()).await,
         None,
         "the response is forgotten, but not that there was one"
     );
@@ -96,10 +97,10 @@ async fn a_deleted_file_that_the_client_has_only_read_is_written_again_unless_ac
         if is_denied {
             cached.clear_if_denied(&Error::new(ErrorKind::PermissionDenied, "test"));
         }
-        assert_eq!(fallback_of(&cached).await.is_none(), is_denied);
+        assert_eq!(fallback_revision(&cached).await.is_none(), is_denied);
         std::fs::remove_dir_all(directory.path().join("cache")).unwrap();
         close(&tasks).await;
-        assert_eq!(kept(&config).await.is_none(), is_denied);
+        assert_eq!(revision_on_disk(&config).await.is_none(), is_denied);
     }
 }
 
@@ -110,11 +111,11 @@ async fn a_deleted_file_is_written_again_while_the_client_runs_and_when_it_close
     range(&config, &tasks).persist(stamp(1), state(1));
     for _ in 0..2 {
         tokio::time::sleep(5 * CHECK_INTERVAL).await;
-        assert_eq!(kept(&config).await, Some(1));
+        assert_eq!(revision_on_disk(&config).await, Some(1));
         std::fs::remove_dir_all(directory.path().join("cache")).unwrap();
     }
     close(&tasks).await;
-    assert_eq!(kept(&config).await, Some(1));
+    assert_eq!(revision_on_disk(&config).await, Some(1));
 }
 
 #[tokio::test(start_paused = true)]
@@ -125,10 +126,10 @@ async fn a_failed_write_is_retried() {
     let config = config(&obstacle.join("cache"));
     range(&config, &tasks).persist(stamp(1), state(1));
     tokio::time::sleep(Duration::from_secs(10)).await;
-    assert_eq!(kept(&config).await, None);
+    assert_eq!(revision_on_disk(&config).await, None);
     std::fs::remove_file(&obstacle).unwrap();
     tokio::time::sleep(2 * RETRY_DELAY).await;
-    assert_eq!(kept(&config).await, Some(1));
+    assert_eq!(revision_on_disk(&config).await, Some(1));
     close(&tasks).await;
 }
 
@@ -158,17 +159,17 @@ async fn a_program_that_starts_several_things_waits_for_etcd_once() {
     range(&config, &tasks).persist(stamp(1), state(1));
     close(&tasks).await;
     let cached = range(&config, &Tasks::new());
-    let started = async || {
+    let time_to_start = async || {
         let started = tokio::time::Instant::now();
         cached.fallback().cached_when_overdue().await;
         started.elapsed()
     };
-    assert!(started().await >= Duration::from_millis(500));
-    assert!(started().await < Duration::from_millis(300));
+    assert!(time_to_start().await >= Duration::from_millis(500));
+    assert!(time_to_start().await < Duration::from_millis(300));
     let mut fallback = cached.fallback();
     fallback.cached_when_overdue().await;
     fallback.cancel();
-    assert!(started().await >= Duration::from_millis(500), "etcd has answered");
+    assert!(time_to_start().await >= Duration::from_millis(500), "etcd has answered");
 }
 
 #[tokio::test]
@@ -184,5 +185,5 @@ async fn a_client_without_permission_never_starts_from_the_cache() {
     let tasks = Tasks::new();
     range(&config, &tasks).clear_if_denied(&refused());
     close(&tasks).await;
-    assert_eq!(kept(&config).await, None);
+    assert_eq!(revision_on_disk(&config).await, None);
 }

@@ -3,6 +3,9 @@
 //! `pin: 01234` is a number by the rules of YAML, but a program that expects a string means the digits. So the text of
 //! a scalar is kept until the type that wants it is known. [`Value`] cannot hold it, because programs match on that
 //! enum.
+//!
+//! yaml.v2 is the Go package `gopkg.in/yaml.v2`. A layer is one source of a configuration, such as the defaults, a file
+//! or etcd; a higher layer overrides a lower one.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -74,7 +77,7 @@ impl Variant {
         Self { key, values, set_aside: Entries::new() }
     }
 
-    fn has(&self, tag: &str) -> bool {
+    fn has_tag(&self, tag: &str) -> bool {
         self.values.iter().any(|value| normalize_name(value) == tag)
     }
 }
@@ -197,12 +200,12 @@ impl RawValue {
         }
     }
 
-    fn expect_string_of(&mut self, default: &Value) {
+    fn coerce_to_default_strings(&mut self, default: &Value) {
         match (self, default) {
             (Self::Map(map), Value::Map(defaults)) => map.coerce_to_default_strings(defaults),
             (Self::List(items), Value::List(defaults)) => {
                 if let Some(default) = typical_item(defaults) {
-                    items.iter_mut().for_each(|item| item.expect_string_of(&default));
+                    items.iter_mut().for_each(|item| item.coerce_to_default_strings(&default));
                 }
             }
             (Self::Scalar { value, text }, Value::Text(_)) if !value.is_null() => {
@@ -253,7 +256,7 @@ impl RawMap {
     pub(crate) fn is_replaced_by(&self, upper: &Self) -> bool {
         let Some(variant) = &self.variant else { return false };
         match (self.tag(&variant.key), upper.tag(&variant.key)) {
-            (Some(now), Some(new)) => now != new && !(variant.has(&now) && variant.has(&new)),
+            (Some(now), Some(new)) => now != new && !(variant.has_tag(&now) && variant.has_tag(&new)),
             _ => false,
         }
     }
@@ -264,11 +267,11 @@ impl RawMap {
             return;
         }
         let Some(mut variant) = self.variant.take() else { return };
-        let was_default = self.tag(&variant.key).is_some_and(|tag| variant.has(&tag));
+        let was_default = self.tag(&variant.key).is_some_and(|tag| variant.has_tag(&tag));
         let entries = std::mem::take(&mut self.entries);
         if was_default {
             variant.set_aside = entries;
-        } else if upper.tag(&variant.key).is_some_and(|tag| variant.has(&tag)) {
+        } else if upper.tag(&variant.key).is_some_and(|tag| variant.has_tag(&tag)) {
             self.entries = std::mem::take(&mut variant.set_aside);
         }
         self.variant = Some(variant);
@@ -340,7 +343,7 @@ impl RawMap {
     pub(crate) fn coerce_to_default_strings(&mut self, defaults: &Map) {
         for (key, default) in defaults {
             if let Some(value) = self.key_for_field(key, defaults).and_then(|key| self.entries.get_mut(&key)) {
-                value.expect_string_of(default);
+                value.coerce_to_default_strings(default);
             }
         }
     }
@@ -414,14 +417,14 @@ fn most_similar(item: &Value, at: usize, old: &[Value]) -> Option<usize> {
 /// What the items of a list of defaults have in common, as a default for any item. None if they differ in kind.
 pub(crate) fn typical_item(defaults: &[Value]) -> Option<Value> {
     let (first, rest) = defaults.split_first()?;
-    rest.iter().try_fold(first.clone(), common)
+    rest.iter().try_fold(first.clone(), common_default)
 }
 
-fn common(one: Value, other: &Value) -> Option<Value> {
+fn common_default(one: Value, other: &Value) -> Option<Value> {
     match (one, other) {
         (Value::Map(mut one), Value::Map(other)) => {
             for (key, other) in other {
-                let both = one.remove(key).map_or(Some(other.clone()), |one| common(one, other));
+                let both = one.remove(key).map_or(Some(other.clone()), |one| common_default(one, other));
                 one.insert(key.clone(), both.unwrap_or_default());
             }
             Some(one.into())

@@ -1,4 +1,6 @@
 //! The keys of locks, of the elections and jobs that are built like them, and of their sessions.
+//!
+//! A contender holds a lock or waits for it. A session is the lease that a client's locks with the same TTL share.
 
 use super::Keyspace;
 
@@ -18,7 +20,7 @@ impl Keyspace {
     }
 
     /// The key of a session's record, which is put under the session's lease and serves as the fence of its
-    /// transactions.
+    /// transactions: they compare its mod revision, so putting it again makes delayed ones fail.
     pub(crate) fn session_key(&self, lease: i64) -> String {
         self.key([".gocore", "sessions", &format!("{lease:x}")])
     }

@@ -60,7 +60,8 @@ pub(crate) struct KeepAlive {
 }
 
 impl Transport {
-    /// Opens a keep-alive stream at the preferred stream endpoint. Returns once a connection has accepted it.
+    /// Opens a keep-alive stream at the endpoint that is preferred for streams. Returns once a connection has accepted
+    /// it.
     ///
     /// # Errors
     /// `Unavailable` if no endpoint can be reached, `DeadlineExceeded` if no connection was established in time.
@@ -78,15 +79,15 @@ impl Transport {
         router.picker.affinity.keep_alive_opened();
         let mut stream =
             KeepAlive { requests, state: State::Opening(opening), router, attempt, _end: end.drop_guard() };
-        let taken = async {
+        let accepted = async {
             tokio::select! {
                 biased;
                 opened = stream.open() => opened,
                 _ = &mut is_on_wire => Ok(()),
             }
         };
-        let taken = deadline.limit(taken).await;
-        taken.unwrap_or_else(|_| Err(Error::new(ErrorKind::DeadlineExceeded, OP).with_detail("no connection")))?;
+        let accepted = deadline.limit(accepted).await;
+        accepted.unwrap_or_else(|_| Err(Error::new(ErrorKind::DeadlineExceeded, OP).with_detail("no connection")))?;
         Ok(stream)
     }
 }
@@ -95,8 +96,8 @@ impl KeepAlive {
     /// The next response; None when the server has ended the stream.
     ///
     /// # Errors
-    /// The stream has failed and has ended. `Unauthenticated` means that its token is stale: renew the token and open
-    /// another stream.
+    /// The stream has failed and has ended. `Unauthenticated` means that its auth token is stale: renew the token and
+    /// open another stream.
     ///
     /// # Cancel safety
     /// Safe: no response is lost.

@@ -104,7 +104,7 @@ pub(crate) fn read(
     options: *const gocore_etcd_range_options,
     purpose: RangeUsage,
 ) -> Result<Range> {
-    read_named(op, (bytes(op, "key", key, key_len)?, "options"), options, purpose)
+    build_range(op, (bytes(op, "key", key, key_len)?, "options"), options, purpose)
 }
 
 /// The range for the fields `key` and `range` of an operation in a transaction.
@@ -115,7 +115,7 @@ pub(crate) fn read_in_txn(
     range: *const gocore_etcd_range_options,
     purpose: RangeUsage,
 ) -> Result<Range> {
-    read_named(op, (bytes(op, "txn.ops.key", key, key_len)?, "txn.ops.range"), range, purpose)
+    build_range(op, (bytes(op, "txn.ops.key", key, key_len)?, "txn.ops.range"), range, purpose)
 }
 
 /// Applies one option, such as the order, to a range.
@@ -134,7 +134,7 @@ fn prefix(op: &'static str, key: &[u8], len: i64, name: &str) -> Result<Range> {
 }
 
 /// Builds a range from a key and its options. `name` is the name of the options in error messages.
-fn read_named(
+fn build_range(
     op: &'static str,
     (key, name): (&[u8], &str),
     options: *const gocore_etcd_range_options,
@@ -187,7 +187,7 @@ fn read_named(
     if given.prefix_len != 0 && given.scope != GOCORE_ETCD_SCOPE_PREFIX {
         return Err(invalid_argument(op, format_args!("{name}.prefix_len"), "given without GOCORE_ETCD_SCOPE_PREFIX"));
     }
-    let reads = [
+    let read_fields = [
         ("content", given.content != 0),
         ("order", given.order != 0),
         ("limit", given.limit != 0),
@@ -195,18 +195,18 @@ fn read_named(
         ("max_create_revision", given.max_create_revision != 0),
         ("serializable", serializable),
     ];
-    let watches = [
+    let watch_fields = [
         ("start_revision", given.start_revision != 0),
         ("prev_kv", with_previous),
         ("no_put", flag(op, format_args!("{name}.no_put"), given.no_put)?),
         ("no_delete", flag(op, format_args!("{name}.no_delete"), given.no_delete)?),
     ];
-    let (this, foreign) = match purpose {
-        RangeUsage::Read => ("reads", [("watching", &watches[..]), ("", &[])]),
-        RangeUsage::Delete => ("deletes", [("reading", &reads[..]), ("watching", &watches[..])]),
-        RangeUsage::Watch => ("watches", [("reading", &reads[..]), ("", &[])]),
+    let (this, options_of_other_usages) = match purpose {
+        RangeUsage::Read => ("reads", [("watching", &watch_fields[..]), ("", &[])]),
+        RangeUsage::Delete => ("deletes", [("reading", &read_fields[..]), ("watching", &watch_fields[..])]),
+        RangeUsage::Watch => ("watches", [("reading", &read_fields[..]), ("", &[])]),
     };
-    for (other, options) in foreign {
+    for (other, options) in options_of_other_usages {
         if let Some((field, _)) = options.iter().find(|(_, set)| *set) {
             return Err(invalid_argument(
                 op,

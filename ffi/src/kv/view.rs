@@ -42,9 +42,11 @@ impl Handle for gocore_etcd_kv_view {
     }
 }
 
-/// Reads from the view. Returns `zero` for NULL and in a forked child.
-fn read<R: Copy>(view: *const gocore_etcd_kv_view, zero: R, select: impl FnOnce(&KvView) -> R) -> R {
-    getter_with_signals_blocked(view, zero, |view| view.0.get("kv_view").map_or(zero, |shared| select(&shared.view)))
+/// Reads from the view. Returns `default` for NULL and in a forked child.
+fn read<R: Copy>(view: *const gocore_etcd_kv_view, default: R, select: impl FnOnce(&KvView) -> R) -> R {
+    getter_with_signals_blocked(view, default, |view| {
+        view.0.get("kv_view").map_or(default, |shared| select(&shared.view))
+    })
 }
 
 /// Creates a view of the range that `key` and `options` select. `*view` is the view. It starts to read in the

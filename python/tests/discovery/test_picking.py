@@ -33,22 +33,22 @@ def three_instances(client, view):
     return view.instances()
 
 
-def shares(times, pick):
+def count_picks(times, pick):
     return Counter(pick().id for _ in range(times))
 
 
 def test_picking_by_metadata_a_function_a_key_or_weight(view, three_instances):
-    assert shares(6, view.pick) == {"1": 2, "2": 2, "3": 2}
-    assert shares(6, lambda: view.pick(where={"zone": "a"})) == {"1": 3, "2": 3}
-    assert shares(6, lambda: view.pick(where=lambda each: each.id != "2")) == {"1": 3, "3": 3}
+    assert count_picks(6, view.pick) == {"1": 2, "2": 2, "3": 2}
+    assert count_picks(6, lambda: view.pick(where={"zone": "a"})) == {"1": 3, "2": 3}
+    assert count_picks(6, lambda: view.pick(where=lambda each: each.id != "2")) == {"1": 3, "3": 3}
     assert view.pick(where={"zone": "a", "weight": "7"}) is None
-    weighted = shares(100, lambda: view.pick(weighted=True))
+    weighted = count_picks(100, lambda: view.pick(weighted=True))
     assert all(abs(weighted[id_] - share) <= 3 for id_, share in {"1": 20, "2": 60, "3": 20}.items())
-    places = {key: view.pick(key=key).id for key in map(str, range(30))}
-    assert set(places.values()) == {"1", "2", "3"}
+    id_by_key = {key: view.pick(key=key).id for key in map(str, range(30))}
+    assert set(id_by_key.values()) == {"1", "2", "3"}
     view.report_failure(three_instances[0])
-    for key, place in places.items():
-        assert view.pick(key=key).id == place or place == "1"
+    for key, earlier_id in id_by_key.items():
+        assert view.pick(key=key).id == earlier_id or earlier_id == "1"
 
 
 def test_what_cannot_be_an_option_is_refused(view, three_instances):
@@ -68,13 +68,13 @@ def test_a_call_reports_whether_the_instance_could_be_reached(view, three_instan
         assert picked == three_instances[2]
     with pytest.raises(ConnectionRefusedError), view.call(where={"zone": "b"}):
         raise ConnectionRefusedError
-    assert shares(6, view.pick) == {"1": 3, "2": 3}
+    assert count_picks(6, view.pick) == {"1": 3, "2": 3}
     with pytest.raises(ValueError, match="another"), view.call(where={"zone": "b"}):
         raise ValueError("another exception tells nothing")
-    assert shares(6, view.pick) == {"1": 3, "2": 3}
+    assert count_picks(6, view.pick) == {"1": 3, "2": 3}
     with view.call(where={"zone": "b"}):
         pass
-    assert shares(6, view.pick) == {"1": 2, "2": 2, "3": 2}
+    assert count_picks(6, view.pick) == {"1": 2, "2": 2, "3": 2}
 
 
 def test_a_success_erases_no_failure_that_was_reported_after_the_call_began(view, three_instances):
@@ -82,14 +82,14 @@ def test_a_success_erases_no_failure_that_was_reported_after_the_call_began(view
         raise ConnectionResetError
     with view.call(where={"weight": "3"}) as picked:
         view.report_failure(picked)
-    assert shares(6, view.pick) == {"1": 6}
+    assert count_picks(6, view.pick) == {"1": 6}
 
 
 def test_preferred_instances_are_picked_until_they_are_avoided(view, three_instances):
-    assert shares(6, lambda: view.pick(prefer={"zone": "b"})) == {"3": 6}
+    assert count_picks(6, lambda: view.pick(prefer={"zone": "b"})) == {"3": 6}
     with pytest.raises(TimeoutError), view.call(prefer={"zone": "b"}):
         raise TimeoutError
-    assert shares(6, lambda: view.pick(prefer={"zone": "b"})) == {"1": 3, "2": 3}
+    assert count_picks(6, lambda: view.pick(prefer={"zone": "b"})) == {"1": 3, "2": 3}
     with pytest.raises(TypeError, match="prefer"):
         view.pick(prefer="b")
 
@@ -116,7 +116,7 @@ def with_cause(error, cause):
 def test_the_caller_adds_a_rule_for_failures(view, three_instances, rule, error, is_avoided):
     with pytest.raises(type(error)), view.call(where={"zone": "b"}, failure_if=rule):
         raise error
-    assert (three_instances[2].id not in shares(6, view.pick)) == is_avoided
+    assert (three_instances[2].id not in count_picks(6, view.pick)) == is_avoided
     for wrong in (503, asyncio.sleep):
         with pytest.raises(TypeError, match="failure_if"):
             view.call(failure_if=wrong)
@@ -134,7 +134,7 @@ def test_blocks_that_share_one_call_each_report_their_own_instance(view, three_i
     with pytest.raises(ConnectionResetError):
         first.throw(ConnectionResetError())
     assert next(second, None) is None
-    picked = shares(6, view.pick)
+    picked = count_picks(6, view.pick)
     assert (failed.id in picked, healthy.id in picked) == (False, True)
     assert len(picked) == len(three_instances) - 1
 
@@ -174,7 +174,7 @@ def test_a_second_try_is_not_blamed_for_the_failure_of_the_first(view, three_ins
             raise KeyError from None
         with pytest.raises(KeyError), view.call(where={"zone": "a", "weight": "3"}):
             raise KeyError  # noqa: B904
-    assert shares(6, view.pick) == {"1": 3, "2": 3}
+    assert count_picks(6, view.pick) == {"1": 3, "2": 3}
 
 
 def test_without_an_instance_or_an_open_view_a_call_does_not_run(client, view):

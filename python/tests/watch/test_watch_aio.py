@@ -20,8 +20,8 @@ async def until_connected(watch):
         pass
 
 
-async def change(watch):
-    """Return the next update that is not about the connection, because a pause may be taken for an outage."""
+async def next_data_update(watch):
+    """Return the next update that is not about the connection, because a stall may be taken for an outage."""
     while isinstance(update := await anext(watch), Connected):
         pass
     return update
@@ -29,20 +29,20 @@ async def change(watch):
 
 def test_cancelling_the_wait_for_the_next_at_any_moment_loses_no_update(run_with_aio_client, watched_range):
     async def scenario(client):
-        cancelled, values, wanted = 0, [], None
+        cancelled, values, write_count = 0, [], None
         watch = client.kv.watch(watched_range)
         assert isinstance(await anext(watch), Snapshot)
 
         async def write():
-            nonlocal wanted
+            nonlocal write_count
             for number in itertools.count():
                 await client.kv.put(client.key("w", "a"), b"%d" % number)
                 if number >= 100 and cancelled > 100:
-                    wanted = number + 1
+                    write_count = number + 1
                     return
 
         writing = asyncio.create_task(write())
-        while wanted is None or len(values) < wanted:
+        while write_count is None or len(values) < write_count:
             try:
                 timeout = random.choice([0, 0.00005, 0.0003, 0.001])  # noqa: S311
                 update = await asyncio.wait_for(anext(watch), timeout)
@@ -52,7 +52,7 @@ def test_cancelling_the_wait_for_the_next_at_any_moment_loses_no_update(run_with
             if isinstance(update, Changes):
                 values.append(int(update.changes[0].kv.value))
         await writing
-        assert values == list(range(wanted))
+        assert values == list(range(write_count))
         watch.close()
 
     run_with_aio_client(scenario)
@@ -64,7 +64,7 @@ def test_cancelling_a_task_that_is_about_to_be_woken_loses_no_update(run_with_ai
         assert isinstance(await anext(watch), Snapshot)
         await until_connected(watch)
         for _ in range(20):
-            waiting = asyncio.ensure_future(change(watch))
+            waiting = asyncio.ensure_future(next_data_update(watch))
             await asyncio.sleep(0.001)
             put = asyncio.ensure_future(client.kv.put(client.key("w", "a"), b""))
             # The loop is blocked while the update arrives, so that it finds both the wake-up and the cancellation.
@@ -73,7 +73,7 @@ def test_cancelling_a_task_that_is_about_to_be_woken_loses_no_update(run_with_ai
             waiting.cancel()
             await asyncio.wait([waiting])
             revision = await put
-            update = await change(watch) if waiting.cancelled() else waiting.result()
+            update = await next_data_update(watch) if waiting.cancelled() else waiting.result()
             assert update.revision == revision
         watch.close()
 
@@ -98,12 +98,12 @@ def test_a_busy_iteration_lets_other_tasks_run(run_with_aio_client, client, watc
         while not isinstance(await anext(watch), Changes):
             pass
         write_while_the_loop_is_blocked(client, 600)
-        turns = 0
+        loop_iterations = 0
 
         async def tick():
-            nonlocal turns
+            nonlocal loop_iterations
             while True:
-                turns += 1
+                loop_iterations += 1
                 await asyncio.sleep(0)
 
         ticking = asyncio.create_task(tick())
@@ -111,7 +111,7 @@ def test_a_busy_iteration_lets_other_tasks_run(run_with_aio_client, client, watc
             await anext(watch)
         ticking.cancel()
         watch.close()
-        assert turns >= 600 // gocore_etcd.aio.watch.UPDATES_PER_TURN
+        assert loop_iterations >= 600 // gocore_etcd.aio.watch.UPDATES_PER_TURN
 
     run_with_aio_client(scenario)
 
@@ -124,11 +124,11 @@ def test_a_watch_outlives_the_loops_it_is_used_in(endpoint, prefix, client):
     watch = ours.kv.watch(client.key("k"))
 
     async def take():
-        return await asyncio.wait_for(change(watch), 60)
+        return await asyncio.wait_for(next_data_update(watch), 60)
 
     async def give_up():
         with pytest.raises(TimeoutError):
-            await asyncio.wait_for(change(watch), 0.01)
+            await asyncio.wait_for(next_data_update(watch), 0.01)
 
     assert isinstance(asyncio.run(take()), Snapshot)
     for _ in range(20):
@@ -185,7 +185,7 @@ def test_handlers_run_in_the_loop_one_at_a_time_and_in_order(run_with_aio_client
 
 def test_a_busy_handler_lets_other_tasks_run(run_with_aio_client, client, watched_range):
     async def scenario(ours):
-        handled, turns = [], 0
+        handled, loop_iterations = [], 0
 
         def handler(update):
             handled.append(update)
@@ -194,10 +194,10 @@ def test_a_busy_handler_lets_other_tasks_run(run_with_aio_client, client, watche
         await loop_until(lambda: Connected(True) in handled)
         write_while_the_loop_is_blocked(client, 200)
         while sum(isinstance(update, Changes) for update in handled) < 200:
-            turns += 1
+            loop_iterations += 1
             await asyncio.sleep(0)
         subscription.cancel()
-        assert turns >= 200 // gocore_etcd._internal.shared.handlers_async.MAX_EVENTS_PER_TURN
+        assert loop_iterations >= 200 // gocore_etcd._internal.shared.handlers_async.MAX_EVENTS_PER_TURN
 
     run_with_aio_client(scenario)
 

@@ -1,4 +1,5 @@
-//! Prints the path of the etcd for the tests and a line about it, after installing one if necessary. For `cargo xtask`.
+//! Prints the path of the etcd binary for the tests and a line that describes it, after installing one if necessary.
+//! For `cargo xtask`.
 
 use gocore_etcd_tests::Etcd;
 

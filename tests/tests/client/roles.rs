@@ -30,7 +30,7 @@ impl Grant {
     }
 }
 
-/// The roles that the page's commands create.
+/// The roles that the commands in docs/deployment.md create.
 fn roles() -> BTreeMap<String, Vec<Grant>> {
     let mut roles = BTreeMap::new();
     for block in documents::blocks_of("docs/deployment.md", "sh") {
@@ -116,11 +116,11 @@ async fn each_documented_role_is_sufficient_and_minimal() {
         client.close().await.unwrap_or_else(|error| panic!("{role}: {error}"));
         for grant in &grants {
             let read_only = (grant.kind == "readwrite").then(|| Permission::read(grant.key.as_str()).with_prefix());
-            for less in [None, read_only] {
+            for weaker_permission in [None, read_only] {
                 let options = RoleRevokePermissionOptions::new().with_prefix();
                 auth.role_revoke_permission(role.as_str(), grant.key.as_str(), Some(options)).await.expect("revoked");
-                if let Some(less) = less {
-                    auth.role_grant_permission(role.as_str(), less).await.expect("granted");
+                if let Some(weaker_permission) = weaker_permission {
+                    auth.role_grant_permission(role.as_str(), weaker_permission).await.expect("granted");
                 }
                 let client = connect_with(config.clone()).await;
                 let refused = task(&role, &client).await.expect_err("the permission was needed");

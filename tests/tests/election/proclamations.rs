@@ -1,4 +1,4 @@
-//! A leader proclaims another identity. The simulation's scenario `late` has delayed proclamations.
+//! A leader proclaims another identity. Delayed proclamations are tested in tests/simulation/src/scenarios/late.rs.
 
 use std::time::Duration;
 
@@ -69,13 +69,13 @@ async fn a_proclamation_whose_response_is_lost_is_resolved_by_itself_or_by_the_n
     let config = ClientConfig::new([proxy.endpoint()]).request_timeout(Duration::from_secs(3));
     let (ours, other) = (Client::connect(config).await.expect("connect"), client_of(&server).await);
     let leadership = ours.campaign("k", "first", TTL).await.expect("campaign");
-    let until = async |identity| {
+    let wait_for_identity = async |identity| {
         let leads = async || (other.leader("k").await.ok()??.identity == identity).then_some(());
         eventually(WAIT_TIMEOUT, "the proclamation has arrived", leads).await;
     };
     proxy.hold_responses();
     let (proclaimed, ()) = tokio::join!(leadership.proclaim("second"), async {
-        until("second").await;
+        wait_for_identity("second").await;
         sleep(Duration::from_millis(300)).await;
         proxy.drop_connections();
         proxy.pass();
@@ -86,10 +86,10 @@ async fn a_proclamation_whose_response_is_lost_is_resolved_by_itself_or_by_the_n
     proxy.hold_responses();
     let error = leadership.proclaim("third").await.expect_err("no answer");
     assert_eq!((error.kind(), error.maybe_applied()), (ErrorKind::DeadlineExceeded, true), "{error}");
-    until("third").await;
+    wait_for_identity("third").await;
     proxy.drop_connections();
     proxy.pass();
     eventually(WAIT_TIMEOUT, "the next proclamation", async || leadership.proclaim("fourth").await.ok()).await;
-    until("fourth").await;
+    wait_for_identity("fourth").await;
     assert!(leadership.is_leader());
 }

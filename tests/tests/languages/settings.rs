@@ -1,4 +1,5 @@
-//! Settings have the same meaning in every language.
+//! Settings have the same meaning in every language. An agent is a test program that uses the library in one language
+//! and takes commands from the test.
 
 use std::time::Duration;
 

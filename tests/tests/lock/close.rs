@@ -1,4 +1,5 @@
-//! Closing a client releases what it has and ends its calls. The simulation closes clients at any moment.
+//! Closing a client releases its locks and leaderships and ends its calls. tests/simulation tests closing at any
+//! moment.
 
 use std::time::Duration;
 

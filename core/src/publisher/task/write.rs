@@ -21,8 +21,8 @@ impl Task {
         self.shared.kv_client.clone().with_deadline(Deadline::after(timeout))
     }
 
-    /// Deletes the key of a paused registration, and keeps the lease. If an exclusive registration begins paused and
-    /// another process has the key, returns its value.
+    /// Deletes the key of a paused registration, and keeps the lease. If an exclusive registration (one that must not
+    /// replace an existing key) begins paused and another process has the key, returns its value.
     async fn withdraw(&mut self, version: u64) -> Result<Option<Vec<u8>>> {
         let shared = self.shared.clone();
         let key = &*shared.key;
@@ -34,7 +34,7 @@ impl Task {
             };
             let txn = Txn::new().when(unchanged).then(Op::delete(key)).otherwise(Op::get(key));
             let kv_client = self.kv_client(shared.kv_client.request_timeout());
-            // A late copy finds another revision of the key, and changes nothing.
+            // A delayed duplicate of this request finds another revision of the key, and changes nothing.
             let result = kv_client.commit(txn, CallKind::Repeatable).await?;
             // If the transaction has succeeded, it has read no key.
             let found = result.results.into_iter().flat_map(OpResult::into_kvs).next();
@@ -101,7 +101,7 @@ impl Task {
                     return Err(error);
                 }
             };
-            self.stored(revision, value, version);
+            self.record_stored(revision, value, version);
             return Ok(None);
         }
     }
@@ -119,8 +119,8 @@ impl Task {
         }
     }
 
-    /// Records that this version was written at `revision`, and makes sure that the key is watched.
-    fn stored(&mut self, revision: i64, value: Arc<[u8]>, version: u64) {
+    /// Records that this version of the value was written at `revision`, and makes sure that the key is watched.
+    fn record_stored(&mut self, revision: i64, value: Arc<[u8]>, version: u64) {
         self.ownership.record_write(revision, value);
         self.caller_awaits_result = false;
         // After an outage, the watch would begin with a snapshot, which may be older than this write.

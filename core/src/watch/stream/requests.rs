@@ -1,4 +1,4 @@
-//! What is still to be sent on one watch stream, and which creations have no response yet.
+//! What is still to be sent on one watch stream, and which requests to create a watch have no response yet.
 
 use std::collections::{HashMap, VecDeque};
 
@@ -6,6 +6,7 @@ use super::OPEN_TIMEOUT;
 use crate::time::Deadline;
 use crate::watch::subscription::Subscription;
 
+/// The number is the id of the watch.
 pub(super) enum Request {
     Create(i64),
     Cancel(i64),

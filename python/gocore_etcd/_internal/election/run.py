@@ -13,7 +13,7 @@ _MAX_PAUSE: Final = 2.0
 
 
 class Backoff:
-    """The pauses between runs of the work, and between attempts to campaign or to resign.
+    """The pauses between runs of the leader's work, and between attempts to campaign or to resign.
 
     Without them, work that ends at once would win and resign all the time. After a short run, the pause is twice as
     long as the one before. After a long run there is none.
@@ -34,7 +34,7 @@ class Backoff:
 
 
 def should_retry(failure: EtcdError) -> bool:
-    """Return whether a campaign or a release should be tried again: etcd is unavailable, or the session was lost."""
+    """Return whether a campaign or a release should be tried again: etcd is unavailable, or the lease was lost."""
     if not failure.retryable and not isinstance(failure, LostError):
         return False
     emit(logging.DEBUG, "trying again after a failure: %s", failure)

@@ -68,7 +68,7 @@ pub enum Sharing {
     Exclusive,
     /// With other readers.
     Reader,
-    /// With others who have this limit.
+    /// With other holders, up to this number of holders in all.
     AtMost(usize),
 }
 

@@ -33,7 +33,7 @@ impl Cluster {
         self.commit(|store, _| store.delete(&PbDeleteRequest { key: vec![0], range_end: vec![0], prev_kv: false }));
     }
 
-    /// Puts or deletes the key with this number. Returns the revision.
+    /// Puts or deletes the key `{prefix}{number}`. Returns the revision.
     pub(crate) fn change(&self, prefix: &str, number: usize, deletes: bool) -> i64 {
         let key = format!("{prefix}{number}").into_bytes();
         let change = |store: &mut Store, _| {
@@ -55,14 +55,14 @@ impl Cluster {
 
     /// The number of keys below `prefix`.
     pub(crate) fn count(&self, prefix: &str) -> usize {
-        let below =
-            PbRangeRequest { key: prefix.into(), range_end: end(prefix), count_only: true, ..Default::default() };
+        let range_end = prefix_end(prefix);
+        let below = PbRangeRequest { key: prefix.into(), range_end, count_only: true, ..Default::default() };
         self.store(|store| store.range(&below, store.revision()).map_or(0, |range| range.count as usize))
     }
 
     /// Whether a key below `prefix` has changed after the revision `after` and before `until`.
     pub(crate) fn changed_between(&self, prefix: &str, after: i64, until: i64) -> bool {
-        let is_below = |key: &[u8]| contains(prefix.as_bytes(), &end(prefix), key);
+        let is_below = |key: &[u8]| contains(prefix.as_bytes(), &prefix_end(prefix), key);
         self.store(|store: &Store| {
             store.changes(after, until - 1).any(|event| event.kv.as_ref().is_some_and(|kv| is_below(&kv.key)))
         })
@@ -70,7 +70,7 @@ impl Cluster {
 }
 
 /// The end of the range of all keys below a prefix that ends with a slash.
-fn end(prefix: &str) -> Vec<u8> {
+fn prefix_end(prefix: &str) -> Vec<u8> {
     let mut end = prefix.as_bytes().to_vec();
     end.pop();
     end.push(b'/' + 1);

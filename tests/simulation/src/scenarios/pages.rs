@@ -1,4 +1,4 @@
-//! Ranges of several pages that change while they are read.
+//! Ranges that are read in several pages (one request each) and change meanwhile.
 
 use std::time::Duration;
 
@@ -12,7 +12,8 @@ use crate::{random, trace};
 
 const PREFIX: &str = "/go-core/config/app/";
 
-/// A snapshot and a document each contain the keys of one revision, also if that is compacted between two pages.
+/// A watch's snapshot and a loaded configuration document each contain the keys of one revision, also if that is
+/// compacted between two pages.
 pub(super) async fn run(world: World) {
     let history = History::new(&world);
     let keys = random::number(1001..1200);

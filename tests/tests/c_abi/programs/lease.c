@@ -3,7 +3,7 @@
 
 static struct record done;
 
-static void put_under(gocore_etcd_client *client, const char *key, int64_t lease)
+static void put_with_lease(gocore_etcd_client *client, const char *key, int64_t lease)
 {
     gocore_etcd_put_options options = GOCORE_ETCD_PUT_OPTIONS_INIT;
     options.lease = lease;
@@ -20,14 +20,14 @@ static void on_granted(void *user_data, gocore_etcd_status status, gocore_etcd_l
     record_result(user_data, status, 0, lease, err);
 }
 
-static void kept_alive_and_released(gocore_etcd_client *client)
+static void test_keep_alive_and_release(gocore_etcd_client *client)
 {
     gocore_etcd_cancel_token *token = gocore_etcd_cancel_token_new();
     gocore_etcd_lease *lease;
 
     EXPECT(OK, gocore_etcd_lease_grant(client, 60000, 0, &lease, &err));
     CHECK(gocore_etcd_lease_is_alive(lease) && gocore_etcd_lease_id(lease) > 0);
-    put_under(client, "/lease/kept", gocore_etcd_lease_id(lease));
+    put_with_lease(client, "/lease/kept", gocore_etcd_lease_id(lease));
     NO_ERROR(DEADLINE_EXCEEDED, gocore_etcd_lease_wait_lost(lease, 50, NULL, &err));
     gocore_etcd_cancel_token_cancel(token);
     EXPECT(CANCELLED, gocore_etcd_lease_wait_lost(lease, 0, token, &err));
@@ -40,7 +40,7 @@ static void kept_alive_and_released(gocore_etcd_client *client)
 
     EXPECT(OK, gocore_etcd_lease_grant_async(client, 60000, 0, on_granted, &done, on_free, &err));
     lease = wait_for_result(&done, GOCORE_ETCD_STATUS_OK).object;
-    put_under(client, "/lease/async", gocore_etcd_lease_id(lease));
+    put_with_lease(client, "/lease/async", gocore_etcd_lease_id(lease));
     EXPECT(OK, gocore_etcd_lease_release_async(lease, 0, on_done, &done, on_free, &err));
     wait_for_result(&done, GOCORE_ETCD_STATUS_OK);
     CHECK(!gocore_etcd_lease_is_alive(lease) && count_keys(client, "/lease/") == 0);
@@ -48,7 +48,7 @@ static void kept_alive_and_released(gocore_etcd_client *client)
 
     /* Freeing the handle releases the lease too. */
     EXPECT(OK, gocore_etcd_lease_grant(client, 60000, 0, &lease, &err));
-    put_under(client, "/lease/freed", gocore_etcd_lease_id(lease));
+    put_with_lease(client, "/lease/freed", gocore_etcd_lease_id(lease));
     gocore_etcd_lease_free(lease);
     wait_for_key_count(client, "/lease/", 0);
 }
@@ -68,7 +68,7 @@ static void test_loss(gocore_etcd_client *client)
     gocore_etcd_lease_free(lease);
 }
 
-static void has_key(gocore_etcd_lease_info *info, const char *expected)
+static void check_only_key_and_free(gocore_etcd_lease_info *info, const char *expected)
 {
     size_t len;
     const uint8_t *key = gocore_etcd_lease_info_key(info, 0, &len);
@@ -78,15 +78,15 @@ static void has_key(gocore_etcd_lease_info *info, const char *expected)
     gocore_etcd_lease_info_free(info);
 }
 
-/* A lease by its id does not end with the client that granted it. */
-static void by_id(char **argv, gocore_etcd_client *client)
+/* A lease that the program manages by its id does not end with the client that granted it. */
+static void test_lease_by_id(char **argv, gocore_etcd_client *client)
 {
     gocore_etcd_time_to_live_options keys = GOCORE_ETCD_TIME_TO_LIVE_OPTIONS_INIT;
     gocore_etcd_client *granting = connect_to(argv);
     gocore_etcd_lease_info *info;
     int64_t id, ttl_ms;
     EXPECT(OK, gocore_etcd_leases_grant(granting, 59001, 0, &id, &err));
-    put_under(granting, "/l/1", id);
+    put_with_lease(granting, "/l/1", id);
     close_and_free(granting);
     EXPECT(OK, gocore_etcd_leases_renew(client, id, 0, &ttl_ms, &err));
     CHECK(ttl_ms == 60000);
@@ -96,7 +96,7 @@ static void by_id(char **argv, gocore_etcd_client *client)
     gocore_etcd_lease_info_free(info);
     keys.keys = 1;
     EXPECT(OK, gocore_etcd_leases_time_to_live(client, id, &keys, 0, &info, &err));
-    has_key(info, "/l/1");
+    check_only_key_and_free(info, "/l/1");
     EXPECT(OK, gocore_etcd_leases_revoke(client, id, 0, &err));
     EXPECT(OK, gocore_etcd_leases_time_to_live(client, id, NULL, 0, &info, &err));
     CHECK(info == NULL);
@@ -113,18 +113,18 @@ static void on_info(void *user_data, gocore_etcd_status status, gocore_etcd_leas
     record_result(user_data, status, 0, info, err);
 }
 
-static void by_id_without_blocking(gocore_etcd_client *client)
+static void test_lease_by_id_async(gocore_etcd_client *client)
 {
     gocore_etcd_time_to_live_options keys = GOCORE_ETCD_TIME_TO_LIVE_OPTIONS_INIT;
     int64_t id;
     EXPECT(OK, gocore_etcd_leases_grant_async(client, 60000, 0, on_number, &done, on_free, &err));
     id = wait_for_result(&done, GOCORE_ETCD_STATUS_OK).number;
-    put_under(client, "/l/2", id);
+    put_with_lease(client, "/l/2", id);
     EXPECT(OK, gocore_etcd_leases_renew_async(client, id, 0, on_number, &done, on_free, &err));
     CHECK(wait_for_result(&done, GOCORE_ETCD_STATUS_OK).number == 60000);
     keys.keys = 1;
     EXPECT(OK, gocore_etcd_leases_time_to_live_async(client, id, &keys, 0, on_info, &done, on_free, &err));
-    has_key(wait_for_result(&done, GOCORE_ETCD_STATUS_OK).object, "/l/2");
+    check_only_key_and_free(wait_for_result(&done, GOCORE_ETCD_STATUS_OK).object, "/l/2");
     EXPECT(OK, gocore_etcd_leases_revoke_async(client, id, 0, on_done, &done, on_free, &err));
     wait_for_result(&done, GOCORE_ETCD_STATUS_OK);
     EXPECT(OK, gocore_etcd_leases_time_to_live_async(client, id, &keys, 0, on_info, &done, on_free, &err));
@@ -137,10 +137,10 @@ int main(int argc, char **argv)
     CHECK(argc > 1);
     client = connect_to(argv);
     record_init(&done);
-    kept_alive_and_released(client);
+    test_keep_alive_and_release(client);
     test_loss(client);
-    by_id(argv, client);
-    by_id_without_blocking(client);
+    test_lease_by_id(argv, client);
+    test_lease_by_id_async(client);
     close_and_free(client);
     return 0;
 }

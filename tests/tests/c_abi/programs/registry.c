@@ -18,7 +18,7 @@ static void on_state(void *user_data, int32_t state)
 }
 
 /* Checks the whole description of an instance. */
-static void described_and_read(gocore_etcd_client *client)
+static void test_instance_description(gocore_etcd_client *client)
 {
     const gocore_etcd_metadata metadata[] = {{"zone", "a"}, {"version", "1 < 2"}}, twice[] = {{"zone", "a"}, {"zone", "b"}};
     gocore_etcd_descriptor descriptor = descriptor_of("one");
@@ -90,7 +90,7 @@ static void test_update(gocore_etcd_registration *registration)
 }
 
 /* Every state is notified and can be read. The newer registration of an id replaces the older one. */
-static void every_state(char **argv, gocore_etcd_client *client)
+static void test_every_state(char **argv, gocore_etcd_client *client)
 {
     gocore_etcd_client *other = connect_to(argv);
     gocore_etcd_register_options options = GOCORE_ETCD_REGISTER_OPTIONS_INIT;
@@ -141,7 +141,7 @@ static void on_registered(void *user_data, gocore_etcd_status status, gocore_etc
     record_result(user_data, status, 0, registration, err);
 }
 
-static void without_blocking(gocore_etcd_client *client)
+static void test_async_calls(gocore_etcd_client *client)
 {
     gocore_etcd_descriptor descriptor = descriptor_of(" ");
     gocore_etcd_descriptor_update update = GOCORE_ETCD_DESCRIPTOR_UPDATE_INIT;
@@ -168,7 +168,7 @@ static void without_blocking(gocore_etcd_client *client)
     CHECK(count_keys(client, "/go-core/services/c/billing/") == 0);
 }
 
-static bool passes(void *user_data, char *why, size_t why_len)
+static bool passing_health_check(void *user_data, char *why, size_t why_len)
 {
     (void)why;
     record_call(user_data, 0, (int64_t)why_len, NULL, NULL);
@@ -184,7 +184,7 @@ static void test_health_check(gocore_etcd_client *client)
     gocore_etcd_registration *registration, *second;
     record_init(&checks);
     options.exclusive = 1;
-    options.check = passes;
+    options.check = passing_health_check;
     options.check_user_data = &checks;
     options.check_user_free = on_free;
     options.check_interval_ms = 3600000;
@@ -209,9 +209,9 @@ int main(int argc, char **argv)
     CHECK(argc > 1);
     client = connect_to(argv);
     record_init(&done);
-    described_and_read(client);
-    every_state(argv, client);
-    without_blocking(client);
+    test_instance_description(client);
+    test_every_state(argv, client);
+    test_async_calls(client);
     test_health_check(client);
     close_and_free(client);
     return 0;

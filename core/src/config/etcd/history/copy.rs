@@ -1,4 +1,5 @@
-//! The copy of a configuration: its keys and values in one string of bytes, exactly as they are stored.
+//! The copy of a configuration that its history keeps for a version: its keys and values in one string of bytes,
+//! exactly as they are stored.
 //!
 //! Each key is a line `{length of the key} {length of the value} {key} {value}`. Nothing is escaped, so any bytes fit,
 //! and a copy is hardly larger than its content.

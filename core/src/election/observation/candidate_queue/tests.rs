@@ -105,7 +105,7 @@ struct Store {
 }
 
 impl Store {
-    fn turn(&mut self, name: u8, is_delete: bool) -> Change {
+    fn put_or_delete(&mut self, name: u8, is_delete: bool) -> Change {
         let name = if name == 0 { "deep/er".to_owned() } else { name.to_string() };
         self.revision += 1;
         let key = key(&name);
@@ -134,7 +134,7 @@ proptest! {
     /// in that order and without repetitions, and the last one is the current leader.
     #[test]
     fn the_leaders_are_shown_as_they_led(
-        turns in proptest::collection::vec((0u8..5, proptest::bool::weighted(0.4), 0u8..10), 1..150)
+        steps in proptest::collection::vec((0u8..5, proptest::bool::weighted(0.4), 0u8..10), 1..150)
     ) {
         let mut store = Store::default();
         let mut candidates = CandidateQueue::new(QUEUE.to_owned());
@@ -142,14 +142,14 @@ proptest! {
         let mut shown = vec![candidates.update(store.snapshot()).expect("the present state")];
         // The newest change of each key, while the consumer does not read.
         let mut unread: Vec<Change> = Vec::new();
-        for (name, is_delete, pace) in turns {
-            let change = store.turn(name, is_delete);
+        for (name, is_delete, delivery) in steps {
+            let change = store.put_or_delete(name, is_delete);
             if led.last() != Some(&store.leader()) {
                 led.push(store.leader());
             }
             unread.retain(|older| older.key() != change.key());
             unread.push(change);
-            match pace {
+            match delivery {
                 0..3 => {}
                 3 => {
                     unread.clear();

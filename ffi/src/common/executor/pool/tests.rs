@@ -5,11 +5,11 @@ use std::time::Duration;
 use super::*;
 
 /// A job that sends the id of its thread and is followed by `left` jobs like it.
-fn burst(left: usize, ran: Sender<ThreadId>) -> Job {
+fn job_chain(left: usize, ran: Sender<ThreadId>) -> Job {
     Box::new(move || {
         ran.send(thread::current().id()).expect("waited for");
         if left > 0 {
-            push_next(burst(left - 1, ran));
+            push_next(job_chain(left - 1, ran));
         }
     })
 }
@@ -25,7 +25,7 @@ fn jobs_that_follow_each_other_need_one_thread() {
         thread::yield_now();
     }
     let (ran, threads) = channel();
-    push(burst(1000, ran));
+    push(job_chain(1000, ran));
     let mut threads = std::iter::from_fn(|| threads.recv_timeout(Duration::from_secs(10)).ok());
     let first = threads.next().expect("runs");
     assert_eq!(threads.filter(|thread| *thread == first).count(), 1000);
