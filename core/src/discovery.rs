@@ -19,8 +19,8 @@
 //! reason, once until the entry can be read.
 //!
 //! # Costs
-//! `discover` and `services` are at most 1 request per 1,000 entries, and no proposal. A watch or a view starts with
-//! one such read. The first watch of a client opens a stream that the others share. After that each change is a
+//! `discover` and `services` are at most 1 request per 1,000 entries, and no Raft proposal. A watch or a view starts
+//! with one such read. The first watch of a client opens a stream that the others share. After that each change is a
 //! message, and no requests are sent. Reading a view costs no request.
 
 use std::sync::Arc;

@@ -12,7 +12,7 @@ use crate::loss_reason::LossReason;
 
 /// Something that is held until it is released or lost: a lock, a leadership or a lease.
 pub trait Losable: Send + Sync + 'static {
-    /// See [`Lock::loss`].
+    /// Waits until it is lost (true) or released (false). See [`Lock::loss`].
     fn loss(&self) -> impl Future<Output = bool> + Send + 'static;
     /// See [`Lock::loss_reason`].
     fn loss_reason(&self) -> Option<LossReason>;
@@ -22,7 +22,7 @@ pub trait Losable: Send + Sync + 'static {
 pub trait LockLike: Losable {
     /// See [`Lock::key`].
     fn key(&self) -> &str;
-    /// See [`Lock::token`].
+    /// The fencing token. See [`Lock::token`].
     fn token(&self) -> i64;
     /// See [`Lock::is_held`].
     fn is_held(&self) -> bool;

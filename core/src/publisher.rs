@@ -43,12 +43,12 @@ impl Publishers {
     }
 
     /// Starts to publish in the background.
-    pub(crate) fn start(&self, plan: PublishSpec) -> Publisher {
-        let shared = Arc::new(PublisherState::new(&plan, self.kv_client.clone().with_op(plan.key_kind.op())));
+    pub(crate) fn start(&self, spec: PublishSpec) -> Publisher {
+        let shared = Arc::new(PublisherState::new(&spec, self.kv_client.clone().with_op(spec.key_kind.op())));
         let parts = (self.leases.clone(), self.watches.clone(), self.tasks.clone());
-        let task = Task::new(shared.clone(), parts, self.removals.clone(), &plan);
+        let task = Task::new(shared.clone(), parts, self.removals.clone(), &spec);
         self.tasks.spawn_self_terminating(Box::new(task).run());
-        Publisher { shared, is_background: plan.background, removals: self.removals.clone(), removed: OnceLock::new() }
+        Publisher { shared, is_background: spec.background, removals: self.removals.clone(), removed: OnceLock::new() }
     }
 }
 
@@ -62,8 +62,8 @@ pub(crate) struct Publisher {
 
 impl Publisher {
     /// Waits until the key is written for the first time; or, if its health check does not pass, until etcd has
-    /// confirmed that it could be written. `timeout`: None for the client's request timeout. Returns at once if the
-    /// plan says `background`.
+    /// confirmed that it could be written. `timeout`: None for the client's request timeout. Returns at once if
+    /// [`PublishSpec`] says `background`.
     ///
     /// # Errors
     /// After an error, the publisher has ended.
@@ -79,7 +79,7 @@ impl Publisher {
         if Deadline::after(timeout / 2).limit(checked).await.is_err() {
             shared.change(|status| status.stop_awaiting_health_check());
         }
-        let Err(error) = stored(shared, shared.key_kind.op(), 1, deadline).await else { return Ok(()) };
+        let Err(error) = until_stored(shared, shared.key_kind.op(), 1, deadline).await else { return Ok(()) };
         // A request in flight is cancelled before the state changes. Then it is known whether it was sent.
         self.end();
         shared.until(|status| status.has_ended().then_some(())).await;
@@ -119,7 +119,7 @@ impl Publisher {
         change: impl FnOnce(&[u8]) -> Result<Vec<u8>>,
     ) -> Result<WriteFuture> {
         let version = self.shared.change(|status| change(status.value()).map(|value| status.replace(value)))?;
-        Ok(self.stored(op, version))
+        Ok(self.write_future(op, version))
     }
 
     /// Pauses or resumes. The desired state changes before this returns; the future waits until etcd has it.
@@ -128,12 +128,14 @@ impl Publisher {
             true => self.shared.key_kind.instance_or_key("registration.pause", "publication.pause"),
             false => self.shared.key_kind.instance_or_key("registration.resume", "publication.resume"),
         };
-        self.stored(op, self.shared.change(|status| status.pause(is_paused)))
+        self.write_future(op, self.shared.change(|status| status.pause(is_paused)))
     }
 
-    fn stored(&self, op: &'static str, version: u64) -> WriteFuture {
+    fn write_future(&self, op: &'static str, version: u64) -> WriteFuture {
         let shared = self.shared.clone();
-        Box::pin(async move { stored(&shared, op, version, Deadline::after(shared.kv_client.request_timeout())).await })
+        Box::pin(async move {
+            until_stored(&shared, op, version, Deadline::after(shared.kv_client.request_timeout())).await
+        })
     }
 
     /// Removes the key and revokes its lease. A later call returns the result of the first.
@@ -175,8 +177,8 @@ impl Drop for Publisher {
 /// Waits until a change is in etcd.
 pub(crate) type WriteFuture = futures_util::future::BoxFuture<'static, Result<()>>;
 
-/// Waits until this version, or a newer one, is in etcd.
-async fn stored(shared: &PublisherState, op: &'static str, version: u64, deadline: Deadline) -> Result<()> {
+/// Waits until this version of the desired state, or a newer one, is in etcd.
+async fn until_stored(shared: &PublisherState, op: &'static str, version: u64, deadline: Deadline) -> Result<()> {
     if let Ok(outcome) = deadline.limit(shared.until(|status| status.outcome(shared.key_kind, version))).await {
         return outcome.map_err(|error| error.with_op(op).with_key_if_missing(&shared.key));
     }

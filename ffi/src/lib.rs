@@ -1,13 +1,14 @@
 //! The C library. `include/gocore_etcd.h` is generated from it; `ffi/sections.txt` lists the files that are its
 //! sections.
 //!
-//! The documentation for C programs is in the header: its first page (`ffi/header.txt`) has the conventions, and each
+//! The documentation for C programs is in the header: its preamble (`ffi/header.txt`) has the conventions, and each
 //! function its own contract. This crate converts arguments, results and callbacks. The core does the work, and
 //! `gocore_etcd_core::bridge` has what C and Python share: waiting, cancelling, forks and errors.
 //!
 //! # Layout
 //! The modules have the names of the core's. The functions of `x.rs` that do not block are in `x/callbacks.rs`.
-//! - [`common`]: what all others share, such as arguments, errors, callbacks, and what is held
+//! - [`common`]: what all other modules share, such as arguments, errors, callbacks, and the code common to locks,
+//!   leaderships and leases
 //! - [`client`], [`cluster`]
 //! - [`kv`], [`watch`], [`lease`]
 //! - [`lock`], [`election`]
@@ -15,8 +16,8 @@
 //! - [`config`]
 //!
 //! # Why the functions are not `unsafe`
-//! The functions receive raw pointers, whose validity nobody can check. They rely on the conventions on the header's
-//! first page, and only `args` and `out` dereference them. Marking each of the more than 200 functions
+//! The functions receive raw pointers, whose validity nobody can check. They rely on the conventions in the header's
+//! preamble, and only `args` and `out` dereference them. Marking each of the more than 200 functions
 //! `unsafe` would add no information, and no Rust code calls them.
 
 // The types are named as in C.

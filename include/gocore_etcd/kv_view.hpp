@@ -94,7 +94,7 @@ private:
     detail::Handle<gocore_etcd_kv_view, gocore_etcd_kv_view_free> handle_;
 };
 
-/// The functions of Kv for views.
+/// A base class of Kv, with its functions that create views.
 template <typename Kv> class WithViews {
 public:
     /// Creates a view of a range. It starts to read in the background at once; KvView::wait_synced waits for the

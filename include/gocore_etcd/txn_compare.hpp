@@ -20,7 +20,9 @@ struct Compare {
     int32_t target = GOCORE_ETCD_TARGET_CREATE_REVISION;
     std::string key;
     Cmp cmp = Cmp::equal;
+    /// The operand if `target` is a revision, the version or the lease.
     int64_t number = 0;
+    /// The operand if `target` is the value.
     std::string bytes;
     /// If not empty, the condition applies to every key from `key` up to but not including `end`.
     std::string end;

@@ -59,29 +59,29 @@ def _deregister_leftovers(etcd: Etcd) -> None:
 
 
 @pytest.fixture(scope="session")
-def _etcd_of_session() -> Iterator[Etcd]:
+def _session_scoped_etcd() -> Iterator[Etcd]:
     yield from _serve(1)
 
 
 @pytest.fixture(scope="session")
-def _etcd_cluster_of_session() -> Iterator[Etcd]:
+def _session_scoped_etcd_cluster() -> Iterator[Etcd]:
     yield from _serve(3)
 
 
 @pytest.fixture
-def etcd(_etcd_of_session: Etcd) -> Etcd:
+def etcd(_session_scoped_etcd: Etcd) -> Etcd:
     """Return a private etcd without keys, with ``endpoint``, ``freeze()``, ``restart()``, ``expire(lock)`` and more.
 
     All tests of a process use the same server. Before each test, its keys are deleted, and the instances that earlier
     tests have registered are deregistered.
     """
-    return _reset(_etcd_of_session)
+    return _reset(_session_scoped_etcd)
 
 
 @pytest.fixture
-def etcd_cluster(_etcd_cluster_of_session: Etcd) -> Etcd:
+def etcd_cluster(_session_scoped_etcd_cluster: Etcd) -> Etcd:
     """Return a private etcd of three members. ``etcd_cluster.stop(etcd_cluster.leader())`` stops only one of them."""
-    return _reset(_etcd_cluster_of_session)
+    return _reset(_session_scoped_etcd_cluster)
 
 
 @pytest.fixture

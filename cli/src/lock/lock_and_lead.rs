@@ -33,8 +33,8 @@ pub(crate) struct TimingFlags {
 }
 
 impl TimingFlags {
-    pub(crate) fn ttl(&self, default: Duration) -> Duration {
-        let ttl = self.ttl.filter(|ttl| !ttl.is_zero()).unwrap_or(default);
+    pub(crate) fn ttl(&self, default_ttl: Duration) -> Duration {
+        let ttl = self.ttl.filter(|ttl| !ttl.is_zero()).unwrap_or(default_ttl);
         // TTLs in etcd are integer seconds.
         Duration::from_secs((ttl.as_secs() + u64::from(ttl.subsec_nanos() > 0)).max(1))
     }
@@ -49,9 +49,9 @@ impl TimingFlags {
         if self.wait_for_etcd { ConnectMode::Wait(self.deadline(timeout)) } else { ConnectMode::Now }
     }
 
-    /// The watchdog's options.
-    pub(crate) fn watchdog_options(&self, default: Duration) -> CliResult<Options> {
-        let ttl = self.ttl(default);
+    /// The options of the watchdog, the process that starts and kills the command.
+    pub(crate) fn watchdog_options(&self, default_ttl: Duration) -> CliResult<Options> {
+        let ttl = self.ttl(default_ttl);
         let grace = self.grace.unwrap_or(ttl / 3);
         // Renewals come every third of the TTL, so with a longer grace an ordinary renewal would count as overdue.
         if grace > ttl / 2 {
@@ -72,7 +72,7 @@ pub(crate) struct LockArguments {
     /// The name of the lock
     name: String,
     #[command(flatten)]
-    times: TimingFlags,
+    timing: TimingFlags,
     /// How long to wait for the lock; 0 for a single try [default: no timeout]
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     timeout: Option<Duration>,
@@ -100,7 +100,7 @@ pub(crate) struct LeadArguments {
     #[arg(long)]
     id: String,
     #[command(flatten)]
-    times: TimingFlags,
+    timing: TimingFlags,
     /// The command and its arguments
     #[arg(last = true, required = true)]
     command: Vec<OsString>,
@@ -108,11 +108,11 @@ pub(crate) struct LeadArguments {
 
 impl LockArguments {
     pub(crate) fn watchdog_options(&self) -> CliResult<Options> {
-        self.times.watchdog_options(gocore_etcd_core::lock::DEFAULT_LOCK_TTL)
+        self.timing.watchdog_options(gocore_etcd_core::lock::DEFAULT_LOCK_TTL)
     }
 
     pub(crate) fn connect_mode(&self) -> ConnectMode {
-        self.times.connect_mode(self.timeout)
+        self.timing.connect_mode(self.timeout)
     }
 
     pub(crate) async fn run(self, client: &Client, supervisor: &mut Supervisor) -> CliResult<ExitCode> {
@@ -127,14 +127,14 @@ impl LockArguments {
 
     /// Waits for the lock, at most until the timeout.
     async fn acquire(&self, client: &Client) -> CliResult<Lock> {
-        let (name, ttl) = (self.name.as_str(), self.times.ttl(gocore_etcd_core::lock::DEFAULT_LOCK_TTL));
+        let (name, ttl) = (self.name.as_str(), self.timing.ttl(gocore_etcd_core::lock::DEFAULT_LOCK_TTL));
         let options = LockOptions::new().shared(self.shared).limit(self.limit);
         let taken = |why: String| Failure::new(failure::TAKEN, format!("the lock {name} is taken{why}"));
         if self.timeout == Some(Duration::ZERO) {
             return client.try_lock_with(name, ttl, options).await?.ok_or_else(|| taken(String::new()));
         }
         let wait = async {
-            let mut waits_for_etcd = self.times.wait_for_etcd;
+            let mut waits_for_etcd = self.timing.wait_for_etcd;
             loop {
                 match client.lock_with(name, ttl, options).await {
                     // The place in the queue is lost if etcd is unavailable for longer than the TTL. It may still be
@@ -148,7 +148,9 @@ impl LockArguments {
                 }
             }
         };
-        let Some((deadline, max_wait)) = self.times.deadline(self.timeout).zip(self.timeout) else { return wait.await };
+        let Some((deadline, max_wait)) = self.timing.deadline(self.timeout).zip(self.timeout) else {
+            return wait.await;
+        };
         match timeout_at(deadline, wait).await {
             Ok(result) => result,
             Err(_) if is_available(client).await => Err(taken(format!(", even after {max_wait:?}"))),
@@ -165,7 +167,7 @@ pub(crate) fn token_variable(lock: &Lock) -> (String, Option<String>) {
     ("GOCORE_ETCD_LOCK_TOKEN".to_owned(), Some(lock.token().to_string()))
 }
 
-/// The failure of a command that was terminated because of its lock.
+/// The failure of a command that was terminated because its lock was lost.
 pub(crate) fn lock_lost(client: &Client, name: &str, lock: &Lock) -> Failure {
     Failure::new(failure::LOST, format!("the lock {name} was lost: {}", describe_loss(client, lock.loss_reason())))
 }
@@ -180,16 +182,16 @@ async fn is_available(client: &Client) -> bool {
 
 impl LeadArguments {
     pub(crate) fn watchdog_options(&self) -> CliResult<Options> {
-        self.times.watchdog_options(gocore_etcd_core::election::DEFAULT_ELECTION_TTL)
+        self.timing.watchdog_options(gocore_etcd_core::election::DEFAULT_ELECTION_TTL)
     }
 
     pub(crate) fn connect_mode(&self) -> ConnectMode {
-        self.times.connect_mode(None)
+        self.timing.connect_mode(None)
     }
 
     pub(crate) async fn run(self, client: &Client, supervisor: &mut Supervisor) -> CliResult<ExitCode> {
-        let Self { name, id, times, command } = self;
-        let ttl = times.ttl(gocore_etcd_core::election::DEFAULT_ELECTION_TTL);
+        let Self { name, id, timing, command } = self;
+        let ttl = timing.ttl(gocore_etcd_core::election::DEFAULT_ELECTION_TTL);
         loop {
             let campaign = async { Ok(client.campaign(&name, &id, ttl).await) };
             let leadership = match supervisor.interruptible(campaign).await? {

@@ -1,4 +1,5 @@
-//! The value of a session's record: it describes the process, for operators who inspect locks.
+//! The value of a session's record, the key `{prefix}/.gocore/sessions/{lease}`: it describes the process, for
+//! operators who inspect locks.
 
 use std::time::{Duration, SystemTime};
 

@@ -6,11 +6,12 @@ use crate::client_config::ClientConfig;
 use crate::lease_client::Ttl;
 
 #[test]
-fn a_name_is_claimed_by_its_key_only_if_no_contender_uses_it() {
-    let names = KeyReservations::of(0xab);
+fn a_key_can_be_reserved_only_if_no_contender_uses_it() {
+    let lease_id = 0xab;
+    let names = KeyReservations::of(lease_id);
     let used = [KeyReservations::reserve(&names, "/q/"), KeyReservations::reserve(&names, "/q/")];
     assert_eq!(used.each_ref().map(KeyReservation::key), ["/q/ab", "/q/ab-1"]);
-    for (key, is_claimed) in [
+    for (key, is_reserved) in [
         ("/q/ab", false),
         ("/q/ab-1", false),
         ("/q/ab-2", true),
@@ -23,8 +24,8 @@ fn a_name_is_claimed_by_its_key_only_if_no_contender_uses_it() {
         ("/q/cd", false),
         ("ab", false),
     ] {
-        let claimed = KeyReservations::reserve_unused(&names, key);
-        assert_eq!(claimed.map(|name| name.key()), is_claimed.then(|| key.to_owned()), "{key}");
+        let reserved = KeyReservations::reserve_unused(&names, key);
+        assert_eq!(reserved.map(|name| name.key()), is_reserved.then(|| key.to_owned()), "{key}");
     }
 }
 
@@ -38,7 +39,7 @@ async fn a_key_that_is_missing_in_an_old_response_does_not_count_as_deleted() {
     let ttl = Ttl::new("test", Duration::ZERO, Duration::from_secs(10)).expect("valid");
     let session = sessions.join(ttl, "test", Deadline::NEVER).await.expect("a session");
     session.delete_key(kv_client, "/k").await.expect("there is none");
-    // From here on, all responses are older than the fence.
+    // From here on, all responses are older than the fence: the last known mod revision of the session's own key.
     session.update_fence(i64::MAX);
     let error = session.delete_key(kv_client, "/k").await.expect_err("it may exist");
     assert!(error.is_retryable(), "{error}");

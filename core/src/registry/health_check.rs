@@ -18,7 +18,7 @@ mod verdicts;
 
 const DEFAULT_INTERVAL: Duration = Duration::from_secs(5);
 
-/// Why a check has failed.
+/// The result of a check. The error says why it has failed.
 type Outcome = std::result::Result<(), String>;
 
 /// A health check for [`Client::register_checked`](crate::Client::register_checked). The instance is listed only while
@@ -96,7 +96,7 @@ impl HealthCheck {
         zero.map_or(Ok(()), |(argument, _)| Err(Error::invalid(op, argument, "must be more than 0")))
     }
 
-    /// Runs the checks until the publisher or its client ends.
+    /// Runs the checks until the client ends, or the publisher, which keeps the instance's key in etcd.
     pub(super) fn start(self, tasks: &Tasks, publisher: &Publisher) {
         let (reporter, key, own_tasks) = (publisher.health_reporter(), printable(publisher.key()), tasks.clone());
         tasks.spawn(async move {

@@ -29,8 +29,8 @@ pub(crate) fn unknown_variant(op: &'static str, value: impl fmt::Debug) -> Error
     new_error(ErrorKind::Internal, op, format!("Python has no value for {value:?}"))
 }
 
-/// An error among events. The consumer makes the exception when it raises it, because that runs Python code, which a
-/// signal handler can interrupt.
+/// An error in a stream of events. The consumer makes the exception when it raises it, because that runs Python code,
+/// which a signal handler can interrupt.
 #[pyclass(frozen, module = "gocore_etcd._native")]
 pub(crate) struct ErrorEvent(pub(crate) Error);
 

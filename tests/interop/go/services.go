@@ -20,7 +20,7 @@ func (a *agent) services(ctx context.Context, c command) error {
 		a.registration = registration
 		emit("registered", event{"lease": registration.LeaseID(), "at_ns": now()})
 	case "update":
-		// The package has no update. Register the instance again, then end the previous registration.
+		// go-core/etcd has no update. Register the instance again, then end the previous registration.
 		before, instance := a.registration, a.registration.Info()
 		instance.Address = c.Address
 		registration, err := a.client.Register(ctx, instance, c.ttl())
@@ -58,7 +58,7 @@ func (a *agent) services(ctx context.Context, c command) error {
 	return nil
 }
 
-// formatMetadata returns an instance's metadata in the format of the protocol.
+// formatMetadata returns an instance's metadata as the test agents report it: "?key=value" for each entry.
 func formatMetadata(instance etcd.Descriptor) string {
 	var text strings.Builder
 	for _, key := range slices.Sorted(maps.Keys(instance.Metadata)) {

@@ -6,8 +6,8 @@ use super::options::{Certificate, ServerOptions, Tls};
 use super::{Membership, Ports, Timing};
 use crate::binary::{Etcd, Version};
 
-/// The first version that can run without fsync. Tests do not need it, because they never simulate a power failure.
-const NO_FSYNC: Version = Version { major: 3, minor: 5, patch: 0 };
+/// The first version that can run without fsync. Tests need no fsync, because they never simulate a power failure.
+const NO_FSYNC_SINCE: Version = Version { major: 3, minor: 5, patch: 0 };
 
 pub(super) fn flags(
     etcd: &Etcd,
@@ -25,7 +25,7 @@ pub(super) fn flags(
         "--log-outputs=stderr".into(),
         "--log-level=warn".to_owned(),
     ]);
-    if etcd.version >= NO_FSYNC {
+    if etcd.version >= NO_FSYNC_SINCE {
         flags.push("--unsafe-no-fsync".into());
     }
     match &options.tls {

@@ -13,12 +13,12 @@ use crate::fixtures::{Directory, manager, settings};
 const DIRECTORY: &str = "CONFIG_MANAGER_TEST_DIRECTORY";
 
 /// Whether this is the prepared process. If not, runs the test `test` there, started by `command`.
-fn run_in_prepared_process(test: &str, place: &Directory, command: &mut Command) -> bool {
+fn run_in_prepared_process(test: &str, directory: &Directory, command: &mut Command) -> bool {
     if env::var_os(DIRECTORY).is_some() {
         return true;
     }
     let test = format!("process::{test}");
-    let command = command.args(["--exact", &test, "--nocapture"]).env(DIRECTORY, place.path());
+    let command = command.args(["--exact", &test, "--nocapture"]).env(DIRECTORY, directory.path());
     let output = command.output().expect("a process");
     let text = String::from_utf8_lossy(&output.stdout);
     let errors = String::from_utf8_lossy(&output.stderr);
@@ -42,11 +42,11 @@ async fn environment_variables_count_when_asked_for_below_the_overrides() {
     ) {
         return;
     }
-    let place = env::var(DIRECTORY).expect("a directory");
-    let without = manager(settings("a", 80)).path(&place);
+    let config_dir = env::var(DIRECTORY).expect("a directory");
+    let without = manager(settings("a", 80)).path(&config_dir);
     assert_eq!(without.read().await.expect("read").server.port, 1);
     let log = Log::capture("gocore_etcd_core=warn");
-    let with = || manager(settings("a", 80)).path(&place).environment(true);
+    let with = || manager(settings("a", 80)).path(&config_dir).environment(true);
     let read = with().read().await.expect("read");
     assert_eq!((read.server.port, read.max_connections, read.host.as_str()), (8080, 7, "a"));
     assert!(log.lines(&["WARN", "APP_TOKEN"]).len() == 1 && !log.text().contains("hush"), "{}", log.text());

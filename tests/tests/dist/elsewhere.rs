@@ -11,7 +11,8 @@ use gocore_etcd_tests::{debian, skip_unsupported};
 
 use crate::{UserMachine, example_source, release, run_checked};
 
-/// Unpacks the archive of a platform, and compiles the program in C for it, with these arguments.
+/// Unpacks the archive of a platform, and compiles the C example for it, with these arguments. Returns the directory
+/// of the libraries, and the program.
 fn compile_for(user: &UserMachine, platform: Platform, args: &[&str]) -> (PathBuf, PathBuf) {
     let (tree, program) = (user.unpack(platform, "release"), user.path("program"));
     let zig = Zig::get().expect("a compiler").cc(platform);
@@ -28,8 +29,8 @@ fn compile_for(user: &UserMachine, platform: Platform, args: &[&str]) -> (PathBu
 }
 
 /// A package of Debian, unpacked.
-fn unpacked(package: &str, only: &str) -> PathBuf {
-    debian::unpacked(package, only).unwrap_or_else(|why| panic!("{why:#}"))
+fn unpacked(package: &str, path_in_package: &str) -> PathBuf {
+    debian::unpacked(package, path_in_package).unwrap_or_else(|why| panic!("{why:#}"))
 }
 
 /// The emulator for programs on Arm.
@@ -37,8 +38,8 @@ pub(crate) fn emulator() -> PathBuf {
     unpacked("qemu-user-static", "./usr/bin/qemu-aarch64-static").join("usr/bin/qemu-aarch64-static")
 }
 
-/// Whether this machine can run the packages of this platform, and has them. If not, this reports it. The quick
-/// packages that the tests build are not for Arm.
+/// Whether this machine can run the packages of this platform, and has them. If not, this reports it. The
+/// packages that the tests build themselves are not for Arm.
 pub(crate) fn can_run(platform: Platform, what: &str) -> bool {
     if env::consts::ARCH != "x86_64" {
         skip_unsupported(what, "this machine is not x86-64");

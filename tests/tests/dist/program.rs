@@ -9,19 +9,19 @@ use gocore_etcd_tests::skip::is_omitted;
 use crate::elsewhere::{can_run, emulator};
 use crate::{UserMachine, files, run_checked};
 
-/// Runs a command with a lock. `start` is the program, with an emulator before it if it needs one.
-fn holds_a_lock(user: &UserMachine, mut start: Command) {
-    start.args(["--endpoints", &user.server.endpoint(), "lock", "jobs/cleanup", "--", "echo", "locked"]);
-    assert_eq!(run_checked(&mut start).stdout, b"locked\n");
+/// Runs a command with a lock. `program` starts `gocore-etcd`, through an emulator if it needs one.
+fn assert_runs_under_lock(user: &UserMachine, mut program: Command) {
+    program.args(["--endpoints", &user.server.endpoint(), "lock", "jobs/cleanup", "--", "echo", "locked"]);
+    assert_eq!(run_checked(&mut program).stdout, b"locked\n");
 }
 
 /// bash finds the completion for the program, which must be on its PATH.
 fn bash_completes(user: &UserMachine, prefix: &Path) {
     let script = prefix.join("share/bash-completion/completions/gocore-etcd");
-    let ask = "PATH=$1:$PATH; . \"$2\"; COMP_WORDS=(gocore-etcd serv) COMP_CWORD=1; \
-               _gocore__etcd gocore-etcd serv gocore-etcd; echo \"${COMPREPLY[@]}\"";
+    let shell_code = "PATH=$1:$PATH; . \"$2\"; COMP_WORDS=(gocore-etcd serv) COMP_CWORD=1; \
+                      _gocore__etcd gocore-etcd serv gocore-etcd; echo \"${COMPREPLY[@]}\"";
     let mut bash = user.command("bash");
-    let output = run_checked(bash.args(["-c", ask, "bash"]).arg(prefix.join("bin")).arg(script));
+    let output = run_checked(bash.args(["-c", shell_code, "bash"]).arg(prefix.join("bin")).arg(script));
     assert_eq!(output.stdout, b"services\n", "{output:?}");
 }
 
@@ -38,7 +38,7 @@ async fn the_program_in_every_archive_runs() {
         let tree = user.unpack(platform, "programs");
         let program = tree.join("bin/gocore-etcd");
         if platform.architecture() == "x86_64" {
-            holds_a_lock(&user, user.command(program));
+            assert_runs_under_lock(&user, user.command(program));
             bash_completes(&user, &tree);
         } else {
             // The emulator lacks a system call that `lock` needs to supervise its command.
@@ -60,6 +60,6 @@ async fn the_program_from_its_package_of_debian_needs_no_other() {
     let depends = run_checked(user.command("dpkg-deb").arg("--field").arg(package).arg("Depends")).stdout;
     assert_eq!(String::from_utf8_lossy(&depends).trim(), "");
     let prefix = user.path("root").join("usr");
-    holds_a_lock(&user, user.command(prefix.join("bin/gocore-etcd")));
+    assert_runs_under_lock(&user, user.command(prefix.join("bin/gocore-etcd")));
     bash_completes(&user, &prefix);
 }

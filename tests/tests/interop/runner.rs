@@ -82,7 +82,7 @@ pub(crate) fn is_go(program: &Program) -> bool {
     program.language == Language::Go
 }
 
-/// Gives an agent a command.
+/// Gives a command to an agent, the running process of a [`Program`].
 pub(crate) fn send(agent: &mut Agent, command: Value) {
     agent.send(&command).expect("the agent listens");
 }
@@ -120,7 +120,7 @@ pub(crate) async fn run(scenarios: &[Scenario]) {
                     let pair_name = pair.name();
                     let why = match timeout(TIMEOUT, AssertUnwindSafe(scenario(pair)).catch_unwind()).await {
                         Ok(Ok(())) => return None,
-                        Ok(Err(panic)) => text_of(&*panic),
+                        Ok(Err(panic)) => panic_message(&*panic),
                         Err(_) => format!("not ended after {TIMEOUT:?}"),
                     };
                     Some(format!("{pair_name}: {name}: {why}{}", last_lines(&output)))
@@ -137,7 +137,7 @@ fn last_lines(output: &Mutex<Vec<(Language, LastLines)>>) -> String {
     output.iter().map(|(language, lines)| format!("\n the last lines in {}:{lines}", language.name())).collect()
 }
 
-fn text_of(panic: &(dyn Any + Send)) -> String {
+fn panic_message(panic: &(dyn Any + Send)) -> String {
     let text = panic.downcast_ref::<String>().map(String::as_str);
     text.or_else(|| panic.downcast_ref::<&str>().copied()).unwrap_or("it panicked").to_owned()
 }

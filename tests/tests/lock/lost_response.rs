@@ -1,4 +1,5 @@
-//! Requests whose response is lost, or that are abandoned, leave nothing behind and do not affect the session.
+//! Requests whose response is lost, or that are abandoned, leave nothing behind and do not affect the session:
+//! the lease that the locks of one client with the same TTL share.
 
 use std::time::Duration;
 
@@ -54,12 +55,12 @@ async fn requests_with_lost_responses_are_resolved_and_abandoned_attempts_leave_
 async fn an_attempt_that_joins_a_failing_session_keeps_its_own_timeout() {
     let server = Server::plain().await;
     let proxy = Proxy::start(server.address());
-    let request = Duration::from_secs(3);
-    let ours = with_short_timeout(&proxy, request).await;
+    let request_timeout = Duration::from_secs(3);
+    let ours = with_short_timeout(&proxy, request_timeout).await;
     proxy.cut();
     let first = Kind::Lock.spawn_acquire(&ours, "k", TTL);
     // A fixed sleep, so that the second attempt joins a session that soon fails to begin.
-    sleep(request / 2).await;
+    sleep(request_timeout / 2).await;
     let second = Kind::Election.spawn_acquire(&ours, "k", TTL);
     outcome(first).await.expect_err("etcd was unavailable for its whole time");
     proxy.pass();
@@ -72,7 +73,7 @@ async fn an_attempt_whose_lease_expires_while_its_session_starts_gets_another_se
     let proxy = Proxy::start(server.address());
     let ours = client([proxy.endpoint()]).await;
     let (before, now) = (server.metrics().await, async || server.metrics().await);
-    // The session record arrives two delays after the grant, when its lease has expired.
+    // The put of the session's own key (its record) arrives two delays after the grant, when its lease has expired.
     proxy.delay(Duration::from_millis(1600));
     let attempt = Kind::Lock.spawn_acquire(&ours, "k", Duration::from_secs(2));
     let put = async || (now().await.requests_of("Put") > before.requests_of("Put")).then_some(());

@@ -1,15 +1,15 @@
 //! `cargo xtask demo`: demonstrates the library's guarantees with processes in every language, against a real etcd.
 //!
 //! - [`environment`]: the etcd server, private or the user's own, and the cleanup afterwards
-//! - [`build`]: builds the agent programs, one per language
+//! - [`build`]: builds the agents: one program per language that executes commands from its stdin
 //! - [`setup`]: `cargo xtask setup`, which builds the same and exits
 //! - [`workers`]: the agents, each in its own OS process
 //! - [`lock`], [`election`], [`services`], [`configuration`], [`restart`]: the five parts of the demo
-//! - [`shell`]: a last step, which shows the command line
+//! - [`shell`]: a last step, which shows the command line program
 //! - [`contest`]: the names and messages in which the lock and the election differ
 //! - [`scenario`], [`fault`]: the steps that lock and election share
 //! - [`output`]: formats the output
-//! - [`verdict`]: lists the promises and whether they held
+//! - [`verdict`]: lists the promises (the guarantees that a part demonstrates) and whether they held
 
 mod build;
 mod configuration;
@@ -62,9 +62,9 @@ fn run(options: &Options) -> Result<()> {
         Etcd::locate()?;
     }
     let programs = build::programs()?;
-    let [.., command_line] = build::files()?;
+    let [.., cli_program] = build::files()?;
     let runtime = Builder::new_current_thread().enable_all().build()?;
-    runtime.block_on(demonstrate(options, programs, &command_line))
+    runtime.block_on(demonstrate(options, programs, &cli_program))
 }
 
 /// Shows locks, elections, services and configuration in every language, on a private etcd or on yours.
@@ -91,17 +91,17 @@ fn endpoint(argument: &str) -> Result<String, &'static str> {
 }
 
 /// Runs the demo. A signal interrupts it at any time. Everything it has created is removed in any case.
-async fn demonstrate(options: &Options, programs: Programs, command_line: &Path) -> Result<()> {
+async fn demonstrate(options: &Options, programs: Programs, cli_program: &Path) -> Result<()> {
     let mut signals = Signals::listen()?;
     let mut environment = tokio::select! {
         environment = Environment::start(options) => environment?,
         () = signals.any() => bail!(INTERRUPTED),
     };
-    let missing = programs.missing();
+    let missing_languages = programs.missing();
     let mut workers = Workers::of(programs.here);
     let output = Output::start(workers.names());
     let outcome = tokio::select! {
-        outcome = parts(&mut environment, &mut workers, &missing, command_line, &output) => outcome,
+        outcome = run_parts(&mut environment, &mut workers, &missing_languages, cli_program, &output) => outcome,
         () = signals.any() => {
             output.interrupted();
             Err(anyhow!(INTERRUPTED))
@@ -115,19 +115,19 @@ async fn demonstrate(options: &Options, programs: Programs, command_line: &Path)
 
 /// Runs all parts, one after the other, each with new workers. Fails if a part could not finish or a promise did not
 /// hold.
-async fn parts(
+async fn run_parts(
     environment: &mut Environment,
     workers: &mut Workers,
-    missing: &str,
-    command_line: &Path,
+    missing_languages: &str,
+    cli_program: &Path,
     output: &Output,
 ) -> Result<()> {
-    let first = lock::run(environment, workers, missing, output).await?.print(output);
+    let first = lock::run(environment, workers, missing_languages, output).await?.print(output);
     let second = election::run(environment, workers, output).await?.print(output);
     let third = services::run(environment, workers, output).await?.print(output);
     let fourth = configuration::run(environment, workers, output).await?.print(output);
     let fifth = restart::run(environment, workers, output).await?.print(output);
-    shell::run(environment, command_line, output).await?;
+    shell::run(environment, cli_program, output).await?;
     verdict::outcome(first + second + third + fourth + fifth)
 }
 

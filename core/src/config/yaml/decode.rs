@@ -10,8 +10,8 @@ use crate::config::flatten::MAX_DEPTH;
 use crate::config::raw_value::{Entries, RawValue};
 use crate::config::value::Value;
 
-/// How many values aliases may add. yaml.v2 has a similar limit. Long strings count as several values.
-const MAX_ALIASED: usize = 400_000;
+/// How many values aliases may add. Go's yaml.v2 has a similar limit. Long strings count as several values.
+const MAX_VALUES_FROM_ALIASES: usize = 400_000;
 /// How many maps with a repeated key are reported.
 const MAX_REPEATED_KEYS: usize = 10;
 
@@ -60,7 +60,7 @@ pub(super) fn root(tree: &Tree<'_>) -> Result<RawValue, YamlError> {
 /// The value of one node.
 pub(super) fn value_at(tree: &Tree<'_>, index: usize) -> Result<RawValue, YamlError> {
     match tree.node(index) {
-        Some(node) => Decoder { tree, aliases: 0, aliased: 0 }.value(node, 0),
+        Some(node) => Decoder { tree, alias_depth: 0, values_from_aliases: 0 }.value(node, 0),
         None => Ok(RawValue::Scalar { value: Value::Null, text: Some(String::new()) }),
     }
 }
@@ -68,9 +68,9 @@ pub(super) fn value_at(tree: &Tree<'_>, index: usize) -> Result<RawValue, YamlEr
 struct Decoder<'a> {
     tree: &'a Tree<'a>,
     /// The number of aliases that lead to the current value.
-    aliases: usize,
+    alias_depth: usize,
     /// How many values aliases have added so far. A string counts once more for every 64 bytes.
-    aliased: usize,
+    values_from_aliases: usize,
 }
 
 impl<'a> Decoder<'a> {
@@ -81,10 +81,10 @@ impl<'a> Decoder<'a> {
 
     /// Refuses a node if aliases make the document too large, or nest it more deeply than the text does.
     fn check_limits(&mut self, node: &Node, depth: usize) -> Result<(), YamlError> {
-        if self.aliases > 0 {
+        if self.alias_depth > 0 {
             let length = if let Kind::Scalar(Value::Text(text)) = &node.kind { text.len() } else { 0 };
-            self.aliased += 1 + length / 64;
-            if self.aliased > MAX_ALIASED {
+            self.values_from_aliases += 1 + length / 64;
+            if self.values_from_aliases > MAX_VALUES_FROM_ALIASES {
                 return Err(node.error("aliases make the document too large"));
             }
         }
@@ -106,11 +106,11 @@ impl<'a> Decoder<'a> {
                 self.fill(&mut map, entries, depth)?;
                 Ok(RawValue::map(map))
             }
-            Kind::Alias(_) => self.below_alias(node, |this, target| this.value(target, depth)),
+            Kind::Alias(_) => self.with_alias_target(node, |this, target| this.value(target, depth)),
         }
     }
 
-    /// The text of a null, boolean or number without quotes and tag. `!!float 1` gets `1.0`, which a copy of it has.
+    /// The text of a null, boolean or number without quotes and tag. `!!float 1` gets `1.0`, as it would be written.
     fn source_text(&self, node: &Node, value: &Value) -> Option<String> {
         let text = self.tree.text.get(node.start..node.end)?.trim();
         match value {
@@ -121,16 +121,16 @@ impl<'a> Decoder<'a> {
         }
     }
 
-    fn below_alias<T>(
+    fn with_alias_target<T>(
         &mut self,
         alias: &'a Node,
         then: impl FnOnce(&mut Self, &'a Node) -> Result<T, YamlError>,
     ) -> Result<T, YamlError> {
         let Kind::Alias(target) = alias.kind else { return then(self, alias) };
         let target = self.tree.node(target).ok_or_else(|| alias.error("an unknown anchor"))?;
-        self.aliases += 1;
+        self.alias_depth += 1;
         let result = then(self, target);
-        self.aliases -= 1;
+        self.alias_depth -= 1;
         result
     }
 
@@ -164,7 +164,7 @@ impl<'a> Decoder<'a> {
 
     fn merge_one(&mut self, map: &mut Entries, value: &'a Node, depth: usize) -> Result<(), YamlError> {
         self.check_limits(value, depth)?;
-        self.below_alias(value, |this, target| match &target.kind {
+        self.with_alias_target(value, |this, target| match &target.kind {
             Kind::Map(entries) => this.fill(map, entries, depth),
             _ => Err(value.error("only a map, or a list of maps, can be merged")),
         })

@@ -1,9 +1,10 @@
 //! Writes multi-line strings as blocks: literal (`|`) or folded (`>`).
 
-/// Up to this length, the lines of a folded scalar are compared. In a longer one, all paragraphs become single lines.
-const MAX_COMPARED: usize = 32 << 10;
+/// Up to this length, a folded scalar is compared with its old lines in the file, to keep their line breaks. In a
+/// longer one, all paragraphs become single lines.
+const MAX_COMPARED_BYTES: usize = 32 << 10;
 
-/// A block scalar without its place in a file.
+/// A block scalar whose lines are not indented yet.
 pub(super) struct BlockScalar {
     /// `|` or `>`, and what follows it.
     pub(super) header: String,
@@ -60,14 +61,14 @@ fn chomp(text: &str) -> Option<(&str, &'static str)> {
 }
 
 /// Writes a string as a folded scalar (`>`), in which a line break is read as a space. Keeps the lines of `before`, the
-/// content of the file, that have not changed. None if that is impossible.
+/// scalar's old text in the file, that have not changed. None if that is impossible.
 pub(super) fn folded(text: &str, before: &str) -> Option<BlockScalar> {
     let (content, chomping) = chomp(text)?;
     if content.split('\n').any(|line| line.starts_with([' ', '\t'])) {
         return None;
     }
     let before = before.lines().skip(1).map(str::trim).filter(|line| !line.is_empty());
-    let before: Vec<&str> = before.filter(|_| text.len() <= MAX_COMPARED).take(1000).collect();
+    let before: Vec<&str> = before.filter(|_| text.len() <= MAX_COMPARED_BYTES).take(1000).collect();
     let mut lines: Vec<String> = Vec::new();
     for paragraph in content.split('\n') {
         // Without an empty line between them, two lines in the file are one in the string.
@@ -86,13 +87,13 @@ fn refold<'a>(paragraph: &'a str, before: &[&str]) -> Vec<String> {
     // A line of the file neither starts nor ends with a space of the string.
     let is_line = |rest: &&str| !rest.is_empty() && !rest.starts_with([' ', '\t']) && !rest.ends_with([' ', '\t']);
     let (mut rest, mut first, mut last) = (paragraph, Vec::new(), Vec::new());
-    let below = |rest: &'a str, line: &str| rest.strip_prefix(line)?.strip_prefix(' ').filter(is_line);
-    while let Some((line, left)) = before.iter().find_map(|line| Some((*line, below(rest, line)?))) {
+    let strip_first = |rest: &'a str, line: &str| rest.strip_prefix(line)?.strip_prefix(' ').filter(is_line);
+    while let Some((line, left)) = before.iter().find_map(|line| Some((*line, strip_first(rest, line)?))) {
         first.push(line.to_owned());
         rest = left;
     }
-    let above = |rest: &'a str, line: &str| rest.strip_suffix(line)?.strip_suffix(' ').filter(is_line);
-    while let Some((line, left)) = before.iter().find_map(|line| Some((*line, above(rest, line)?))) {
+    let strip_last = |rest: &'a str, line: &str| rest.strip_suffix(line)?.strip_suffix(' ').filter(is_line);
+    while let Some((line, left)) = before.iter().find_map(|line| Some((*line, strip_last(rest, line)?))) {
         last.push(line.to_owned());
         rest = left;
     }

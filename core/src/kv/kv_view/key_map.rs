@@ -34,13 +34,13 @@ pub(super) struct KeyMapUpdater {
     snapshot: Option<Keys>,
     /// The newest state of each key that has changed and is not shown yet; None if it was deleted.
     pending: BTreeMap<Vec<u8>, Option<Arc<KeyValue>>>,
-    is_settled: bool,
+    is_consistent: bool,
 }
 
 impl KeyMapUpdater {
     /// Takes an update or an error of the watch. [`KeyMapUpdater::apply`] must follow.
     pub(super) fn update(&mut self, update: Result<Update>) {
-        self.is_settled = self.progress.record(&update);
+        self.is_consistent = self.progress.record(&update);
         match update {
             Ok(Update::Resync(snapshot)) => {
                 self.pending.clear();
@@ -56,7 +56,7 @@ impl KeyMapUpdater {
 
     /// Publishes the pending changes if they form a consistent state.
     pub(super) fn apply(&mut self, map: &mut KeyMap) {
-        if self.is_settled {
+        if self.is_consistent {
             self.progress.version += 1;
             if let Some(keys) = self.snapshot.take() {
                 map.keys = keys;

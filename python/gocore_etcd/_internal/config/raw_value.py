@@ -1,4 +1,4 @@
-"""Values of a document together with how they were written. Native code makes them for ``typed.py``."""
+"""Configuration values together with how they were written. The Rust extension makes them for ``typed.py``."""
 
 from __future__ import annotations
 
@@ -16,14 +16,14 @@ class RawScalar:
 
 @dataclass(frozen=True, slots=True, repr=False)
 class Variable:
-    """The text of an environment variable that is also a list or a dict, where the type is not known."""
+    """The text of an environment variable that also parses as a list or a dict, for a field of unknown type."""
 
     text: str
     parsed: Any
 
 
 class RawMap(dict[str, Any]):
-    """A map of a document."""
+    """A map in a configuration."""
 
     __slots__ = ("from_dots", "is_cleared")
 
@@ -34,7 +34,8 @@ class RawMap(dict[str, Any]):
             entries: the entries.
             from_dots: whether the map comes only from dots in a key of etcd. Where no map belongs, the dots are a part
                 of the name of an entry.
-            is_cleared: whether a higher layer has ``null`` in its place. Then it is None, if its field accepts that.
+            is_cleared: whether a configuration source of higher precedence has ``null`` in its place. Then it is None,
+                if its field accepts that.
 
         """
         super().__init__(entries)

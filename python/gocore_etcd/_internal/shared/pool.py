@@ -31,7 +31,7 @@ IDLE_TIMEOUT: Final = 10.0
 
 NEXT_EVENT_WAIT_NS: Final = 50_000_000
 """How long a handler's thread waits for the next event before it returns to the pool, in nanoseconds. An event that
-arrives meanwhile reaches the thread directly, without the dispatcher."""
+arrives meanwhile reaches the thread directly, without the dispatcher thread (see ``dispatch``)."""
 
 MAX_WAITING_THREADS: Final = 4
 """The maximum number of threads that wait like this. Each is an additional thread in the pool."""

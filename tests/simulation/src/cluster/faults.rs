@@ -149,7 +149,7 @@ impl Cluster {
     pub(crate) fn move_leader(&self) {
         let reachable = self.reachable();
         if 2 * reachable.len() > self.members() {
-            self.lead(Some(reachable[random::number(0..reachable.len())]));
+            self.start_term(Some(reachable[random::number(0..reachable.len())]));
         }
     }
 
@@ -168,18 +168,18 @@ impl Cluster {
         if self.0.term.borrow().number != number {
             return;
         }
-        self.lead(None);
+        self.start_term(None);
         loop {
             sleep(random::millis(20..1000)).await;
             let reachable = self.reachable();
             if 2 * reachable.len() > self.members() {
-                return self.lead(Some(reachable[random::number(0..reachable.len())]));
+                return self.start_term(Some(reachable[random::number(0..reachable.len())]));
             }
         }
     }
 
     /// Starts a new raft term with this leader, or without one.
-    fn lead(&self, leader: Option<usize>) {
+    fn start_term(&self, leader: Option<usize>) {
         match leader {
             Some(member) => trace!("member {member} is the leader"),
             None => trace!("etcd has no leader"),

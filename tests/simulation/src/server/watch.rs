@@ -19,12 +19,12 @@ struct Watch {
     end: Vec<u8>,
     prev_kv: bool,
     notifies_progress: bool,
-    start: i64,
+    start_revision: i64,
     /// The revision of the last change that was sent or skipped.
     seen: i64,
     quiet_since: Instant,
     /// When to send the `created` response. None after it has been sent.
-    created: Option<Instant>,
+    created_due: Option<Instant>,
 }
 
 pub(super) async fn serve(
@@ -44,12 +44,12 @@ pub(super) async fn serve(
         let mut wake_at = now + Duration::from_secs(3600);
         let mut cancelled = Vec::new();
         for (id, watch) in &mut watches {
-            if let Some(due) = watch.created {
+            if let Some(due) = watch.created_due {
                 if due > now {
                     wake_at = wake_at.min(due);
                     continue;
                 }
-                watch.created = None;
+                watch.created_due = None;
                 let created = PbWatchResponse { created: true, ..member.response(*id, revision) };
                 responses.send(&created)?;
             }
@@ -104,16 +104,16 @@ pub(super) async fn serve(
                     };
                     let seen = if create.start_revision > 0 { create.start_revision - 1 } else { revision };
                     // A proxy may answer creations out of order.
-                    let late = if random::happens(0.2) { random::millis(1..100) } else { Duration::ZERO };
+                    let delay = if random::happens(0.2) { random::millis(1..100) } else { Duration::ZERO };
                     let watch = Watch {
                         key: create.key,
                         end: create.range_end,
                         prev_kv: create.prev_kv,
                         notifies_progress: create.progress_notify,
-                        start: create.start_revision,
+                        start_revision: create.start_revision,
                         seen,
                         quiet_since: now,
-                        created: Some(Instant::now() + late),
+                        created_due: Some(Instant::now() + delay),
                     };
                     watches.insert(id, watch);
                 }
@@ -125,7 +125,7 @@ pub(super) async fn serve(
                 }
                 PbWatchRequestUnion::ProgressRequest(_) => {
                     // etcd does not answer if there is no watch, or if one starts after the revision of the store.
-                    if !watches.is_empty() && watches.values().all(|watch| watch.start <= revision) {
+                    if !watches.is_empty() && watches.values().all(|watch| watch.start_revision <= revision) {
                         responses.send(&member.response(-1, revision))?;
                     }
                 }

@@ -109,7 +109,7 @@ static void test_manual_paging(etcd::Client &client)
     CHECK(client.kv().list(range).entries.size() == 1);
 }
 
-static void from_any_member(etcd::Client &client)
+static void test_serializable_get(etcd::Client &client)
 {
     const auto entry = client.kv().get(keys[0], etcd::GetOptions().serializable());
     CHECK(entry && entry->value == "v");
@@ -218,14 +218,14 @@ static void test_guard(etcd::Client &client)
 {
     auto lock = client.lock("txn");
     auto kv = client.kv();
-    etcd::Txn plan;
-    plan.guarded_by(lock).then(etcd::Op::put("/txn/guarded", "mine"));
-    CHECK(kv.commit(plan).revision > lock.token());
+    etcd::Txn txn;
+    txn.guarded_by(lock).then(etcd::Op::put("/txn/guarded", "mine"));
+    CHECK(kv.commit(txn).revision > lock.token());
     force_loss(client, lock);
-    CHECK(thrown_by([&] { kv.commit(plan); }) == GOCORE_ETCD_STATUS_LOST);
+    CHECK(thrown_by([&] { kv.commit(txn); }) == GOCORE_ETCD_STATUS_LOST);
     // If the transaction has an else branch, the loss of the lock is not an error, and the else branch runs.
-    plan.otherwise(etcd::Op::get("/txn/guarded"));
-    const auto answer = kv.commit(plan);
+    txn.otherwise(etcd::Op::get("/txn/guarded"));
+    const auto answer = kv.commit(txn);
     CHECK(!answer.succeeded && answer.results[0].entries[0].value == "mine");
 }
 
@@ -234,23 +234,23 @@ static void every_guard_must_hold(const etcd::Client &client)
     for (size_t released = 0; released < 4; ++released) {
         const etcd::Lock locks[] = {client.lock("txn/from"), client.lock("txn/to")};
         const etcd::Leadership leaderships[] = {client.campaign("txn/a", "me"), client.campaign("txn/b", "me")};
-        etcd::Txn plan;
-        plan.guarded_by(locks[0]).guarded_by(leaderships[0]).guarded_by(locks[1]).guarded_by(leaderships[1]);
-        plan.then(etcd::Op::put("/txn/transfer", "done"));
-        CHECK(client.kv().commit(plan).succeeded && client.kv().remove("/txn/transfer") == 1);
+        etcd::Txn txn;
+        txn.guarded_by(locks[0]).guarded_by(leaderships[0]).guarded_by(locks[1]).guarded_by(leaderships[1]);
+        txn.then(etcd::Op::put("/txn/transfer", "done"));
+        CHECK(client.kv().commit(txn).succeeded && client.kv().remove("/txn/transfer") == 1);
         released < 2 ? locks[released].unlock() : leaderships[released - 2].resign();
-        CHECK(thrown_by([&] { client.kv().commit(plan); }) == GOCORE_ETCD_STATUS_LOST);
+        CHECK(thrown_by([&] { client.kv().commit(txn); }) == GOCORE_ETCD_STATUS_LOST);
         CHECK(!client.kv().get("/txn/transfer"));
     }
 }
 
 static void a_transaction_may_outlive_its_guard(const etcd::Client &client)
 {
-    etcd::Txn plan;
-    plan.guarded_by(client.lock("txn/gone")).then(etcd::Op::put("/txn/late", "v"));
+    etcd::Txn txn;
+    txn.guarded_by(client.lock("txn/gone")).then(etcd::Op::put("/txn/late", "v"));
     // The next lock may have the address of the first.
     const auto next = client.lock("txn/gone");
-    CHECK(thrown_by([&] { client.kv().commit(plan); }) == GOCORE_ETCD_STATUS_LOST && !client.kv().get("/txn/late"));
+    CHECK(thrown_by([&] { client.kv().commit(txn); }) == GOCORE_ETCD_STATUS_LOST && !client.kv().get("/txn/late"));
 }
 
 static void a_prefix_may_end_with_a_zero_byte(const etcd::Kv kv)
@@ -279,9 +279,9 @@ static void guarded_by_nothing(etcd::Client &client)
     const auto put = [](const auto &guard) {
         return etcd::Txn().guarded_by(guard).then(etcd::Op::put("/txn/unguarded", "v"));
     };
-    for (const auto &plan : {put(moved), put(etcd::Leadership()), etcd::Txn().then(etcd::Op::txn(put(etcd::Lock())))}) {
-        CHECK(thrown_by([&] { kv.commit(plan); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
-        CHECK(thrown_by([&] { kv.commit_async(plan, {}, [](const etcd::TxnResult &, const etcd::Error &) {}); }) ==
+    for (const auto &txn : {put(moved), put(etcd::Leadership()), etcd::Txn().then(etcd::Op::txn(put(etcd::Lock())))}) {
+        CHECK(thrown_by([&] { kv.commit(txn); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
+        CHECK(thrown_by([&] { kv.commit_async(txn, {}, [](const etcd::TxnResult &, const etcd::Error &) {}); }) ==
               GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
     }
     CHECK(!kv.get("/txn/unguarded"));
@@ -306,7 +306,7 @@ int main(int, char **argv)
     pages(client);
     test_manual_paging(client);
     a_binary_prefix_is_read_in_pages(client);
-    from_any_member(client);
+    test_serializable_get(client);
     test_prev_kv(client);
     keys_and_values(client);
     branches(client.kv());
