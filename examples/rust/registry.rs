@@ -35,7 +35,7 @@ async fn main() -> Result<()> {
         }
     }
     // This also deregisters. With the timeout, the program exits in time while etcd is unavailable: 10 s after SIGTERM,
-    // containers are killed. Others then see the instance until its TTL expires.
+    // containers are killed. Other programs then see the instance until its TTL expires.
     match client.close_within(Duration::from_secs(4)).await {
         Ok(()) => println!("deregistered"),
         Err(error) => eprintln!("{error}"),

@@ -30,11 +30,11 @@ pub(crate) fn kv_watch(
         let options =
             WatchOptions::new().start_revision(start_revision).prev_kv(prev_kv).no_put(no_put).no_delete(no_delete);
         let watch = connection.client.kv().watch_with(wanted.into_range(op)?, options)?;
-        Ok(EventStream::new(&connection.runtime, op, stream_until_closed!(watch), update))
+        Ok(EventStream::new(&connection.runtime, op, stream_until_closed!(watch), update_to_py))
     })
 }
 
-fn update(py: Python<'_>, update: WatchUpdate) -> PyResult<Py<PyAny>> {
+fn update_to_py(py: Python<'_>, update: WatchUpdate) -> PyResult<Py<PyAny>> {
     match update {
         WatchUpdate::Snapshot { revision, kvs } => {
             let kvs: Vec<_> = kvs.into_iter().map(|kv| KeyValue::from_core(py, kv)).collect::<PyResult<_>>()?;
@@ -42,7 +42,7 @@ fn update(py: Python<'_>, update: WatchUpdate) -> PyResult<Py<PyAny>> {
             Snapshot { revision, kvs }.into_py_any(py)
         }
         WatchUpdate::Changes { revision, changes, coalesced } => {
-            let changes: Vec<_> = changes.into_iter().map(|each| change(py, each)).collect::<PyResult<_>>()?;
+            let changes: Vec<_> = changes.into_iter().map(|each| change_to_py(py, each)).collect::<PyResult<_>>()?;
             Changes { revision, changes: PyTuple::new(py, changes)?.unbind(), coalesced }.into_py_any(py)
         }
         WatchUpdate::Connected(connected) => Connected { connected }.into_py_any(py),
@@ -50,7 +50,7 @@ fn update(py: Python<'_>, update: WatchUpdate) -> PyResult<Py<PyAny>> {
     }
 }
 
-fn change(py: Python<'_>, change: Change) -> PyResult<Py<PyAny>> {
+fn change_to_py(py: Python<'_>, change: Change) -> PyResult<Py<PyAny>> {
     match change {
         Change::Put(kv) => new_gc_untracked(py, Put { kv: KeyValue::from_core(py, kv)? })?.into_py_any(py),
         Change::Delete { key, revision } => {

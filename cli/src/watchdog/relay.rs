@@ -1,7 +1,8 @@
 //! Decides which processes get a signal that is passed on. It does no I/O; the time is a parameter.
 //!
 //! The command should get each signal once. In doubt it gets it twice, which is better than never. The witness is a
-//! process that shows whether a signal was sent to the whole process group; see [`super::witness`].
+//! process that shows whether a signal was sent to the whole process group; see [`super::witness`]. The watchdog is
+//! the child process of `gocore-etcd` that starts the user's command.
 
 use std::collections::{HashMap, HashSet};
 use std::time::Duration;
@@ -22,9 +23,9 @@ pub(super) enum Target {
 /// The process group of the command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Group {
-    /// That of `gocore-etcd`.
+    /// The group of `gocore-etcd`.
     Inherited,
-    /// One that it has created, as `timeout` does.
+    /// A group that the command has created, as timeout(1) does.
     Created,
     Other,
 }

@@ -2,7 +2,7 @@
 //!
 //! # Layout
 //! - `text`: decodes the bytes of a file to text: UTF-8, UTF-16, and some letters of old code pages
-//! - `update`: changes the newest content; `save`: replaces a file atomically
+//! - `update`: edits the file's current content; `save`: replaces a file atomically
 //! - `links`: finds the symbolic links on a path; `notifications`: receives the system's notifications of changes
 //! - `file_watch`: decides when to read the file, and what has changed
 
@@ -40,7 +40,7 @@ const WRITE_GRACE_PERIOD: Duration = Duration::from_millis(50);
 ///
 /// Files may have a byte-order mark, be in UTF-16, and have any line endings. An empty file is an empty document, but a
 /// watch treats a file of 0 bytes as missing, because many programs truncate a file before they write it. Bytes from an
-/// old code page are accepted where only one reading is likely; elsewhere the file is refused, with line and column.
+/// old code page are accepted where only one decoding is likely; elsewhere the file is refused, with line and column.
 ///
 /// Saving replaces the whole file atomically, so readers never see a part of it. Only the lines of changed values
 /// differ afterwards: comments, order, format and encoding stay. If that is impossible, the whole document is written
@@ -213,10 +213,10 @@ impl FileState {
 
     /// Logs the parser's warnings, but only if they have changed, because a watch reads the file often.
     fn warn(&self, warnings: &[String]) {
-        let mut known = locked(&self.warnings);
-        if *known != warnings {
+        let mut last_logged = locked(&self.warnings);
+        if *last_logged != warnings {
             warnings.iter().for_each(|warning| tracing::warn!(file = self.shown, "{warning}"));
-            *known = warnings.to_vec();
+            *last_logged = warnings.to_vec();
         }
     }
 

@@ -1,4 +1,4 @@
-//! One call of an instance, whose result the view takes into account.
+//! One call to an instance of a service. The `ServiceView` avoids instances whose calls are reported as failed.
 
 use std::sync::Arc;
 

@@ -1,5 +1,5 @@
-//! The names of a session's contenders in the queues: the lease id, followed by a number if the session has several
-//! contenders in one queue.
+//! The names of a session's contenders in the queues of locks: the lease id, followed by a number if the session has
+//! several contenders in one queue.
 //!
 //! A session is the lease that the locks of one client share. A contender is a holder of a lock, or a waiter for it.
 
@@ -14,7 +14,7 @@ use crate::sync::locked;
 pub(super) struct KeyReservations {
     lease: i64,
     /// The numbers in use, indexed by the part of the key before the name: the prefix of the queue, and the marker of a
-    /// shared contender.
+    /// contender for a shared lock.
     taken: Mutex<HashMap<String, BTreeSet<u32>>>,
 }
 
@@ -27,7 +27,8 @@ impl KeyReservations {
     pub(super) fn reserve(names: &Arc<Self>, queue: &str) -> KeyReservation {
         let mut all = locked(&names.taken);
         let taken = all.entry(queue.to_owned()).or_default();
-        // The lowest free number, so that names are reused. With a single contender, the name is the same as in Go.
+        // The lowest free number, so that names are reused. With a single contender, the name is the same as in
+        // etcd's Go package `concurrency`.
         let number =
             (0..).zip(taken.iter()).find(|(free, taken)| free != *taken).map_or(taken.len() as u32, |(free, _)| free);
         taken.insert(number);
@@ -65,6 +66,7 @@ pub(crate) struct KeyReservation {
     names: Arc<KeyReservations>,
     queue: String,
     number: u32,
+    /// Whether the name stays in use after this value is dropped.
     kept: bool,
 }
 

@@ -36,7 +36,7 @@ impl From<Instances> for gocore_etcd_instance_listing {
     }
 }
 
-/// The listing of a view.
+/// The listing of a `gocore_etcd_service_view`.
 impl From<Vec<Descriptor>> for gocore_etcd_instance_listing {
     fn from(instances: Vec<Descriptor>) -> Self {
         Instances { instances, revision: 0, problems: Vec::new() }.into()

@@ -101,9 +101,9 @@ pub extern "C" fn gocore_etcd_election_run(
         let first = run.campaign()?;
         let subscriber = Subscriber::new(CallbackExecutor::Own(thread), work);
         out.give(subscriber.clone().into());
-        let (cancelled, ended) = (subscriber.cancelled().clone(), subscriber.clone());
+        let (cancelled, to_cancel) = (subscriber.cancelled().clone(), subscriber.clone());
         let work = async move { run.until_done(first, &subscriber).await };
-        Operation::start(&runtime, op, Timeout::Never, cancelled, work, move |_: Result<()>| ended.cancel());
+        Operation::start(&runtime, op, Timeout::Never, cancelled, work, move |_: Result<()>| to_cancel.cancel());
         Ok(OK)
     })
 }
@@ -153,7 +153,8 @@ impl Run {
         // If the leadership was released, either the work has resigned or the client is closing, which is checked
         // separately.
         let lost = async {
-            if !loss.await {
+            let is_lost = loss.await;
+            if !is_lost {
                 std::future::pending().await
             }
         };

@@ -82,10 +82,10 @@ class WithRegistry(ClientBase):
         running loop and may be ``async def``; then it is cancelled at ``check_timeout``. It also fails while the loop
         is blocked, and after the loop has ended.
         """
-        start = partial(HealthCheck(check, check_interval, check_timeout, check_failures).start, self, IN_LOOP)
+        start_check = partial(HealthCheck(check, check_interval, check_timeout, check_failures).start, self, IN_LOOP)
 
         async def register() -> Registration:
-            call = calls.register(self, Registration, descriptor, ttl, exclusive, background, start, timeout)
+            call = calls.register(self, Registration, descriptor, ttl, exclusive, background, start_check, timeout)
             return keep_alive_in_client(await run_async(call))
 
         return Pending("register(...)", register())

@@ -1,5 +1,5 @@
-//! The answers for the dispatcher, a thread of Python that passes them to their waiters. Blocking calls wait for their
-//! own answers first.
+//! The answers (results of operations) for the dispatcher, a thread of Python that passes them to their waiters.
+//! Blocking calls wait for their own answers first.
 
 use std::sync::Arc;
 use std::time::Duration;

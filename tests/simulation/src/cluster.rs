@@ -1,4 +1,4 @@
-//! A cluster of etcd: members that share one store, elect a leader, and fail as the schedule says.
+//! A cluster of etcd: members that share one store, elect a leader, and fail as the schedule of faults says.
 //!
 //! The consensus itself is not simulated. A write takes time, needs a leader and a member that reaches it, and may or
 //! may not be applied if the leader changes meanwhile. Members apply what was committed with a delay of their own.
@@ -46,8 +46,8 @@ pub struct Settings {
     /// How long the cluster is busy with each write.
     pub write: Duration,
     /// How often a quiet watch sends a progress notification.
-    pub progress: Duration,
-    /// The TTL of an unused token. None: clients need no user.
+    pub progress_interval: Duration,
+    /// The TTL of an unused auth token. None: clients need no user.
     pub token: Option<Duration>,
     /// The user has all permissions below this prefix.
     pub permitted_prefix: &'static str,
@@ -55,14 +55,14 @@ pub struct Settings {
 
 impl Default for Settings {
     fn default() -> Self {
-        let (second, progress) = (Duration::from_secs(1), Duration::from_secs(600));
+        let (second, progress_interval) = (Duration::from_secs(1), Duration::from_secs(600));
         Self {
             id: 1,
             is_learner: false,
             members: 3,
             second,
             write: Duration::from_micros(300),
-            progress,
+            progress_interval,
             token: None,
             permitted_prefix: "",
         }
@@ -152,7 +152,7 @@ impl Cluster {
         &self.0.settings
     }
 
-    /// The name of a member in the log.
+    /// The name of a member in the log. A stray member belongs to another cluster than the one that clients should use.
     pub(crate) fn describe(&self, member: usize) -> String {
         match self.settings() {
             Settings { is_learner: true, .. } => "the learner".to_owned(),
@@ -166,7 +166,7 @@ impl Cluster {
     }
 
     pub(crate) fn progress_interval(&self) -> Duration {
-        self.0.settings.progress
+        self.0.settings.progress_interval
     }
 
     pub(crate) fn observe(&self, observer: Observer) {
@@ -200,13 +200,13 @@ impl Cluster {
     ) -> Result<(i64, T), RpcError> {
         let deadline = Instant::now() + REQUEST_TIMEOUT;
         let term = self.leader_for(member, deadline).await?;
-        let turn = {
+        let commit_at = {
             let mut busy_until = locked(&self.0.busy_until);
-            let turn = busy_until.unwrap_or_else(Instant::now).max(Instant::now()) + *locked(&self.0.write);
-            *busy_until = Some(turn);
-            turn
+            let commit_at = busy_until.unwrap_or_else(Instant::now).max(Instant::now()) + *locked(&self.0.write);
+            *busy_until = Some(commit_at);
+            commit_at
         };
-        sleep_until(turn).await;
+        sleep_until(commit_at).await;
         if self.0.term.borrow().number != term {
             if random::happens(0.5) {
                 self.commit(change);

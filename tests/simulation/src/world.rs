@@ -28,9 +28,9 @@ const MAX_DURATION: Duration = Duration::from_secs(3600);
 pub struct Options {
     /// All random numbers follow from it.
     pub seed: u64,
-    /// The mutation of the library that is switched on.
+    /// The name of the mutation (a deliberate bug in the library) that is switched on.
     pub mutation: Option<&'static str>,
-    /// What to record.
+    /// How much the log records.
     pub detail: Detail,
 }
 
@@ -177,7 +177,7 @@ fn catch_panics() {
 }
 
 /// Returns the function with which clients connect. The address `m0.client:2379` leads to member 0, over the network
-/// path of `client`. If the host has a balancer, the connection goes there instead.
+/// path of `client`. If the host has a load balancer, the connection goes there instead.
 fn dial(cluster: Cluster, balancers: Balancers) -> simulation::Dial {
     Arc::new(move |address| {
         let (cluster, balancers, address) = (cluster.clone(), balancers.clone(), address.to_owned());
@@ -188,9 +188,9 @@ fn dial(cluster: Cluster, balancers: Balancers) -> simulation::Dial {
             }
             let member = parts.and_then(|(member, _)| member.strip_prefix('m')?.parse().ok());
             let (member, (_, client)) = member.zip(parts).ok_or(std::io::ErrorKind::AddrNotAvailable)?;
-            let (ours, theirs) = cluster.connect(client, member).await?;
-            tokio::spawn(server::serve(cluster, member, theirs));
-            Ok(Box::new(ours) as Box<dyn Stream>)
+            let (client_end, member_end) = cluster.connect(client, member).await?;
+            tokio::spawn(server::serve(cluster, member, member_end));
+            Ok(Box::new(client_end) as Box<dyn Stream>)
         })
     })
 }

@@ -92,18 +92,18 @@ pub(super) fn unpack_debian(machine: &Machine) -> Result<PathBuf, String> {
     })
 }
 
-/// The machine's Python if it has pip. Otherwise a virtual environment in `place` that has it, for example on a Debian
-/// where only `python3-venv` is installed.
-fn with_pip(machine: &Python, place: &Path) -> Result<Python, String> {
-    let mut pip = machine.command();
+/// The machine's Python if it has pip. Otherwise a virtual environment in `venv_dir` that has it, for example on a
+/// Debian where only `python3-venv` is installed.
+fn with_pip(python: &Python, venv_dir: &Path) -> Result<Python, String> {
+    let mut pip = python.command();
     pip.args(["-m", "pip", "--version"]);
     if run(pip).is_ok() {
-        return Ok(machine.clone());
+        return Ok(python.clone());
     }
-    let mut venv = machine.command();
-    venv.args(["-m", "venv"]).arg(place);
+    let mut venv = python.command();
+    venv.args(["-m", "venv"]).arg(venv_dir);
     run(venv)?;
-    Ok(Python::at(&place.join("bin/python")))
+    Ok(Python::at(&venv_dir.join("bin/python")))
 }
 
 fn only_file(dir: &Path) -> Result<PathBuf, String> {

@@ -1,4 +1,5 @@
-//! Calls, locks and watches continue when a token expires. In simulated time, half of all schedules have such tokens.
+//! Calls, locks and watches continue when an auth token expires. Half of the runs in `tests/simulation` also have
+//! tokens that expire.
 
 use std::time::Duration;
 
@@ -66,6 +67,7 @@ async fn neither_password_nor_token_is_ever_logged() {
     let error = Client::connect(wrong).await.expect_err("a wrong password");
     let log = log.text();
     assert!(log.contains("connected") && log.contains("token renewed"), "the log was seen: {log}");
+    // Every JWT starts with "eyJ".
     for secret in [auth.password.as_str(), "wrong secret", "eyJ"] {
         assert!(!log.contains(secret) && !format!("{error} {error:?}").contains(secret), "{secret:?} is shown");
     }

@@ -11,15 +11,15 @@ use tokio::task::JoinSet;
 
 use crate::min_cost;
 
-const TIMES: u64 = 10;
+const CALLS_PER_MEASUREMENT: u64 = 10;
 
-/// Checks that each call costs one request of `method`, no other requests, and `proposals` proposals. The lowest of
-/// three measurements counts.
+/// Checks that each call costs one request of `method`, no other requests, and `proposals` Raft proposals. The lowest
+/// of three measurements counts.
 async fn costs<T>(server: &Server, what: &str, method: &str, proposals: u64, call: impl AsyncFn() -> Result<T>) {
     let mut measurements = Vec::new();
     for _ in 0..3 {
         let before = server.metrics().await;
-        for _ in 0..TIMES {
+        for _ in 0..CALLS_PER_MEASUREMENT {
             call().await.unwrap_or_else(|error| panic!("{what}: {error}"));
         }
         let spent = &server.metrics().await - &before;
@@ -29,8 +29,8 @@ async fn costs<T>(server: &Server, what: &str, method: &str, proposals: u64, cal
         measurements.push((requests.values().sum::<u64>(), requests, spent.proposals()));
     }
     let (_, requests, proposed) = measurements.into_iter().min().expect("three");
-    assert_eq!(requests, BTreeMap::from([(method.to_owned(), TIMES)]), "{what}: requests");
-    assert_eq!(proposed, proposals * TIMES, "{what}: proposals");
+    assert_eq!(requests, BTreeMap::from([(method.to_owned(), CALLS_PER_MEASUREMENT)]), "{what}: requests");
+    assert_eq!(proposed, proposals * CALLS_PER_MEASUREMENT, "{what}: proposals");
 }
 
 #[tokio::test]
@@ -113,7 +113,7 @@ async fn each_call_for_a_lease_is_one_request_and_only_granting_and_revoking_are
 }
 
 #[tokio::test]
-async fn concurrent_gets_are_one_request_for_32_and_no_proposal() {
+async fn concurrent_gets_are_batched_32_per_request_with_no_proposal() {
     let server = Server::plain().await;
     let client = client_of(&server).await;
     let cost = min_cost(&server, async || {

@@ -32,9 +32,10 @@ impl Drop for RunningWork {
 async fn work_that_breaks_resigns_and_returns_its_value_and_work_that_continues_lets_others_lead() {
     let server = Server::plain().await;
     let (ours, other, etcd) = (client_of(&server).await, client_of(&server).await, server.client().await);
+    // The fencing token of each leadership.
     let mut turns = Vec::new();
-    let between = spawn_campaign(&other, "warm-up", "other", TTL);
-    outcome(between).await.expect("campaign").resign().await.expect("resign");
+    let warm_up = spawn_campaign(&other, "warm-up", "other", TTL);
+    outcome(warm_up).await.expect("campaign").resign().await.expect("resign");
     let run = ours.run_as_leader("k", "me", TTL, |leadership: Arc<Leadership>| {
         turns.push(leadership.token());
         let (last, other, etcd) = (turns.len() == 2, other.clone(), etcd.clone());
@@ -57,7 +58,7 @@ async fn work_that_breaks_resigns_and_returns_its_value_and_work_that_continues_
 async fn work_is_stopped_when_the_leadership_is_lost_and_restarted_until_the_client_closes() {
     let server = Server::plain().await;
     let (ours, etcd) = (client_of(&server).await, server.client().await);
-    let (started, mut begins) = mpsc::unbounded_channel();
+    let (started, mut starts) = mpsc::unbounded_channel();
     let running = Arc::new(AtomicU32::new(0));
     let run = |key: &'static str| {
         let (ours, started, running) = (ours.clone(), started.clone(), running.clone());
@@ -76,19 +77,19 @@ async fn work_is_stopped_when_the_leadership_is_lost_and_restarted_until_the_cli
     let task = run("k");
     let mut last = 0;
     for round in 0..3 {
-        let token = timeout(WAIT_TIMEOUT, begins.recv()).await.expect("begun").expect("the work continues");
+        let token = timeout(WAIT_TIMEOUT, starts.recv()).await.expect("begun").expect("the work continues");
         assert!(token > last && running.load(Ordering::SeqCst) == 1, "round {round}");
         last = token;
         etcd.kv_client().delete(candidates(&etcd, "k").await[0].as_str(), None).await.expect("delete");
     }
-    timeout(WAIT_TIMEOUT, begins.recv()).await.expect("begun").expect("the work continues");
+    timeout(WAIT_TIMEOUT, starts.recv()).await.expect("begun").expect("the work continues");
     task.abort();
     until_candidates(&etcd, "k", 0).await;
     eventually(WAIT_TIMEOUT, "the work was dropped", async || (running.load(Ordering::SeqCst) == 0).then_some(()))
         .await;
 
     let task = run("closed");
-    timeout(WAIT_TIMEOUT, begins.recv()).await.expect("begun").expect("the work continues");
+    timeout(WAIT_TIMEOUT, starts.recv()).await.expect("begun").expect("the work continues");
     ours.close().await.expect("close");
     let ended = timeout(WAIT_TIMEOUT, task).await.expect("ends").expect("no panic");
     assert_eq!(ended.expect_err("closed").kind(), ErrorKind::Closed);
@@ -116,7 +117,7 @@ async fn restarted_work_does_not_queue_behind_itself_when_it_could_not_resign() 
     // A program may keep its references to the leadership.
     let kept = Mutex::new(Vec::new());
     let (proxy, kept) = (&proxy, &kept);
-    let twice = client.run_as_leader("k", "me", Duration::from_secs(60), |leadership: Arc<Leadership>| {
+    let lead_twice = client.run_as_leader("k", "me", Duration::from_secs(60), |leadership: Arc<Leadership>| {
         kept.lock().expect("not poisoned").push(leadership);
         async move {
             if kept.lock().expect("not poisoned").len() == 2 {
@@ -136,7 +137,7 @@ async fn restarted_work_does_not_queue_behind_itself_when_it_could_not_resign() 
         std::future::pending().await
     };
     tokio::select! {
-        ended = timeout(WAIT_TIMEOUT, twice) => ended.expect("it leads again").expect("run"),
+        ended = timeout(WAIT_TIMEOUT, lead_twice) => ended.expect("it leads again").expect("run"),
         () = heal => {}
     }
 }

@@ -17,7 +17,7 @@ pub(crate) const HELD: &str = "held";
 const KEY: &str = "/bench/key";
 /// The value that is written.
 pub(crate) const VALUE: &str = "a value of thirty-two characters";
-const GETS: usize = 32;
+const CONCURRENT_GETS: usize = 32;
 
 /// Writes the key that the gets read.
 pub(crate) async fn prepare(plain: &PlainClient) -> Result<()> {
@@ -69,16 +69,16 @@ pub(crate) fn gets(ours: &Client) -> impl Work {
         let reader = |_| {
             let kv = kv.clone();
             async move {
-                let mut took = Vec::new();
+                let mut durations = Vec::new();
                 while Instant::now() < until {
                     let start = Instant::now();
                     kv.get(KEY).await?;
-                    took.push(start.elapsed());
+                    durations.push(start.elapsed());
                 }
-                Ok(took)
+                Ok(durations)
             }
         };
-        in_parallel(GETS, reader).await
+        in_parallel(CONCURRENT_GETS, reader).await
     }
 }
 
@@ -88,16 +88,16 @@ pub(crate) fn plain_gets(plain: &PlainClient) -> impl Work {
         let reader = |_| {
             let mut kv = kv.clone();
             async move {
-                let mut took = Vec::new();
+                let mut durations = Vec::new();
                 while Instant::now() < until {
                     let start = Instant::now();
                     kv.get(KEY, None).await?;
-                    took.push(start.elapsed());
+                    durations.push(start.elapsed());
                 }
-                Ok(took)
+                Ok(durations)
             }
         };
-        in_parallel(GETS, reader).await
+        in_parallel(CONCURRENT_GETS, reader).await
     }
 }
 
@@ -114,11 +114,11 @@ pub(crate) fn shared_lock(ours: &Client, options: gocore_etcd_core::LockOptions)
 pub(crate) fn plain_lock(plain: &PlainClient, lease: i64) -> impl Work {
     let mut locks = plain.lock_client();
     async move |until| {
-        let turn = async || {
+        let acquire_and_release = async || {
             let lock = locks.lock("/bench/free", Some(LockOptions::new().with_lease(lease))).await?;
             locks.unlock(lock.key()).await.map(drop)
         };
-        repeat(until, turn).await
+        repeat(until, acquire_and_release).await
     }
 }
 
@@ -130,11 +130,11 @@ pub(crate) fn campaign(ours: &Client) -> impl Work {
 pub(crate) fn plain_campaign(plain: &PlainClient, lease: i64) -> impl Work {
     let mut elections = plain.election_client();
     async move |until| {
-        let turn = async || {
+        let acquire_and_release = async || {
             let mut won = elections.campaign("/bench/led", VALUE, lease).await?;
             elections.resign(won.take_leader().map(|leader| ResignOptions::new().with_leader(leader))).await.map(drop)
         };
-        repeat(until, turn).await
+        repeat(until, acquire_and_release).await
     }
 }
 
@@ -157,7 +157,8 @@ pub(crate) async fn view(ours: &Client) -> Result<ServiceView> {
     view_of(ours, "bench", INSTANCES).await
 }
 
-/// A view of a service, after its instances were written. `count` is a multiple of 100.
+/// A view (the local list of the instances) of a service, after its instances were written. `count` is a multiple of
+/// 100.
 pub(crate) async fn view_of(ours: &Client, name: &str, count: usize) -> Result<ServiceView> {
     for first in (0..count).step_by(100) {
         let instance = |n: usize| {
@@ -175,28 +176,28 @@ pub(crate) fn pick(view: &ServiceView) -> impl Work {
     picks(|| view.pick())
 }
 
-/// The average time of 1,000 picks, because a single one is as short as reading the clock.
+/// The average time of 1,000 picks of an instance, because a single one is as short as reading the clock.
 pub(crate) fn picks(pick: impl Fn() -> Option<Descriptor>) -> impl Work {
     const PICKS: u32 = 1_000;
     async move |until| {
-        let mut took = Vec::new();
+        let mut durations = Vec::new();
         while Instant::now() < until {
             let start = Instant::now();
             for _ in 0..PICKS {
                 std::hint::black_box(pick());
             }
-            took.push(start.elapsed() / PICKS);
+            durations.push(start.elapsed() / PICKS);
         }
-        Ok(took)
+        Ok(durations)
     }
 }
 
 /// Runs `count` tasks at the same time and returns the results of all.
-pub(crate) async fn in_parallel<F>(count: usize, one: impl Fn(usize) -> F) -> Round
+pub(crate) async fn in_parallel<F>(count: usize, task: impl Fn(usize) -> F) -> Round
 where
     F: Future<Output = Round> + Send + 'static,
 {
-    let mut tasks: JoinSet<Round> = (0..count).map(one).collect();
+    let mut tasks: JoinSet<Round> = (0..count).map(task).collect();
     let mut all = Vec::new();
     while let Some(done) = tasks.join_next().await {
         all.extend(done??);

@@ -103,12 +103,12 @@ impl RuntimeDriver {
         let mut state = self.state();
         let (mut seen_turns, mut checks) = (None, 0);
         loop {
-            let is_same = seen_turns == Some(state.app_thread_turns);
-            if !state.app_thread_is_driver && (is_same || state.wake_requested || state.other_waiters > 0) {
+            let is_same_turn = seen_turns == Some(state.app_thread_turns);
+            if !state.app_thread_is_driver && (is_same_turn || state.wake_requested || state.other_waiters > 0) {
                 break;
             }
             seen_turns = Some(state.app_thread_turns);
-            checks = if is_same { checks + 1 } else { 0 };
+            checks = if is_same_turn { checks + 1 } else { 0 };
             if checks == MAX_CHECKS_PER_TURN {
                 // If the turn is just ending by itself, this ends the next one early, which only costs a thread switch.
                 self.turn_over.notify_one();

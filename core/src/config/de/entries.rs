@@ -1,10 +1,10 @@
 //! Deserializes a map whose keys are data, not field names.
 //!
-//! A key with dots, such as `example.com`, comes back from etcd as nested maps, because the path of a leaf does not
-//! distinguish the two, unless the leaf itself names the keys. The type of the map's values decides how many parts the
-//! key has: the parts are joined again down to the first scalar or list, or to the first map with fields of the
-//! structure or variants of the enum. If the values are maps themselves, nothing shows where the key ends, and it is
-//! the first part.
+//! A key with dots, such as `example.com`, comes back from etcd as nested maps, because the path of a leaf (a value
+//! stored under its own etcd key) does not distinguish the two, unless the leaf itself names the keys. The type of the
+//! map's values decides how many parts the key has: the parts are joined again down to the first scalar or list, or to
+//! the first map with fields of the structure or variants of the enum. If the values are maps themselves, nothing shows
+//! where the key ends, and it is the first part.
 
 use std::borrow::Cow;
 use std::collections::btree_map;
@@ -29,10 +29,10 @@ impl<'de> Entries<'de> {
 
     fn next(&mut self) -> Option<(Cow<'de, str>, &'de RawValue)> {
         loop {
-            let (above, entries) = self.open.last_mut()?;
+            let (prefix, entries) = self.open.last_mut()?;
             match entries.next() {
-                Some((key, value)) if above.is_empty() => return Some((Cow::Borrowed(key), value)),
-                Some((key, value)) => return Some((Cow::Owned(format!("{above}.{key}")), value)),
+                Some((key, value)) if prefix.is_empty() => return Some((Cow::Borrowed(key), value)),
+                Some((key, value)) => return Some((Cow::Owned(format!("{prefix}.{key}")), value)),
                 None => self.open.pop(),
             };
         }
@@ -86,13 +86,13 @@ struct Branch<'a, 'de> {
 }
 
 impl<'de> Branch<'_, 'de> {
-    /// Descends to the first value that is not a map, or is a map for which `is_key` is false. Its siblings become the
-    /// next entries.
-    fn first_value(self, is_key: impl Fn(&RawMap) -> bool) -> Node<'de> {
+    /// Descends to the first value that is not a map, or is a map for which `continues_key` is false. Its siblings
+    /// become the next entries.
+    fn first_value(self, continues_key: impl Fn(&RawMap) -> bool) -> Node<'de> {
         let mut node = Node::from(self.map);
         while let Kind::Map(map) = node.kind
             && map.from_dots
-            && is_key(map)
+            && continues_key(map)
         {
             self.entries.open.push((self.key.to_string(), map.entries.iter()));
             let Some((key, value)) = self.entries.next() else { return Kind::Null.into() };
@@ -146,7 +146,7 @@ fn is_above_structures(map: &RawMap, fields: &[&'static str]) -> bool {
     !has_one_of(fields, map) && values.peek().is_some() && values.all(is_structure)
 }
 
-macro_rules! leaves {
+macro_rules! forward_to_leaf {
     ($($method:ident)*) => {
         $(fn $method<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Mismatch> {
             self.leaf().$method(visitor)
@@ -157,7 +157,7 @@ macro_rules! leaves {
 impl<'de> Deserializer<'de> for Branch<'_, 'de> {
     type Error = Mismatch;
 
-    leaves!(deserialize_bool deserialize_i8 deserialize_i16 deserialize_i32 deserialize_i64 deserialize_i128
+    forward_to_leaf!(deserialize_bool deserialize_i8 deserialize_i16 deserialize_i32 deserialize_i64 deserialize_i128
         deserialize_u8 deserialize_u16 deserialize_u32 deserialize_u64 deserialize_u128
         deserialize_f32 deserialize_f64 deserialize_char deserialize_str deserialize_string deserialize_seq);
 

@@ -1,5 +1,7 @@
 //! Keeps the secrets of other layers than the base (the source that is written to) out of a write, also where they look
 //! like a change by the program. No I/O.
+//!
+//! `upper` is the merged layers that override the base, such as the environment and overlays (read-only sources).
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -14,8 +16,8 @@ use crate::error::{Error, ErrorKind, Result};
 /// How many former values are remembered.
 const MAX_FORMER_VALUES: usize = 256;
 
-/// A key that ends with one of these, or with its plural, has a secret. The rule for help texts is broader, because a
-/// wrong guess costs nothing there.
+/// A key that ends with one of these, or with its plural, has a secret. The rule for the help texts of
+/// command-line flags is broader, because a wrong guess costs nothing there.
 const SECRET_SUFFIXES: [&str; 14] = [
     "password",
     "passwd",
@@ -46,9 +48,9 @@ struct FormerValue {
 }
 
 impl FormerValues {
-    /// Records that the configuration `new` replaces `old`, which had the values `foreign` from other layers.
-    pub(super) fn record(&mut self, foreign: &Map, old: &Map, new: &Map) {
-        for (path, value) in leaves_also_in(old, foreign) {
+    /// Records that the configuration `new` replaces `old`, which had `non_base_values` from other layers.
+    pub(super) fn record(&mut self, non_base_values: &Map, old: &Map, new: &Map) {
+        for (path, value) in leaves_also_in(old, non_base_values) {
             if value_at(new, &path) != Some(value) {
                 self.0.retain(|other| other.path != path || other.value != *value);
                 self.0.push_back(FormerValue { path, value: value.clone(), is_reported: false });
@@ -66,12 +68,12 @@ impl FormerValues {
         for FormerValue { path, value: former, is_reported } in &mut self.0 {
             let now = find(current, path).map(|(_, now)| now);
             let found = find(wanted, path).filter(|(_, value)| *value == former && now != Some(former));
-            let Some((place, _)) = found else { continue };
+            let Some((found_path, _)) = found else { continue };
             if find(upper, path).is_some() {
-                set(wanted, &place, now);
-                replaced.push(place.join("."));
+                set(wanted, &found_path, now);
+                replaced.push(found_path.join("."));
             } else if !std::mem::replace(is_reported, true) {
-                conflict = Some(place.join("."));
+                conflict = Some(found_path.join("."));
             }
         }
         let Some(path) = conflict else { return Ok(replaced) };
@@ -79,8 +81,9 @@ impl FormerValues {
         Err(Error::new(ErrorKind::Conflict, WRITE).with_detail(why))
     }
 
-    /// Refuses a write that stores a secret, as a copy of its section does. The secrets are those among
-    /// the former values, in `upper` and in the unsaved defaults, except those that the base has `stored` already.
+    /// Refuses a write that stores a secret, for example by copying the map that contains it. The secrets are those
+    /// among the former values, in `upper` and in the defaults that must not be saved, except those that the base has
+    /// `stored` already.
     pub(super) fn check_secrets(
         &self,
         settings: &Settings,
@@ -92,7 +95,7 @@ impl FormerValues {
         let former = self.0.iter().flat_map(|former| scalars(&former.path, &former.value));
         let mut secrets: Vec<_> = former.chain(all_scalars(&[], upper)).collect();
         secrets.extend(all_scalars(&[], &settings.unsaved_defaults()));
-        // The program's type may have rewritten them, as one for URLs does.
+        // Deserializing into the program's type may have rewritten them, as a URL type does.
         secrets.extend(leaves_also_in(current, upper).into_iter().flat_map(|(path, value)| scalars(&path, value)));
         secrets.retain(|scalar| scalar.is_secret() || settings.secret_keys.contains(&normalize_name(&scalar.key)));
         if secrets.is_empty() {
@@ -177,10 +180,10 @@ fn all_scalars(path: &[String], map: &Map) -> Vec<Scalar> {
 fn scalars(path: &[String], value: &Value) -> Vec<Scalar> {
     let keys = path.iter().filter(|key| contains_password(key));
     let keys = keys.map(|key| Scalar { parent: String::new(), key: key.clone(), text: key.clone(), is_number: false });
-    keys.chain(values(path, value)).collect()
+    keys.chain(scalars_of_value(path, value)).collect()
 }
 
-fn values(path: &[String], value: &Value) -> Vec<Scalar> {
+fn scalars_of_value(path: &[String], value: &Value) -> Vec<Scalar> {
     let key = |up: usize| path.iter().nth_back(up).cloned().unwrap_or_default();
     let scalar = |text, is_number| vec![Scalar { parent: key(1), key: key(0), text, is_number }];
     match value {

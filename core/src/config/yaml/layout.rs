@@ -39,7 +39,7 @@ impl Layout {
                 out.extend(std::iter::repeat_n(' ', column));
             }
             out.push(':');
-            self.add_after(out, value, column, false);
+            self.add_value(out, value, column, false);
         }
     }
 
@@ -53,17 +53,17 @@ impl Layout {
     fn add_item(&self, out: &mut String, value: &Value, column: usize) {
         out.extend(std::iter::repeat_n(' ', column));
         out.push('-');
-        self.add_after(out, value, column, true);
+        self.add_value(out, value, column, true);
     }
 
     /// Writes what follows a `:` or a `-` in this column, up to the end of its last line.
     pub(super) fn format_value(&self, value: &Value, column: usize, is_item: bool) -> String {
         let mut out = String::new();
-        self.add_after(&mut out, value, column, is_item);
+        self.add_value(&mut out, value, column, is_item);
         out
     }
 
-    fn add_after(&self, out: &mut String, value: &Value, column: usize, is_item: bool) {
+    fn add_value(&self, out: &mut String, value: &Value, column: usize, is_item: bool) {
         let start = out.len();
         match value {
             Value::Map(entries) if !entries.is_empty() => {
@@ -71,7 +71,7 @@ impl Layout {
                 out.push('\n');
                 self.add_entries(out, entries, column);
                 if is_item {
-                    join(out, start, column);
+                    join_with_dash_line(out, start, column);
                 }
             }
             Value::List(items) if self.is_block(items) => {
@@ -79,7 +79,7 @@ impl Layout {
                 out.push('\n');
                 items.iter().for_each(|item| self.add_item(out, item, column));
                 if is_item {
-                    join(out, start, column);
+                    join_with_dash_line(out, start, column);
                 }
             }
             Value::Text(value) if self.may_omit_quotes && value.trim_end_matches('\n').contains('\n') => {
@@ -103,9 +103,9 @@ impl Layout {
         !items.is_empty() && (self.list.is_some() || items.iter().any(is_large))
     }
 
-    /// Writes a string on one line, with the quoting style of `like`, the text that it replaces.
-    pub(super) fn format_string(&self, value: &str, like: &str, in_brackets: bool) -> String {
-        match like.chars().next() {
+    /// Writes a string on one line, with the quoting style of `old_text`, which it replaces.
+    pub(super) fn format_string(&self, value: &str, old_text: &str, in_brackets: bool) -> String {
+        match old_text.chars().next() {
             _ if !self.may_omit_quotes => quoted(value),
             // Unlike `quoted`, this leaves letters of all languages readable.
             Some('"') if text::is_printable(value) => serde_json::to_string(value).unwrap_or_else(|_| quoted(value)),
@@ -118,10 +118,10 @@ impl Layout {
         }
     }
 
-    /// Writes a string as lines, if `like`, the text that it replaces, is a block scalar.
-    pub(super) fn format_block_scalar(&self, value: &str, like: &str) -> Option<BlockScalar> {
-        let folded = || text::folded(value, like);
-        match like.chars().next()? {
+    /// Writes a string as lines, if `old_text`, which it replaces, is a block scalar.
+    pub(super) fn format_block_scalar(&self, value: &str, old_text: &str) -> Option<BlockScalar> {
+        let folded = || text::folded(value, old_text);
+        match old_text.chars().next()? {
             _ if !self.may_omit_quotes => None,
             '|' => text::literal(value, self.step),
             '>' => folded().or_else(|| text::literal(value, self.step)),
@@ -131,7 +131,7 @@ impl Layout {
 }
 
 /// Moves the first entry up to the line of the preceding `-`.
-fn join(out: &mut String, newline: usize, column: usize) {
+fn join_with_dash_line(out: &mut String, newline: usize, column: usize) {
     out.replace_range(newline..newline + 1 + column, " ");
 }
 

@@ -3,7 +3,7 @@
 //! The events stay in the source, which bounds them, until a callback takes them ([`EventStream`]). One operation runs
 //! as long as the subscription and owns the event stream. It wakes the handler when there are events, and again only
 //! after the handler has taken all of them. When the subscription is cancelled, the source ends at once, even if a
-//! callback is slow or the application does not dispatch.
+//! callback is slow or the application does not call `gocore_etcd_client_dispatch`.
 
 use std::ffi::c_void;
 use std::future::ready;
@@ -71,9 +71,9 @@ pub(crate) fn subscribe<E: Send + 'static>(
     if has_event {
         subscriber.wake();
     }
-    let woken = subscriber.clone();
+    let subscriber_to_wake = subscriber.clone();
     let work = background.unless_abandoned(op, async move {
-        stream.notify_loop(|| woken.wake()).await;
+        stream.notify_loop(|| subscriber_to_wake.wake()).await;
         Ok(())
     });
     // The operation fails when the subscription has ended, or when the client abandons the calls in flight. Cancelling

@@ -50,9 +50,9 @@ class LeaseBase(LosableBase, LeaseArgument):
 
 
 def grant(
-    client: ClientBase, make: Callable[[ClientBase, _native.Lease], L], ttl: Seconds, timeout: Timeout
+    client: ClientBase, make_lease: Callable[[ClientBase, _native.Lease], L], ttl: Seconds, timeout: Timeout
 ) -> Call[L]:
     """Grant a lease."""
     op = "lease.grant"
     native, nanos, ttl_nanos = client._native_client(op), request_timeout_ns(op, timeout), nanoseconds(op, "ttl", ttl)  # noqa: SLF001
-    return Call(op, lambda: _native.lease_grant(native, nanos, ttl_nanos), partial(make, client))
+    return Call(op, lambda: _native.lease_grant(native, nanos, ttl_nanos), partial(make_lease, client))

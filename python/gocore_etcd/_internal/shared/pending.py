@@ -36,7 +36,7 @@ class Pending(Coroutine[Any, Any, T]):
         self._held: T | None = None
 
     def __await__(self) -> Generator[Any, None, T]:
-        return self._once().__await__()
+        return self._start_once().__await__()
 
     def send(self, value: Any, /) -> Any:
         """Start or continue the call, as a task does."""
@@ -54,17 +54,17 @@ class Pending(Coroutine[Any, Any, T]):
         self._coroutine.close()
 
     async def __aenter__(self) -> T:
-        held = await self._once()
-        await held.__aenter__()
-        self._held = held
-        return held
+        context_manager = await self._start_once()
+        await context_manager.__aenter__()
+        self._held = context_manager
+        return context_manager
 
     async def __aexit__(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
-        held, self._held = self._held, None
-        if held is not None:
-            await held.__aexit__(kind, error, trace)
+        context_manager, self._held = self._held, None
+        if context_manager is not None:
+            await context_manager.__aexit__(kind, error, trace)
 
     if not TYPE_CHECKING:  # a type checker would accept every attribute, and not report a missing `await`
 
@@ -81,7 +81,7 @@ class Pending(Coroutine[Any, Any, T]):
             self._coroutine.close()
             warnings.warn(f"{self._what} was never awaited or entered", RuntimeWarning, source=self, stacklevel=2)
 
-    def _once(self) -> Coroutine[Any, Any, T]:
+    def _start_once(self) -> Coroutine[Any, Any, T]:
         if self._started:
             raise RuntimeError(f"{self._what} was awaited or entered already")
         self._started = True

@@ -1,4 +1,4 @@
-//! The model gives the same responses as etcd.
+//! The model (the simulated etcd) gives the same responses as a real etcd.
 
 use std::sync::mpsc;
 use std::time::Duration;
@@ -45,10 +45,10 @@ fn collect_responses<F: Future<Output = String> + Send + 'static>(
     responses.recv().expect("answers")
 }
 
-/// Compares the responses with the expected ones. If the environment variable `file` is set, also writes them to the
-/// file that it names, to update the expected responses.
-fn compare(responses: &str, expected: &str, file: &str) {
-    if let Some(file) = std::env::var_os(file) {
+/// Compares the responses with the expected ones. If the environment variable `env_name` is set, also writes them to
+/// the file that it names, to update the expected responses.
+fn compare(responses: &str, expected: &str, env_name: &str) {
+    if let Some(file) = std::env::var_os(env_name) {
         std::fs::write(file, responses).expect("the file is written");
     }
     conformance::compare(responses, expected).unwrap_or_else(|why| panic!("{why}"));

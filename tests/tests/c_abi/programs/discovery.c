@@ -172,7 +172,7 @@ static bool is_two(void *calls, const gocore_etcd_instance *instance)
     return strcmp(gocore_etcd_instance_id(instance, NULL), "two") == 0;
 }
 
-/* Picks twice and returns the ids, which are sorted and one of "one", "two". */
+/* Picks twice and returns the two ids, sorted and separated by a space. Each is "one" or "two". */
 static const char *two_picks(const gocore_etcd_service_view *view, const gocore_etcd_pick_options *options)
 {
     static char ids[16];
@@ -196,16 +196,16 @@ static void test_pick(gocore_etcd_client *client)
     gocore_etcd_descriptor_update update = GOCORE_ETCD_DESCRIPTOR_UPDATE_INIT;
     gocore_etcd_descriptor descriptor = GOCORE_ETCD_DESCRIPTOR_INIT;
     gocore_etcd_pick_options options = GOCORE_ETCD_PICK_OPTIONS_INIT;
-    gocore_etcd_view_options keeping = GOCORE_ETCD_VIEW_OPTIONS_INIT;
-    gocore_etcd_instance *failed, *made;
+    gocore_etcd_view_options view_options = GOCORE_ETCD_VIEW_OPTIONS_INIT;
+    gocore_etcd_instance *failed, *rebuilt;
     gocore_etcd_service_view *view;
     int calls = 0;
 
     update.metadata = zone_b;
     update.metadata_len = 1;
     EXPECT(OK, gocore_etcd_registration_update(two, &update, 0, &err));
-    keeping.keep_last_ms = 60000;
-    EXPECT(OK, gocore_etcd_discovery_view_with(client, "c/picked", &keeping, &view, &err));
+    view_options.keep_last_ms = 60000;
+    EXPECT(OK, gocore_etcd_discovery_view_with(client, "c/picked", &view_options, &view, &err));
     EXPECT(OK, gocore_etcd_service_view_wait_synced(view, 2, 20000, NULL, &err));
     CHECK(strcmp(two_picks(view, NULL), "one two") == 0 && strcmp(two_picks(view, &options), "one two") == 0);
     options.metadata = zone_b;
@@ -227,13 +227,13 @@ static void test_pick(gocore_etcd_client *client)
     descriptor.name = "c/picked";
     descriptor.id = gocore_etcd_instance_id(failed, NULL);
     descriptor.address = gocore_etcd_instance_address(failed, NULL);
-    EXPECT(OK, gocore_etcd_instance_new(&descriptor, &made, &err));
-    gocore_etcd_service_view_report_success(view, made);
+    EXPECT(OK, gocore_etcd_instance_new(&descriptor, &rebuilt, &err));
+    gocore_etcd_service_view_report_success(view, rebuilt);
     CHECK(strcmp(two_picks(view, NULL), "one two") == 0);
     gocore_etcd_instance_free(failed);
-    gocore_etcd_instance_free(made);
+    gocore_etcd_instance_free(rebuilt);
 
-    /* The view keeps showing the last instances. */
+    /* For keep_last_ms after all instances have deregistered, the view keeps showing the last ones. */
     CHECK(!gocore_etcd_service_view_keeps_last(view));
     deregister(one);
     deregister(two);
