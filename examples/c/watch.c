@@ -12,7 +12,7 @@
 #include <string.h>
 
 /* Prints the error and frees it. */
-static int failed(gocore_etcd_error *err)
+static int report_error(gocore_etcd_error *err)
 {
     fprintf(stderr, "%s\n", gocore_etcd_error_message(err));
     gocore_etcd_error_free(err);
@@ -60,19 +60,19 @@ static void on_update(void *user_data, const gocore_etcd_kv_update *update)
 static int run(gocore_etcd_client *client)
 {
     const char *parts[] = {"flags"};
-    gocore_etcd_range_options below = GOCORE_ETCD_RANGE_OPTIONS_INIT;
+    gocore_etcd_range_options range = GOCORE_ETCD_RANGE_OPTIONS_INIT;
     gocore_etcd_subscription *subscription;
     gocore_etcd_error *err;
     char prefix[256], *key;
 
     if (gocore_etcd_client_key(client, parts, 1, &key, &err) != GOCORE_ETCD_STATUS_OK)
-        return failed(err);
+        return report_error(err);
     snprintf(prefix, sizeof prefix, "%s/", key);
     gocore_etcd_string_free(key);
-    below.scope = GOCORE_ETCD_SCOPE_PREFIX;
-    if (gocore_etcd_kv_watch(client, prefix, strlen(prefix), &below, on_update, NULL, NULL, &subscription, &err) !=
+    range.scope = GOCORE_ETCD_SCOPE_PREFIX;
+    if (gocore_etcd_kv_watch(client, prefix, strlen(prefix), &range, on_update, NULL, NULL, &subscription, &err) !=
         GOCORE_ETCD_STATUS_OK)
-        return failed(err);
+        return report_error(err);
     while (getchar() != EOF)
         ;
     gocore_etcd_subscription_free(subscription);
@@ -90,10 +90,10 @@ int main(int argc, char **argv)
     config.endpoints = argc > 1 ? (const char *const *)(argv + 1) : local;
     config.endpoints_len = argc > 1 ? (size_t)(argc - 1) : 1;
     if (gocore_etcd_client_connect(&config, &client, &err) != GOCORE_ETCD_STATUS_OK)
-        return failed(err);
+        return report_error(err);
     code = run(client);
     if (gocore_etcd_client_close(client, 0, &err) != GOCORE_ETCD_STATUS_OK)
-        code = failed(err);
+        code = report_error(err);
     gocore_etcd_client_free(client);
     return code;
 }

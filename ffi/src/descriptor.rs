@@ -67,15 +67,15 @@ pub(crate) fn metadata(
     first: *const gocore_etcd_metadata,
     len: usize,
 ) -> Result<BTreeMap<String, String>> {
-    let mut read = BTreeMap::new();
-    for one in array(op, argument, first, len)? {
-        let key = string(op, &format!("{argument}.key"), one.key)?;
-        let value = string(op, &format!("{argument}.value"), one.value)?;
-        if read.insert(key.to_owned(), value.to_owned()).is_some() {
+    let mut entries = BTreeMap::new();
+    for entry in array(op, argument, first, len)? {
+        let key = string(op, &format!("{argument}.key"), entry.key)?;
+        let value = string(op, &format!("{argument}.value"), entry.value)?;
+        if entries.insert(key.to_owned(), value.to_owned()).is_some() {
             return Err(invalid(op, argument, format!("{key:?} appears twice")));
         }
     }
-    Ok(read)
+    Ok(entries)
 }
 
 /// An instance of a service, as it was registered or found.

@@ -36,8 +36,8 @@ inline void stop_and_free(gocore_etcd_candidacy *candidacy) noexcept
 } // namespace detail
 
 /// A candidacy in the background. The destructor waits for a running handler, except inside a handler, and then ends
-/// the candidacy. So a handler must not wait for that end; call `resign` first if it does. (The work of run_as_leader
-/// does not count as a handler.)
+/// the candidacy. So a handler must not wait for that end; call `resign` first if it does. (The function that
+/// Client::run_as_leader runs does not count as a handler.)
 class [[nodiscard]] Candidacy {
 public:
     Candidacy() noexcept = default;
@@ -45,7 +45,7 @@ public:
     explicit Candidacy(gocore_etcd_candidacy *handle) noexcept : handle_(handle) {}
 
     /// The full key of the election in etcd, for Kv; lives as long as the candidacy. The client's functions for
-    /// elections take the key below the prefix.
+    /// elections take the key without the client's prefix.
     std::string_view key() const noexcept { return detail::view(gocore_etcd_candidacy_key(handle_.get())); }
     /// The current state.
     Standing state() const noexcept { return static_cast<Standing>(gocore_etcd_candidacy_state(handle_.get())); }

@@ -35,10 +35,11 @@ inline void stop_and_free(gocore_etcd_client *client) noexcept
 
 } // namespace detail
 
-/// A client of an etcd cluster. The destructor closes it, within one timeout: what is left of that of the last `close`,
-/// else Config::close_timeout, else `close_limit`. With Config::dispatch the destructor also runs all remaining
-/// handlers, and none runs afterwards; inside a handler it leaves them to threads of the library. Each base class has
-/// the functions of one feature, such as locks, and is described in the file of that feature.
+/// A client of an etcd cluster. The destructor closes it, within one timeout: the rest of the last `close`'s timeout,
+/// else Config::close_timeout, else `close_limit`. With Config::dispatch (handlers run only in `dispatch`) the
+/// destructor also runs all remaining handlers, and none runs afterwards; inside a handler it leaves them to threads of
+/// the library. Each base class has the functions of one feature, such as locks, and is described in the file of that
+/// feature.
 class [[nodiscard]] Client : public WithKv<Client>,
                              public WithLeases<Client>,
                              public WithCluster<Client>,
@@ -61,9 +62,9 @@ public:
         return connect(config, std::string(), error);
     }
     /// Connects to etcd, and keeps the last known instances of services and the last known configurations in the
-    /// directory `cache_dir`. If etcd does not answer a client with Config::lazy within half a second, service views,
-    /// configuration sources and managers begin with them. The directory is created with mode 0700; several programs
-    /// may use it. Empty on an error.
+    /// directory `cache_dir`. If etcd does not answer a client with Config::lazy (it starts without etcd) within half a
+    /// second, service views, configuration sources and configuration managers begin with the cached data. The
+    /// directory is created with mode 0700; several programs may use it. Empty on an error.
     static std::optional<Client> connect(const Config &config, const std::string &cache_dir, Error &error) noexcept
     {
         return detail::catch_oom(error, [&] { return connect_with(config, {cache_dir, {}, {}}, error); });
@@ -201,7 +202,7 @@ private:
         return detail::catch_oom(error, [&] {
             char *text = nullptr;
             read(handle_.get(), &text, detail::ErrorOut(error));
-            const detail::Handle<char, gocore_etcd_string_free> held(text);
+            const detail::Handle<char, gocore_etcd_string_free> owned_text(text);
             return std::string(detail::view(text));
         });
     }
@@ -210,13 +211,13 @@ private:
     std::string join_parts(Join &&join, const std::vector<std::string> &parts, Error &error) const noexcept
     {
         return detail::catch_oom(error, [&] {
-            std::vector<const char *> given;
+            std::vector<const char *> c_parts;
             for (const std::string &part : parts)
-                given.push_back(detail::c_string(part, "invalid argument: parts: must not contain NUL", error));
+                c_parts.push_back(detail::c_string(part, "invalid argument: parts: must not contain NUL", error));
             char *text = nullptr;
             if (!error)
-                join(handle_.get(), given.data(), given.size(), &text, detail::ErrorOut(error));
-            const detail::Handle<char, gocore_etcd_string_free> held(text);
+                join(handle_.get(), c_parts.data(), c_parts.size(), &text, detail::ErrorOut(error));
+            const detail::Handle<char, gocore_etcd_string_free> owned_text(text);
             return std::string(detail::view(text));
         });
     }

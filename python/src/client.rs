@@ -180,9 +180,9 @@ pub(crate) fn client_connect(py: Python<'_>, settings: Settings) -> PyResult<Ope
     catch_errors(py, op, || {
         let runtime = Runtime::shared(op)?;
         let connecting = runtime.clone().connect(settings.into());
-        let running = runtime.clone();
+        let client_runtime = runtime.clone();
         Ok(Operation::prepare(&runtime, Call::read(op, USE_DEFAULT_TIMEOUT), connecting, |py, client| {
-            Client(ForkGuarded::new(Arc::new(Connection { client, runtime: running }))).into_py_any(py)
+            Client(ForkGuarded::new(Arc::new(Connection { client, runtime: client_runtime }))).into_py_any(py)
         }))
     })
 }

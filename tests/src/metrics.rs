@@ -27,7 +27,7 @@ impl Metrics {
 
     /// The sum of a metric over all labels.
     pub fn sum(&self, name: &str) -> f64 {
-        self.labelled(name).map(|(_, value)| value).sum()
+        self.samples_of(name).map(|(_, value)| value).sum()
     }
 
     /// The number of calls that the server has started, by method: `Put`, `Range`, `Txn`, `LeaseGrant`,
@@ -35,7 +35,7 @@ impl Metrics {
     /// difference contains only what was called.
     pub fn requests(&self) -> BTreeMap<String, u64> {
         let mut requests = BTreeMap::new();
-        for (labels, count) in self.labelled("grpc_server_started_total") {
+        for (labels, count) in self.samples_of("grpc_server_started_total") {
             if let (Some(method), true) = (label(labels, "grpc_method"), count != 0.0) {
                 *requests.entry(method.to_owned()).or_default() += count as u64;
             }
@@ -51,16 +51,16 @@ impl Metrics {
     /// The number of messages that the server has received on streams of one method, such as renewals for
     /// `LeaseKeepAlive`.
     pub fn messages_of(&self, method: &str) -> u64 {
-        self.of_method("grpc_server_msg_received_total", method)
+        self.sum_for_method("grpc_server_msg_received_total", method)
     }
 
     /// The number of messages that the server has sent on streams of one method, such as events for `Watch`.
     pub fn sent_on(&self, method: &str) -> u64 {
-        self.of_method("grpc_server_msg_sent_total", method)
+        self.sum_for_method("grpc_server_msg_sent_total", method)
     }
 
-    fn of_method(&self, name: &str, method: &str) -> u64 {
-        self.labelled(name)
+    fn sum_for_method(&self, name: &str, method: &str) -> u64 {
+        self.samples_of(name)
             .filter(|(labels, _)| label(labels, "grpc_method") == Some(method))
             .map(|(_, count)| count as u64)
             .sum()
@@ -86,7 +86,7 @@ impl Metrics {
         self.get("etcd_debugging_mvcc_watcher_total") as u64
     }
 
-    fn labelled<'a>(&'a self, name: &'a str) -> impl Iterator<Item = (&'a str, f64)> {
+    fn samples_of<'a>(&'a self, name: &'a str) -> impl Iterator<Item = (&'a str, f64)> {
         self.samples.iter().filter_map(move |(sample, value)| {
             let labels = sample.strip_prefix(name)?;
             (labels.is_empty() || labels.starts_with('{')).then_some((labels, *value))

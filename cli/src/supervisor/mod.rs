@@ -1,6 +1,7 @@
 //! Runs a command while something is held: a lock, a leadership, a registration.
 //!
-//! `state` decides, this file reports the events to it, and the [watchdog](crate::watchdog) signals the processes.
+//! `state` decides, this file reports the events to it, and the [watchdog](crate::watchdog), a forked helper
+//! process, signals the command's processes.
 
 mod state;
 mod under_lock;
@@ -43,7 +44,8 @@ impl Supervisor {
 
     /// Runs a command and returns when none of its processes is left, also in case of an error.
     ///
-    /// `withdraw` starts before SIGINT or SIGTERM is passed on, or when the command has exited. It may be cancelled.
+    /// `withdraw` removes a registration from discovery. It starts before SIGINT or SIGTERM is passed on, or when the
+    /// command has exited. It may be cancelled.
     ///
     /// # Errors
     /// The command could not be started, or the watchdog was killed.

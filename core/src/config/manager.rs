@@ -3,12 +3,12 @@
 //!
 //! # Layout
 //! A file uses only files that are listed above it.
-//! - `merge`: merges documents; `environment`: reads values from environment variables; `kinds`: compares values with
-//!   their defaults; `flags`: reads values from command-line flags
+//! - `merge`: merges documents; `environment`: reads values from environment variables; `kinds`: compares the types of
+//!   values with their defaults; `flags`: reads values from command-line flags
 //! - `source_state`, `problems`, `layers`: the last known document of each source, and the configuration merged from
 //!   them
 //! - `setup`, `shared_state`: the settings, and all that the following files share
-//! - `storage`: loads the sources, and saves; `last_accepted`: what a restarted program has accepted before
+//! - `storage`: loads the sources, and saves; `last_accepted`: the configuration accepted before a restart
 //! - `candidate`: a merged configuration, which the program accepts or refuses
 //! - `changes`, `sources_watch`: changes of the active configuration, and of the sources
 //! - `engine`: the manager for all languages
@@ -60,10 +60,10 @@ pub use self::sources_watch::Watch;
 /// A program's configuration, as a type `T` of its own.
 ///
 /// By default the configuration is stored in the YAML file `{path}/{name}.yaml`; [`source`](Self::source) stores it in
-/// etcd or elsewhere. Overlays are merged on top of this base: for example, a file per machine can be the base, with an
-/// overlay of values in etcd that apply to all machines. Each field has its value from the first of these that contains
-/// one: overrides, [flags](Self::parse_args), environment variables, overlays (the last one first), the base, the
-/// defaults.
+/// etcd or elsewhere. This source is the base. Overlays are read-only sources that are merged on top of it: for
+/// example, a file per machine can be the base, with an overlay of values in etcd that apply to all machines. Each
+/// field has its value from the first of these layers that contains one: overrides, [flags](Self::parse_args),
+/// environment variables, overlays (the last one first), the base, the defaults.
 ///
 /// Names of fields match without regard to case, `_` and `-`. If nothing is stored yet, [`read`](Self::read) saves the
 /// defaults. A configuration that cannot be read, or that [`validate`](Self::validate) refuses, never replaces the
@@ -160,7 +160,7 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
         self.set_up(|setup| setup.saved_defaults = if save { SavedDefaults::All } else { SavedDefaults::None })
     }
 
-    /// Sets whether the defaults count as a type, if `T` is a generic map such as `serde_json::Value`. Default: false.
+    /// Sets whether the defaults act as a schema, if `T` is a generic map such as `serde_json::Value`. Default: false.
     ///
     /// Then a value of a different type than its default, such as `port: 80a`, is refused instead of logged, and
     /// [`write`](Self::write) and [`update`](Self::update) keep stored values that the defaults have no field for. For
@@ -246,7 +246,7 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
     /// Validates a configuration, stores it in the base and activates it. Calls the handlers if it has changed.
     ///
     /// Stores only the values that differ from the active configuration, in the newest document of the base. So what
-    /// others have changed since stays. If this manager has read nothing yet, all values are stored.
+    /// other clients have changed since stays. If this manager has read nothing yet, all values are stored.
     ///
     /// Values from overrides, environment variables and overlays still take precedence. Stored values for which `T` has
     /// no field are kept.
@@ -354,7 +354,7 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
     }
 
     fn engine(&self) -> Result<&Arc<TypedEngine<T>>> {
-        let begin = || {
+        let create_engine = || {
             let defaults = Document::from_serialize(&*self.defaults)?;
             let Enums { tagged: variants, untagged } = Enums::of::<T>((*defaults.raw()).clone());
             let is_typed = !typed_value::is_generic_map::<T>();
@@ -365,7 +365,7 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
             }
             Ok(Arc::new(TypedEngine::new(engine, self.validator.clone())))
         };
-        self.engine.get_or_init(begin).as_ref().map_err(Error::clone)
+        self.engine.get_or_init(create_engine).as_ref().map_err(Error::clone)
     }
 }
 

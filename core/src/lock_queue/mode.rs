@@ -1,4 +1,4 @@
-//! Decides which earlier contenders a contender must wait for. No I/O.
+//! Decides which earlier contenders a contender must wait for. A contender holds a lock or waits for it. No I/O.
 //!
 //! No contender can enter before one that is already in the queue. So the set of its predecessors only shrinks, and a
 //! contender that once had no predecessor to wait for holds the lock until it leaves.
@@ -34,14 +34,15 @@ impl LockMode {
 
     /// The mode of the contender of a lock with this last key segment and value.
     pub(super) fn from_key_value(segment: &[u8], value: &[u8]) -> Self {
-        if !is_marked(segment) {
+        if !has_shared_marker(segment) {
             return Self::Exclusive;
         }
         let limit = serde_json::from_slice::<serde_json::Value>(value).ok().and_then(|value| value["limit"].as_u64());
         limit.and_then(|limit| u32::try_from(limit).ok()).map_or(Self::Shared, Self::Limited)
     }
 
-    /// The value of a lock contender's key. Only listings read it: each contender applies its own limit.
+    /// The value of a lock contender's key. Only listings of contenders read it: each contender applies its own
+    /// limit.
     pub(crate) fn contender_value(self) -> Vec<u8> {
         match self {
             Self::Limited(limit) => format!(r#"{{"limit":{limit}}}"#).into_bytes(),
@@ -84,7 +85,7 @@ impl LockMode {
             Self::Limited(limit) => limit as usize,
         };
         predecessors.truncate(limit);
-        let is_exclusive = |kv: &KeyValue| !direct_child_name(queue.as_bytes(), &kv.key).is_some_and(is_marked);
+        let is_exclusive = |kv: &KeyValue| !direct_child_name(queue.as_bytes(), &kv.key).is_some_and(has_shared_marker);
         match predecessors.iter().position(is_exclusive) {
             Some(writer) => vec![predecessors.swap_remove(writer)],
             None if predecessors.len() == limit => predecessors,
@@ -94,17 +95,17 @@ impl LockMode {
 
     /// Whether a contender with this mode holds the lock at this position (0 is the first), with or without an
     /// exclusive predecessor.
-    pub(super) fn holds_at(self, place: usize, follows_exclusive: bool) -> bool {
+    pub(super) fn holds_at(self, position: usize, follows_exclusive: bool) -> bool {
         match self {
-            Self::Exclusive => place == 0,
+            Self::Exclusive => position == 0,
             Self::Shared => !follows_exclusive,
-            Self::Limited(limit) => !follows_exclusive && place < limit as usize,
+            Self::Limited(limit) => !follows_exclusive && position < limit as usize,
         }
     }
 }
 
 /// Whether the last segment of a key has the marker of a shared contender.
-fn is_marked(segment: &[u8]) -> bool {
+fn has_shared_marker(segment: &[u8]) -> bool {
     segment.starts_with(SHARED_LOCK_MARKER.as_bytes())
 }
 

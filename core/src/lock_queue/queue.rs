@@ -42,7 +42,7 @@ pub(super) async fn would_wait(kv_client: &KvClient, queue: &str, mode: LockMode
     Ok(!blockers(kv_client, queue, mode, found, 0, i64::MAX).await?.is_empty())
 }
 
-/// [`LockMode::blockers`] for the contender whose key was created at `mine`. `found` is the result of
+/// [`LockMode::blockers`] for the contender whose key was created at `own_revision`. `found` is the result of
 /// [`LockMode::predecessor_ranges`] at `revision` (0 is the current one). If that contains a key of a nested name, this
 /// reads the whole queue.
 pub(super) async fn blockers(
@@ -51,18 +51,18 @@ pub(super) async fn blockers(
     mode: LockMode,
     mut found: Vec<KeyValue>,
     revision: i64,
-    mine: i64,
+    own_revision: i64,
 ) -> Result<Vec<KeyValue>> {
-    if !are_predecessors(queue, &found, mine) {
+    if !are_predecessors(queue, &found, own_revision) {
         found = all_contenders(kv_client, queue, revision).await?;
-        found.retain(|kv| kv.create_revision < mine);
+        found.retain(|kv| kv.create_revision < own_revision);
     }
     Ok(mode.blockers(queue, found))
 }
 
-/// Whether all these keys are contenders that were created before the revision `mine`.
-pub(super) fn are_predecessors(queue: &str, found: &[KeyValue], mine: i64) -> bool {
-    found.iter().all(|kv| is_contender(queue, kv) && kv.create_revision < mine)
+/// Whether all these keys are contenders that were created before the revision `own_revision`.
+pub(super) fn are_predecessors(queue: &str, found: &[KeyValue], own_revision: i64) -> bool {
+    found.iter().all(|kv| is_contender(queue, kv) && kv.create_revision < own_revision)
 }
 
 /// All contenders at `revision`, without values.

@@ -70,8 +70,8 @@ impl Transport {
         }
     }
 
-    /// Renews the token after etcd refused it for a request of `raw()`. That request is not retried; the next one
-    /// carries the new token. Our own calls renew the token themselves and are retried.
+    /// Renews the token after etcd refused it for a request of the etcd-client that `Client::raw` returns. That request
+    /// is not retried; the next one carries the new token. Our own calls renew the token themselves and are retried.
     pub(super) async fn renew_token_for_raw_client(self) {
         let mut refused = self.0.router.shared.refused_raw_token.subscribe();
         while refused.changed().await.is_ok() {

@@ -17,7 +17,8 @@ pub(crate) enum CallKind {
     /// A second copy is harmful, so the request is sent again only if it was certainly not applied.
     Write,
     /// A write whose second copy changes nothing or can be undone: a lease grant with our own id, a revoke, a delete of
-    /// one generation of a key. Copies may arrive after the call has ended, and the caller must allow for that.
+    /// a key with a given create revision. Copies may arrive after the call has ended, and the caller must allow for
+    /// that.
     Repeatable,
 }
 
@@ -38,7 +39,7 @@ pub(super) enum RetryDecision {
     Pause(Duration),
     /// Return the error.
     Stop,
-    /// Renew the token first.
+    /// Renew the auth token first.
     NewToken,
 }
 
@@ -83,8 +84,8 @@ impl RetryPolicy {
     }
 
     /// Call this when no response came for a while. `withdrawn` is the number of attempts that were removed: writes
-    /// that will never be sent, or dropped attempts of another kind. `are_unresponsive` says that the endpoints of the
-    /// others do not answer probes either.
+    /// that will never be sent, or dropped attempts of another `CallKind`. `are_unresponsive` says that the endpoints
+    /// of the remaining attempts do not answer health probes either.
     pub(super) fn on_no_response(&mut self, withdrawn: u32, are_unresponsive: bool) -> RetryDecision {
         self.in_flight = self.in_flight.saturating_sub(withdrawn);
         self.uncertain |= self.kind == CallKind::Repeatable && withdrawn > 0;

@@ -1,5 +1,6 @@
-/* The protocol of the agents: commands and events, one JSON object per line (see tests/src/bin/agent/main.rs). These
- * functions parse only what the harness writes: strings, numbers, and maps of strings. */
+/* The protocol of the agents, programs that the tests control: commands and events, one JSON object per line (see
+ * tests/src/bin/agent/main.rs). These functions parse only what the harness writes: strings, numbers, and maps of
+ * strings. */
 #ifndef WIRE_H
 #define WIRE_H
 

@@ -90,8 +90,8 @@ func (b *bench) measure(ctx context.Context, operation string, count int) []int6
 		return timeCalls(1, func() { b.registerAll(ctx, count) })
 	case "deregister_all":
 		each := len(b.registered) / registrars
-		inParallel(registrars, func(place int) []int64 {
-			for _, registration := range b.registered[place*each : (place+1)*each] {
+		inParallel(registrars, func(worker int) []int64 {
+			for _, registration := range b.registered[worker*each : (worker+1)*each] {
 				must(registration.Deregister(ctx))
 			}
 			return nil
@@ -104,12 +104,12 @@ func (b *bench) measure(ctx context.Context, operation string, count int) []int6
 
 // handOver measures from the start of an unlock until the next owner has the lock. Each owner queues again immediately.
 func (b *bench) handOver(ctx context.Context, count int) []int64 {
-	var access sync.Mutex
+	var mutex sync.Mutex
 	var last time.Time
-	// unlocking records the time of an unlock and returns the time of the previous one.
-	unlocking := func() time.Time {
-		access.Lock()
-		defer access.Unlock()
+	// recordUnlock records the time of an unlock and returns the time of the previous one.
+	recordUnlock := func() time.Time {
+		mutex.Lock()
+		defer mutex.Unlock()
 		before := last
 		last = time.Now()
 		return before
@@ -119,7 +119,7 @@ func (b *bench) handOver(ctx context.Context, count int) []int64 {
 		for range count / contenders {
 			lock := result(b.client.Lock(ctx, "shared", benchTTL))
 			acquired := time.Now()
-			if before := unlocking(); !before.IsZero() {
+			if before := recordUnlock(); !before.IsZero() {
 				took = append(took, int64(acquired.Sub(before)))
 			}
 			must(lock.Unlock(ctx))
@@ -138,8 +138,8 @@ func (b *bench) register(ctx context.Context, name string, n int) *etcd.Registra
 func (b *bench) registerAll(ctx context.Context, count int) {
 	b.registered = make([]*etcd.Registration, count)
 	each := count / registrars
-	inParallel(registrars, func(place int) []int64 {
-		for n := place * each; n < (place+1)*each; n++ {
+	inParallel(registrars, func(worker int) []int64 {
+		for n := worker * each; n < (worker+1)*each; n++ {
 			b.registered[n] = b.register(ctx, "all", n)
 		}
 		return nil
@@ -239,13 +239,13 @@ func timeCalls(count int, operation func()) []int64 {
 
 func inParallel(count int, one func(n int) []int64) []int64 {
 	var all []int64
-	var adding sync.Mutex
+	var mutex sync.Mutex
 	var running sync.WaitGroup
 	for n := range count {
 		running.Go(func() {
 			took := one(n)
-			adding.Lock()
-			defer adding.Unlock()
+			mutex.Lock()
+			defer mutex.Unlock()
 			all = append(all, took...)
 		})
 	}

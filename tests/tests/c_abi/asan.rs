@@ -1,5 +1,6 @@
 //! Runs the C and C++ programs with AddressSanitizer and an instrumented library. It finds errors that memcheck cannot
-//! find (stack, globals, use after scope). It also checks `misuse`, which takes too long with memcheck.
+//! find (stack, globals, use after scope). It also checks `misuse`, the generated program that passes invalid
+//! arguments to every function, which takes too long with memcheck.
 
 use std::ffi::OsStr;
 use std::os::unix::fs::symlink;

@@ -1,5 +1,5 @@
-//! Programs in different processes and languages share locks and elections. Each language has an agent
-//! (`gocore_etcd_tests::agents`), and all agents use the same protocol.
+//! Programs in different processes and languages share locks and elections. Each language has an agent, a program that
+//! the tests control (`gocore_etcd_tests::agents`), and all agents use the same protocol.
 
 mod exclusion;
 mod fixtures;

@@ -122,59 +122,60 @@ async fn measure_all(etcd: &Etcd, options: &Options) -> Result<Report> {
     Ok(Report { etcd: etcd.to_string(), time, rows, scalings, surfaces })
 }
 
-/// The measurements in Rust, compared with the plain client.
+/// The measurements in Rust, compared with the plain client. `other` holds the lock for the contended `try_lock`.
 async fn measure_core(ours: &Client, other: &Client, plain: &PlainClient, time: Duration) -> Result<Vec<Row>> {
-    let [mine, its] = alternate("get", time, [&mut work::get(ours), &mut work::plain_get(plain)]).await?;
-    let mut rows = vec![Row::new("get", mine, its).target(Target::OfPlain(1.05))];
+    let [mine, theirs] = alternate("get", time, [&mut work::get(ours), &mut work::plain_get(plain)]).await?;
+    let mut rows = vec![Row::new("get", mine, theirs).target(Target::OfPlain(1.05))];
 
-    let [mine, its] = alternate("put", time, [&mut work::put(ours), &mut work::plain_put(plain)]).await?;
-    rows.push(Row::new("put", mine, its).target(Target::OfPlain(1.05)));
+    let [mine, theirs] = alternate("put", time, [&mut work::put(ours), &mut work::plain_put(plain)]).await?;
+    rows.push(Row::new("put", mine, theirs).target(Target::OfPlain(1.05)));
 
-    let [mine, its] = alternate("32 gets", time, [&mut work::gets(ours), &mut work::plain_gets(plain)]).await?;
-    rows.push(Row::new("32 concurrent gets", mine, its));
+    let [mine, theirs] = alternate("32 gets", time, [&mut work::gets(ours), &mut work::plain_gets(plain)]).await?;
+    rows.push(Row::new("32 concurrent gets", mine, theirs));
 
-    // The targets that refer to the Go package are scaled by the duration of our put, which is measured in the same
-    // turns.
+    // `Target::of_go` takes a share of the Go package's time and that time in ms. It is scaled by the duration of our
+    // put, which is measured in the same turns.
     let lease = work::lease(plain).await?;
     let (mut put, mut two_puts) = (work::put(ours), work::two_puts(plain));
-    let mut its = work::plain_lock(plain, lease);
-    let sides: [&mut dyn Work; 4] = [&mut work::lock(ours), &mut its, &mut two_puts, &mut put];
-    let [mine, its, lower_bound, scale] = alternate("lock", time, sides).await?;
-    let row = Row::new("lock + unlock", mine, its).lower_bound("2 puts", lower_bound.median());
+    let mut theirs = work::plain_lock(plain, lease);
+    let sides: [&mut dyn Work; 4] = [&mut work::lock(ours), &mut theirs, &mut two_puts, &mut put];
+    let [mine, theirs, lower_bound, scale] = alternate("lock", time, sides).await?;
+    let row = Row::new("lock + unlock", mine, theirs).lower_bound("2 puts", lower_bound.median());
     rows.push(row.target(Target::of_go(0.35, 4.1, &scale)));
 
     let sharing = gocore_etcd_core::LockOptions::new();
     for (name, options) in [("reader + unlock", sharing.shared(true)), ("permit + unlock", sharing.limit(3))] {
-        let [mine, its] = alternate(name, time, [&mut work::shared_lock(ours, options), &mut work::lock(ours)]).await?;
-        rows.push(Row::new(name, mine, its).compared_with("our plain lock").target(Target::OfPlain(1.2)));
+        let [mine, theirs] =
+            alternate(name, time, [&mut work::shared_lock(ours, options), &mut work::lock(ours)]).await?;
+        rows.push(Row::new(name, mine, theirs).compared_with("our plain lock").target(Target::OfPlain(1.2)));
     }
 
-    let mut its = work::plain_campaign(plain, lease);
-    let sides: [&mut dyn Work; 4] = [&mut work::campaign(ours), &mut its, &mut two_puts, &mut put];
-    let [mine, its, lower_bound, scale] = alternate("campaign", time, sides).await?;
-    let row = Row::new("campaign + resign", mine, its).lower_bound("2 puts", lower_bound.median());
+    let mut theirs = work::plain_campaign(plain, lease);
+    let sides: [&mut dyn Work; 4] = [&mut work::campaign(ours), &mut theirs, &mut two_puts, &mut put];
+    let [mine, theirs, lower_bound, scale] = alternate("campaign", time, sides).await?;
+    let row = Row::new("campaign + resign", mine, theirs).lower_bound("2 puts", lower_bound.median());
     rows.push(row.target(Target::of_go(0.35, 4.1, &scale)));
 
     let held = other.lock(work::HELD, work::TTL).await?;
     let sides: [&mut dyn Work; 3] = [&mut work::try_lock(ours), &mut work::plain_get(plain), &mut put];
-    let [mine, its, scale] = alternate("try", time, sides).await?;
-    let get = its.median();
-    let row = Row::new("contended try_lock", mine, its).compared_with("a get").lower_bound("1 get", get);
+    let [mine, theirs, scale] = alternate("try", time, sides).await?;
+    let get = theirs.median();
+    let row = Row::new("contended try_lock", mine, theirs).compared_with("a get").lower_bound("1 get", get);
     rows.push(row.target(Target::of_go(0.1, 3.8, &scale)));
     held.unlock().await?;
 
     let leases = hand_over::leases(plain).await?;
     let mut lower_bound = hand_over::lower_bound(plain).await?;
-    let mut its = hand_over::plain_queued(plain, leases.clone(), lease);
-    let sides: [&mut dyn Work; 4] = [&mut hand_over::ours_queued(ours, plain), &mut its, &mut lower_bound, &mut put];
-    let [mine, its, bare, scale] = alternate("hand-over", time, sides).await?;
-    let row = Row::new("hand-over, 16 waiters", mine, its).lower_bound("put + event + get", bare.median());
+    let mut theirs = hand_over::plain_queued(plain, leases.clone(), lease);
+    let sides: [&mut dyn Work; 4] = [&mut hand_over::ours_queued(ours, plain), &mut theirs, &mut lower_bound, &mut put];
+    let [mine, theirs, bound, scale] = alternate("hand-over", time, sides).await?;
+    let row = Row::new("hand-over, 16 waiters", mine, theirs).lower_bound("put + event + get", bound.median());
     rows.push(row.target(Target::of_go(0.4, 3.2, &scale)));
 
-    let mut its = hand_over::plain(plain, leases);
-    let sides: [&mut dyn Work; 4] = [&mut hand_over::ours(ours), &mut its, &mut lower_bound, &mut put];
-    let [mine, its, bare, scale] = alternate("hand-over again", time, sides).await?;
-    let row = Row::new("…, queueing again", mine, its).lower_bound("put + event + get", bare.median());
+    let mut theirs = hand_over::plain(plain, leases);
+    let sides: [&mut dyn Work; 4] = [&mut hand_over::ours(ours), &mut theirs, &mut lower_bound, &mut put];
+    let [mine, theirs, bound, scale] = alternate("hand-over again", time, sides).await?;
+    let row = Row::new("…, queueing again", mine, theirs).lower_bound("put + event + get", bound.median());
     rows.push(row.target(Target::of_go(0.4, 3.2, &scale)));
     Ok(rows)
 }

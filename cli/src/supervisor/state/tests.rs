@@ -1,12 +1,12 @@
-//! Every order of signals, loss and exit.
+//! Every order of signals, loss of the lock, withdrawal of the registration and exit of the command.
 
 use std::os::unix::process::ExitStatusExt;
 
 use super::*;
 
-const STOPS: [Event; 2] = [Event::Signal(libc::SIGINT), Event::Signal(libc::SIGTERM)];
+const STOP_SIGNALS: [Event; 2] = [Event::Signal(libc::SIGINT), Event::Signal(libc::SIGTERM)];
 const EVENTS: [Event; 6] =
-    [STOPS[0], STOPS[1], Event::Signal(libc::SIGHUP), Event::Lost, Event::Withdrawn, Event::Exited];
+    [STOP_SIGNALS[0], STOP_SIGNALS[1], Event::Signal(libc::SIGHUP), Event::Lost, Event::Withdrawn, Event::Exited];
 const MAX_EVENTS: usize = 6;
 
 fn replay(events: &[Event]) -> (State, Vec<Action>) {
@@ -38,8 +38,8 @@ fn explore(events: &mut Vec<Event>) -> usize {
 fn check(events: &[Event]) {
     let actions = replay(events).1;
     let count = |wanted| actions.iter().filter(|action| **action == wanted).count();
-    let is_stopping = STOPS.iter().any(|stop| events.contains(stop));
-    let shutdown = events.iter().position(|event| STOPS.contains(event) || *event == Event::Exited);
+    let is_stopping = STOP_SIGNALS.iter().any(|stop| events.contains(stop));
+    let shutdown = events.iter().position(|event| STOP_SIGNALS.contains(event) || *event == Event::Exited);
     assert_eq!(count(Action::Kill), usize::from(events.contains(&Event::Lost)), "a loss kills at once: {events:?}");
     assert_eq!(count(Action::Withdraw), usize::from(shutdown.is_some()), "a stop or an exit withdraws: {events:?}");
 

@@ -9,13 +9,17 @@ use serde_json::Value;
 
 use crate::shell::{CommandOutput, Shell};
 
+const EXIT_NOT_FOUND: i32 = 66;
+const EXIT_DENIED: i32 = 77;
+
+/// Runs `gocore-etcd config` and asserts its exit code.
 async fn config(shell: &Shell, arguments: &[&str], code: i32) -> CommandOutput {
     let finished = shell.run(&[&["config"], arguments].concat()).await;
     assert_eq!(finished.code, code, "{arguments:?}: {finished:?}");
     finished
 }
 
-async fn actions(shell: &Shell) -> Vec<String> {
+async fn history_actions(shell: &Shell) -> Vec<String> {
     let history = config(shell, &["history", "app", "--json"], 0).await.out;
     assert!(!history.contains("hush"), "{history}");
     let versions: Vec<Value> = serde_json::from_str(&history).unwrap();
@@ -51,10 +55,10 @@ async fn a_wrong_import_is_undone_byte_for_byte_after_a_compaction() {
     assert!(config(&shell, &["diff", "app", "--version", "1"], 1).await.out.contains("+zip: 01234\n"));
     config(&shell, &["diff", "app", "--version", "2"], 0).await;
     assert!(config(&shell, &["rollback", "app", "--dry-run"], 0).await.out.contains("-other: 1\n"));
-    config(&shell, &["rollback", "app", "7"], 66).await;
+    config(&shell, &["rollback", "app", "7"], EXIT_NOT_FOUND).await;
     assert!(!config(&shell, &["rollback", "app"], 0).await.err.contains("forget"));
     assert_eq!(stored().await, before);
-    assert_eq!(actions(&shell).await, ["changed by others: ", "save: by mistake", "rollback to version 1: "]);
+    assert_eq!(history_actions(&shell).await, ["changed by others: ", "save: by mistake", "rollback to version 1: "]);
 }
 
 #[tokio::test]
@@ -66,7 +70,7 @@ async fn each_change_is_recorded_unless_asked_not_to_and_can_be_forgotten() {
     config(&shell, &["unset", "app", "port"], 0).await;
     assert!(config(&shell, &["delete", "app"], 0).await.err.contains("config forget app"));
     let recorded = ["set password: ", "changed by others: ", "save: edited", "unset port: ", "delete: "];
-    assert_eq!(actions(&shell).await, recorded);
+    assert_eq!(history_actions(&shell).await, recorded);
     config(&shell, &["rollback", "app"], 0).await;
     assert_eq!(config(&shell, &["get", "app"], 0).await.out, "password: hush\n");
     config(&shell, &["forget", "app"], 0).await;
@@ -85,7 +89,7 @@ async fn a_user_without_the_permission_saves_and_a_warning_names_the_permission(
         let set = config(&shell, &["set", "app", "port", port], 0).await;
         assert!(set.err.contains("readwrite on the prefix /go-core/.gocore-history/app/"), "{set:?}");
     }
-    config(&shell, &["history", "app"], 77).await;
+    config(&shell, &["history", "app"], EXIT_DENIED).await;
     config(&shell, &["rollback", "app"], 0).await;
     assert_eq!(config(&shell, &["get", "app", "port"], 0).await.out, "1\n");
 }
@@ -96,7 +100,7 @@ async fn a_rollback_undoes_an_unrecorded_change_that_restored_the_newest_version
     let server = Server::plain().await;
     let shell = Shell::open().await.set("ETCDCTL_ENDPOINTS", server.endpoint()).set("GOCORE_ETCD_PREFIX", "/go-core");
     let kv = client_of(&server).await.kv();
-    let undone = async || {
+    let roll_back_and_get = async || {
         config(&shell, &["rollback", "app"], 0).await;
         config(&shell, &["get", "app"], 0).await.out
     };
@@ -107,14 +111,14 @@ async fn a_rollback_undoes_an_unrecorded_change_that_restored_the_newest_version
     assert!(config(&shell, &["history", "app"], 0).await.err.contains("not recorded"));
     kv.delete("/go-core/config/app/b").await.unwrap();
     kv.put("/other", "").await.unwrap();
-    assert_eq!(undone().await, "a: 2\nb: 2\n");
+    assert_eq!(roll_back_and_get().await, "a: 2\nb: 2\n");
     for value in ["3", "2"] {
         kv.put("/go-core/config/app/b", value).await.unwrap();
     }
-    assert_eq!(undone().await, "a: 2\nb: 3\n");
+    assert_eq!(roll_back_and_get().await, "a: 2\nb: 3\n");
     // Writing the same value again is no change.
     kv.put("/go-core/config/app/b", "3").await.unwrap();
-    assert_eq!(undone().await, "a: 2\nb: 2\n");
+    assert_eq!(roll_back_and_get().await, "a: 2\nb: 2\n");
 }
 
 #[tokio::test]

@@ -1,5 +1,5 @@
 //! A separate thread for a callback that does the application's work. The work may run for hours, so it must not occupy
-//! a thread of the pool: that may be the only one the system provides for the other callbacks.
+//! a thread of the callback pool: that may be the only one the system provides for the other callbacks.
 
 use std::sync::mpsc::{self, Sender};
 
@@ -16,12 +16,12 @@ impl DedicatedThread {
     /// # Errors
     /// ResourceExhausted if the system provides no thread.
     pub(crate) fn start(op: &'static str, name: &str) -> Result<Self> {
-        let (jobs, taken) = mpsc::channel::<Job>();
+        let (jobs, receiver) = mpsc::channel::<Job>();
         let created_in = ForkGeneration::current();
         let work = move || {
             // If a job forked, this is the child, where everything here belongs to the parent.
             while created_in.is_current()
-                && let Ok(job) = taken.recv()
+                && let Ok(job) = receiver.recv()
             {
                 run(CallbackContext::Work, job);
             }

@@ -1,4 +1,4 @@
-"""Calls for locks."""
+"""Prepares the native calls for locks, which the blocking and the asyncio client then run."""
 
 from __future__ import annotations
 
@@ -11,7 +11,15 @@ from gocore_etcd._internal.shared import lazy
 from gocore_etcd._internal.shared.arguments import check_str
 from gocore_etcd._internal.shared.call import Call
 from gocore_etcd._internal.shared.lock_like import LockLikeBase, raise_if_taken
-from gocore_etcd._time import Seconds, Timeout, from_unix_millis, nanoseconds, request_timeout_ns, wait_timeout_ns
+from gocore_etcd._time import (
+    USE_DEFAULT_TIMEOUT,
+    Seconds,
+    Timeout,
+    from_unix_millis,
+    nanoseconds,
+    request_timeout_ns,
+    wait_timeout_ns,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -41,7 +49,7 @@ class LockBase(LockLikeBase):
 
 def acquire(
     client: ClientBase,
-    make: Callable[[ClientBase, _native.Lock], L],
+    make_lock: Callable[[ClientBase, _native.Lock], L],
     key: str,
     ttl: Seconds,
     timeout: Timeout,
@@ -49,21 +57,21 @@ def acquire(
     shared: bool,
     holders: int | None,
 ) -> Call[L]:
-    """Acquire a lock, or try once if the timeout is 0."""
+    """Acquire a lock, or try once if the timeout is 0. ``holders`` is the most that may hold it at once."""
     op = "lock.acquire"
     native, name = client._native_client(op), check_str(op, "key", key)  # noqa: SLF001
     nanos, ttl_nanos = wait_timeout_ns(op, timeout), nanoseconds(op, "ttl", ttl)
     sharing = (bool(shared), _checked_limit(op, holders))
-    wrap = partial(make, client)
+    wrap = partial(make_lock, client)
     if nanos != 0:
         return Call(op, lambda: _native.lock_acquire(native, nanos, name, ttl_nanos, sharing), wrap)
     finish = raise_if_taken(op, name, "another client holds it", wrap)
-    return Call(op, lambda: _native.lock_try_acquire(native, -1, name, ttl_nanos, sharing), finish)
+    return Call(op, lambda: _native.lock_try_acquire(native, USE_DEFAULT_TIMEOUT, name, ttl_nanos, sharing), finish)
 
 
 def try_acquire(
     client: ClientBase,
-    make: Callable[[ClientBase, _native.Lock], L],
+    make_lock: Callable[[ClientBase, _native.Lock], L],
     key: str,
     ttl: Seconds,
     timeout: Timeout,
@@ -78,7 +86,7 @@ def try_acquire(
     sharing = (bool(shared), _checked_limit(op, holders))
 
     def wrap_if_acquired(lock: _native.Lock | None) -> L | None:
-        return None if lock is None else make(client, lock)
+        return None if lock is None else make_lock(client, lock)
 
     return Call(op, lambda: _native.lock_try_acquire(native, nanos, name, ttl_nanos, sharing), wrap_if_acquired)
 

@@ -1,4 +1,5 @@
-//! Runs schedules for as long as asked, or one seed. `cargo xtask simulate` builds and starts it.
+//! Runs schedules (scenarios with the faults and the task order that a seed gives) for as long as asked, or the
+//! schedule of one seed. `cargo xtask simulate` builds and starts it.
 
 fn main() -> std::process::ExitCode {
     #[cfg(simulation)]

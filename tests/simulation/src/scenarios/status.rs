@@ -1,4 +1,4 @@
-//! etcd falls silent behind a proxy that answers pings itself, and the status reports that in time.
+//! etcd falls silent behind a proxy that answers pings itself, and `Client::status` reports that in time.
 
 use std::time::Duration;
 
@@ -20,32 +20,32 @@ const MAX_DISCONNECT_DELAY: Duration = Duration::from_secs(15);
 /// stream.
 const MAX_RECOVERY_TIME: Duration = Duration::from_secs(20);
 
-/// One client has only a watch, and another one has nothing.
+/// One client has only a watch, and another one is idle.
 pub(super) async fn run(world: World) {
     let history = History::new(&world);
     let connect = async |name| Client::connect(world.config(name).keep_alive(NO_PINGS, NO_PINGS)).await;
     let (watcher, idle) =
         (connect("watcher").await.expect("etcd is healthy"), connect("idle").await.expect("etcd is healthy"));
     let mut watch = watcher.kv().watch(Range::prefix(PREFIX)).expect("the client is open");
-    let mut watched = WatchCheck::new("the watch", PREFIX, &history);
+    let mut watch_check = WatchCheck::new("the watch", PREFIX, &history);
     let mut staleness = Staleness::new("the watch", PREFIX, &history, TRANSIT_TIME);
     let watching = async {
         loop {
             tokio::select! {
                 biased;
-                update = watch.next() => watched.update(update.expect("the user may read")),
-                () = sleep(TRANSIT_TIME) => staleness.check(&watcher.status().watches[0], watched.seen()),
+                update = watch.next() => watch_check.update(update.expect("the user may read")),
+                () = sleep(TRANSIT_TIME) => staleness.check(&watcher.status().watches[0], watch_check.seen()),
             }
         }
     };
-    let failing = async {
+    let inject_faults = async {
         for _ in 0..2 {
             assert_no_failure(&[&watcher, &idle], random::millis(100..15_000)).await;
             let (duration, since) = (random::millis(2000..40_000), Instant::now());
-            let is_total = silence(&world, duration);
+            let all_silent = silence(&world, duration);
             sleep(random::millis(1..2000)).await;
             world.cluster.change(PREFIX, random::number(0..3), false);
-            if is_total && duration > MAX_DISCONNECT_DELAY {
+            if all_silent && duration > MAX_DISCONNECT_DELAY {
                 sleep(MAX_DISCONNECT_DELAY - since.elapsed()).await;
                 if idle.status().connected || watcher.status().connected {
                     report_violation(format!(
@@ -59,10 +59,10 @@ pub(super) async fn run(world: World) {
     };
     tokio::select! {
         biased;
-        () = failing => {}
+        () = inject_faults => {}
         () = watching => {}
     }
-    watched.end();
+    watch_check.end();
     for client in [watcher, idle] {
         client.close().await.expect("etcd is healthy");
         if client.status().connected {

@@ -8,7 +8,7 @@ use super::{files, read, workspace_path};
 pub(crate) fn functions() -> BTreeSet<String> {
     let mut found = BTreeSet::new();
     for file in files(&workspace_path("include/gocore_etcd"), "hpp") {
-        found.extend(in_text(&read(&file)));
+        found.extend(functions_in(&read(&file)));
     }
     let inherited = |function: String| match function.strip_prefix("Losable::") {
         Some(name) => ["Lock", "Leadership", "Lease"].map(|class| format!("{class}::{name}")).to_vec(),
@@ -17,25 +17,25 @@ pub(crate) fn functions() -> BTreeSet<String> {
     found.into_iter().flat_map(inherited).collect()
 }
 
-fn in_text(text: &str) -> BTreeSet<String> {
+fn functions_in(text: &str) -> BTreeSet<String> {
     let mut found = BTreeSet::new();
-    let (mut class, mut public, mut inner) = (None, false, false);
+    let (mut class, mut public, mut in_detail) = (None, false, false);
     // Attributes are not part of a name.
     for line in text.replace("[[nodiscard]] ", "").replace("\n    : public ", " : public ").lines() {
         match line.trim_end() {
-            "namespace detail {" => inner = true,
-            "} // namespace detail" => inner = false,
+            "namespace detail {" => in_detail = true,
+            "} // namespace detail" => in_detail = false,
             "public:" => public = true,
             "private:" | "protected:" => public = false,
             "};" => class = None,
             _ => {}
         }
-        if inner {
+        if in_detail {
             continue;
         }
-        if let Some((name, is_struct)) = class_of(line) {
+        if let Some((name, is_struct)) = declared_class(line) {
             (class, public) = (Some(name), is_struct);
-        } else if let Some(name) = function(line, class.is_some()) {
+        } else if let Some(name) = function_name(line, class.is_some()) {
             // A constructor has the name of its class.
             let is_public = class.as_ref().is_none_or(|class| public && *class != name);
             if is_public {
@@ -47,28 +47,28 @@ fn in_text(text: &str) -> BTreeSet<String> {
 }
 
 /// `Lock` from `class Lock {`, even if its bases are on separate lines. `Client` from `template <typename Client> class
-/// WithLocks {`, which is one of its bases.
-fn class_of(line: &str) -> Option<(String, bool)> {
+/// WithLocks {`, which is one of its bases. The flag is true for a struct.
+fn declared_class(line: &str) -> Option<(String, bool)> {
     let head = line.strip_suffix(['{', ','])?;
     let (template, rest) = head.split_once("class ").map_or((None, None), |(before, rest)| (Some(before), Some(rest)));
     if let (Some(template), Some(rest)) = (template, rest) {
         let parameters = template.strip_prefix("template <typename ").map(|rest| rest.trim_end_matches("> "));
         let is_class = template.is_empty() || parameters.is_some();
         let derived_class = parameters.filter(|parameters| !parameters.contains(',')).map(str::to_owned);
-        let own = rest.split([' ', ':']).next().unwrap_or_default().to_owned();
-        return is_class.then(|| (derived_class.unwrap_or(own), false));
+        let own_name = rest.split([' ', ':']).next().unwrap_or_default().to_owned();
+        return is_class.then(|| (derived_class.unwrap_or(own_name), false));
     }
     let name = head.strip_prefix("struct ")?.split([' ', ':']).next()?;
     Some((name.to_owned(), true))
 }
 
 /// The name of the function that a line declares. In a class, declarations are indented by one step.
-fn function(line: &str, in_class: bool) -> Option<String> {
-    let margin = if in_class { "    " } else { "" };
-    let rest = line.strip_prefix(margin).filter(|rest| rest.starts_with(char::is_alphabetic))?;
+fn function_name(line: &str, in_class: bool) -> Option<String> {
+    let indent = if in_class { "    " } else { "" };
+    let rest = line.strip_prefix(indent).filter(|rest| rest.starts_with(char::is_alphabetic))?;
     let before = rest.split('(').next().filter(|before| before.len() < rest.len())?;
-    let (kind, name) = before.rsplit_once([' ', '*', '&'])?;
+    let (head, name) = before.rsplit_once([' ', '*', '&'])?;
     let is_name = !name.is_empty() && name.chars().all(|c| c.is_alphanumeric() || c == '_');
-    let is_declared = !kind.contains("operator") && !kind.starts_with("return") && !kind.contains('=');
+    let is_declared = !head.contains("operator") && !head.starts_with("return") && !head.contains('=');
     (is_name && is_declared).then(|| name.to_owned())
 }
