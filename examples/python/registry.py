@@ -14,16 +14,16 @@ from gocore_etcd import Client, DeadlineExceededError, Descriptor, RegistrationS
 def main() -> None:
     """Register, serve until a signal arrives, and close the client, which also deregisters."""
     # A signal handler may put into a SimpleQueue. Setting an Event there could deadlock.
-    news: SimpleQueue[RegistrationState | None] = SimpleQueue()
+    states: SimpleQueue[RegistrationState | None] = SimpleQueue()
     for number in (signal.SIGTERM, signal.SIGINT):
-        signal.signal(number, lambda *_: news.put(None))
+        signal.signal(number, lambda *_: states.put(None))
 
     instance = Descriptor("billing", "billing-1", "10.0.0.5:8080", {"version": "1.4.2"})
     with Client(sys.argv[1:] or ["127.0.0.1:2379"]) as client:
         registration = client.register(instance, ttl=15)
         print(f"registered as {registration.key}", flush=True)
-        registration.on_state(news.put)
-        while (state := next_of(news)) is not None:
+        registration.on_state(states.put)
+        while (state := next_state(states)) is not None:
             match state:
                 case RegistrationState.REGISTERED:
                     print("others can find it", flush=True)
@@ -37,14 +37,14 @@ def main() -> None:
             client.close(timeout=4)
             print("deregistered")
         except DeadlineExceededError as error:
-            print(error, file=sys.stderr)  # others see the instance until its TTL expires
+            print(error, file=sys.stderr)  # other clients see the instance until its TTL expires
 
 
-def next_of(news: SimpleQueue[RegistrationState | None]) -> RegistrationState | None:
+def next_state(states: SimpleQueue[RegistrationState | None]) -> RegistrationState | None:
     """Wait for the next entry, a second at a time: Python may overlook a signal that arrives just before it waits."""
     while True:
         try:
-            return news.get(timeout=1)
+            return states.get(timeout=1)
         except Empty:
             pass
 

@@ -60,12 +60,12 @@ class WithLocks(ClientBase):
                 single request also has the client's ``request_timeout``.
             shared: hold the lock as a reader, together with any number of other readers. The plain lock is the writer,
                 and no contender overtakes a waiting writer.
-            limit: hold the lock once fewer than this many others are ahead. If all use the same limit, there are never
-                more holders than that. 1 is the plain lock.
+            limit: hold the lock once fewer than this many contenders are ahead. If all use the same limit, there are
+                never more holders than that. 1 is the plain lock.
 
         Raises:
-            DeadlineExceededError: others held the lock until the timeout.
-            LostError: the session expired while waiting, and with it the place in the queue. Call again.
+            DeadlineExceededError: other owners held the lock until the timeout.
+            LostError: the lock's lease expired while waiting, and with it the place in the queue. Call again.
             UnavailableError: etcd is unavailable.
 
         Threads exclude each other as machines do. Ctrl-C ends the wait and leaves the queue.

@@ -4,16 +4,18 @@
 //! [`shared::operation::Operation`] and returns at once. The operation starts when something waits for its result:
 //!
 //! - a thread, which waits briefly in [`shared::dispatcher_queue::Queue::wait`]
-//! - a waiter of the dispatcher, to which [`shared::dispatcher_queue::Queue::post`] sends the result
+//! - a waiter of the dispatcher (a Python thread that passes results on), to which
+//!   [`shared::dispatcher_queue::Queue::post`] sends the result
 //! - a future of an event loop, to which [`shared::loop_inbox::Inbox::post`] sends the result
 //!
 //! # Layout
 //! - [`shared`]: calls, operations, event streams, errors and the log
 //! - [`client`]: connecting and closing
-//! - [`releasable`]: what a client holds until it is released; [`closable`]: the handle of a view
+//! - [`releasable`]: what a client holds until it is released; [`closable`]: the handle of a view (a local copy of
+//!   keys or service instances that a watch keeps current)
 //! - [`lock_like`]: the methods that locks, leaderships and leases share
 //! - [`kv`], [`watch`], [`lease`], [`lock`], [`election`], [`registry`], [`discovery`], [`config`], [`cluster`]: the
-//!   capabilities, named as in the core
+//!   features, named as in `gocore_etcd_core`
 
 use pyo3::prelude::*;
 

@@ -28,8 +28,8 @@ pub(crate) fn env_var_names(prefix: &str) -> impl Iterator<Item = String> {
 }
 
 /// A loopback port that stays reserved while this value exists. A socket is bound to it but never listens. On Linux,
-/// others can bind the same port with SO_REUSEADDR, as etcd does, but the kernel assigns it to no one else. So a killed
-/// server can use its port again, and connections are refused until then.
+/// other sockets can bind the same port with SO_REUSEADDR, as etcd does, but the kernel assigns it to no one else. So a
+/// killed server can use its port again, and connections are refused until then.
 pub(crate) struct Port {
     address: SocketAddr,
     _reservation: TcpSocket,

@@ -46,11 +46,11 @@ async fn an_instance_is_registered_while_its_check_passes() {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}/health", listener.local_addr().unwrap());
     let healthy = Arc::new(AtomicBool::new(false));
-    let answers = healthy.clone();
+    let healthy_for_server = healthy.clone();
     let server = tokio::spawn(async move {
         loop {
             let (mut stream, _) = listener.accept().await.unwrap();
-            let status = if answers.load(Ordering::Relaxed) { "200 OK" } else { "503 Not Yet" };
+            let status = if healthy_for_server.load(Ordering::Relaxed) { "200 OK" } else { "503 Not Yet" };
             let _ = stream.read(&mut [0; 1024]).await;
             let _ = stream.write_all(format!("HTTP/1.1 {status}\r\ncontent-length: 0\r\n\r\n").as_bytes()).await;
         }
@@ -91,11 +91,11 @@ async fn a_port_and_a_command_are_checked_and_each_change_is_printed_with_its_re
     let shell = Shell::open().await;
     let directory = tempfile::tempdir().unwrap();
     let file = directory.path().join("check");
-    let set = |script: &str| {
+    let set_check_script = |script: &str| {
         std::fs::write(file.with_extension("new"), script).unwrap();
         std::fs::rename(file.with_extension("new"), &file).unwrap();
     };
-    set("echo 'no postgres://app:s3cret@db' >&2; exit 3");
+    set_check_script("echo 'no postgres://app:s3cret@db' >&2; exit 3");
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let (url, command) = (format!("tcp://{}", listener.local_addr().unwrap()), format!(". {}", file.display()));
     let server = tokio::spawn(async move { while listener.accept().await.is_ok() {} });
@@ -111,10 +111,10 @@ async fn a_port_and_a_command_are_checked_and_each_change_is_printed_with_its_re
     };
     until_printed("--check-command failed (exit status: 3)").await;
     assert!(shell.client.discover("api").await.unwrap().instances.is_empty());
-    set("true");
+    set_check_script("true");
     until_printed("passes").await;
     until_registered(&shell, 1).await;
-    set("sleep 1000 | cat");
+    set_check_script("sleep 1000 | cat");
     until_printed("no result within 2s").await;
     until_registered(&shell, 0).await;
     server.abort();
@@ -179,7 +179,8 @@ async fn a_running_check_command_does_not_survive_the_program() {
     let check = ["--check-command", check, "--check-timeout", "1h", "--", "sleep", "1000"];
     let mut job = shell.start(&[&["register", "api", "one", "10.0.0.1:80"], &check[..]].concat());
     assert_eq!(job.line().await, "checking");
-    // The watchdog, the witness, the check and its watcher, which starts last.
+    // Four child processes: the watchdog (runs the command), the witness (detects signals to the process group), the
+    // check, and its watcher (kills the check if `gocore-etcd` dies), which starts last.
     eventually(WAIT_TIMEOUT, "the check has its watcher", async || (children(job.pid()).len() >= 4).then_some(()))
         .await;
     Job::signal(job.pid(), libc::SIGKILL);

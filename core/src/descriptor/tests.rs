@@ -117,12 +117,12 @@ fn the_name_in_the_value_determines_the_service() {
 
 #[test]
 fn a_malformed_entry_belongs_to_the_service_in_its_key() {
-    let elsewhere = Descriptor::new("other", "1", "h:1").to_value();
+    let of_other_service = Descriptor::new("other", "1", "h:1").to_value();
     let nameless = Descriptor::new("", "a/1", "h:1").to_value();
     for (key, value, service) in [
         ("/p/services/a/1", &b"{"[..], "a"),
         ("/p/services/a/b/c", b"{}", "a/b"),
-        ("/p/services/a/1", &elsewhere, "a"),
+        ("/p/services/a/1", &of_other_service, "a"),
         ("/p/services/a/1", &nameless, "a"),
         ("/p/services/a/", b"", "a"),
         ("/p/services/a", b"", ""),
@@ -161,9 +161,9 @@ fn an_address_that_no_other_machine_can_reach_is_found() {
     for address in hostless {
         assert_eq!(address::why_unreachable(address), Some("has no host"), "{address}");
     }
-    let right =
+    let reachable =
         ["10.0.0.0:80", "billing", "billing:80", "::1", "[fd00::1]:80", "https://a.b/0.0.0.0", "unix:///run/a.sock"];
-    for address in right.into_iter().chain(["/run/a.sock", "dns:///billing:80", "0.0.0.0.example.com:80", "ü:1"]) {
+    for address in reachable.into_iter().chain(["/run/a.sock", "dns:///billing:80", "0.0.0.0.example.com:80", "ü:1"]) {
         assert_eq!(address::why_unreachable(address), None, "{address}");
     }
 }

@@ -41,7 +41,9 @@ impl InstanceTracker {
     pub(super) fn update(&mut self, update: Update) -> Vec<ServiceEvent> {
         match update {
             Update::Connected(_) => Vec::new(),
-            Update::Events { changes, .. } => changes.into_iter().filter_map(|change| self.change(change)).collect(),
+            Update::Events { changes, .. } => {
+                changes.into_iter().filter_map(|change| self.apply_change(change)).collect()
+            }
             Update::Resync(snapshot) => {
                 let mut kvs = snapshot.kvs;
                 kvs.sort_by_key(|kv| kv.mod_revision);
@@ -69,7 +71,7 @@ impl InstanceTracker {
         instances
     }
 
-    fn change(&mut self, change: Change) -> Option<ServiceEvent> {
+    fn apply_change(&mut self, change: Change) -> Option<ServiceEvent> {
         match change {
             Change::Put { kv, .. } => self.put(kv),
             Change::Delete { key, revision, .. } => self.remove(&key, revision),
@@ -95,15 +97,16 @@ impl InstanceTracker {
         };
         let (listed, previous) = match known {
             Some(Entry::Instance { listed, lease }) => {
-                // The process was started again, so what callers have reported about the old one no longer counts.
-                let is_new = std::mem::replace(lease, kv.lease) != kv.lease || listed.address != instance.address;
+                // The process was started again, so the failures reported for the old one no longer count.
+                let is_restarted =
+                    std::mem::replace(lease, kv.lease) != kv.lease || listed.address != instance.address;
                 if ***listed == instance {
-                    if is_new {
+                    if is_restarted {
                         listed.health().recovered();
                     }
                     return None;
                 }
-                let changed = if is_new {
+                let changed = if is_restarted {
                     ListedInstance::new(instance.clone())
                 } else {
                     listed.with_descriptor(instance.clone())

@@ -4,14 +4,14 @@ use super::*;
 use crate::error::ErrorKind;
 
 #[test]
-fn prefixes_are_read_as_in_go() {
+fn prefixes_are_read_as_in_the_go_package() {
     for (given, used) in [("", "/go-core"), ("/", "/go-core"), ("/apps/x//", "/apps/x"), ("apps", "apps")] {
         assert_eq!(Keyspace::new(given).prefix(), used, "{given:?}");
     }
 }
 
 #[test]
-fn keys_are_built_as_in_go() {
+fn keys_are_built_as_in_the_go_package() {
     let keys = Keyspace::new("/p/");
     assert_eq!(keys.key(["locks", "/jobs/cleanup/"]), "/p/locks/jobs/cleanup");
     assert_eq!(keys.key(["", "/", "a"]), "/p/a");
@@ -33,7 +33,7 @@ fn bad_names_are_refused_by_argument_name() {
 }
 
 #[test]
-fn a_contender_is_exactly_one_segment() {
+fn a_direct_child_is_exactly_one_segment() {
     let prefix = b"/p/locks/jobs/";
     assert_eq!(direct_child_name(prefix, b"/p/locks/jobs/1a"), Some(&b"1a"[..]));
     assert_eq!(direct_child_name(prefix, b"/p/locks/jobs/\xff\0"), Some(&b"\xff\0"[..]));

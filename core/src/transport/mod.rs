@@ -5,8 +5,8 @@
 //! - `http2`: the HTTP/2 connections, and gRPC's message framing
 //! - `error_class`: classifies errors: the kind, whether a retry can help
 //! - `token`: the user's auth token, renewed once for all requests
-//! - `cluster_vote`, `cluster_id`, `our_cluster`: which cluster is ours; connections and responses of others are
-//!   refused
+//! - `cluster_vote`, `cluster_id`, `our_cluster`: which cluster is ours; connections and responses of other
+//!   clusters are refused
 //! - `traffic_class`, `connection_set`: three connections per endpoint, one for each class of traffic
 //! - `health`, `probe`, `shared_state`, `endpoint`: which endpoints can be used. Failing requests trigger a probe; the
 //!   probe decides.
@@ -26,9 +26,9 @@
 //! # Guarantees
 //! A request fails only at its deadline, with a definite error from the server, or, if it is a write, because its
 //! connection was lost after the write was sent. When a member is killed, only the writes in flight on it fail. A
-//! member that is frozen or partitioned is abandoned within two seconds of the first request or renewal that it does
-//! not answer. A watch stream detects the failure within 6 s, and a client that sends nothing within 15 s. The member
-//! is used again once it answers.
+//! member that is frozen or partitioned is abandoned within two seconds of the first request or lease renewal that it
+//! does not answer. A watch stream detects the failure within 6 s, and a client that sends nothing within 15 s. The
+//! member is used again once it answers.
 
 mod attempt;
 mod authentication;

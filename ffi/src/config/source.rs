@@ -48,8 +48,8 @@ pub struct gocore_etcd_config_source_options {
     /// How many versions are kept, from 2 to 1,000. 0: the limit that the newest version was recorded with, or else
     /// 100.
     pub history_max_versions: i64,
-    /// How many bytes all copies may have together; the newest two versions always stay. 0: the limit that the newest
-    /// version was recorded with, or else 8 MiB.
+    /// How many bytes the contents of all versions may have together; the newest two versions always stay. 0: the limit
+    /// that the newest version was recorded with, or else 8 MiB.
     pub history_max_bytes: i64,
 }
 
@@ -202,7 +202,7 @@ impl SaveRequest {
         Ok((Self { source, if_revision }, timeout))
     }
 
-    /// The key for errors that name none.
+    /// The source's name, to use as the key of an error that has none.
     pub(crate) fn key(&self) -> String {
         self.source.name().to_owned()
     }

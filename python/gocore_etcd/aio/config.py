@@ -92,7 +92,7 @@ async def _run(calls: CallGenerator[R]) -> R:
             except EtcdError as error:
                 problem = error
             try:
-                # The steps decide whether they continue after an error.
+                # The generator decides whether it continues after an error.
                 call = calls.send(answer) if problem is None else calls.throw(problem)
             finally:
                 # Its traceback refers to this frame, see `call.convert_answer`.

@@ -1,4 +1,4 @@
-"""The events that the Python agents print to stdout, one JSON object per line."""
+"""The events that the Python agents (processes that tests control) print to stdout, one JSON object per line."""
 
 import json
 import sys
@@ -16,6 +16,6 @@ def boottime_ns():
 
 
 def emit_failure(what, error):
-    # The core's name of the kind is the name of the class without "Error".
+    # The Rust core's name of the error kind is the name of the class without "Error".
     kind = type(error).__name__.removesuffix("Error").replace("OperationCancelled", "Cancelled")
     emit("failed", do=what, kind=kind, message=str(error))

@@ -85,9 +85,9 @@ def test_a_document_can_be_copied_compared_and_pickled():
     nested["a"]["b"].append(2)
     document.nested()["a"]["b"].append(3)
     assert document["a.b"] == [1]
-    for twin in (copy.copy(document), copy.deepcopy(document), pickle.loads(pickle.dumps(document))):
-        assert twin == document
-        assert twin.revision == 7
+    for duplicate in (copy.copy(document), copy.deepcopy(document), pickle.loads(pickle.dumps(document))):
+        assert duplicate == document
+        assert duplicate.revision == 7
     assert document != Document({"a": {"b": [1]}})
     assert document != {"a": {"b": [1]}}
     assert eval(repr(document)) == document  # noqa: S307
@@ -159,7 +159,7 @@ def test_an_object_that_is_not_a_plain_value_is_a_type_error_with_its_path():
 
 
 def test_a_value_that_contains_itself_is_refused():
-    endless = []
-    endless.append(endless)
+    cyclic = []
+    cyclic.append(cyclic)
     with pytest.raises(InvalidArgumentError, match=r": list: is nested too deeply"):
-        Document({"list": endless})
+        Document({"list": cyclic})

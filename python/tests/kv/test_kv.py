@@ -98,7 +98,7 @@ def test_a_prefix_ends_before_the_next_one():
     assert (Range.prefix("").first, Range.prefix("").end) == (b"\0", b"\0")
 
 
-def nested(depth):
+def nested_txn(depth):
     op = Op.get("/k")
     for _ in range(depth):
         op = Op.txn(then=[op])
@@ -124,7 +124,7 @@ def nested(depth):
         (TypeError, r"then\[1\] must be Op, not int", lambda kv: kv.txn(then=[Op.get("/a"), 1])),
         (TypeError, "otherwise must be a sequence of Op, not int", lambda kv: kv.txn(otherwise=5)),
         (TypeError, "guard must be a Lock, a Leadership or a Guard, not int", lambda kv: kv.txn(guard=5)),
-        (InvalidArgumentError, "deep", lambda kv: kv.txn(then=[nested(5_000)])),
+        (InvalidArgumentError, "deep", lambda kv: kv.txn(then=[nested_txn(5_000)])),
         (InvalidArgumentError, "lease: does not fit into 64 bits", lambda kv: kv.put("/a", "b", lease=2**70)),
     ],
 )

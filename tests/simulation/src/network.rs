@@ -1,6 +1,7 @@
-//! The network: connections in memory that are slow, silent or reset when the schedule says so.
+//! The network: connections in memory that are slow, silent or reset when a simulated fault says so.
 //!
-//! A client reaches a member at the address `m0.client:2379`, so that each pair has a path of its own.
+//! A client reaches a member at the address `m0.client:2379`, so that each pair of a client and a member has a network
+//! path of its own.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
@@ -116,18 +117,18 @@ struct Wire {
 struct Pipe {
     /// The chunks in transit, each with its arrival time. The last chunk is empty if the sender has closed the stream.
     in_transit: VecDeque<(Instant, Vec<u8>)>,
-    bytes: usize,
+    bytes_in_transit: usize,
     /// The arrival time of the last chunk that was sent. Later chunks must not overtake it.
-    latest: Option<Instant>,
+    last_arrival: Option<Instant>,
     /// When the receiver last read a chunk, and when that chunk was due to arrive.
-    read: Option<(Instant, Instant)>,
+    last_read: Option<(Instant, Instant)>,
     reader: Option<Waker>,
     writer: Option<Waker>,
 }
 
 impl Pipe {
     fn close(&mut self) {
-        let at = self.latest.unwrap_or_else(Instant::now);
+        let at = self.last_arrival.unwrap_or_else(Instant::now);
         self.in_transit.push_back((at, Vec::new()));
         self.reader.take().into_iter().chain(self.writer.take()).for_each(Waker::wake);
     }
@@ -173,7 +174,7 @@ impl End {
     }
 }
 
-fn reset() -> io::Error {
+fn reset_error() -> io::Error {
     io::Error::from(io::ErrorKind::ConnectionReset)
 }
 
@@ -183,7 +184,7 @@ impl AsyncRead for End {
             let at = {
                 let mut wire = locked(&self.wire);
                 if wire.is_reset {
-                    return Poll::Ready(Err(reset()));
+                    return Poll::Ready(Err(reset_error()));
                 }
                 let pipe = &mut wire.pipes[self.receives as usize];
                 let Some((at, _)) = pipe.in_transit.front() else {
@@ -192,18 +193,18 @@ impl AsyncRead for End {
                 };
                 // What was held back arrives in the order in which it was sent. So a server starts processing a request
                 // before it learns that the client has cancelled it.
-                let started = pipe
-                    .read
+                let dispatched_at = pipe
+                    .last_read
                     .filter(|(_, earlier)| *earlier + DISPATCH_TIME < *at)
                     .map(|(read, _)| read + DISPATCH_TIME);
-                let at = self.path.silent_until(self.receives).max(started).unwrap_or(*at).max(*at);
+                let at = self.path.silent_until(self.receives).max(dispatched_at).unwrap_or(*at).max(*at);
                 if at <= Instant::now()
                     && let Some((at, mut bytes)) = pipe.in_transit.pop_front()
                 {
-                    pipe.read = Some((Instant::now(), at));
+                    pipe.last_read = Some((Instant::now(), at));
                     let taken = bytes.len().min(buffer.remaining());
                     buffer.put_slice(&bytes[..taken]);
-                    pipe.bytes -= taken;
+                    pipe.bytes_in_transit -= taken;
                     if taken < bytes.len() || bytes.is_empty() {
                         pipe.in_transit.push_front((at, bytes.split_off(taken)));
                     }
@@ -225,17 +226,17 @@ impl AsyncWrite for End {
         let delay = locked(&self.path.state).delay;
         let mut wire = locked(&self.wire);
         if wire.is_reset {
-            return Poll::Ready(Err(reset()));
+            return Poll::Ready(Err(reset_error()));
         }
         let pipe = &mut wire.pipes[self.sends() as usize];
-        if pipe.bytes > MAX_IN_TRANSIT {
+        if pipe.bytes_in_transit > MAX_IN_TRANSIT {
             pipe.writer = Some(cx.waker().clone());
             return Poll::Pending;
         }
         let at = Instant::now() + delay + random::millis(1..4) / 8;
-        let at = pipe.latest.map_or(at, |latest| latest.max(at));
-        pipe.latest = Some(at);
-        pipe.bytes += bytes.len();
+        let at = pipe.last_arrival.map_or(at, |latest| latest.max(at));
+        pipe.last_arrival = Some(at);
+        pipe.bytes_in_transit += bytes.len();
         pipe.in_transit.push_back((at, bytes.to_vec()));
         pipe.reader.take().into_iter().for_each(Waker::wake);
         Poll::Ready(Ok(bytes.len()))

@@ -34,11 +34,12 @@ struct State {
     established: VecDeque<(TcpStream, SocketAddr)>,
     /// The task that waits in [`Listener::next`].
     waker: Option<Waker>,
-    close: bool,
+    is_closed: bool,
 }
 
 impl Listener {
-    /// Starts to listen. Like all changes, this must be called in the context of a tokio runtime.
+    /// Starts to listen. Like all methods that change the socket, this must be called in the context of a tokio
+    /// runtime.
     pub(super) fn open() -> io::Result<Listener> {
         let listener = Listener { port: Port::reserve()?, state: Mutex::default() };
         listener.accept()?;
@@ -57,7 +58,7 @@ impl Listener {
             state.old_fillers.extend(filler.local_addr());
         }
         match &state.listener {
-            Some(listener) => resize(listener, BACKLOG)?,
+            Some(listener) => set_backlog(listener, BACKLOG)?,
             None => state.listener = Some(self.port.listen()?),
         }
         state.wake();
@@ -96,7 +97,7 @@ impl Listener {
         if let Some(listener) = &state.listener {
             // A queue of length 0 takes one connection. If ours is not accepted, another one fills the queue, which has
             // the same effect.
-            resize(listener, 0)?;
+            set_backlog(listener, 0)?;
             state.filler = BlockingStream::connect_timeout(&self.address(), Duration::from_millis(20)).ok();
         }
         Ok(())
@@ -106,7 +107,7 @@ impl Listener {
     pub(super) fn close(&self) {
         let mut state = self.state();
         state.listener = None;
-        state.close = true;
+        state.is_closed = true;
         state.wake();
     }
 
@@ -118,7 +119,7 @@ impl Listener {
     fn poll_next(&self, cx: &mut Context<'_>) -> Poll<Option<(TcpStream, SocketAddr)>> {
         let mut state = self.state();
         state.waker = Some(cx.waker().clone());
-        if state.close {
+        if state.is_closed {
             return Poll::Ready(None);
         }
         if let Some(established) = state.established.pop_front() {
@@ -162,7 +163,7 @@ fn stop_listening(listener: &std::net::TcpListener) -> io::Result<()> {
 }
 
 /// Changes the length of the accept queue. Calling `listen` again does that.
-fn resize(listener: &TcpListener, backlog: libc::c_int) -> io::Result<()> {
+fn set_backlog(listener: &TcpListener, backlog: libc::c_int) -> io::Result<()> {
     // SAFETY: plain system call on a descriptor that `listener` keeps open.
     match unsafe { libc::listen(listener.as_raw_fd(), backlog) } {
         0 => Ok(()),

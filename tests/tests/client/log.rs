@@ -21,7 +21,7 @@ async fn put_all(client: &Client, prefix: &str, keys: usize) {
 }
 
 /// The lease that a line names.
-fn lease(line: &str) -> String {
+fn lease_in_line(line: &str) -> String {
     line.split_whitespace().find(|word| word.starts_with("lease=")).expect("a lease").to_owned()
 }
 
@@ -49,10 +49,10 @@ async fn each_change_of_state_is_logged_once_and_no_event_or_value_is_logged() {
     let mut watch = ours.kv().watch(Range::prefix("/w/")).expect("watch");
     until_revision(&mut watch, other.kv().put("/w/begin", SECRET).await.expect("put")).await;
 
-    // A renewal is late, but succeeds.
+    // A renewal of the lock's session (its lease) is late, but succeeds. Until then the session is "suspect".
     let lock = ours.lock("late", 4 * TTL).await.expect("lock");
     proxy.hold_responses();
-    let late = lease(&log.until(WAIT_TIMEOUT, &["WARN", "session is suspect"]).await);
+    let late = lease_in_line(&log.until(WAIT_TIMEOUT, &["WARN", "session is suspect"]).await);
     proxy.pass();
     log.until(WAIT_TIMEOUT, &["INFO", "session is held", &late]).await;
     assert_eq!(log.lines(&["session is suspect", &late]).len(), 1);
@@ -63,9 +63,9 @@ async fn each_change_of_state_is_logged_once_and_no_event_or_value_is_logged() {
     let lock = ours.lock("lost", TTL).await.expect("lock");
     proxy.black_hole();
     timeout(WAIT_TIMEOUT, lock.lost()).await.expect("lost by its own clock");
-    // On a busy machine, an idle session with this short TTL may be lost too.
+    // On a busy machine, an idle session with this short TTL may be lost too. "users=1" selects the one in use.
     let in_use = ["WARN", "session was lost", "why=\"no renewal was confirmed in time\"", "users=1"];
-    let lost = lease(&log.until(WAIT_TIMEOUT, &in_use).await);
+    let lost = lease_in_line(&log.until(WAIT_TIMEOUT, &in_use).await);
     assert!(!log.lines(&["WARN", "session is suspect", &lost]).is_empty());
     log.until(WAIT_TIMEOUT, &["WARN", "an endpoint is not used", &proxy.endpoint()]).await;
 

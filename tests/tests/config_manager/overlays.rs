@@ -1,4 +1,4 @@
-//! A configuration from a file, with an overlay in etcd.
+//! A configuration from a file, with an overlay in etcd: a second source whose values override those of the file.
 
 use std::time::Duration;
 
@@ -24,6 +24,7 @@ async fn a_program_starts_while_etcd_is_unavailable_and_adds_the_overlay_later()
         manager(settings("a", 80)).path(directory.path()).overlay(client.config_source("app").expect("a source"));
     let reported = HandlerCalls::of(&manager);
     manager.start_watch().await.expect("watch");
+    // Each change is reported as "old port -> new port".
     assert_eq!(reported.next().await, "80 -> 1");
     assert!(manager.last_error().expect("the overlay is missing").is_retryable());
     proxy.pass();
@@ -103,7 +104,7 @@ async fn a_copy_of_a_section_does_not_store_the_secrets_of_an_overlay() {
     let manager = Manager::new("app", json!({"db": {"token": ""}, "replicas": []}))
         .path(base.path())
         .overlay(FileSource::new(overlay.path(), "app").expect("a source"));
-    let add = async |replica: Value| manager.update(|now| json!({"db": now["db"], "replicas": [replica]})).await;
+    let add = async |replica: Value| manager.update(|old| json!({"db": old["db"], "replicas": [replica]})).await;
     manager.read().await.expect("read");
     overlay.write("db: {host: a, password: hush, url: 'pg://u:hush@a', token: 123, secrets: {mail: hush}}");
     for replica in [

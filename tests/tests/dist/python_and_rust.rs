@@ -1,4 +1,4 @@
-//! The packages of Python and Rust, and what holds for all files.
+//! The packages of Python and Rust, and the checksums of all files of a release.
 
 use std::fs;
 
@@ -38,8 +38,8 @@ fn auditwheel_accepts_every_wheel_for_glibc() {
     for wheel in files(".whl").into_iter().filter(|wheel| wheel.to_string_lossy().contains("manylinux")) {
         let wheel = wheel.to_str().expect("text");
         let output = tools.output(["-m", "auditwheel", "show", wheel]).expect("auditwheel");
-        let is_right = (17..=28).any(|minor| output.contains(&format!("\"manylinux_2_{minor}_")));
-        assert!(is_right, "{wheel}: {output}");
+        let needs_supported_glibc = (17..=28).any(|minor| output.contains(&format!("\"manylinux_2_{minor}_")));
+        assert!(needs_supported_glibc, "{wheel}: {output}");
     }
 }
 

@@ -131,7 +131,7 @@ impl ConnectorReloader {
 impl TlsConfig {
     /// Returns None when something is wrong, and adds the reasons to `problems`.
     pub(in crate::client_config) fn resolve(&self, problems: &mut Vec<String>) -> Option<TlsMaterial> {
-        let before = problems.len();
+        let earlier_problems = problems.len();
         let documents = self.read(problems);
         let hasher = RandomState::new();
         let fingerprint = documents.fingerprint(&hasher);
@@ -140,7 +140,7 @@ impl TlsConfig {
         let server_name = server_name.map_err(|why| problems.push(format!("tls.server_name: {why}"))).ok()?;
         let current = Mutex::new(CurrentConnector { connector: connector?, fingerprint });
         let reloader = Arc::new(ConnectorReloader { config: self.with_absolute_paths(), current, hasher });
-        (problems.len() == before).then_some(TlsMaterial { reloader, server_name })
+        (problems.len() == earlier_problems).then_some(TlsMaterial { reloader, server_name })
     }
 
     /// A connector for the present content of the files, which are not read again.
@@ -172,19 +172,19 @@ impl TlsConfig {
     fn connector(&self, documents: Documents, problems: &mut Vec<String>) -> Option<TlsConnector> {
         let mut note = |field: &str, why: String| problems.push(format!("tls{field}: {why}"));
         // Appends the name of a document's file to a message about its content.
-        let about = |pem: &Option<Pem>, why: String| match pem.as_ref().and_then(Pem::file_name) {
+        let naming_file = |pem: &Option<Pem>, why: String| match pem.as_ref().and_then(Pem::file_name) {
             Some(file) => format!("{why}: {file}"),
             None => why,
         };
         let Documents { ca, cert, key } = documents;
-        let configured = match ca {
+        let ca_certs = match ca {
             None => Some(Vec::new()),
-            Some(pem) => certificates(&pem).map_err(|why| note(".ca", about(&self.ca, why))).ok(),
+            Some(pem) => certificates(&pem).map_err(|why| note(".ca", naming_file(&self.ca, why))).ok(),
         };
-        let roots = match (&self.ca, &configured) {
+        let roots = match (&self.ca, &ca_certs) {
             (None, _) => system_roots().map_err(|why| note("", why)).ok(),
-            (Some(_), Some(configured)) if !configured.is_empty() => {
-                roots(configured).map_err(|why| note(".ca", about(&self.ca, why))).ok()
+            (Some(_), Some(ca_certs)) if !ca_certs.is_empty() => {
+                roots(ca_certs).map_err(|why| note(".ca", naming_file(&self.ca, why))).ok()
             }
             // The document could not be read, which was reported already.
             _ => None,
@@ -195,14 +195,15 @@ impl TlsConfig {
             (Some(_), None) => note(".key", "is missing, but tls.cert is set".to_string()),
             (None, Some(_)) => note(".cert", "is missing, but tls.key is set".to_string()),
             (Some(_), Some(_)) => {
-                let cert =
-                    cert.and_then(|pem| certificates(&pem).map_err(|why| note(".cert", about(&self.cert, why))).ok());
-                let key = key.and_then(|pem| private_key(&pem).map_err(|why| note(".key", about(&self.key, why))).ok());
+                let cert = cert
+                    .and_then(|pem| certificates(&pem).map_err(|why| note(".cert", naming_file(&self.cert, why))).ok());
+                let key =
+                    key.and_then(|pem| private_key(&pem).map_err(|why| note(".key", naming_file(&self.key, why))).ok());
                 identity = Some(cert.zip(key)?);
             }
         }
         let provider = provider();
-        let verifier = ServerVerifier::new(provider.clone(), roots?, configured?).map_err(|why| note("", why)).ok()?;
+        let verifier = ServerVerifier::new(provider.clone(), roots?, ca_certs?).map_err(|why| note("", why)).ok()?;
         let config = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions();
         let config = config.map_err(|error| note("", error.to_string())).ok()?;
         // rustls calls this "dangerous" because a custom verifier may accept too much. This one is webpki's verifier

@@ -29,40 +29,40 @@ pub fn link_target(file: &Path) -> io::Result<PathBuf> {
 pub(super) fn paths_to_watch(file: &Path) -> BTreeSet<PathBuf> {
     let mut names = BTreeSet::new();
     let mut links = 0;
-    let mut at = PathBuf::new();
-    let mut ahead = VecDeque::new();
-    push_front(&mut ahead, &std::path::absolute(file).unwrap_or_else(|_| file.to_path_buf()));
-    while let Some(part) = ahead.pop_front() {
+    let mut resolved = PathBuf::new();
+    let mut remaining = VecDeque::new();
+    push_front(&mut remaining, &std::path::absolute(file).unwrap_or_else(|_| file.to_path_buf()));
+    while let Some(part) = remaining.pop_front() {
         if part == ".." {
-            at.pop();
+            resolved.pop();
             continue;
         }
         // Joining an absolute part (the root) replaces the whole path.
-        let next = at.join(part);
+        let next = resolved.join(part);
         let Ok(found) = fs::symlink_metadata(&next) else {
             names.insert(next);
             return names;
         };
         if !found.is_symlink() {
-            at = next;
+            resolved = next;
             continue;
         }
         links += 1;
         if let Ok(target) = fs::read_link(&next)
             && links <= MAX_LINKS
         {
-            push_front(&mut ahead, &target);
+            push_front(&mut remaining, &target);
         }
         names.insert(next);
     }
-    names.insert(at);
+    names.insert(resolved);
     names
 }
 
-fn push_front(ahead: &mut VecDeque<OsString>, path: &Path) {
+fn push_front(remaining: &mut VecDeque<OsString>, path: &Path) {
     for part in path.components().rev() {
         if part != Component::CurDir {
-            ahead.push_front(part.as_os_str().to_owned());
+            remaining.push_front(part.as_os_str().to_owned());
         }
     }
 }

@@ -1,6 +1,7 @@
 //! Writes scalars as they were written before: `1.10` and not `1.1`.
 //!
-//! The writers and the editor know only values, not their source text. This module corrects their output afterwards.
+//! The code that writes and edits YAML knows only values, not their source text. This module corrects its output
+//! afterwards.
 
 use std::ops::Range;
 
@@ -11,7 +12,7 @@ use super::write::write_leaf;
 use crate::config::raw_value::{RawMap, RawValue};
 use crate::config::value::Value;
 
-/// Writes one value on one line, with the text of its scalars.
+/// Writes one value on one line, with the source text of its scalars.
 pub(crate) fn write_leaf_as_written(value: &RawValue) -> String {
     match value {
         RawValue::Scalar { text: Some(text), .. } => text.clone(),
@@ -20,7 +21,7 @@ pub(crate) fn write_leaf_as_written(value: &RawValue) -> String {
     }
 }
 
-/// Writes a document for people, with the text of its scalars.
+/// Writes a human-readable document, with the source text of its scalars.
 pub(crate) fn write_document_as_written(root: &RawMap) -> String {
     with_source_text(write_document(&root.values()), &RawValue::Map(root.clone()))
 }
@@ -29,7 +30,7 @@ fn with_source_text(text: String, wanted: &RawValue) -> String {
     if has_own_spelling(wanted) { restore_written_form(&text, wanted).unwrap_or(text) } else { text }
 }
 
-/// Whether a scalar was written differently than the writers would do it.
+/// Whether a scalar was written differently than [`write_leaf`] would write it.
 fn has_own_spelling(value: &RawValue) -> bool {
     match value {
         RawValue::Scalar { value, text } => text.as_ref().is_some_and(|text| *text != write_leaf(value)),
@@ -39,28 +40,31 @@ fn has_own_spelling(value: &RawValue) -> bool {
     }
 }
 
-/// Changes the scalars in a text that has the values of `wanted` to the text that they have there. None if that is
-/// impossible, for example because two of them share an anchor.
+/// Gives the scalars in `text`, which has the values of `wanted`, the spelling that they have in `wanted`. None if that
+/// is impossible, for example because two of them share an anchor.
 pub(crate) fn restore_written_form(text: &str, wanted: &RawValue) -> Option<String> {
-    // A value cannot be left out in `{a: null}`. Then empty values stay `null`, and the others still get their text.
+    // A value cannot be left out in `{a: null}`. Then empty values stay `null`, and other scalars get their text.
     let mut without_empty = wanted.clone();
     forget_empty_texts(&mut without_empty);
-    with_texts(text, wanted, &without_empty).or_else(|| with_texts(text, &without_empty, &without_empty))
+    respell(text, wanted, &without_empty).or_else(|| respell(text, &without_empty, &without_empty))
 }
 
 /// Gives the scalars in `text` the texts of `wanted`. None unless the result reads as `required`.
-fn with_texts(text: &str, wanted: &RawValue, required: &RawValue) -> Option<String> {
+fn respell(text: &str, wanted: &RawValue, required: &RawValue) -> Option<String> {
     let tree = Tree::read(text, MAX_NODES).ok()?;
     let mut changes = Vec::new();
     add_changes(&tree, 0, wanted, false, &mut changes)?;
-    let (mut edited, mut at) = (String::with_capacity(text.len()), 0);
+    let (mut edited, mut copied_until) = (String::with_capacity(text.len()), 0);
     for (range, new) in &changes {
-        edited.push_str(tree.text.get(at..range.start)?);
+        edited.push_str(tree.text.get(copied_until..range.start)?);
         edited.push_str(new);
-        at = range.end;
+        copied_until = range.end;
     }
-    let edited =
-        if changes.is_empty() { text.to_owned() } else { tree.separators.unmask(edited + tree.text.get(at..)?) };
+    let edited = if changes.is_empty() {
+        text.to_owned()
+    } else {
+        tree.separators.unmask(edited + tree.text.get(copied_until..)?)
+    };
     let found = decode::read(&edited).ok()?.value;
     // A text without a document is an empty map.
     let is_empty = found.value().is_null() && wanted.value().as_map().is_some_and(|map| map.is_empty());

@@ -40,7 +40,8 @@ impl AsRef<OsStr> for Argument<'_> {
 }
 
 /// Takes the flags of the configuration out of the arguments of `main`. From the next read on, the flags that were
-/// given take precedence over environment variables, overlays, the base and the defaults. They are never written.
+/// given take precedence over environment variables, overlays, the base source and the defaults. They are never
+/// written.
 ///
 /// `*argc` and `argv` are changed: the name of the program and all other arguments remain, in their order, followed by
 /// NULL. Among them are --help and unknown flags. Nothing after "--" is a flag. After an error nothing has changed.
@@ -83,7 +84,7 @@ pub extern "C" fn gocore_etcd_config_manager_parse_args(
         if given.iter().any(|arg| arg.is_null()) {
             return Err(invalid(op, "argv", "must not contain NULL"));
         }
-        // SAFETY: by the conventions these are strings that end with NUL and stay valid during the call.
+        // SAFETY: by the header's conventions these are strings that end with NUL and stay valid during the call.
         let given: Vec<_> = given.iter().map(|arg| Argument(unsafe { CStr::from_ptr(*arg) })).collect();
         let parsed = manager.inner.engine.parse_args(given, &options)?;
         if parsed.rest.len() + 1 < count {

@@ -1,4 +1,7 @@
-"""Awaits the answer to a call. The event loop receives it like any other input, through a file descriptor."""
+"""Awaits the answer to a call: the result or error of an operation of the Rust extension module.
+
+The event loop receives it like any other input, through a file descriptor.
+"""
 
 from __future__ import annotations
 
@@ -49,11 +52,11 @@ class _Mailbox:
     def post(self, number: int, operation: Operation, future: Future[Answer], *, batchable: bool) -> None:
         """Start the operation. Its answer becomes the result of the future."""
         # A single call starts at once, because there are no others to wait for.
-        later = batchable and bool(self._batchable)
+        postpone = batchable and bool(self._batchable)
         self._waiting[number] = future
         if batchable:
             self._batchable.add(number)
-        self._inbox.post(operation, number, later)
+        self._inbox.post(operation, number, postpone)
 
     def forget(self, number: int) -> None:
         """Stop waiting for this call. If its answer still arrives, it is dropped."""
@@ -129,11 +132,11 @@ def _mailbox(op: str) -> _Mailbox:
 
 
 def _remove(
-    mailboxes: dict[int, weakref.ref[dispatch.Mailbox]], number: int, reference: weakref.ref[dispatch.Mailbox]
+    mailboxes: dict[int, weakref.ref[dispatch.Mailbox]], loop_id: int, reference: weakref.ref[dispatch.Mailbox]
 ) -> None:
     # Another loop may have the same id by now.
-    if mailboxes.get(number) is reference:
-        del mailboxes[number]
+    if mailboxes.get(loop_id) is reference:
+        del mailboxes[loop_id]
 
 
 def post(call: Call[Any], arrived: Callable[[Answer], Coroutine[Any, Any, None] | None]) -> Callable[[], None]:

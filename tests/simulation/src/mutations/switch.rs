@@ -1,4 +1,5 @@
-// Not a module of this crate: xtask appends this file to `simulation.rs` in the copy of the core.
+// Not a module of this crate: xtask appends this file to `simulation.rs` in a copy of `core/`, into which it inserts
+// mutations: deliberate bugs that the simulation must detect.
 
 thread_local! {
     static MUTATION: std::cell::Cell<Option<&'static str>> = const { std::cell::Cell::new(None) };

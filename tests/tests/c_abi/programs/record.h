@@ -11,7 +11,7 @@
 struct call {
     /* A status, a state or a kind. */
     int state;
-    /* A revision, a token or a number. */
+    /* A revision, a fencing token or another number. */
     int64_t number;
     /* The result of a call that does not block. The test frees it. */
     void *object;
@@ -77,7 +77,7 @@ static inline void on_free(void *user_data)
 }
 
 /* Waits for the next change. The mutex must be locked. */
-static inline void next_change(struct record *record, const char *expected)
+static inline void wait_for_change(struct record *record, const char *expected)
 {
     struct timespec deadline;
     clock_gettime(CLOCK_REALTIME, &deadline);
@@ -94,7 +94,7 @@ static inline void wait_for_calls(struct record *record, int calls)
 {
     pthread_mutex_lock(&record->mutex);
     while (record->called < calls)
-        next_change(record, "further call");
+        wait_for_change(record, "further call");
     CHECK(record->called == calls);
     pthread_mutex_unlock(&record->mutex);
 }
@@ -105,7 +105,7 @@ static inline struct call wait_for_state(struct record *record, int state)
     struct call last;
     pthread_mutex_lock(&record->mutex);
     while (record->called == 0 || record->calls[record->called - 1].state != state)
-        next_change(record, "such state");
+        wait_for_change(record, "such state");
     last = record->calls[record->called - 1];
     pthread_mutex_unlock(&record->mutex);
     return last;
@@ -117,7 +117,7 @@ static inline struct call wait_for_text(struct record *record, const char *text)
     struct call last;
     pthread_mutex_lock(&record->mutex);
     while (record->called == 0 || strcmp(record->calls[record->called - 1].text, text) != 0)
-        next_change(record, text);
+        wait_for_change(record, text);
     last = record->calls[record->called - 1];
     pthread_mutex_unlock(&record->mutex);
     return last;
@@ -129,7 +129,7 @@ static inline int wait_until_freed(struct record *record)
     int called;
     pthread_mutex_lock(&record->mutex);
     while (record->freed == 0)
-        next_change(record, "end");
+        wait_for_change(record, "end");
     CHECK(record->freed == 1);
     called = record->called;
     record->called = record->freed = 0;

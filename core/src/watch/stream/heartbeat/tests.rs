@@ -2,12 +2,12 @@ use super::*;
 
 const ETCD: Server = Server { is_etcd: true, has_watches: true, is_creating: false };
 
-fn at(millis: u64) -> SuspendAwareInstant {
+fn at_ms(millis: u64) -> SuspendAwareInstant {
     SuspendAwareInstant::ZERO.plus(Duration::from_millis(millis))
 }
 
 /// The next thing to do, and when.
-fn next(heartbeat: &mut Heartbeat, server: Server) -> (Action, SuspendAwareInstant) {
+fn next_action(heartbeat: &mut Heartbeat, server: Server) -> (Action, SuspendAwareInstant) {
     loop {
         let now = heartbeat.due();
         match heartbeat.tick(server, now) {
@@ -19,28 +19,28 @@ fn next(heartbeat: &mut Heartbeat, server: Server) -> (Action, SuspendAwareInsta
 
 #[test]
 fn a_stream_is_checked_after_three_seconds_of_silence_and_abandoned_within_six() {
-    let mut heartbeat = Heartbeat::new(at(0));
-    heartbeat.answered(5, false, at(1000));
-    assert_eq!(next(&mut heartbeat, ETCD), (Action::Check(CheckKind::Progress), at(4000)));
-    heartbeat.answered(5, false, at(4001));
-    assert_eq!(next(&mut heartbeat, ETCD), (Action::Check(CheckKind::Progress), at(7001)));
-    assert_eq!(next(&mut heartbeat, ETCD), (Action::Unanswered(CheckKind::Progress, at(7001)), at(9501)));
+    let mut heartbeat = Heartbeat::new(at_ms(0));
+    heartbeat.answered(5, false, at_ms(1000));
+    assert_eq!(next_action(&mut heartbeat, ETCD), (Action::Check(CheckKind::Progress), at_ms(4000)));
+    heartbeat.answered(5, false, at_ms(4001));
+    assert_eq!(next_action(&mut heartbeat, ETCD), (Action::Check(CheckKind::Progress), at_ms(7001)));
+    assert_eq!(next_action(&mut heartbeat, ETCD), (Action::Unanswered(CheckKind::Progress, at_ms(7001)), at_ms(9501)));
 }
 
 #[test]
 fn no_progress_is_requested_that_etcd_would_not_report() {
-    let mut heartbeat = Heartbeat::new(at(0));
+    let mut heartbeat = Heartbeat::new(at_ms(0));
     heartbeat.creation_sent(6);
-    assert!(!heartbeat.answered(5, true, at(0)), "the refusal of a real watch");
-    assert_eq!(next(&mut heartbeat, ETCD).0, Action::Check(CheckKind::EmptyWatch));
-    assert!(heartbeat.answered(6, true, at(3001)));
+    assert!(!heartbeat.answered(5, true, at_ms(0)), "the refusal of a real watch");
+    assert_eq!(next_action(&mut heartbeat, ETCD).0, Action::Check(CheckKind::EmptyWatch));
+    assert!(heartbeat.answered(6, true, at_ms(3001)));
     for (server, check_kind) in [
         (ETCD, CheckKind::Progress),
         (Server { is_creating: true, ..ETCD }, CheckKind::PendingCreation),
         (Server { has_watches: false, ..ETCD }, CheckKind::EmptyWatch),
         (Server { is_etcd: false, ..ETCD }, CheckKind::Probe),
     ] {
-        let (action, now) = next(&mut heartbeat, server);
+        let (action, now) = next_action(&mut heartbeat, server);
         assert_eq!(action, Action::Check(check_kind));
         heartbeat.record_activity(now);
     }
@@ -48,8 +48,8 @@ fn no_progress_is_requested_that_etcd_would_not_report() {
 
 #[test]
 fn a_suspension_of_the_process_extends_the_timeout() {
-    let mut heartbeat = Heartbeat::new(at(0));
-    next(&mut heartbeat, ETCD);
-    assert_eq!(heartbeat.tick(ETCD, at(60_000)), Action::Wait);
-    assert_eq!(next(&mut heartbeat, ETCD).1, at(62_500));
+    let mut heartbeat = Heartbeat::new(at_ms(0));
+    next_action(&mut heartbeat, ETCD);
+    assert_eq!(heartbeat.tick(ETCD, at_ms(60_000)), Action::Wait);
+    assert_eq!(next_action(&mut heartbeat, ETCD).1, at_ms(62_500));
 }
