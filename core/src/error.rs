@@ -20,13 +20,13 @@ pub type Result<T, E = Error> = std::result::Result<T, E>;
 pub enum ErrorKind {
     /// An argument is invalid: fix the call. Nothing was changed.
     InvalidArgument = 1,
-    /// It does not exist: treat it as absent.
+    /// What was requested does not exist: treat it as absent.
     NotFound = 2,
     /// The id is already in use: choose another one.
     AlreadyExists = 3,
     /// A condition of a write did not hold, because the data has changed: read again and retry.
     Conflict = 4,
-    /// Another client holds it.
+    /// Another client holds the lock or leadership.
     NotAcquired = 5,
     /// The session, lock or leadership is gone: stop the work that depends on it now.
     Lost = 6,

@@ -24,9 +24,9 @@ try {
         std::cout << "this hour's export was started before\n";
         return 0;
     }
-    etcd::SharedLockOptions three;
-    three.limit = 3;
-    const auto permit = client.lock("exports", three);
+    etcd::SharedLockOptions three_holders;
+    three_holders.limit = 3;
+    const auto permit = client.lock("exports", three_holders);
     std::cout << "exporting\n";
     run->lock().put(client.key({"exports", "last"}), "done"); // refused by etcd if the run has lost its lock
     run->finish(); // after an exception, the run counts as interrupted

@@ -43,7 +43,7 @@ impl Handle for gocore_etcd_client {
     }
 }
 
-/// After the handle was freed, the application cannot dispatch any more.
+/// After the handle was freed, the application can no longer run queued callbacks on its own threads.
 impl Drop for gocore_etcd_client {
     fn drop(&mut self) {
         if let Ok(shared) = self.shared.get("client.free")
@@ -109,7 +109,7 @@ pub extern "C" fn gocore_etcd_client_key(
     let op = "client.key";
     ffi_call(op, err, || {
         let out = Out::new(op, "key", key)?;
-        out.give_string(key_of(op, client, parts, parts_len, "")?);
+        out.give_string(key_from_parts(op, client, parts, parts_len, "")?);
         Ok(OK)
     })
 }
@@ -130,7 +130,7 @@ pub extern "C" fn gocore_etcd_client_below(
     let op = "client.below";
     ffi_call(op, err, || {
         let out = Out::new(op, "prefix", prefix)?;
-        out.give_string(key_of(op, client, parts, parts_len, "/")?);
+        out.give_string(key_from_parts(op, client, parts, parts_len, "/")?);
         Ok(OK)
     })
 }
@@ -190,7 +190,7 @@ pub extern "C" fn gocore_etcd_client_metrics(
 
 /// Replaces the user's password, or the file with it. Sends no request. The client uses it as soon as etcd refuses its
 /// token. Call this before the password changes in etcd, or within half of the shortest TTL after that. Then locks,
-/// leaderships and instances stay.
+/// leaderships and registered service instances stay.
 ///
 /// Ownership: `password` is copied; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT;
 /// UNAUTHENTICATED if the client has no user; CLOSED. Since 0.3.
@@ -208,7 +208,7 @@ pub extern "C" fn gocore_etcd_client_set_password(
 }
 
 /// Builds a key from the parts, followed by `end`.
-fn key_of(
+fn key_from_parts(
     op: &'static str,
     client: *const gocore_etcd_client,
     parts: *const *const c_char,
@@ -233,8 +233,8 @@ fn key_of(
 ///
 /// Ownership: borrows `client`, which must still be freed; the caller frees `*err`. Threads: any; blocks. Errors:
 /// INVALID_ARGUMENT; DEADLINE_EXCEEDED if not everything could be released in time, or if a callback still runs. In the
-/// first case this has still waited for the callbacks, releasing continues in the background, and the rest ends with
-/// its TTL. Since 0.1.
+/// first case this has still waited for the callbacks, releasing continues in the background, and what is not
+/// released ends with its TTL. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_client_close(
     client: *mut gocore_etcd_client,

@@ -4,7 +4,7 @@
 //! observe who leads.
 //!
 //! A leadership is reported as lost before the server can elect the next leader, under the conditions that the section
-//! Lock names for a lock. Tokens protect beyond them too, and increase from leader to leader.
+//! Lock names for a lock. Fencing tokens protect beyond these conditions too, and increase from leader to leader.
 //!
 //! Programs that use the Go package go-core/etcd are candidates and observers of the same elections. Do not campaign
 //! for a shorter key ("jobs") while leading a longer one ("jobs/1"): a Go program may wait on "jobs" for every key
@@ -50,7 +50,7 @@ pub struct gocore_etcd_election_options {
     /// anything else is rounded up to whole seconds, and what the server grants counts.
     pub ttl_ms: i64,
     /// 1: try only once. If another client leads or campaigns, the call fails with DEADLINE_EXCEEDED at once. 0: wait
-    /// for the leadership. Candidacies and runs ignore this field.
+    /// for the leadership. gocore_etcd_election_candidacy and gocore_etcd_election_run ignore this field.
     pub once: i32,
     /// Must be zero.
     pub reserved: i32,
@@ -137,9 +137,9 @@ pub extern "C" fn gocore_etcd_election_campaign(
 
 /// Takes the leadership of `key` if it has no leader and no candidate. Never delays a candidate.
 ///
-/// Returns GOCORE_ETCD_STATUS_NOT_ACQUIRED if another client does. This is not an error: `*err` and `*leadership` stay
-/// NULL. `key`, `identity` and `options` are those of gocore_etcd_election_campaign. `timeout_ms`: 0 is the client's
-/// request timeout for each request.
+/// Returns GOCORE_ETCD_STATUS_NOT_ACQUIRED if another client leads or campaigns. This is not an error: `*err` and
+/// `*leadership` stay NULL. `key`, `identity` and `options` are those of gocore_etcd_election_campaign. `timeout_ms`: 0
+/// is the client's request timeout for each request.
 ///
 /// Ownership: the caller frees `*leadership` and `*err`. Threads: any; blocks for a few requests, but does not wait for
 /// other leaders. Errors: INVALID_ARGUMENT; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable; CLOSED. Since 0.1.

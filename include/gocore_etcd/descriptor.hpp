@@ -56,12 +56,12 @@ public:
             c_value_.push_back({c_string(key, message, error), c_string(value, message, error)});
     }
     /// Not NULL even if there are no entries, because in an update NULL means no change.
-    const gocore_etcd_metadata *data() const noexcept { return c_value_.empty() ? &none_ : c_value_.data(); }
+    const gocore_etcd_metadata *data() const noexcept { return c_value_.empty() ? &placeholder_ : c_value_.data(); }
     size_t size() const noexcept { return c_value_.size(); }
 
 private:
     std::vector<gocore_etcd_metadata> c_value_;
-    gocore_etcd_metadata none_ = {nullptr, nullptr};
+    gocore_etcd_metadata placeholder_ = {nullptr, nullptr};
 };
 
 /// A Descriptor as a C struct. It borrows the strings, and sets `error` if one of them contains NUL.

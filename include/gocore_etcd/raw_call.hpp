@@ -27,7 +27,7 @@ public:
     /// Sends a unary call of etcd's API with the client's connections, TLS and token, and returns the response. Both
     /// messages are protobuf bytes. `method` is the gRPC name, such as "/etcdserverpb.Maintenance/Alarm". Once the call
     /// may have been applied, it is never sent again. Empty on an error. raw_call_async does not block:
-    /// `handler(std::string, Error)` runs exactly once, unless it returns false.
+    /// `handler(std::string, Error)` runs exactly once, unless raw_call_async returns false.
     std::string raw_call(const std::string &method, std::string_view request, Timeout timeout,
                          Error &error) const noexcept
     {
@@ -39,7 +39,7 @@ public:
                                         timeout.for_request(), &result, detail::ErrorOut(error));
             const detail::Handle<gocore_etcd_raw_response, gocore_etcd_raw_response_free> owned(result);
             return detail::copy_response(owned.get());
-        }, true);
+        }, /*maybe_applied=*/true);
     }
     template <typename Handler>
     bool raw_call_async(const std::string &method, std::string_view request, Timeout timeout, Handler &&handler,
@@ -52,7 +52,7 @@ public:
                                                      timeout.for_request(), callback..., detail::ErrorOut(error));
         };
         return detail::call_async_copying_result<std::string, gocore_etcd_raw_response, gocore_etcd_raw_response_free,
-                                 detail::copy_response, true>(std::forward<Handler>(handler), error, start);
+                                 detail::copy_response, /*writes=*/true>(std::forward<Handler>(handler), error, start);
     }
 
     // The same calls with default arguments.

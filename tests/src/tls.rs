@@ -51,18 +51,18 @@ impl Pki {
     /// Generates all certificates. Takes some milliseconds.
     pub fn new() -> Arc<Pki> {
         let dir = tempfile::tempdir().expect("a directory for the certificates");
-        let at = dir.path();
+        let path = dir.path();
         let ca = authority("gocore-etcd test authority");
         let foreign = authority("foreign authority");
         Arc::new(Pki {
-            server: signed(at, "server", &["localhost", "127.0.0.1"], &ca),
-            other_name: signed(at, "elsewhere", &[OTHER_NAME], &ca),
-            self_signed: self_signed(at, "self-signed", &["localhost", "127.0.0.1"]),
-            nameless: self_signed(at, "nameless", &[]),
-            client: signed(at, "client", &["client"], &ca),
-            foreign_client: signed(at, "foreign-client", &["client"], &foreign),
-            ca: Identity::save(at, "ca", ca.pem(), ca.key()),
-            foreign_ca: Identity::save(at, "foreign-ca", foreign.pem(), foreign.key()),
+            server: signed(path, "server", &["localhost", "127.0.0.1"], &ca),
+            other_name: signed(path, "elsewhere", &[OTHER_NAME], &ca),
+            self_signed: self_signed(path, "self-signed", &["localhost", "127.0.0.1"]),
+            nameless: self_signed(path, "nameless", &[]),
+            client: signed(path, "client", &["client"], &ca),
+            foreign_client: signed(path, "foreign-client", &["client"], &foreign),
+            ca: Identity::save(path, "ca", ca.pem(), ca.key()),
+            foreign_ca: Identity::save(path, "foreign-ca", foreign.pem(), foreign.key()),
             _dir: dir,
         })
     }

@@ -36,8 +36,10 @@ pub(super) fn parse(yaml: &[u8]) -> CliResult<Document> {
     let document = Document::from_yaml_bytes(yaml)?;
     // An empty document contains no text, so each `#` starts a comment. In UTF-16, these characters have the same
     // bytes.
-    let mut code = yaml.split(|byte| *byte == b'\n').filter_map(|line| line.split(|byte| *byte == b'#').next());
-    if document.nested().is_empty() && (!code.any(|line| line.contains(&b'{')) || !document.warnings().is_empty()) {
+    let mut uncommented = yaml.split(|byte| *byte == b'\n').filter_map(|line| line.split(|byte| *byte == b'#').next());
+    if document.nested().is_empty()
+        && (!uncommented.any(|line| line.contains(&b'{')) || !document.warnings().is_empty())
+    {
         return Err(Failure::new(failure::MALFORMED, "no content; write {} for an empty configuration"));
     }
     Ok(document)
@@ -50,7 +52,7 @@ pub(super) fn write(document: &Document, file: &str) -> CliResult<()> {
         return print(&yaml);
     }
     let path = Path::new(file);
-    let written = if is_open_or_device(path) {
+    let written = if is_descriptor_or_device(path) {
         OpenOptions::new().append(true).open(path).and_then(|mut file| file.write_all(yaml.as_bytes()))
     } else {
         replace(path, &yaml)
@@ -59,12 +61,12 @@ pub(super) fn write(document: &Document, file: &str) -> CliResult<()> {
 }
 
 /// Whether the path is a device, a pipe, or a file that the shell has opened. They are written to, not replaced.
-fn is_open_or_device(path: &Path) -> bool {
+fn is_descriptor_or_device(path: &Path) -> bool {
     let is_open = ["/dev/stderr", "/dev/fd", "/proc"].iter().any(|open| path.starts_with(open));
     is_open || fs::metadata(path).is_ok_and(|found| !found.is_file())
 }
 
-/// Replaces a file by a new one, because others may be able to read the old one, or have opened it.
+/// Replaces a file by a new one, because other users may be able to read the old one, or have opened it.
 fn replace(path: &Path, yaml: &str) -> io::Result<()> {
     // A symbolic link stays, and what it points to is replaced.
     let path = link_target(path)?;

@@ -1,4 +1,6 @@
 //! The history of a configuration: the options of commands that record, `history`, `rollback` and `forget`.
+//!
+//! To record is to add a version to the history, with a copy of the configuration's values.
 
 use clap::Args;
 use gocore_etcd_core::config::engine::{Editor, RecordResult};
@@ -67,6 +69,7 @@ struct Version {
     host: String,
     action: String,
     message: String,
+    /// Whether programs that record no history wrote this version.
     by_others: bool,
     size: u64,
 }
@@ -96,8 +99,8 @@ pub(super) async fn list(source: &EtcdSource, output: Output) -> CliResult<()> {
 }
 
 pub(super) async fn rollback(source: &EtcdSource, name: &str, version: Option<i64>) -> CliResult<()> {
-    let (revision, target, nested) = Editor(source).rollback(version).await?;
-    if let Some(key) = nested {
+    let (revision, target, nested_config_key) = Editor(source).rollback(version).await?;
+    if let Some(key) = nested_config_key {
         print_message(&format!(
             "warning: keys such as {key} were changed or deleted, and may belong to a nested configuration; `config rollback {name}` undoes this"
         ));

@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::{Address, ClientConfig, TlsConfig};
 use crate::error::ErrorKind;
 
-fn ok() -> ClientConfig {
+fn valid() -> ClientConfig {
     ClientConfig::new(["127.0.0.1:2379"])
 }
 
@@ -66,7 +66,7 @@ fn invalid_endpoints_are_refused() {
 
 #[test]
 fn the_defaults_are_valid_and_documented() {
-    let config = ok();
+    let config = valid();
     config.validate().unwrap();
     assert_eq!(config.prefix, "/go-core");
     assert_eq!(config.dial_timeout, Duration::from_secs(5));
@@ -78,8 +78,8 @@ fn the_defaults_are_valid_and_documented() {
 #[test]
 fn zero_means_the_default() {
     let zero = Duration::ZERO;
-    let config = ok().dial_timeout(zero).request_timeout(zero).keep_alive(zero, zero).auto_sync_interval(Some(zero));
-    assert_eq!(format!("{config:?}"), format!("{:?}", ok()));
+    let config = valid().dial_timeout(zero).request_timeout(zero).keep_alive(zero, zero).auto_sync_interval(Some(zero));
+    assert_eq!(format!("{config:?}"), format!("{:?}", valid()));
 }
 
 #[test]
@@ -115,10 +115,11 @@ fn all_problems_are_reported_at_once() {
 fn durations_below_the_minimum_are_refused() {
     let (least, less) = (Duration::from_millis(100), Duration::from_micros(99_999));
     let secs = Duration::from_secs;
-    ok().auto_sync_interval(Some(least)).keep_alive(secs(5), least).validate().unwrap();
-    assert!(refused(&ok().auto_sync_interval(Some(less))).contains("auto_sync_interval: 99.999ms is less than 100ms"));
-    assert!(refused(&ok().keep_alive(secs(5), less)).contains("keep_alive_timeout: 99.999ms is less than 100ms"));
-    assert!(refused(&ok().keep_alive(secs(5) - less, least)).contains("keep_alive_interval:"));
+    valid().auto_sync_interval(Some(least)).keep_alive(secs(5), least).validate().unwrap();
+    let message = refused(&valid().auto_sync_interval(Some(less)));
+    assert!(message.contains("auto_sync_interval: 99.999ms is less than 100ms"));
+    assert!(refused(&valid().keep_alive(secs(5), less)).contains("keep_alive_timeout: 99.999ms is less than 100ms"));
+    assert!(refused(&valid().keep_alive(secs(5) - less, least)).contains("keep_alive_interval:"));
 }
 
 #[test]
@@ -143,7 +144,7 @@ fn no_secret_is_shown() {
 #[cfg(not(feature = "tls"))]
 #[test]
 fn a_build_without_tls_reports_that() {
-    for config in [ClientConfig::new(["https://a:1"]), ok().tls(TlsConfig::new())] {
+    for config in [ClientConfig::new(["https://a:1"]), valid().tls(TlsConfig::new())] {
         assert_eq!(config.validate().unwrap_err().kind(), ErrorKind::Unsupported);
     }
 }
@@ -155,7 +156,7 @@ mod with_tls {
     use super::super::{ClientConfig, TlsConfig};
     use super::refused;
 
-    fn pair() -> (Vec<u8>, Vec<u8>) {
+    fn cert_and_key() -> (Vec<u8>, Vec<u8>) {
         let CertifiedKey { cert, signing_key } = generate_simple_self_signed(["localhost".to_string()]).unwrap();
         (cert.pem().into_bytes(), signing_key.serialize_pem().into_bytes())
     }
@@ -165,8 +166,8 @@ mod with_tls {
     }
 
     #[test]
-    fn good_material_is_accepted() {
-        let (cert, key) = pair();
+    fn valid_certificates_are_accepted() {
+        let (cert, key) = cert_and_key();
         let tls = TlsConfig::new().ca(cert.clone()).cert(cert).key(key).server_name("etcd.example");
         let resolved = with(tls).resolve().unwrap();
         assert!(resolved.tls.is_some() && resolved.addresses[0].is_tls());
@@ -177,7 +178,7 @@ mod with_tls {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("ca.pem");
         assert!(refused(&with(TlsConfig::new().ca(path.as_path()))).contains("ca.pem"));
-        std::fs::write(&path, pair().0).unwrap();
+        std::fs::write(&path, cert_and_key().0).unwrap();
         with(TlsConfig::new().ca(path)).validate().unwrap();
     }
 
@@ -189,10 +190,10 @@ mod with_tls {
             std::fs::write(&path, content).unwrap();
             path
         };
-        let (cert, key) = pair();
+        let (cert, key) = cert_and_key();
         let bad = b"-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n";
         let (cert, key) = (file("client.pem", &cert), file("client.key", &key));
-        let other = file("other.key", &pair().1);
+        let other = file("other.key", &cert_and_key().1);
         for (tls, named) in [
             (TlsConfig::new().ca(file("empty-ca", b"")), "empty-ca"),
             (TlsConfig::new().ca(file("bad-ca.pem", bad)), "bad-ca.pem"),
@@ -208,7 +209,7 @@ mod with_tls {
     /// Without its first and last lines, the text of a key is not a PEM document, but it still contains the key.
     #[test]
     fn text_in_the_place_of_a_path_is_never_shown() {
-        let (cert, key) = pair();
+        let (cert, key) = cert_and_key();
         let key = String::from_utf8(key).unwrap();
         let bare: String = key.lines().filter(|line| !line.starts_with('-')).collect();
         for key in [key, bare] {
@@ -219,7 +220,7 @@ mod with_tls {
 
     #[test]
     fn garbage_is_refused_by_name() {
-        let (cert, key) = pair();
+        let (cert, key) = cert_and_key();
         let der = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n".as_bytes().to_vec();
         let table = [
             (TlsConfig::new().ca(b"garbage".to_vec()), "tls.ca: contains no certificate"),
@@ -229,7 +230,7 @@ mod with_tls {
             (TlsConfig::new().cert(cert.clone()).key(b"hush".to_vec()), "tls.key: contains no private key"),
             (TlsConfig::new().cert(b"x".to_vec()).key(key), "tls.cert: contains no certificate"),
             (
-                TlsConfig::new().ca(cert.clone()).cert(cert).key(pair().1),
+                TlsConfig::new().ca(cert.clone()).cert(cert).key(cert_and_key().1),
                 "tls.key: the given text is not the key of the certificate in the given text",
             ),
             (TlsConfig::new().server_name("a b"), "tls.server_name:"),
@@ -242,7 +243,7 @@ mod with_tls {
 
     #[test]
     fn a_host_that_no_certificate_can_name_is_refused() {
-        let ca = || TlsConfig::new().ca(pair().0);
+        let ca = || TlsConfig::new().ca(cert_and_key().0);
         let with = |host: &str, tls| ClientConfig::new([format!("https://{host}:2379")]).tls(tls);
         assert!(refused(&with("a..b", ca())).contains("endpoints: https://a..b:2379:"));
         with("a..b", ca().server_name("a.b")).validate().unwrap();
@@ -253,7 +254,7 @@ mod with_tls {
 
     #[test]
     fn tls_with_a_plain_endpoint_is_refused() {
-        let config = ClientConfig::new(["http://a:1"]).tls(TlsConfig::new().ca(pair().0));
+        let config = ClientConfig::new(["http://a:1"]).tls(TlsConfig::new().ca(cert_and_key().0));
         assert!(refused(&config).contains("http:// endpoint"));
     }
 }

@@ -1,4 +1,4 @@
-//! The JSON form of an instance. It is written byte for byte as Go's encoding/json does, and read as leniently.
+//! The JSON form of a service instance. It is written byte for byte as Go's encoding/json does, and read as leniently.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;

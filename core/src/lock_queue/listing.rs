@@ -1,4 +1,6 @@
 //! Lists the holders and waiters of a lock or leadership: the contenders' keys, joined with their session records.
+//!
+//! A session record is a key that describes the process that owns the contender's lease.
 
 use std::collections::{BTreeSet, HashMap};
 use std::time::SystemTime;
@@ -35,7 +37,7 @@ pub struct Contender {
     pub holds: bool,
     /// Whether it shares the lock with others: a reader, or a contender with a limit above 1.
     pub shared: bool,
-    /// The limit that it has requested, if that is above 1.
+    /// The maximum number of holders that it has requested, if that is above 1.
     pub limit: Option<u32>,
     /// The identity of a candidate. Empty for locks. Bytes that are not UTF-8 are replaced.
     pub identity: String,
@@ -60,12 +62,12 @@ pub(crate) async fn list(
     kind: ContenderKind,
     name: Option<&str>,
 ) -> Result<Vec<Contender>> {
-    let queue = |name| match kind {
+    let queue_prefix = |name| match kind {
         ContenderKind::Lock => keyspace.lock_key(name) + "/",
         ContenderKind::Election => keyspace.election_key(name) + "/",
     };
-    let kvs = kv_client.list_all(Range::prefix(queue(name.unwrap_or_default()))).await?.kvs;
-    let mut contenders = in_order(kind, queue("").len(), kvs);
+    let kvs = kv_client.list_all(Range::prefix(queue_prefix(name.unwrap_or_default()))).await?.kvs;
+    let mut contenders = contenders_in_queue_order(kind, queue_prefix("").len(), kvs);
     contenders.retain(|contender| name.is_none_or(|name| contender.name == name));
     let processes =
         processes(kv_client, keyspace, contenders.iter().map(|contender| contender.lease).collect()).await?;
@@ -78,12 +80,12 @@ pub(crate) async fn list(
     Ok(contenders)
 }
 
-/// Sorts the keys into queues and finds their holders. The name begins after the first `root` bytes of a key.
-fn in_order(kind: ContenderKind, root: usize, kvs: Vec<KeyValue>) -> Vec<Contender> {
+/// Sorts the keys into queues and finds their holders. The name begins after the first `prefix_len` bytes of a key.
+fn contenders_in_queue_order(kind: ContenderKind, prefix_len: usize, kvs: Vec<KeyValue>) -> Vec<Contender> {
     let mut keys: Vec<_> = kvs
         .iter()
         .filter_map(|kv| {
-            let below = kv.key.get(root..)?;
+            let below = kv.key.get(prefix_len..)?;
             let slash = below.iter().rposition(|byte| *byte == b'/')?;
             Some((&below[..slash], &below[slash + 1..], kv)).filter(|(_, segment, _)| !segment.is_empty())
         })
@@ -92,7 +94,7 @@ fn in_order(kind: ContenderKind, root: usize, kvs: Vec<KeyValue>) -> Vec<Contend
     let mut contenders = Vec::with_capacity(keys.len());
     for queue in keys.chunk_by(|a, b| a.0 == b.0) {
         let mut follows_exclusive = false;
-        for (place, (name, segment, kv)) in queue.iter().enumerate() {
+        for (position, (name, segment, kv)) in queue.iter().enumerate() {
             let mode = if kind == ContenderKind::Lock {
                 LockMode::from_key_value(segment, &kv.value)
             } else {
@@ -102,7 +104,7 @@ fn in_order(kind: ContenderKind, root: usize, kvs: Vec<KeyValue>) -> Vec<Contend
             contenders.push(Contender {
                 kind,
                 name: String::from_utf8_lossy(name).into_owned(),
-                holds: mode.holds_at(place, follows_exclusive),
+                holds: mode.holds_at(position, follows_exclusive),
                 shared,
                 limit: if let LockMode::Limited(limit) = mode { Some(limit) } else { None },
                 identity: if shared { String::new() } else { String::from_utf8_lossy(&kv.value).into_owned() },

@@ -1,7 +1,7 @@
 //! The sessions of a client: starts them, lets contenders join them and ends them.
 //!
 //! A session is a lease that locks and leaderships with the same TTL share. A contender is one of their holders or
-//! waiters.
+//! waiters. A session's record is a key on that lease that describes this process.
 
 use std::collections::HashMap;
 use std::sync::atomic::AtomicI64;
@@ -21,7 +21,8 @@ use crate::tasks::Tasks;
 use crate::time::Deadline;
 use crate::watch::Watches;
 
-/// How many sessions to try if each one has ended or become suspect before it could be joined.
+/// How many sessions to try if each one has ended or become suspect (a renewal is overdue) before it could be
+/// joined.
 const MAX_JOIN_ATTEMPTS: u32 = 4;
 
 /// The sessions of one client, one for each TTL. Clones share them.
@@ -58,7 +59,7 @@ impl Sessions {
         Self(Arc::new(Inner { kv_client, tasks, leases, watches, keyspace, current }))
     }
 
-    /// Joins the session with this TTL if it is Held, otherwise starts a new one.
+    /// Joins the session with this TTL if its renewals are confirmed in time, otherwise starts a new one.
     ///
     /// # Cancel safety
     /// Safe: a separate task starts the session, and other callers can still join it. If none does, it ends after its
@@ -76,7 +77,7 @@ impl Sessions {
                 // renewal is already overdue.
                 Ok(Ok(state)) => match Session::join(state, attempt == 0) {
                     Some(session) => return Ok(session),
-                    // Retired, lost or suspect in the meantime.
+                    // In the meantime it has stopped accepting contenders, was lost or has become suspect.
                     None => self.forget(ttl, number),
                 },
                 // The lease expired before its record was put, because the network or this process was too slow.
@@ -132,14 +133,14 @@ impl Sessions {
         let kv_client =
             kv_client.clone().with_op("session.begin").with_deadline(Deadline::after(kv_client.request_timeout()));
         let lease = leases.grant(&kv_client, ttl, LeasePurpose::LockSession).await?;
-        let ending = EndOnDrop { leases, lease: Some(lease.clone()) };
+        let revoke_guard = RevokeOnDrop { leases, lease: Some(lease.clone()) };
         let record = keyspace.session_key(lease.id());
         let value = serde_json::to_vec(&Process::current()).unwrap_or_default();
         let revision = put_record(&kv_client, &record, value.clone(), lease.id()).await.map_err(|error| {
             let is_over = error.kind() == ErrorKind::NotFound;
             if is_over { Error::new(ErrorKind::Lost, "session.begin").with_source(error) } else { error }
         })?;
-        ending.disarm();
+        revoke_guard.disarm();
         let state = Arc::new(State {
             names: KeyReservations::of(lease.id()),
             lease,
@@ -179,18 +180,18 @@ impl Sessions {
 }
 
 /// Revokes the lease if starting the session fails or is cancelled.
-struct EndOnDrop<'a> {
+struct RevokeOnDrop<'a> {
     leases: &'a LeaseClient,
     lease: Option<Lease>,
 }
 
-impl EndOnDrop<'_> {
+impl RevokeOnDrop<'_> {
     fn disarm(mut self) {
         self.lease = None;
     }
 }
 
-impl Drop for EndOnDrop<'_> {
+impl Drop for RevokeOnDrop<'_> {
     fn drop(&mut self) {
         if let Some(lease) = self.lease.take() {
             self.leases.end_in_background(lease, "the session could not start");

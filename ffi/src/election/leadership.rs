@@ -1,6 +1,7 @@
 //! Election: a leadership
 //!
-//! What a leader can do: check whether it still leads, proclaim an identity, write with a guard, and resign.
+//! What a leader can do: check whether it still leads, proclaim an identity, write only while it leads, and
+//! resign.
 
 use std::ffi::{CString, c_char, c_void};
 

@@ -1,4 +1,4 @@
-"""The asyncio client. Each capability adds its methods in a file of its own."""
+"""The asyncio client. Each feature, such as locks or leases, adds its methods in a file of its own."""
 
 from __future__ import annotations
 
@@ -67,7 +67,7 @@ class Client(
 
     def _finish_init(self) -> None:
         self._connecting: dict[asyncio.Task[Any] | None, Coroutine[Any, Any, Client]] = {}
-        """What the tasks run that were created from this client."""
+        """For each task that was created from this client, the coroutine that connects it."""
 
     def __await__(self) -> Generator[Any, None, Self]:
         return self._connect().__await__()
@@ -108,10 +108,10 @@ class Client(
             # A task calls these two methods of its coroutine. They are not meant for users, so `dir` does not list
             # them.
             if name in {"send", "throw"}:
-                return partial(self._step, name)
+                return partial(self._resume_connecting, name)
             return object.__getattribute__(self, name)
 
-    def _step(self, method: str, *args: object) -> Any:
+    def _resume_connecting(self, method: str, *args: object) -> Any:
         # Several tasks may connect the same client, as with `await`.
         task = asyncio.current_task()
         connecting = self._connecting.pop(task, None)

@@ -26,11 +26,12 @@ impl Candidacy {
         self.0.key()
     }
 
-    /// The state: ("waiting", place or None), ("leading", token), ("lost",) or ("resigned",).
+    /// The state: ("waiting", place or None), ("leading", fencing token), ("lost",) or ("resigned",). The place is an
+    /// upper bound of the number of candidates ahead in the queue.
     #[getter]
     fn state(&self, py: Python<'_>) -> PyResult<Py<PyAny>> {
         let op = "candidacy.state";
-        state(py, catch_errors(py, op, || Ok(self.0.get(op)?.state()))?)
+        state_to_py(py, catch_errors(py, op, || Ok(self.0.get(op)?.state()))?)
     }
 
     /// Whether it leads now. Always false in a forked child, where the candidacy belongs to the parent.
@@ -80,11 +81,11 @@ pub(crate) fn candidacy_states(py: Python<'_>, candidacy: &Candidacy) -> PyResul
     let op = "election.candidacy";
     catch_errors(py, op, || {
         let states = bridge::candidacy_states(candidacy.0.get(op)?);
-        Ok(EventStream::new(&candidacy.0.connection(op)?.runtime, op, states, state))
+        Ok(EventStream::new(&candidacy.0.connection(op)?.runtime, op, states, state_to_py))
     })
 }
 
-fn state(py: Python<'_>, state: CandidacyState) -> PyResult<Py<PyAny>> {
+fn state_to_py(py: Python<'_>, state: CandidacyState) -> PyResult<Py<PyAny>> {
     match state {
         CandidacyState::Waiting { place } => ("waiting", place).into_py_any(py),
         CandidacyState::Leading { token } => ("leading", token).into_py_any(py),

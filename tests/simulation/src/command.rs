@@ -1,4 +1,6 @@
 //! The command line: selects the schedules to run, and prints the one that fails.
+//!
+//! A schedule is one run of a scenario, with the faults and the order of tasks that its seed gives.
 
 use std::process::ExitCode;
 use std::sync::Mutex;
@@ -23,6 +25,7 @@ const DEFAULT_DURATION: Duration = Duration::from_secs(60);
 #[derive(Clone, Copy, Debug, Default)]
 struct Plan {
     scenario: Option<Scenario>,
+    /// A deliberate bug to switch on in the library.
     mutation: Option<&'static str>,
     /// Runs only this seed, and prints its events.
     seed: Option<u64>,
@@ -30,6 +33,7 @@ struct Plan {
     first_seed: Option<u64>,
     duration: Option<Duration>,
     runs: Option<u64>,
+    /// Whether to print the simulated network messages too.
     prints_messages: bool,
 }
 

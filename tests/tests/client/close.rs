@@ -79,13 +79,13 @@ async fn calls_in_flight_fail_with_closed_and_report_whether_they_may_have_been_
 
 #[tokio::test]
 async fn closing_leaves_no_task_behind() {
-    const EACH: usize = 20;
+    const PER_KIND: usize = 20;
     let alive = || Handle::current().metrics().num_alive_tasks();
     let server = Server::plain().await;
     let before = alive();
     let client = client_of(&server).await;
     let (mut locks, mut candidacies, mut watches) = (Vec::new(), Vec::new(), Vec::new());
-    for n in 0..EACH {
+    for n in 0..PER_KIND {
         // Each lock has its own session, because the TTLs differ.
         locks.push(client.lock(&n.to_string(), TTL + Duration::from_secs(n as u64)).await.expect("lock"));
         candidacies.push(client.candidacy("k", &n.to_string(), TTL).expect("candidacy"));
@@ -93,11 +93,11 @@ async fn closing_leaves_no_task_behind() {
         watches[n].next().await.expect("an update");
     }
     let observation = client.observe("k").expect("observe");
-    let started = async || (alive() - before > 3 * EACH).then_some(());
+    let started = async || (alive() - before > 3 * PER_KIND).then_some(());
     eventually(WAIT_TIMEOUT, "sessions, locks and candidacies have tasks", started).await;
     client.close().await.expect("close");
     // Connections close with the last handle. Tasks that have just ended may still be counted.
-    let few = async || (alive() - before < EACH / 2).then_some(());
+    let few = async || (alive() - before < PER_KIND / 2).then_some(());
     eventually(Duration::from_millis(100), "the connections' tasks alone are left", few).await;
     drop((locks, candidacies, watches, observation, client));
     eventually(WAIT_TIMEOUT, "no task is left", async || (alive() <= before).then_some(())).await;

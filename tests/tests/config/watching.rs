@@ -102,15 +102,15 @@ async fn that_nothing_is_stored_is_reported_after_a_second_also_to_a_caller_that
     let (server, _client, source) = server_with_source().await;
     let saver = GoSaver::of(&server).await;
     let mut watch = source.watch().expect("watch");
-    let mut look = async || poll_repeatedly(async || watch.next().await).await.expect("no error");
+    let mut poll_next = async || poll_repeatedly(async || watch.next().await).await.expect("no error");
     let began = Instant::now();
-    assert_eq!(look().await.document, None);
+    assert_eq!(poll_next().await.document, None);
     assert!(began.elapsed() >= ABSENCE_DELAY, "{:?}", began.elapsed());
     saver.write(&leaves(2, 1)).await;
-    assert_eq!(look().await.document.expect("a document").flat(), leaves(2, 1).flat());
+    assert_eq!(poll_next().await.document.expect("a document").flat(), leaves(2, 1).flat());
     let began = Instant::now();
     saver.delete().await;
-    let change = look().await;
+    let change = poll_next().await;
     assert_eq!((change.document, change.changed), (None, leaves(2, 1).flat().into_keys().collect()));
     assert!(began.elapsed() >= ABSENCE_DELAY, "{:?}", began.elapsed());
 }

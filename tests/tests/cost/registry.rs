@@ -1,4 +1,5 @@
-//! The costs of registrations.
+//! The costs of service registrations and of published keys (keys kept alive by a lease), as (requests, Raft
+//! proposals).
 
 use gocore_etcd_core::{Descriptor, DescriptorUpdate};
 use gocore_etcd_tests::Server;

@@ -1,4 +1,6 @@
-//! One owner at a time, across processes, cluster members and languages.
+//! A lock has one owner at a time, across processes, cluster members and languages.
+//!
+//! An agent is a test program, one per language, that uses the library as JSON commands tell it.
 
 use std::time::Duration;
 
@@ -8,7 +10,7 @@ use serde_json::json;
 use crate::fixtures::{WAIT_TIMEOUT, agent, programs, send};
 
 const TTL: Duration = Duration::from_secs(20);
-const TURNS: usize = 20;
+const INCREMENTS: usize = 20;
 
 /// Each program increments an unguarded counter while it holds a common lock.
 #[tokio::test]
@@ -22,7 +24,7 @@ async fn programs_in_every_language_at_different_members_lose_no_update() {
     }
     for agent in &mut agents {
         let ttl_ms = TTL.as_millis() as u64;
-        send(agent, json!({"do": "count", "key": "k", "ttl_ms": ttl_ms, "counter": "/counter", "turns": TURNS}));
+        send(agent, json!({"do": "count", "key": "k", "ttl_ms": ttl_ms, "counter": "/counter", "turns": INCREMENTS}));
     }
     for agent in &mut agents {
         agent.expect("counted", Duration::from_secs(180)).await;
@@ -32,5 +34,5 @@ async fn programs_in_every_language_at_different_members_lose_no_update() {
     }
     let answer = cluster.client(0).await.kv_client().get("/counter", None).await.expect("get");
     let sum = answer.kvs().first().expect("counted").value_str().expect("a number");
-    assert_eq!(sum, (agents.len() * TURNS).to_string());
+    assert_eq!(sum, (agents.len() * INCREMENTS).to_string());
 }

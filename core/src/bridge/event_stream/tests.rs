@@ -70,14 +70,14 @@ fn a_wait_before_the_notify_loop_starts_is_notified() {
     let (sender, events_that_are_there) = events();
     sender.send(Ok(1)).expect("open");
     assert!(!events_that_are_there.request_notification(), "there is one already");
-    for comes_first in [false, true] {
+    for event_comes_first in [false, true] {
         let (sender, events) = events();
         assert!(events.request_notification());
-        if comes_first {
+        if event_comes_first {
             sender.send(Ok(1)).expect("open");
         }
         let (_notifier, notifications) = notify_loop(&events);
-        if !comes_first {
+        if !event_comes_first {
             sender.send(Ok(1)).expect("open");
         }
         notifications.recv_timeout(WAIT_TIMEOUT).expect("notified");
@@ -129,7 +129,7 @@ fn the_notify_loop_is_woken_whichever_thread_polled_last() {
 
 /// Each event arrives exactly once, whatever the order in which the threads run. `wait` is called whenever the consumer
 /// finds nothing, and returns whether a notification will come.
-fn gets_everything(count: u32, wait: impl Fn(&EventStream<u32>) -> bool) {
+fn assert_gets_everything(count: u32, wait: impl Fn(&EventStream<u32>) -> bool) {
     let (sender, events) = events();
     let (_notifier, notifications) = notify_loop(&events);
     let writer = std::thread::spawn(move || {
@@ -160,7 +160,7 @@ fn gets_everything(count: u32, wait: impl Fn(&EventStream<u32>) -> bool) {
 
 #[test]
 fn a_consumer_that_waits_whenever_it_finds_nothing_gets_everything() {
-    gets_everything(100_000, |events| events.request_notification());
+    assert_gets_everything(100_000, |events| events.request_notification());
 }
 
 #[test]
@@ -195,7 +195,7 @@ fn a_source_with_timers_can_be_polled_on_any_thread() {
 }
 
 /// Waits in a task until the stream is ready.
-fn ready(events: &Arc<EventStream<u32>>) -> std::thread::JoinHandle<Result<()>> {
+fn spawn_ready_waiter(events: &Arc<EventStream<u32>>) -> std::thread::JoinHandle<Result<()>> {
     let events = events.clone();
     std::thread::spawn(move || {
         let ready = async move {
@@ -210,14 +210,14 @@ fn ready(events: &Arc<EventStream<u32>>) -> std::thread::JoinHandle<Result<()>> 
 fn all_tasks_that_wait_are_woken_by_an_event_and_by_the_end() {
     let (sender, events) = events();
     let (_notifier, notifications) = notify_loop(&events);
-    let (one, two) = (ready(&events), ready(&events));
+    let (one, two) = (spawn_ready_waiter(&events), spawn_ready_waiter(&events));
     sender.send(Ok(1)).expect("open");
     one.join().expect("no panic").expect("woken");
     two.join().expect("no panic").expect("the event was not taken");
-    ready(&events).join().expect("no panic").expect("it is still there");
+    spawn_ready_waiter(&events).join().expect("no panic").expect("it is still there");
     assert_eq!(values(events.take(10)), (vec![1], false));
     assert!(no_notification(&notifications), "no notification was requested");
-    let last = ready(&events);
+    let last = spawn_ready_waiter(&events);
     drop(sender);
     last.join().expect("no panic").expect("woken");
     assert_eq!(values(events.take(10)), (vec![], true));
@@ -226,7 +226,7 @@ fn all_tasks_that_wait_are_woken_by_an_event_and_by_the_end() {
 #[test]
 fn ending_drops_the_source_at_once_even_while_a_task_waits() {
     let (sender, events) = events();
-    let waits = ready(&events);
+    let waits = spawn_ready_waiter(&events);
     events.end();
     assert!(sender.send(Ok(1)).is_err(), "the receiver was dropped");
     waits.join().expect("no panic").expect("woken");
@@ -255,5 +255,7 @@ fn a_thread_that_waits_is_woken_by_an_event_and_by_the_end_and_otherwise_returns
 /// Waits for some events on its thread and for others by a notification.
 #[test]
 fn a_consumer_that_waits_in_two_ways_gets_everything() {
-    gets_everything(20_000, |events| !events.wait_timeout(Duration::from_micros(10)) && events.request_notification());
+    assert_gets_everything(20_000, |events| {
+        !events.wait_timeout(Duration::from_micros(10)) && events.request_notification()
+    });
 }

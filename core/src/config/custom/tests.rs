@@ -6,7 +6,7 @@ fn options() -> CustomSourceOptions {
     CustomSourceOptions { name: "vault".into(), poll_interval: Duration::from_secs(60), ..Default::default() }
 }
 
-fn port(port: u16) -> Document {
+fn with_port(port: u16) -> Document {
     Document::from_json(&format!(r#"{{"port": {port}}}"#)).expect("JSON")
 }
 
@@ -14,20 +14,20 @@ fn port(port: u16) -> Document {
 async fn a_watch_reports_each_different_outcome_once() {
     let (source, requests) = CustomSource::new(options());
     let down = || Err((ErrorKind::Unavailable, "sealed".to_owned()));
-    let answers = [Ok(port(1)), Ok(port(1)), down(), down(), Ok(port(1)), Ok(port(2))];
+    let answers = [Ok(with_port(1)), Ok(with_port(1)), down(), down(), Ok(with_port(1)), Ok(with_port(2))];
     let answering = requests.zip(stream::iter(answers));
     tokio::spawn(answering.for_each(async |(request, answer)| request.expect("a request").reply(answer)));
     let mut watch = source.watch().expect("it polls");
     assert_eq!(watch.next().await.expect("first").changed, ["port"]);
     assert_eq!(watch.next().await.expect_err("down").key(), Some("vault"));
     assert!(watch.next().await.expect("back").changed.is_empty());
-    assert_eq!(watch.next().await.expect("changed").document, Some(port(2)));
+    assert_eq!(watch.next().await.expect("changed").document, Some(with_port(2)));
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_request_without_an_answer_times_out_and_is_abandoned() {
     let (source, requests) = CustomSource::new(CustomSourceOptions { is_writable: true, ..options() });
-    let error = source.save(&port(1)).await.expect_err("nobody answers");
+    let error = source.save(&with_port(1)).await.expect_err("nobody answers");
     assert_eq!((error.kind(), error.maybe_applied()), (ErrorKind::DeadlineExceeded, true));
     let mut requests = pin!(requests);
     assert!(requests.next().await.expect("queued").expect("a request").is_abandoned());

@@ -13,8 +13,8 @@ use crate::shared::error::to_py_err;
 
 const OP: &str = "config.document";
 
-/// Limits the recursion, because a list can contain itself. Sources allow fewer levels; the core checks that when it
-/// saves.
+/// Limits the recursion, because a list can contain itself. Configuration sources allow fewer levels; the core checks
+/// that when it saves.
 const MAX_DEPTH: usize = 100;
 
 /// The position of a value in the document, for error messages.
@@ -35,10 +35,10 @@ impl Position<'_> {
     }
 
     /// The top-level key under which the value lies.
-    fn top(&self) -> &Self {
+    fn top_level_key(&self) -> &Self {
         match self {
             Self::Root | Self::Key(Self::Root, _) => self,
-            Self::Key(above, _) | Self::Item(above, _) => above.top(),
+            Self::Key(above, _) | Self::Item(above, _) => above.top_level_key(),
         }
     }
 
@@ -60,13 +60,13 @@ pub(super) fn root_from_py(values: &Bound<'_, PyAny>) -> PyResult<Map> {
 
 /// Converts a value that is the whole document.
 pub(super) fn from_py(object: &Bound<'_, PyAny>) -> PyResult<Value> {
-    value(object, &Position::Root, 0)
+    value_from_py(object, &Position::Root, 0)
 }
 
-fn value(object: &Bound<'_, PyAny>, position: &Position<'_>, depth: usize) -> PyResult<Value> {
+fn value_from_py(object: &Bound<'_, PyAny>, position: &Position<'_>, depth: usize) -> PyResult<Value> {
     let py = object.py();
     if depth > MAX_DEPTH {
-        return Err(position.top().invalid_error(py, "is nested too deeply, or contains itself"));
+        return Err(position.top_level_key().invalid_error(py, "is nested too deeply, or contains itself"));
     }
     if object.is_none() {
         return Ok(Value::Null);
@@ -88,17 +88,19 @@ fn value(object: &Bound<'_, PyAny>, position: &Position<'_>, depth: usize) -> Py
     // Copy the items first, so that another thread cannot change the list during the conversion.
     if object.is_instance_of::<PyList>() || object.is_instance_of::<PyTuple>() {
         let items = object.try_iter()?.collect::<PyResult<Vec<_>>>()?;
-        let items =
-            items.iter().enumerate().map(|(index, item)| value(item, &Position::Item(position, index), depth + 1));
+        let items = items
+            .iter()
+            .enumerate()
+            .map(|(index, item)| value_from_py(item, &Position::Item(position, index), depth + 1));
         return Ok(Value::List(items.collect::<PyResult<_>>()?));
     }
     if let Ok(entries) = object.cast::<PyMapping>() {
-        return map(&entries.items()?, position, depth + 1);
+        return map_from_py(&entries.items()?, position, depth + 1);
     }
-    value(&to_document_value(object, position)?, position, depth + 1)
+    value_from_py(&to_document_value(object, position)?, position, depth + 1)
 }
 
-fn map(entries: &Bound<'_, PyList>, position: &Position<'_>, depth: usize) -> PyResult<Value> {
+fn map_from_py(entries: &Bound<'_, PyList>, position: &Position<'_>, depth: usize) -> PyResult<Value> {
     let mut map = Map::new();
     for entry in entries {
         let (key, entry): (Bound<'_, PyAny>, Bound<'_, PyAny>) = entry.extract()?;
@@ -107,7 +109,7 @@ fn map(entries: &Bound<'_, PyList>, position: &Position<'_>, depth: usize) -> Py
             return Err(PyTypeError::new_err(format!("a key of {whose} must be str, not {kind}")));
         };
         let key = key.to_str().map_err(|_| position.invalid_error(entry.py(), "has a key that is not UTF-8"))?;
-        map.insert(key.to_owned(), value(&entry, &Position::Key(position, key), depth)?);
+        map.insert(key.to_owned(), value_from_py(&entry, &Position::Key(position, key), depth)?);
     }
     Ok(Value::Map(map))
 }
@@ -150,7 +152,7 @@ pub(super) fn to_py(py: Python<'_>, value: &Value) -> PyResult<Py<PyAny>> {
 }
 
 /// Converts a value to a plain object, or to one that also records how it was written.
-fn raw(py: Python<'_>, value: &RawValue) -> PyResult<Py<PyAny>> {
+fn raw_to_py(py: Python<'_>, value: &RawValue) -> PyResult<Py<PyAny>> {
     static RAW_SCALAR: PyOnceLock<Py<PyAny>> = PyOnceLock::new();
     static VARIABLE: PyOnceLock<Py<PyAny>> = PyOnceLock::new();
     match value {
@@ -159,12 +161,12 @@ fn raw(py: Python<'_>, value: &RawValue) -> PyResult<Py<PyAny>> {
             class(py, &RAW_SCALAR, "RawScalar")?.call1((to_py(py, value)?, text))?.into_py_any(py)
         }
         RawValue::List(items) => {
-            let items = items.iter().map(|item| raw(py, item)).collect::<PyResult<Vec<_>>>()?;
+            let items = items.iter().map(|item| raw_to_py(py, item)).collect::<PyResult<Vec<_>>>()?;
             PyList::new(py, items)?.into_py_any(py)
         }
         RawValue::Map(map) => raw_map(py, map),
         RawValue::Variable { text, parsed } => {
-            class(py, &VARIABLE, "Variable")?.call1((text, raw(py, parsed)?))?.into_py_any(py)
+            class(py, &VARIABLE, "Variable")?.call1((text, raw_to_py(py, parsed)?))?.into_py_any(py)
         }
     }
 }
@@ -173,7 +175,7 @@ pub(super) fn raw_map(py: Python<'_>, map: &RawMap) -> PyResult<Py<PyAny>> {
     static RAW_MAP: PyOnceLock<Py<PyAny>> = PyOnceLock::new();
     let entries = PyDict::new(py);
     for (key, value) in &map.entries {
-        entries.set_item(key, raw(py, value)?)?;
+        entries.set_item(key, raw_to_py(py, value)?)?;
     }
     class(py, &RAW_MAP, "RawMap")?.call1((entries, map.from_dots, map.is_cleared))?.into_py_any(py)
 }

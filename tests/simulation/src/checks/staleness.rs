@@ -1,4 +1,6 @@
 //! The age that a client reports for a watch is correct within its stated delay.
+//!
+//! The age says how old the watch's last known state may be. It is 0 while the watch reports itself as `current`.
 
 use std::time::Duration;
 
@@ -25,15 +27,21 @@ pub struct Staleness {
     prefix: String,
     history: History,
     /// For how long changes may be late without the client being able to know.
-    unnoticed: Duration,
+    unnoticed_delay: Duration,
     /// The consumer's last revision, and since when the watch has been `current` although a later change is missing.
-    wrong: Option<(i64, Instant)>,
+    wrongly_current: Option<(i64, Instant)>,
 }
 
 impl Staleness {
     /// Creates the check for a watch of the keys below `prefix`.
-    pub fn new(name: &str, prefix: &str, history: &History, unnoticed: Duration) -> Self {
-        Self { name: name.to_owned(), prefix: prefix.to_owned(), history: history.clone(), unnoticed, wrong: None }
+    pub fn new(name: &str, prefix: &str, history: &History, unnoticed_delay: Duration) -> Self {
+        Self {
+            name: name.to_owned(),
+            prefix: prefix.to_owned(),
+            history: history.clone(),
+            unnoticed_delay,
+            wrongly_current: None,
+        }
     }
 
     /// Call this often. The consumer has taken all updates, and has the state of the revision `seen`, or none if that
@@ -45,17 +53,18 @@ impl Staleness {
             return report_violation(format!("{name} is current at revision {seen}, with an age of {age:.1?}"));
         }
         let missed = self.history.next_change(&self.prefix, seen).filter(|at| seen > 0 && !was_suspended(*at));
-        self.wrong = self.wrong.filter(|(revision, _)| is_current && missed.is_some() && *revision == seen);
+        self.wrongly_current =
+            self.wrongly_current.filter(|(revision, _)| is_current && missed.is_some() && *revision == seen);
         let Some(missed) = missed.map(|at| at.elapsed()) else { return };
         if is_current {
-            let (_, since) = *self.wrong.get_or_insert((seen, Instant::now()));
-            if since.elapsed() > MAX_SILENCE + self.unnoticed {
+            let (_, since) = *self.wrongly_current.get_or_insert((seen, Instant::now()));
+            if since.elapsed() > MAX_SILENCE + self.unnoticed_delay {
                 report_violation(format!(
                     "{name} has been current for {:.1?} without the change after {seen}",
                     since.elapsed()
                 ));
             }
-        } else if missed > age + self.unnoticed {
+        } else if missed > age + self.unnoticed_delay {
             report_violation(format!("{name} has an age of {age:.1?}, but lacks a change that is {missed:.1?} old"));
         }
     }

@@ -1,4 +1,4 @@
-//! Saves that record a version.
+//! Saves that record a version: an entry in the history's list (the `Log`) and a copy of the document.
 //!
 //! Sending the history's copy in the same request as the document would halve the maximum document size. So a large
 //! copy is put first, in parts. If the save then fails, the parts are deleted; if even that is impossible, the next
@@ -107,7 +107,7 @@ impl Recorder {
         locked(&self.state).log = log;
     }
 
-    fn own_record(&self, etcd_user: Option<&str>, action: &str) -> Record {
+    fn record_of_this_save(&self, etcd_user: Option<&str>, action: &str) -> Record {
         let (user, host) = locked(&self.state).author.get_or_insert_with(|| author(etcd_user)).clone();
         let (action, message) = (action.chars().take(MAX_MESSAGE_BYTES).collect(), self.message.to_string());
         Record { time: unix_seconds(), action, user, host, message, ..Record::default() }
@@ -138,8 +138,8 @@ impl EtcdSource {
         Box::pin(join(read(kv, &self.prefix, 0), self.read_log(kv))).await.0
     }
 
-    /// Stores `leaves` if `known` is still what is stored. Returns the new revision, or None if the stored state has
-    /// changed.
+    /// Stores `leaves`, the document's values by path, if `known` is still what is stored. Returns the new
+    /// revision, or None if the stored state has changed.
     pub(in crate::config::etcd) async fn replace_if_unchanged(
         &self,
         kv: &KvClient,
@@ -168,7 +168,7 @@ impl EtcdSource {
         action: &str,
         options: HistoryOptions,
     ) -> Result<Option<i64>> {
-        let own = self.recorder.own_record(kv.transport().username().as_deref(), action);
+        let this_save = self.recorder.record_of_this_save(kv.transport().username().as_deref(), action);
         let remembered = locked(&self.recorder.state).log.clone();
         let mut log = match remembered {
             Some(log) => log,
@@ -183,9 +183,9 @@ impl EtcdSource {
                     "the history has no version numbers left: forget it",
                 ));
             }
-            let addition = log.addition(known, leaves, &own, options);
+            let addition = log.addition(known, leaves, &this_save, options);
             is_large |= addition.copies.iter().map(|copy| copy.bytes.len()).sum::<usize>() > PART_BYTES;
-            let saved = self.commit_with(kv, known, leaves, (&log, &addition), is_large).await;
+            let saved = self.commit_with_addition(kv, known, leaves, (&log, &addition), is_large).await;
             // After a lost answer the save may still be applied, and then needs its copies.
             if is_large
                 && saved.as_ref().map_or_else(|error| !error.maybe_applied() && !error.is_retryable(), Option::is_none)
@@ -219,7 +219,7 @@ impl EtcdSource {
     }
 
     /// Saves with an addition to the log. If `is_large`, puts the copies first.
-    async fn commit_with(
+    async fn commit_with_addition(
         &self,
         kv: &KvClient,
         known: &StoredState,
@@ -250,20 +250,21 @@ impl EtcdSource {
     /// Puts one part of a copy. Returns its create revision, or None if the log has changed. That condition keeps a
     /// delayed request from adding a part after a later save has deleted the unused ones.
     async fn put_part(&self, kv: &KvClient, log: &Log, key: &str, part: &[u8]) -> Result<Option<i64>> {
-        let txn = self.while_unchanged(log).then(Op::put(key, part)).then(Op::Get(Range::key(key).keys_only()));
+        let txn = self.txn_if_log_unchanged(log).then(Op::put(key, part)).then(Op::Get(Range::key(key).keys_only()));
         let found = kv.commit(txn, CallKind::Write).await?.results.pop().map(OpResult::into_kvs);
         Ok(found.and_then(|kvs| Some(kvs.first()?.create_revision)))
     }
 
     async fn discard_copies(&self, kv: &KvClient, log: &Log, addition: &Addition) {
         let copies = addition.copies.iter().map(|copy| self.recorder.keys.copy_prefix(copy.version, &copy.digest));
-        let txn = copies.map(|prefix| Op::Delete(Range::prefix(prefix))).fold(self.while_unchanged(log), Txn::then);
+        let deletions = copies.map(|prefix| Op::Delete(Range::prefix(prefix)));
+        let txn = deletions.fold(self.txn_if_log_unchanged(log), Txn::then);
         if let Err(error) = kv.commit(txn, CallKind::Write).await {
             tracing::debug!(%error, "an unused copy of a configuration stays until the next recording save");
         }
     }
 
-    fn while_unchanged(&self, log: &Log) -> Txn {
+    fn txn_if_log_unchanged(&self, log: &Log) -> Txn {
         log.unchanged_conditions(&self.recorder.keys).into_iter().fold(Txn::new(), Txn::when)
     }
 }
