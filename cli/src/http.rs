@@ -47,23 +47,23 @@ pub(crate) async fn request(uri: &Uri, tls: Option<&TlsConnector>) -> Result<Res
 
 async fn exchange(stream: impl AsyncRead + AsyncWrite + Unpin, uri: &Uri) -> Result<Response<()>, String> {
     let authority = uri.authority().map_or("", |authority| authority.as_str());
-    let (user, place) = authority.rsplit_once('@').map_or((None, authority), |(user, place)| (Some(user), place));
+    let (user, address) = authority.rsplit_once('@').map_or((None, authority), |(user, rest)| (Some(user), rest));
     let query = uri.query().map(|query| format!("?{query}")).unwrap_or_default();
-    let mut request = Request::get(format!("{}{query}", uri.path())).header(HOST, place);
+    let mut request = Request::get(format!("{}{query}", uri.path())).header(HOST, address);
     if let Some(user) = user {
         request = request.header(AUTHORIZATION, format!("Basic {}", BASE64_STANDARD.encode(percent_decode(user))));
     }
     let request = request.body(Empty::<&[u8]>::new()).map_err(describe)?;
     let (mut sender, connection) =
         hyper::client::conn::http1::handshake(TokioIo::new(stream)).await.map_err(describe)?;
-    let driving = async {
+    let drive_connection = async {
         // An error of the connection reaches the request too.
         let _ = connection.await;
         std::future::pending().await
     };
     tokio::select! {
         response = sender.send_request(request) => response.map(|response| response.map(drop)).map_err(describe),
-        never = driving => never,
+        never = drive_connection => never,
     }
 }
 

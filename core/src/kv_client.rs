@@ -175,11 +175,11 @@ impl KvClient {
     /// Reads a range of any size, page by page, all at the same revision: that of the range if it has one, otherwise
     /// that of the first page. Returns that revision and the cluster's id.
     ///
-    /// Calls `take` with each page while etcd prepares the next one.
+    /// Calls `on_page` with each page while etcd prepares the next one.
     pub(crate) async fn for_each_page(
         &self,
         mut range: Range,
-        mut take: impl FnMut(Vec<KeyValue>),
+        mut on_page: impl FnMut(Vec<KeyValue>),
     ) -> Result<StoreRevision> {
         let (mut page, cluster) = self.read(range.clone().limit(MIN_PAGE as u32)).await?;
         // The header of a response has the store's current revision, even if the range names an older one.
@@ -188,19 +188,19 @@ impl KvClient {
         while let Some(next) = range.next_page(&page).map_err(malformed)? {
             range = next;
             let reading = self.list(range.clone().limit(next_limit(&page.kvs)));
-            let taking = async {
+            let handling_page = async {
                 // On a runtime with one thread, this lets the connection send the request.
                 tokio::task::yield_now().await;
-                take(std::mem::take(&mut page.kvs));
+                on_page(std::mem::take(&mut page.kvs));
             };
-            let (read, ()) = tokio::join!(reading, taking);
+            let (read, ()) = tokio::join!(reading, handling_page);
             page = read?;
             // Without this check, a server that repeats a page would cause an endless loop.
             if page.kvs.first().is_none_or(|kv| kv.key < range.key) {
                 return Err(self.malformed("a page that does not follow the one before"));
             }
         }
-        take(page.kvs);
+        on_page(page.kvs);
         Ok(StoreRevision { revision, cluster })
     }
 
@@ -311,8 +311,8 @@ fn next_limit(page: &[KeyValue]) -> u32 {
     fitting.min(2 * page.len()).clamp(MIN_PAGE, MAX_PAGE) as u32
 }
 
-/// Adds the end of the range to a `PermissionDenied`, because the user may have the permission for its first key. The
-/// key of a prefix says enough.
+/// Adds the end of the range to a `PermissionDenied`, because the user may have the permission for its first key. For
+/// a prefix, the key in the error already identifies the range.
 pub(crate) fn with_denied_range(error: Error, key: &[u8], end: &[u8]) -> Error {
     if error.kind() != ErrorKind::PermissionDenied || end.is_empty() || Range::prefix(key).end == end {
         return error;

@@ -45,8 +45,9 @@ public:
                                                         detail::ErrorOut(error));
         };
         return text != nullptr &&
-               detail::call_async_copying_result<Instances, gocore_etcd_instance_listing, gocore_etcd_instance_listing_free,
-                                 detail::copy_of>(std::forward<Handler>(handler), error, start);
+               detail::call_async_copying_result<Instances, gocore_etcd_instance_listing,
+                                                 gocore_etcd_instance_listing_free, detail::copy_of>(
+                   std::forward<Handler>(handler), error, start);
     }
     /// Returns the names of all services, sorted. This reads the entries of all services, so it is meant for operators
     /// and tools.
@@ -101,13 +102,14 @@ public:
     [[nodiscard]] std::optional<ServiceView> service_view(const std::string &name, const ViewOptions &options,
                                                           Error &error) const noexcept
     {
-        gocore_etcd_view_options given = GOCORE_ETCD_VIEW_OPTIONS_INIT;
-        given.keep_last_ms = options.keep_last.count();
+        gocore_etcd_view_options c_options = GOCORE_ETCD_VIEW_OPTIONS_INIT;
+        // How long the view keeps the last instances after etcd lists none any more.
+        c_options.keep_last_ms = options.keep_last.count();
         const char *text = detail::c_service_name(name, error);
         if (text == nullptr)
             return {};
         gocore_etcd_service_view *view = nullptr;
-        gocore_etcd_discovery_view_with(client(), text, &given, &view, detail::ErrorOut(error));
+        gocore_etcd_discovery_view_with(client(), text, &c_options, &view, detail::ErrorOut(error));
         return detail::adopt<ServiceView>(view);
     }
 

@@ -11,7 +11,7 @@ GOCORE_ETCD_BEGIN
 
 namespace detail {
 
-/// The target of the condition for an empty lock or leadership. No target of C has this number.
+/// The compare target for a lock or leadership that is empty (has no handle). No GOCORE_ETCD_TARGET_* has this number.
 inline constexpr int32_t empty_guard = -1;
 
 /// Frees `key`, which is NULL for an empty lock or leadership.

@@ -10,9 +10,9 @@ async fn assert_refused(shell: &Shell, arguments: &[&str], code: i32, why: &str)
 }
 
 #[tokio::test]
-async fn wrong_usage_is_one_line_and_64() {
+async fn wrong_usage_is_one_line_and_exits_with_64() {
     let shell = Shell::open().await;
-    let passes = format!("http://{}/version", shell.server.address());
+    let healthy_url = format!("http://{}/version", shell.server.address());
     for (arguments, why) in [
         (&["nonsense"][..], "'nonsense'"),
         (&[], "a command is missing"),
@@ -27,7 +27,7 @@ async fn wrong_usage_is_one_line_and_64() {
         (&["leader", "//"], "key: "),
         (&["register", "api", "a", "10.0.0.1:80", "--check-failures", "3", "--", "true"], "--check <URL>"),
         (&["register", "api", "a", "10.0.0.1:80", "--check", "tcp://127.0.0.1:80/health", "--", "true"], "--check"),
-        (&["register", "api", "a/b", "10.0.0.1:80", "--check", &passes, "--", "echo", "started"], "id"),
+        (&["register", "api", "a/b", "10.0.0.1:80", "--check", &healthy_url, "--", "echo", "started"], "id"),
     ] {
         assert_refused(&shell, arguments, 64, why).await;
     }
@@ -46,7 +46,7 @@ async fn a_variable_of_etcdctl_without_an_equivalent_is_named() {
 }
 
 #[tokio::test]
-async fn an_etcd_that_is_unavailable_is_69_and_no_command_starts() {
+async fn an_etcd_that_is_unavailable_gives_exit_code_69_and_no_command_starts() {
     // Bound but not listening: connections are refused.
     let socket = tokio::net::TcpSocket::new_v4().unwrap();
     socket.bind("127.0.0.1:0".parse().unwrap()).unwrap();
@@ -65,7 +65,7 @@ async fn a_command_that_cannot_start_exits_as_in_a_shell() {
 }
 
 #[tokio::test]
-async fn every_command_shows_an_example_and_is_completed() {
+async fn every_command_shows_an_example_and_is_in_the_bash_completion() {
     let shell = Shell::open().await;
     let help = shell.run(&["--help"]).await.out;
     let commands = help.split("\nCommands:\n").nth(1).and_then(|rest| rest.split("\n\n").next()).expect("a list");

@@ -24,11 +24,11 @@ impl ForkGeneration {
     /// The generation of this process. The first call installs the fork handler, so call this before creating anything
     /// that a forked child must not use.
     pub fn current() -> Self {
-        static WATCHING: OnceCell<()> = OnceCell::new();
+        static HANDLER_INSTALLED: OnceCell<()> = OnceCell::new();
         // This cannot deadlock in a child: there, the handler is either installed or its installation never started,
         // unless the process was forked at the same instant at which a library was loaded. Once the handler is
         // installed, this takes no lock.
-        let watching = WATCHING.get_or_try_init(|| {
+        let installed = HANDLER_INSTALLED.get_or_try_init(|| {
             // SAFETY: `in_child` is a function that lives as long as the library, which is never unloaded, and does
             // nothing but an atomic addition, which is allowed in a forked child.
             match unsafe { libc::pthread_atfork(None, None, Some(in_child)) } {
@@ -36,7 +36,7 @@ impl ForkGeneration {
                 error => Err(std::io::Error::from_raw_os_error(error)),
             }
         });
-        if let Err(error) = watching {
+        if let Err(error) = installed {
             tracing::warn!(%error, "forks are not noticed yet; the next call tries again");
         }
         Self(GENERATION.load(Ordering::Acquire))

@@ -110,15 +110,15 @@ impl Document {
         yaml::write_document_as_written(&self.raw())
     }
 
-    /// What was ignored when the document was read, each with its place: a tag such as `!secret`, or a second document
-    /// after `---`. They never contain a value.
+    /// What was ignored when the document was read, each with its position: a tag such as `!secret`, or a second
+    /// document after `---`. They never contain a value.
     pub fn warnings(&self) -> &[String] {
         &self.warnings
     }
 
     /// The value at a dotted path such as `server.port`, without regard to case. The value may be a whole map.
     pub fn get(&self, path: &str) -> Option<&Value> {
-        find(&self.root, path).or_else(|| find_folded(&self.root, &lower(path)))
+        find(&self.root, path).or_else(|| find_ignoring_case(&self.root, &lower(path)))
     }
 
     /// Every leaf (scalar, list or empty map), by its lower-case dotted path.
@@ -161,27 +161,27 @@ impl Document {
     /// Remembers how the numbers are written in `json`, from which this document was made.
     #[doc(hidden)]
     pub fn with_texts_of_json(self, json: &str) -> Self {
-        // YAML can read nearly all JSON, and keeps the texts.
+        // YAML can read nearly all JSON, and keeps the original text of each scalar.
         let Ok(original) = Self::from_yaml(json) else { return self };
         let mut raw = RawMap::from(&self.root);
         raw.keep_texts_of(&original.raw());
         Self::from_raw(raw).with_warnings(original.warnings)
     }
 
-    /// Remembers the digits of the integers in `json` that have more than 64 bits, and so have become floats. Other
-    /// texts are not kept: they may be those of a JSON library, for values that were written in another way.
+    /// Remembers the digits of the integers in `json` that have more than 64 bits, and so have become floats. The
+    /// text of other scalars is not kept: a JSON library may have produced it, for values written in another way.
     fn with_long_integers_of(self, json: &str) -> Self {
-        fn forget_others(value: &mut RawValue) {
+        fn forget_other_texts(value: &mut RawValue) {
             match value {
                 _ if value.is_long_integer() => {}
                 RawValue::Scalar { text, .. } => *text = None,
-                RawValue::List(items) => items.iter_mut().for_each(forget_others),
-                RawValue::Map(map) => map.entries.values_mut().for_each(forget_others),
+                RawValue::List(items) => items.iter_mut().for_each(forget_other_texts),
+                RawValue::Map(map) => map.entries.values_mut().for_each(forget_other_texts),
                 RawValue::Variable { .. } => {}
             }
         }
         let mut raw = (*self.with_texts_of_json(json).raw()).clone();
-        raw.entries.values_mut().for_each(forget_others);
+        raw.entries.values_mut().for_each(forget_other_texts);
         Self::from_raw(raw)
     }
 
@@ -228,10 +228,10 @@ fn find<'a>(map: &'a Map, path: &str) -> Option<&'a Value> {
 }
 
 /// Finds a path in any spelling, also if keys themselves contain dots.
-fn find_folded<'a>(map: &'a Map, path: &str) -> Option<&'a Value> {
+fn find_ignoring_case<'a>(map: &'a Map, path: &str) -> Option<&'a Value> {
     map.iter().find_map(|(key, value)| match path.strip_prefix(lower(key).as_str())? {
         "" => Some(value),
-        rest => find_folded(value.as_map()?, rest.strip_prefix('.')?),
+        rest => find_ignoring_case(value.as_map()?, rest.strip_prefix('.')?),
     })
 }
 

@@ -47,7 +47,7 @@ impl<'a> PickOptions<'a> {
 
     /// Prefers instances whose metadata has this entry, such as those of the caller's zone. Several entries must all
     /// match. The other instances are the fallback: they are chosen while no preferred one is listed, or all of those
-    /// are avoided.
+    /// are avoided because a call to them has failed.
     pub fn prefer(mut self, key: &'a str, value: &'a str) -> Self {
         self.prefer.push((key, value));
         self
@@ -125,7 +125,7 @@ pub(super) struct Picker {
 /// The candidates for each set of options, so that a pick need not look at every instance.
 #[derive(Debug, Default)]
 struct Cache {
-    /// The list that the candidates refer to. It is kept, so that no later list has its address.
+    /// The list that the candidates refer to. It is kept, so that no later list has its memory address.
     instances: Arc<[Arc<ListedInstance>]>,
     candidates: HashMap<Vec<u8>, Arc<Candidates>>,
     size: usize,
@@ -136,8 +136,8 @@ impl Picker {
         Self { round_robin: RoundRobin::new(), cache: RwLock::default() }
     }
 
-    /// Returns the instances in round-robin order, without those that are avoided. If all are avoided, all are
-    /// returned.
+    /// Returns the instances in round-robin order, without those that are avoided after a failed call. If all are
+    /// avoided, all are returned.
     pub(super) fn pick_next<'a>(&self, instances: &'a [Arc<ListedInstance>]) -> Option<&'a ListedInstance> {
         let now = LazyCell::new(SuspendAwareInstant::now);
         let next = || instances.get(self.round_robin.next_in(0).checked_rem(instances.len())?);

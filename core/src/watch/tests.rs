@@ -19,6 +19,7 @@ fn events(change: Change, coalesced: bool) -> Update {
     Update::Events { revision: change.revision(), changes: vec![change], coalesced, is_consistent: true }
 }
 
+/// A generation is the life of a key from its creation to its deletion. Its create revision identifies it.
 #[test]
 fn a_generation_of_a_key_is_gone_when_it_is_deleted_or_another_one_is_seen() {
     let deleted = Change::delete(b"k".to_vec(), 9);
@@ -38,7 +39,7 @@ fn the_delete_of_an_earlier_generation_from_a_lagging_member_is_ignored() {
 }
 
 #[test]
-fn a_snapshot_shows_whether_it_is_gone() {
+fn a_snapshot_shows_whether_the_key_is_gone() {
     let snapshot = |kvs: Vec<KeyValue>| Update::Resync(Snapshot { revision: 20, kvs });
     let Change::Put { kv: same, .. } = put(5, 9) else { unreachable!() };
     let Change::Put { kv: other, .. } = put(9, 9) else { unreachable!() };

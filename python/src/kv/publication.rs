@@ -49,10 +49,10 @@ pub(crate) fn kv_publish(
     let options = PublishOptions::new().exclusive(exclusive).background(background);
     let (key, value, ttl) = (key.to_vec(), value.to_vec(), Duration::from_nanos(ttl));
     catch_errors(py, call.op, || {
-        let (owner, name) = (client.connection(call.op)?.clone(), String::from_utf8_lossy(&key).into_owned());
+        let (connection, name) = (client.connection(call.op)?.clone(), String::from_utf8_lossy(&key).into_owned());
         let publish = |kv: Kv| async move { kv.publish_with(key, value, ttl, options).await };
-        prepare(client, call, publish, |py, held| {
-            Publication(Releasable::new(owner, name, Arc::new(held))).into_py_any(py)
+        prepare(client, call, publish, |py, publication| {
+            Publication(Releasable::new(connection, name, Arc::new(publication))).into_py_any(py)
         })
     })
 }

@@ -49,11 +49,11 @@ def follow(candidacy, while_leading):
 def begin(call):
     """Run a call in the background. Its failure is ignored, because etcd may refuse it."""
 
-    async def go():
+    async def run_ignoring_failure():
         with contextlib.suppress(EtcdError):
             await call()
 
-    return asyncio.create_task(go())
+    return asyncio.create_task(run_ignoring_failure())
 
 
 async def main():

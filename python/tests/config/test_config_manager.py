@@ -81,7 +81,7 @@ def test_handlers_get_old_and_new_settings_even_if_another_handler_raises(make_m
 
 
 @each_api
-def test_the_base_may_be_in_etcd_and_programs_share_it(client, other_client, make_manager):
+def test_the_base_source_may_be_in_etcd_and_programs_share_it(client, other_client, make_manager):
     ours = make_manager(source=client.config_source("app"))
     theirs = make_manager(source=other_client.config_source("app"))
     ours.start_watch()
@@ -108,7 +108,7 @@ def test_settings_that_cannot_be_read_at_the_start_apply_later(api, etcd, make_m
         etcd.restart()
         assert change()[1].ratio == 0.5
         assert settings.last_error is None
-        until(lambda: settings.age() == 0)
+        until(lambda: settings.age() == 0)  # 0: the settings are known to be up to date
 
 
 def test_a_reset_restores_the_defaults_and_removes_the_handlers(make_manager, config_dir):
@@ -139,14 +139,14 @@ def test_a_manager_without_references_is_deleted_unless_it_watches(config_dir, u
         settings.on_change(handler)
         if watches:
             settings.start_watch()
-        stop, gone = weakref.WeakMethod(settings.stop_watch), weakref.ref(handler)
+        weak_stop, weak_handler = weakref.WeakMethod(settings.stop_watch), weakref.ref(handler)
         del settings, handler
         gc.collect()
         if watches:
             config_dir.write("ratio: 0.5")
             assert received.get(timeout=60) == 0.5
-            stop()()
-        until(lambda gone=gone: gc.collect() is not None and gone() is None)
+            weak_stop()()
+        until(lambda weak_handler=weak_handler: gc.collect() is not None and weak_handler() is None)
 
 
 def test_a_dict_keeps_values_without_a_default(make_manager, config_dir):
@@ -199,11 +199,11 @@ def test_a_forked_child_sees_the_parents_settings_and_can_create_sources_and_man
 
 
 def test_a_manager_is_usable_after_ctrl_c_at_any_moment(make_manager, config_dir, call_with_interrupt):
-    ours = {each.__file__ for each in (config, manager_base, manager_calls)}
+    manager_files = {each.__file__ for each in (config, manager_base, manager_calls)}
     settings = make_manager()
     for step in interrupt_points():
         config_dir.write(f"ratio: {step + 2}")
-        _, interrupt = call_with_interrupt(settings.start_watch, step, lambda code: code.co_filename in ours)
+        _, interrupt = call_with_interrupt(settings.start_watch, step, lambda code: code.co_filename in manager_files)
         if interrupt is None:
             break
         assert settings.read().ratio == step + 2

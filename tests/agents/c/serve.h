@@ -17,7 +17,7 @@ static inline void on_registration_state(void *user_data, int32_t state)
         now());
 }
 
-/* Writes an instance's metadata in the format of the protocol, and returns its length. */
+/* Writes an instance's metadata in the format of the agents' events, "?key=value", and returns its length. */
 static inline size_t format_metadata(const gocore_etcd_instance *instance, char *text, size_t size)
 {
     size_t n, used = 0, key_len, value_len;
@@ -55,7 +55,7 @@ static inline void register_instance(const char *line, gocore_etcd_error **err)
     gocore_etcd_descriptor instance = GOCORE_ETCD_DESCRIPTOR_INIT;
     char name[256], id[256], address[256], keys[8][256], values[8][256];
     gocore_etcd_metadata metadata[8];
-    const char *at = find_field(line, "metadata");
+    const char *cursor = find_field(line, "metadata");
     string_field(line, "name", name, sizeof name);
     string_field(line, "id", id, sizeof id);
     string_field(line, "address", address, sizeof address);
@@ -65,7 +65,7 @@ static inline void register_instance(const char *line, gocore_etcd_error **err)
     instance.metadata = metadata;
     for (; instance.metadata_len < 8; instance.metadata_len++) {
         const size_t n = instance.metadata_len;
-        if (!read_entry(&at, keys[n], values[n], sizeof keys[n]))
+        if (!read_entry(&cursor, keys[n], values[n], sizeof keys[n]))
             break;
         metadata[n].key = keys[n];
         metadata[n].value = values[n];
@@ -146,7 +146,7 @@ static inline void save_config(const char *line, gocore_etcd_error **err)
     gocore_etcd_config_source_free(source);
 }
 
-/* Writes the settings in the format of the protocol. */
+/* Writes the settings in the format of the agents' events. */
 static inline const char *settings_text(const char *json, char *text, size_t size)
 {
     char greeting[256];
@@ -213,40 +213,40 @@ static inline void configure(const char *line, gocore_etcd_error **err)
     gocore_etcd_string_free(json);
 }
 
-/* Executes a command about services or configuration. Returns 0 if `what` is another command. */
-static inline int execute_service_command(const char *what, const char *line)
+/* Executes a command about services or configuration. Returns 0 for any other command. */
+static inline int execute_service_command(const char *command, const char *line)
 {
     gocore_etcd_error *err = NULL;
     char text[256];
-    if (strcmp(what, "register") == 0) {
+    if (strcmp(command, "register") == 0) {
         register_instance(line, &err);
-    } else if (strcmp(what, "update") == 0) {
+    } else if (strcmp(command, "update") == 0) {
         gocore_etcd_descriptor_update update = GOCORE_ETCD_DESCRIPTOR_UPDATE_INIT;
         string_field(line, "address", text, sizeof text);
         update.address = text;
         if (gocore_etcd_registration_update(registration, &update, 0, &err) == GOCORE_ETCD_STATUS_OK)
             EMIT("{\"event\":\"updated\",\"at_ns\":%lld}", now());
-    } else if (strcmp(what, "deregister") == 0) {
+    } else if (strcmp(command, "deregister") == 0) {
         if (gocore_etcd_registration_deregister(registration, 0, &err) == GOCORE_ETCD_STATUS_OK)
             EMIT("{\"event\":\"deregistered\",\"at_ns\":%lld}", now());
-    } else if (strcmp(what, "discover") == 0) {
+    } else if (strcmp(command, "discover") == 0) {
         string_field(line, "name", text, sizeof text);
         discover_instances(text, &err);
-    } else if (strcmp(what, "pick") == 0) {
+    } else if (strcmp(command, "pick") == 0) {
         string_field(line, "name", text, sizeof text);
         pick_instance(text, &err);
-    } else if (strcmp(what, "watch_service") == 0) {
+    } else if (strcmp(command, "watch_service") == 0) {
         string_field(line, "name", text, sizeof text);
         gocore_etcd_discovery_watch(client, text, on_service, NULL, NULL, &service_events, &err);
-    } else if (strcmp(what, "save_config") == 0) {
+    } else if (strcmp(command, "save_config") == 0) {
         save_config(line, &err);
-    } else if (strcmp(what, "configure") == 0) {
+    } else if (strcmp(command, "configure") == 0) {
         configure(line, &err);
     } else {
         return 0;
     }
     if (err != NULL)
-        emit_failure(what, err);
+        emit_failure(command, err);
     return 1;
 }
 

@@ -53,7 +53,7 @@ async fn respond(member: Member, request: Request<RecvStream>, sender: SendRespo
 struct Member {
     cluster: Cluster,
     member: usize,
-    /// The token of the request.
+    /// The auth token of the request.
     token: Option<String>,
 }
 
@@ -82,7 +82,9 @@ impl Member {
         }
         let result = match method {
             "Range" => respond!(request: PbRangeRequest => self.range(&request).await),
-            "Put" => respond!(request: PbPutRequest => self.write(request.ranges(), |store| store.put(&request)).await),
+            "Put" => respond!(request: PbPutRequest => {
+                self.change_unless_full(request.ranges(), |store| store.put(&request)).await
+            }),
             "DeleteRange" => respond!(request: PbDeleteRequest => {
                 self.change(request.ranges(), |store| Ok(store.delete(&request))).await
             }),
@@ -93,7 +95,7 @@ impl Member {
             }),
             "LeaseGrant" => respond!(request: PbLeaseGrantRequest => {
                 let clock = self.cluster.clock();
-                self.write(Vec::new(), |store| store.grant(&request, clock)).await
+                self.change_unless_full(Vec::new(), |store| store.grant(&request, clock)).await
             }),
             "LeaseRevoke" => respond!(request: PbLeaseRevokeRequest => {
                 let revoke = |store: &mut Store| store.revoke(request.id);
@@ -144,7 +146,7 @@ impl Member {
     }
 
     /// Like `change`, but fails if the store is full.
-    async fn write<T>(
+    async fn change_unless_full<T>(
         &self,
         keys: Vec<KeyRange>,
         change: impl FnOnce(&mut Store) -> Result<T, RpcError>,
@@ -160,7 +162,7 @@ impl Member {
     }
 
     /// The revision to read at: a serializable read takes what this member has applied.
-    async fn revision(&self, serializable: bool) -> Result<i64, RpcError> {
+    async fn read_revision(&self, serializable: bool) -> Result<i64, RpcError> {
         if serializable {
             Ok(*self.cluster.applied(self.member).borrow())
         } else {
@@ -175,16 +177,16 @@ impl Member {
         if request.key.is_empty() {
             return Err(rpc_error::EMPTY_KEY);
         }
-        let revision = self.revision(request.serializable).await?;
+        let revision = self.read_revision(request.serializable).await?;
         self.cluster.permit(self.caller()?, &request.ranges())?;
         Ok((revision, self.cluster.store(|store| store.range(request, revision))?))
     }
 
     async fn txn(&self, request: &PbTxnRequest) -> Result<(i64, etcd_client::proto::PbTxnResponse), RpcError> {
         if Store::writes(request) {
-            return self.write(request.ranges(), |store| store.txn(request, 0)).await;
+            return self.change_unless_full(request.ranges(), |store| store.txn(request, 0)).await;
         }
-        let revision = self.revision(false).await?;
+        let revision = self.read_revision(false).await?;
         self.cluster.permit(self.caller()?, &request.ranges())?;
         // This transaction only reads, so it needs no proposal.
         Ok((revision, self.cluster.read_txn(request, revision)?))

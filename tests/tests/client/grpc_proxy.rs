@@ -35,12 +35,13 @@ async fn watches_that_start_together_get_their_own_changes_and_cancel_no_other()
     let server = Server::plain().await;
     let proxy = GrpcProxy::start(&server).await;
     let (ours, other) = (client([proxy.endpoint()]).await, client([proxy.endpoint()]).await);
-    let known = Range::prefix("/known/");
-    let mut kept = other.kv().watch(known.clone()).expect("watch");
-    assert!(matches!(kept.next().await, Ok(WatchUpdate::Snapshot { .. })));
+    let already_watched = Range::prefix("/known/");
+    let mut other_watch = other.kv().watch(already_watched.clone()).expect("watch");
+    assert!(matches!(other_watch.next().await, Ok(WatchUpdate::Snapshot { .. })));
     let mut revision = ours.kv().put("/begun", "").await.expect("put");
     for round in 0..30 {
-        let ranges = [Range::prefix(format!("/{round}/a/")), known.clone(), Range::prefix(format!("/{round}/b/"))];
+        let ranges =
+            [Range::prefix(format!("/{round}/a/")), already_watched.clone(), Range::prefix(format!("/{round}/b/"))];
         let start = WatchOptions::new().start_revision(revision + 1);
         let mut watches = ranges.map(|range| ours.kv().watch_with(range, start).expect("watch"));
         // A watch starts only at the first call of `next`.
@@ -56,22 +57,22 @@ async fn watches_that_start_together_get_their_own_changes_and_cancel_no_other()
         );
         assert_eq!((put, [seen.0, seen.1, seen.2]), ((), keys));
     }
-    assert_eq!(next_changed_key(&mut kept).await, "/known/0");
+    assert_eq!(next_changed_key(&mut other_watch).await, "/known/0");
 }
 
-/// The proxy watches with the token of its first client, and does not answer a creation that etcd refuses.
+/// The proxy watches with the auth token of its first client, and does not answer a watch that etcd refuses.
 #[tokio::test]
 async fn a_watch_that_the_proxy_never_creates_reports_that_and_still_delivers_changes() {
     let server = Server::start(ServerOptions::new().auth(Auth::simple(Duration::from_secs(2)))).await;
     let proxy = GrpcProxy::start(&server).await;
-    let user = async || connect_with(as_user([proxy.endpoint()], server.auth().expect("users"))).await;
-    let (first, direct) = (user().await, client_of_user(&server).await);
+    let connect_user = async || connect_with(as_user([proxy.endpoint()], server.auth().expect("users"))).await;
+    let (first, direct) = (connect_user().await, client_of_user(&server).await);
     let mut oldest = first.kv().watch(first.key(["oldest"])).expect("watch");
     while oldest.next().await.expect("open") != WatchUpdate::Connected(true) {}
     // A token expires after 2 s without requests; etcd checks once a second.
     sleep(Duration::from_secs(4)).await;
 
-    let ours = user().await;
+    let ours = connect_user().await;
     let mut watch = ours.kv().watch(ours.key(["flag"])).expect("watch");
     assert!(matches!(watch.next().await, Ok(WatchUpdate::Snapshot { kvs, .. }) if kvs.is_empty()));
     direct.kv().put(direct.key(["flag"]), "on").await.expect("put");
@@ -88,7 +89,7 @@ async fn locks_and_leaderships_are_handed_over_and_observed() {
     let server = Server::plain().await;
     let proxy = GrpcProxy::start(&server).await;
     let (a, b) = (client([proxy.endpoint()]).await, client([proxy.endpoint()]).await);
-    let (lock, kept) = (a.lock("k", TTL).await.expect("lock"), b.lock("other", TTL).await.expect("lock"));
+    let (lock, other_lock) = (a.lock("k", TTL).await.expect("lock"), b.lock("other", TTL).await.expect("lock"));
     let mut observation = b.observe("e").expect("observe");
     let mut leader = async || {
         let next = timeout(WAIT_TIMEOUT, observation.next()).await.expect("in time").expect("open");
@@ -109,7 +110,7 @@ async fn locks_and_leaderships_are_handed_over_and_observed() {
         timeout(WAIT_TIMEOUT, waiting).await.expect("their turn").expect("no panic").expect("both");
     assert!(lock.is_held() && leadership.is_leader());
     assert_eq!(leader().await.as_deref(), Some("b"));
-    assert!(kept.is_held(), "the lock that was held all the time");
+    assert!(other_lock.is_held(), "the lock that was held all the time");
 }
 
 #[tokio::test]

@@ -15,12 +15,12 @@ async fn a_watch_reports_existing_instances_then_each_change_and_ignores_longer_
     let server = Server::plain().await;
     let client = client_of(&server).await;
     let (one, two, moved) = (instance("a", "1", "h:1"), instance("a", "2", "h:2"), instance("a", "1", "h:9"));
-    let at = [put(&client, &two).await, put(&client, &one).await];
+    let revisions = [put(&client, &two).await, put(&client, &one).await];
     put(&client, &instance("a/b", "3", "h:3")).await;
     let mut watch = client.watch_service("/a").expect("watch");
     let event = |kind, info: &_, revision| ServiceEvent { kind, info: Clone::clone(info), previous: None, revision };
-    assert_eq!(next(&mut watch).await, event(ServiceEventKind::Added, &two, at[0]));
-    assert_eq!(next(&mut watch).await, event(ServiceEventKind::Added, &one, at[1]));
+    assert_eq!(next(&mut watch).await, event(ServiceEventKind::Added, &two, revisions[0]));
+    assert_eq!(next(&mut watch).await, event(ServiceEventKind::Added, &one, revisions[1]));
 
     put(&client, &instance("a/b", "4", "h:4")).await;
     put(&client, &one).await;
@@ -38,7 +38,7 @@ async fn a_watch_reports_existing_instances_then_each_change_and_ignores_longer_
 }
 
 #[tokio::test]
-async fn a_watch_and_a_view_add_up_amid_500_changes_a_second_over_lost_connections_a_restart_and_a_compaction() {
+async fn a_watch_and_a_view_stay_correct_amid_500_changes_a_second_over_lost_connections_a_restart_and_a_compaction() {
     let mut server = Server::plain().await;
     let proxy = Proxy::start(server.address());
     let (ours, other) = (client([proxy.endpoint()]).await, client_of(&server).await);

@@ -12,8 +12,8 @@ async fn an_observer_of_a_restored_cluster_starts_again_and_sees_its_leader() {
     let (ours, other) = (client_of(&server).await, client_of(&server).await);
     let first = ours.campaign("k", "first", TTL).await.expect("campaign");
     let mut observation = other.observe("k").expect("observe");
-    let led = Some((first.token(), "first".to_owned()));
-    assert_eq!(next_token_and_identity(&mut observation).await, led);
+    let first_leader = Some((first.token(), "first".to_owned()));
+    assert_eq!(next_token_and_identity(&mut observation).await, first_leader);
     let backup = server.back_up();
     server.restart().await;
     eventually(WAIT_TIMEOUT, "etcd takes writes", async || ours.kv().put("/noise", "").await.ok()).await;
@@ -21,14 +21,15 @@ async fn an_observer_of_a_restored_cluster_starts_again_and_sees_its_leader() {
     assert_eq!(next_leader(&mut observation).await, None);
     let second = ours.campaign("k", "second", TTL).await.expect("campaign");
     assert_eq!(next_token_and_identity(&mut observation).await, Some((second.token(), "second".to_owned())));
-    // The watches of the observer, of the session record and of the leader's own key.
+    // The watches of the observer, of the key that describes the leader's lease (its session record), and of the
+    // leader's own key.
     let watched = async || (server.metrics().await.watchers() >= 3).then_some(());
     eventually(WAIT_TIMEOUT, "its own key is watched", watched).await;
 
     server.restore(backup);
     server.restart().await;
     // The restored cluster contains the first leadership, which was resigned after the backup.
-    assert_eq!(next_token_and_identity(&mut observation).await, led);
+    assert_eq!(next_token_and_identity(&mut observation).await, first_leader);
     timeout(WAIT_TIMEOUT, second.lost()).await.expect("its key is gone");
     assert_eq!(second.resign().await.expect_err("it does not lead").kind(), ErrorKind::Lost);
     assert_eq!(next_leader(&mut observation).await, None, "the first leadership is resigned again");

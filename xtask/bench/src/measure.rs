@@ -1,4 +1,4 @@
-//! Measures the sides of a comparison in turns: each side works for 0.1 s, then the next one, and so on.
+//! Measures the compared implementations ("sides") in turns: each works for 0.1 s, then the next one, and so on.
 
 use std::pin::Pin;
 use std::time::{Duration, Instant};

@@ -15,14 +15,14 @@ use super::workers::{Workers, number, time};
 
 const KILLED: usize = 0;
 const RESIGNS: usize = 1;
-const CUT: usize = 2;
+const CUT_OFF: usize = 2;
 const LAST: usize = 3;
 const OBSERVER: usize = 4;
 
 /// The event in which an agent reports an observation.
 const OBSERVED: &str = "observed";
 
-/// Identity and token; None if there is no leader.
+/// Identity and fencing token; None if there is no leader.
 type Leader = Option<(String, i64)>;
 
 /// Runs this part of the demo. Fails if it could not finish.
@@ -51,34 +51,34 @@ struct Election<'a> {
 impl Election<'_> {
     async fn all_campaign(&mut self) -> Result<()> {
         self.scenario.output.heading("1. One observes, and all others campaign, one after the other");
-        self.scenario.start_all(CUT).await?;
+        self.scenario.start_all(CUT_OFF).await?;
         self.scenario.workers.worker(OBSERVER).send(json!({"do": "observe", "key": ELECTION.key}))?;
         self.leaders.push(None);
-        self.next_seen().await?.print();
+        self.next_observation().await?.print();
         let leads = self.scenario.acquire_first(KILLED).await?;
-        self.is_seen(KILLED, leads).await?;
-        for candidate in [RESIGNS, CUT, LAST] {
+        self.observer_sees_leading(KILLED, leads).await?;
+        for candidate in [RESIGNS, CUT_OFF, LAST] {
             self.scenario.enqueue(candidate).await?;
         }
         Ok(())
     }
 
     async fn leaders_change(&mut self) -> Result<()> {
-        let (output, cut) = (self.scenario.output, self.scenario.name(CUT));
+        let (output, cut) = (self.scenario.output, self.scenario.name(CUT_OFF));
         output.heading("2. The leader is killed");
         let leads = self.scenario.kill_owner(KILLED, RESIGNS).await?;
-        self.is_seen(RESIGNS, leads).await?;
+        self.observer_sees_leading(RESIGNS, leads).await?;
 
         output.heading("3. The leader resigns");
         self.scenario.write(RESIGNS).await?;
-        let leads = self.scenario.hand_over(RESIGNS, CUT).await?;
-        self.is_seen(CUT, leads).await?;
+        let leads = self.scenario.hand_over(RESIGNS, CUT_OFF).await?;
+        self.observer_sees_leading(CUT_OFF, leads).await?;
 
         output.heading(&format!("4. {cut} is cut off from etcd, but its connection stays open"));
-        let leads = self.scenario.cut_off(CUT, LAST).await?;
-        self.is_seen(LAST, leads).await?;
+        let leads = self.scenario.cut_off(CUT_OFF, LAST).await?;
+        self.observer_sees_leading(LAST, leads).await?;
         self.scenario.write(LAST).await?;
-        self.scenario.reconnect(CUT).await
+        self.scenario.reconnect(CUT_OFF).await
     }
 
     async fn one_proclaims_and_resigns(&mut self) -> Result<()> {
@@ -90,22 +90,22 @@ impl Election<'_> {
         let leader = Some((identity, self.token()));
         self.observer_sees(leader.clone(), proclaims).await?;
         let (leads, _) = self.scenario.holds(LAST).await?;
-        let kept = leads && self.seen.last() == Some(&leader);
+        let token_kept = leads && self.seen.last() == Some(&leader);
         let seen = format_leaders(&self.seen[self.seen.len() - 1..]);
-        self.scenario.verdict.add("a new identity is seen, and the token stays", kept, seen);
+        self.scenario.verdict.add("a new identity is seen, and the token stays", token_kept, seen);
 
         let resigns = self.scenario.release(LAST)?;
         self.scenario.workers.worker(LAST).expect_event(ELECTION.agent.released).await?;
         self.observer_sees(None, resigns).await
     }
 
-    /// Expects the observer to see that this candidate leads, which `leads` reports.
-    async fn is_seen(&mut self, candidate: usize, leads: PendingLine) -> Result<()> {
+    /// Expects the observer to see that this candidate leads, which the output line `leads` reports.
+    async fn observer_sees_leading(&mut self, candidate: usize, leads: PendingLine) -> Result<()> {
         let leader = (self.scenario.identity(candidate), self.token());
         self.observer_sees(Some(leader), leads).await
     }
 
-    /// The token of the current or last leader.
+    /// The fencing token of the current or last leader.
     fn token(&self) -> i64 {
         self.scenario.acquisitions.last().map_or(0, |turn| turn.token)
     }
@@ -113,12 +113,12 @@ impl Election<'_> {
     /// Expects the observer to see a change, and prints it together with the change itself.
     async fn observer_sees(&mut self, leader: Leader, change: PendingLine) -> Result<()> {
         self.leaders.push(leader);
-        let sees = self.next_seen().await?;
+        let sees = self.next_observation().await?;
         print_in_order([change, sees]);
         Ok(())
     }
 
-    async fn next_seen(&mut self) -> Result<PendingLine> {
+    async fn next_observation(&mut self) -> Result<PendingLine> {
         let event = self.scenario.workers.worker(OBSERVER).expect_event(OBSERVED).await?;
         let line = self.scenario.at(time(&event), OBSERVER);
         let leader = leader(&event);
@@ -137,14 +137,14 @@ impl Election<'_> {
         let remaining_events = self.scenario.finish().await?;
         self.seen.extend(remaining_events[OBSERVER].iter().filter(|event| event.name() == OBSERVED).map(leader));
         let tokens = |(_, token): &(String, i64)| token.to_string();
-        let held = self.seen == self.leaders;
-        let seen = if held {
+        let saw_all = self.seen == self.leaders;
+        let seen = if saw_all {
             let tokens = self.seen.iter().map(|leader| leader.as_ref().map_or("none".to_owned(), tokens));
             tokens.collect::<Vec<_>>().join(", ")
         } else {
             format!("{}; they were {}", format_leaders(&self.seen), format_leaders(&self.leaders))
         };
-        self.scenario.verdict.add("the observer sees each change of the leader", held, seen);
+        self.scenario.verdict.add("the observer sees each change of the leader", saw_all, seen);
         Ok(self.scenario.verdict)
     }
 }

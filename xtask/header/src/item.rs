@@ -5,6 +5,7 @@ pub(crate) const WIDTH: usize = 120;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Kind {
+    /// An opaque struct.
     Handle,
     Constant,
     Type,
@@ -79,7 +80,7 @@ impl Item {
             }
             // cbindgen writes the underlying type of an enum only for C23, but C++ supports it too.
             Kind::Type | Kind::Handle => {
-                code = inner_comments(&code).replace("#if __STDC", "#if defined(__cplusplus) || __STDC")
+                code = convert_inner_comments(&code).replace("#if __STDC", "#if defined(__cplusplus) || __STDC")
             }
         }
         format!("\n{}\n{code}\n", comment(&self.comment))
@@ -101,23 +102,23 @@ impl Item {
             })
             .collect();
         let name = self.name.to_uppercase();
-        let what = comment(&format!("Every field of {} at its default.", self.name));
-        format!("\n{what}\n#define {name}_INIT \\\n    {{ {} }}\n", values.join(", "))
+        let macro_comment = comment(&format!("Every field of {} at its default.", self.name));
+        format!("\n{macro_comment}\n#define {name}_INIT \\\n    {{ {} }}\n", values.join(", "))
     }
 }
 
 /// Converts the comments of fields and variants to `/* … */`, which every C standard supports.
-fn inner_comments(code: &str) -> String {
+fn convert_inner_comments(code: &str) -> String {
     let mut lines: Vec<String> = Vec::new();
-    let mut open: Option<(String, Vec<String>)> = None;
+    let mut pending_comment: Option<(String, Vec<String>)> = None;
     for line in code.lines() {
         let trimmed = line.trim_start();
         let indent = &line[..line.len() - trimmed.len()];
         if let Some(text) = trimmed.strip_prefix("///").or_else(|| trimmed.strip_prefix("//")) {
-            open.get_or_insert((indent.to_owned(), Vec::new())).1.push(text.trim().to_owned());
+            pending_comment.get_or_insert((indent.to_owned(), Vec::new())).1.push(text.trim().to_owned());
             continue;
         }
-        if let Some((indent, texts)) = open.take() {
+        if let Some((indent, texts)) = pending_comment.take() {
             let last = texts.len() - 1;
             for (n, text) in texts.iter().enumerate() {
                 let (begin, end) = (if n == 0 { "/*" } else { "  " }, if n == last { " */" } else { "" });

@@ -64,6 +64,7 @@ impl Record {
 pub(super) struct Period {
     pub(super) due: u64,
     pub(super) now: u64,
+    /// Whether to run again if a run for this due time has started but not succeeded.
     pub(super) retry: bool,
 }
 

@@ -2,19 +2,19 @@ use proptest::prelude::*;
 
 use super::*;
 
-fn put(key: &str, revision: i64) -> Change {
+fn change_at(key: &str, revision: i64) -> Change {
     Change::delete(key.into(), revision)
 }
 
 fn events(revisions: &[i64]) -> Message {
-    let events: Vec<_> = revisions.iter().map(|revision| put("a", *revision)).collect();
+    let events: Vec<_> = revisions.iter().map(|revision| change_at("a", *revision)).collect();
     Message { cluster: 1, revision: revisions.last().copied().unwrap_or(0), events, ..Message::default() }
 }
 
 #[test]
 fn what_was_seen_is_not_delivered_again() {
     let mut cursor = Cursor::new(5);
-    assert_eq!(cursor.step(events(&[3, 4, 5, 6])), Step::Deliver(vec![put("a", 5), put("a", 6)]));
+    assert_eq!(cursor.step(events(&[3, 4, 5, 6])), Step::Deliver(vec![change_at("a", 5), change_at("a", 6)]));
     assert_eq!(cursor.next, 7);
     assert_eq!(cursor.step(events(&[5, 6])), Step::Deliver(vec![]));
 }
@@ -33,8 +33,8 @@ fn a_response_without_cluster_id_and_term_does_not_count_as_another_cluster() {
 #[test]
 fn a_snapshot_of_another_cluster_is_read_again() {
     let message = |cluster| Message { cluster, created: true, revision: 9, ..Message::default() };
-    for (read, began, same) in [(1, 1, true), (1, 0, true), (0, 1, true), (1, 2, false)] {
-        let step = Cursor::after(StoreRevision { revision: 5, cluster: read }).step(message(began));
+    for (snapshot_cluster, watch_cluster, same) in [(1, 1, true), (1, 0, true), (0, 1, true), (1, 2, false)] {
+        let step = Cursor::after(StoreRevision { revision: 5, cluster: snapshot_cluster }).step(message(watch_cluster));
         assert_eq!(step, if same { Step::Deliver(vec![]) } else { Step::Invalidated(ResyncCause::OtherCluster) });
     }
 }
@@ -85,7 +85,7 @@ fn a_watch_from_the_current_revision_reports_missed_changes_and_resumes_without_
     let mut cursor = Cursor::at_current_revision(100);
     assert_eq!(cursor.step(started_at(105)), Step::Gap);
     assert_eq!(cursor.start(), Some(105));
-    assert_eq!(cursor.step(events(&[107])), Step::Deliver(vec![put("a", 107)]));
+    assert_eq!(cursor.step(events(&[107])), Step::Deliver(vec![change_at("a", 107)]));
     assert_eq!(cursor.step(started_at(107)), Step::Deliver(vec![]), "resumed, not begun");
 }
 
@@ -97,7 +97,7 @@ fn a_watch_resumes_at_the_last_revision_it_has_seen_which_etcd_refuses_if_the_ne
         cursor.step(events(&[revision]));
         assert_eq!(cursor.start(), Some(start));
     }
-    assert_eq!(cursor.step(events(&[9, 10])), Step::Deliver(vec![put("a", 10)]));
+    assert_eq!(cursor.step(events(&[9, 10])), Step::Deliver(vec![change_at("a", 10)]));
 }
 
 #[test]
@@ -142,7 +142,7 @@ fn a_start_that_the_store_has_yet_to_reach_is_waited_for_also_after_a_lost_conne
         assert_eq!(cursor.step(Message { cluster: 1, revision, ..Message::default() }), Step::Deliver(vec![]));
         assert_eq!(cursor.start(), Some(99));
     }
-    assert_eq!(cursor.step(events(&[100])), Step::Deliver(vec![put("a", 100)]));
+    assert_eq!(cursor.step(events(&[100])), Step::Deliver(vec![change_at("a", 100)]));
     assert_eq!(cursor.step(started_at(99)), Step::Invalidated(ResyncCause::StoreBehind), "behind what was seen");
 }
 
@@ -158,8 +158,8 @@ proptest! {
     fn no_gap_and_no_duplicate(chunks in proptest::collection::vec((0i64..8, 0i64..8), 1..40)) {
         let mut cursor = Cursor::new(1);
         let mut seen = Vec::new();
-        for (back, length) in chunks {
-            let from = (cursor.next - back).max(1);
+        for (repeated, length) in chunks {
+            let from = (cursor.next - repeated).max(1);
             let revisions: Vec<i64> = (from..cursor.next.max(from) + length).collect();
             if let Step::Deliver(changes) = cursor.step(events(&revisions)) {
                 seen.extend(changes.iter().map(Change::revision));

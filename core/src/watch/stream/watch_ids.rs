@@ -1,4 +1,5 @@
-//! Which watch a response belongs to, and when the next creation may be sent. No I/O.
+//! Which watch a response belongs to, and when the next request to create a watch (a "creation") may be sent.
+//! No I/O.
 //!
 //! etcd uses the ids that we request, so the order of its responses does not matter. Its gRPC proxy (3.4 to 3.7)
 //! ignores them: it numbers the watches of a stream from 0, answers a range that it already watches before an earlier
@@ -18,14 +19,14 @@ pub(super) struct WatchIds {
     /// The watches whose creation was sent and not yet answered, oldest first.
     creating: VecDeque<i64>,
     /// Whether a response has shown that the server uses the ids that we request.
-    uses_ours: bool,
+    server_uses_our_ids: bool,
     /// Whether the server has created a watch with an id of its own.
     server_assigns_ids: bool,
     /// The reasons of refusals that do not name their watch. If several creations are in flight, the refused ones are
     /// those that remain when the others were answered.
     refusals: VecDeque<String>,
     /// How many watches have got a number from a server that ignores our ids.
-    numbered: i64,
+    assigned_id_count: i64,
     /// How many creations were abandoned whose response may still arrive.
     abandoned: usize,
     /// Maps the server's ids to ours.
@@ -35,13 +36,13 @@ pub(super) struct WatchIds {
 impl WatchIds {
     /// Whether another creation may be sent now.
     pub(super) fn may_create(&self) -> bool {
-        self.creating.is_empty() || (self.uses_ours && self.refusals.is_empty())
+        self.creating.is_empty() || (self.server_uses_our_ids && self.refusals.is_empty())
     }
 
     /// Records that the creation of `ours` was sent.
     pub(super) fn sent(&mut self, ours: i64) {
         self.creating.push_back(ours);
-        self.numbered += 1;
+        self.assigned_id_count += 1;
     }
 
     /// The watch that a response belongs to. If no watch has the returned id, the creation was abandoned or cancelled
@@ -53,7 +54,7 @@ impl WatchIds {
             (true, true) => {
                 if self.refusals.len() < self.creating.len() {
                     self.refusals.push_back(response.cancel_reason.clone());
-                    self.numbered -= 1;
+                    self.assigned_id_count -= 1;
                 }
                 None
             }
@@ -62,11 +63,11 @@ impl WatchIds {
         }
     }
 
-    fn creation_answered(&mut self, server: i64) -> Option<i64> {
-        let ours = if self.withdraw(server) {
-            self.uses_ours = true;
-            Some(server)
-        } else if !self.uses_ours && (self.abandoned == 0 || server == self.numbered - 1) {
+    fn creation_answered(&mut self, server_id: i64) -> Option<i64> {
+        let ours = if self.remove_creating(server_id) {
+            self.server_uses_our_ids = true;
+            Some(server_id)
+        } else if !self.server_uses_our_ids && (self.abandoned == 0 || server_id == self.assigned_id_count - 1) {
             // The watch in flight has the last number. Any other number is a late response.
             self.creating.pop_front()
         } else {
@@ -76,9 +77,9 @@ impl WatchIds {
             // An unsolicited response is ignored.
             self.abandoned = self.abandoned.checked_sub(1)?;
         }
-        self.server_assigns_ids |= server < FIRST_ID;
-        let ours = ours.unwrap_or(server);
-        self.created.insert(server, ours);
+        self.server_assigns_ids |= server_id < FIRST_ID;
+        let ours = ours.unwrap_or(server_id);
+        self.created.insert(server_id, ours);
         Some(ours)
     }
 
@@ -89,7 +90,7 @@ impl WatchIds {
 
     pub(super) fn server(&self) -> Server {
         let is_creating = !self.creating.is_empty();
-        Server { is_etcd: self.uses_ours, has_watches: !self.created.is_empty(), is_creating }
+        Server { is_etcd: self.server_uses_our_ids, has_watches: !self.created.is_empty(), is_creating }
     }
 
     /// The next watch that the server has refused to create, with the reason.
@@ -103,24 +104,24 @@ impl WatchIds {
 
     /// Stops waiting for the response to the creation of `ours`, if it was sent.
     pub(super) fn give_up(&mut self, ours: i64) {
-        if self.withdraw(ours) {
+        if self.remove_creating(ours) {
             self.abandoned += 1;
             self.refusals.truncate(self.creating.len());
         }
     }
 
     /// Removes a watch from the creations in flight. Returns whether it was among them.
-    fn withdraw(&mut self, ours: i64) -> bool {
+    fn remove_creating(&mut self, ours: i64) -> bool {
         let position = self.creating.iter().position(|id| *id == ours);
         position.and_then(|position| self.creating.remove(position)).is_some()
     }
 
     /// The server's id of a watch. None if it has not been created yet.
     pub(super) fn server_id(&self, ours: i64) -> Option<i64> {
-        if self.uses_ours {
+        if self.server_uses_our_ids {
             return self.created.contains_key(&ours).then_some(ours);
         }
-        self.created.iter().find(|(_, id)| **id == ours).map(|(server, _)| *server)
+        self.created.iter().find(|(_, id)| **id == ours).map(|(server_id, _)| *server_id)
     }
 }
 

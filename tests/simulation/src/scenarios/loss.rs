@@ -19,7 +19,7 @@ pub(super) async fn run(world: World) {
     let (alice, bob) = (world.client("alice").await, world.client("bob").await);
     let owned = Arc::new(alice.lock("x", ttl).await.expect("etcd is healthy"));
     exclusion.record_owner("alice", &owned);
-    let waits = tokio::spawn(async move {
+    let bobs_wait = tokio::spawn(async move {
         loop {
             // The call fails if bob was suspended too and has lost his place in the queue.
             if let Ok(next) = bob.lock("x", ttl).await {
@@ -40,7 +40,8 @@ pub(super) async fn run(world: World) {
         world.cluster.cut_off("alice", outage);
         sleep(outage).await;
     } else {
-        let busy = tokio::spawn(world.process("alice").run(acquire(alice.clone(), exclusion.clone(), ttl)));
+        let lock_loop = lock_repeatedly(alice.clone(), exclusion.clone(), ttl);
+        let busy = tokio::spawn(world.process("alice").run(lock_loop));
         sleep(random::millis(2..20)).await;
         if random::happens(0.5) {
             trace!("the machine of both clients is suspended for {outage:.1?}, while alice gets other locks");
@@ -58,7 +59,7 @@ pub(super) async fn run(world: World) {
         sleep(Duration::from_millis(50)).await;
         busy.abort();
     }
-    let (next, bob) = waits.await.expect("no panic");
+    let (next, bob) = bobs_wait.await.expect("no panic");
     exclusion.record_owner("bob", &Arc::new(next));
     drop(owned);
     sleep(ttl).await;
@@ -68,7 +69,7 @@ pub(super) async fn run(world: World) {
 }
 
 /// Acquires and releases a lock in a loop, so that a request is in flight at any moment.
-async fn acquire(client: Client, exclusion: Exclusion, ttl: Duration) {
+async fn lock_repeatedly(client: Client, exclusion: Exclusion, ttl: Duration) {
     loop {
         if let Ok(lock) = client.lock("y", ttl).await {
             exclusion.record_owner("alice", &Arc::new(lock));
