@@ -28,7 +28,7 @@
 // handler throws, the exception is logged, and the subscription continues. It is written to stderr instead if the log
 // has no subscriber, and for the log's own handlers.
 //
-// Threads, timeouts, fork, exit: see the first page of gocore_etcd.h.
+// Threads, timeouts, fork, exit: see the opening comment of gocore_etcd.h.
 //
 // Each feature has a file of its own, which can also be included alone.
 #ifndef GOCORE_ETCD_HPP

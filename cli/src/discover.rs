@@ -26,12 +26,12 @@ pub(crate) async fn services(client: &Client, output: Output) -> CliResult<()> {
 pub(crate) async fn run(client: &Client, arguments: Arguments, output: Output) -> CliResult<()> {
     let Arguments { name, watch } = arguments;
     if watch {
-        return follow(client, &name, output).await;
+        return print_changes(client, &name, output).await;
     }
     let found = client.discover(&name).await?;
     let instances: Vec<Instance<'_>> = found.instances.iter().map(Instance).collect();
     output.print_list(&instances, ["ID", "ADDRESS", "METADATA"], |Instance(instance)| {
-        [instance.id.clone(), instance.address.clone(), metadata(instance)]
+        [instance.id.clone(), instance.address.clone(), format_metadata(instance)]
     })?;
     for problem in found.problems {
         print_message(&problem.error.to_string());
@@ -39,7 +39,7 @@ pub(crate) async fn run(client: &Client, arguments: Arguments, output: Output) -
     Ok(())
 }
 
-async fn follow(client: &Client, name: &str, output: Output) -> CliResult<()> {
+async fn print_changes(client: &Client, name: &str, output: Output) -> CliResult<()> {
     let mut watch = client.watch_service(name)?;
     loop {
         let event = watch.next().await?;
@@ -53,7 +53,7 @@ async fn follow(client: &Client, name: &str, output: Output) -> CliResult<()> {
         value["revision"] = event.revision.into();
         let Descriptor { id, address, .. } = &event.info;
         output.print_event(&value, |_| {
-            format!("{kind:<8}  {id}  {address}  {}", metadata(&event.info)).trim_end().to_owned()
+            format!("{kind:<8}  {id}  {address}  {}", format_metadata(&event.info)).trim_end().to_owned()
         })?;
     }
 }
@@ -71,6 +71,6 @@ fn as_json(Descriptor { name, id, address, metadata }: &Descriptor) -> Value {
     json!({"name": name, "id": id, "address": address, "metadata": metadata})
 }
 
-fn metadata(instance: &Descriptor) -> String {
+fn format_metadata(instance: &Descriptor) -> String {
     instance.metadata.iter().map(|(key, value)| format!("{key}={value}")).collect::<Vec<_>>().join(" ")
 }

@@ -47,8 +47,9 @@ pub(crate) struct Cache(Option<Arc<Directory>>);
 #[derive(Debug)]
 struct Directory {
     path: PathBuf,
-    /// See [`CacheIdentity::cluster`].
+    /// The user and the endpoints, see [`CacheIdentity::cluster`].
     cluster: String,
+    /// Whether the client connects in the background, and so can start while etcd is unavailable.
     is_lazy: bool,
     tasks: Tasks,
     /// The deadline of the oldest unanswered request. None after a response.
@@ -131,8 +132,8 @@ impl Directory {
             });
         }
         let writer = |is_managed| {
-            let owner = CacheIdentity { cluster: self.cluster.clone(), prefix: prefix.to_owned(), is_managed };
-            Writer::new(CacheFile::new(&self.path, owner), self.tasks.clone())
+            let identity = CacheIdentity { cluster: self.cluster.clone(), prefix: prefix.to_owned(), is_managed };
+            Writer::new(CacheFile::new(&self.path, identity), self.tasks.clone())
         };
         let newest = if forgotten.remove(&checksum(prefix.as_bytes())) {
             LatestResponse::Withheld
@@ -190,7 +191,7 @@ impl CachedRange {
         Self(self.0.clone().map(|handle| Handle { is_managed: true, ..handle }))
     }
 
-    /// The same range with the file for plain sources and views.
+    /// The same range with the file for service views, and for configuration sources without a manager.
     pub(crate) fn unmanaged(&self) -> Self {
         Self(self.0.clone().map(|handle| Handle { is_managed: false, ..handle }))
     }
@@ -236,7 +237,7 @@ impl CachedRange {
         handle.writer().confirm_current(at);
     }
 
-    /// What a manager has accepted last. None once etcd has answered, unless `after_a_response` allows it.
+    /// The configuration a manager accepted last. None once etcd has answered, unless `after_a_response` allows it.
     ///
     /// # Cancel safety
     /// Safe.

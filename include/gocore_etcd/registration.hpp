@@ -11,7 +11,7 @@ GOCORE_ETCD_BEGIN
 enum class RegistrationState : int32_t {
     /// The instance is in etcd, and its lease is renewed.
     registered = GOCORE_ETCD_REGISTRATION_REGISTERED,
-    /// A renewal is overdue, so etcd may be unavailable. Others still see the instance.
+    /// A renewal is overdue, so etcd may be unavailable. Other clients still see the instance.
     suspect = GOCORE_ETCD_REGISTRATION_SUSPECT,
     /// The instance is not in etcd, or may not be. It is registered again as soon as etcd answers.
     recovering = GOCORE_ETCD_REGISTRATION_RECOVERING,
@@ -33,9 +33,9 @@ struct DescriptorUpdate {
 namespace detail {
 
 /// A DescriptorUpdate as a C struct. It borrows the strings, and sets `error` if one of them contains NUL.
-class CUpdate {
+class CDescriptorUpdate {
 public:
-    CUpdate(const DescriptorUpdate &update, Error &error)
+    CDescriptorUpdate(const DescriptorUpdate &update, Error &error)
     {
         if (update.address)
             c_value_.address = c_string(*update.address, "invalid argument: address: must not contain NUL", error);
@@ -45,8 +45,8 @@ public:
             c_value_.metadata_len = metadata_->size();
         }
     }
-    CUpdate(const CUpdate &) = delete;
-    CUpdate &operator=(const CUpdate &) = delete;
+    CDescriptorUpdate(const CDescriptorUpdate &) = delete;
+    CDescriptorUpdate &operator=(const CDescriptorUpdate &) = delete;
     const gocore_etcd_descriptor_update *get() const noexcept { return &c_value_; }
 
 private:
@@ -81,7 +81,7 @@ public:
     std::string_view key() const noexcept { return detail::view(gocore_etcd_registration_key(handle_.get())); }
     /// The id of the instance's current lease. It changes whenever the instance is registered again.
     int64_t lease_id() const noexcept { return gocore_etcd_registration_lease_id(handle_.get()); }
-    /// The current state. This read compares clocks itself.
+    /// The current state. It is checked against the clock, so it is right even just after the process was stopped.
     RegistrationState state() const noexcept
     {
         return static_cast<RegistrationState>(gocore_etcd_registration_state(handle_.get()));
@@ -101,7 +101,7 @@ public:
     bool update(const DescriptorUpdate &change, Timeout timeout, Error &error) const noexcept
     {
         return detail::catch_oom(error, [&] {
-            const detail::CUpdate c_value(change, error);
+            const detail::CDescriptorUpdate c_value(change, error);
             return !error && gocore_etcd_registration_update(handle_.get(), c_value.get(), timeout.for_request(),
                                                              detail::ErrorOut(error)) == GOCORE_ETCD_STATUS_OK;
         });
@@ -112,7 +112,7 @@ public:
     bool update_async(const DescriptorUpdate &change, Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
         return detail::catch_oom(error, [&] {
-            const detail::CUpdate c_value(change, error);
+            const detail::CDescriptorUpdate c_value(change, error);
             const auto start = [&](auto... callback) {
                 return gocore_etcd_registration_update_async(handle_.get(), c_value.get(), timeout.for_request(),
                                                              callback..., detail::ErrorOut(error));
@@ -120,7 +120,7 @@ public:
             return !error && detail::call_async(std::forward<Handler>(handler), error, start);
         });
     }
-    /// Takes the instance out of the lists of others, and keeps the registration: for draining before a shutdown, or
+    /// Takes the instance out of other clients' lists, and keeps the registration: for draining before a shutdown, or
     /// while the program cannot serve. False on an error. After DEADLINE_EXCEEDED the instance is removed as soon as
     /// etcd answers.
     bool pause(Timeout timeout, Error &error) const noexcept

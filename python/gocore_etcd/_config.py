@@ -28,10 +28,10 @@ class TlsConfig:
     ``ca``: the certificates of the authorities to trust. By default these are the system's, or those that the
     environment variables ``SSL_CERT_FILE`` and ``SSL_CERT_DIR`` name. ``cert`` and ``key``: the client certificate,
     followed by its intermediate certificates, and its private key. ``server_name``: the name that the server's
-    certificate must be valid for; by default the host of the endpoint. The documents are never printed.
+    certificate must be valid for; by default the host of the endpoint. The PEM data is never printed.
     """
 
-    # A document may contain the private key, so ``repr`` shows none.
+    # A PEM document may contain the private key, so ``repr`` shows none.
     ca: Pem | None = field(default=None, repr=False)
     cert: Pem | None = field(default=None, repr=False)
     key: Pem | None = field(default=None, repr=False)
@@ -112,12 +112,12 @@ def timeout_ns(argument: str, timeout: Timeout, *, longest: int) -> int:
         return 0
     if timeout is None:
         return longest * NANOS_PER_SECOND
-    return _positive(argument, timeout)
+    return _positive_ns(argument, timeout)
 
 
 def optional_ns(argument: str, value: Seconds | None) -> int:
     """Return an optional duration; 0 means None."""
-    return 0 if value is None else _positive(argument, value)
+    return 0 if value is None else _positive_ns(argument, value)
 
 
 def tls_settings(tls: TlsConfig | None) -> _Tls | None:
@@ -129,7 +129,7 @@ def tls_settings(tls: TlsConfig | None) -> _Tls | None:
     return _Tls(_pem("tls.ca", tls.ca), _pem("tls.cert", tls.cert), _pem("tls.key", tls.key), name)
 
 
-def _positive(argument: str, value: Seconds) -> int:
+def _positive_ns(argument: str, value: Seconds) -> int:
     nanos = nanoseconds(_OP, argument, value)
     if not 0 < nanos <= MAX_NANOSECONDS:
         raise invalid(_OP, argument, "must be above 0")

@@ -74,7 +74,8 @@ class WithDiscovery(ClientBase):
             timeout: seconds, retries included; by default the client's ``request_timeout``.
 
         A service without instances is not an error; the list is empty. An instance whose process has died is listed
-        until its TTL expires. Entries that cannot be read do not hide others; they are in the list's ``problems``.
+        until its TTL expires. Entries that cannot be read do not hide the readable ones; they are in the list's
+        ``problems``.
 
         """
         return run_sync(calls.discover(self, name, timeout))

@@ -1,7 +1,8 @@
 //! `cargo xtask simulate`: runs the whole library in simulated time, with faults that follow from a seed.
 //!
 //! The simulation replaces the clock, the random numbers and the network. This takes flags for the compiler, so it has
-//! a target directory of its own. It is built with a copy of the core in which mutations can be switched on.
+//! a target directory of its own. It is built with a copy of the core crate in which mutations (deliberate bugs)
+//! can be switched on.
 
 mod mutated_core;
 
@@ -17,7 +18,8 @@ const TARGET: &str = "target/simulation";
 /// `getrandom`.
 const FLAGS: &str = "--cfg simulation --cfg tokio_unstable --cfg getrandom_backend=\"linux_getrandom\"";
 
-/// Runs schedules for as long as asked, or one seed. With `--test` as the first argument, runs the simulation's tests.
+/// Runs simulations for as long as asked, or that of one seed. With `--test` as the first argument, runs the
+/// simulation's tests.
 pub(crate) fn run(args: &[String]) -> Result<()> {
     match args {
         [first, args @ ..] if first == "--test" => run_cargo("test", &["--"], args),

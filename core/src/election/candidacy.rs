@@ -35,7 +35,7 @@ pub enum CandidacyState {
         /// The fencing token.
         token: i64,
     },
-    /// It was in the queue or led, and no longer does: its session expired because etcd was unreachable for a TTL, or
+    /// It was in the queue or led, and no longer does: its lease expired because etcd was unreachable for a TTL, or
     /// another client deleted its key. It enters the queue again, at the end, as soon as it can.
     Lost,
     /// It has ended, because it resigned or its client was closed. No other state follows.
@@ -52,7 +52,8 @@ pub struct Candidacy {
     status: Arc<watch::Sender<Status>>,
     changes: Changes,
     ended: CancellationToken,
-    /// Set when this is dropped. The task shares it, so it lasts until the task has dropped its entry in the queue.
+    /// Makes this client's `try_campaign` wait until the candidate has left the queue. Set when this is dropped. The
+    /// task shares it, so it lasts until the task has dropped its entry in the queue.
     withdrawal: Arc<OnceLock<Withdrawal>>,
     client: Client,
 }
@@ -162,7 +163,7 @@ impl Candidacy {
         self.status.borrow().state()
     }
 
-    /// Whether it leads now. This read compares clocks itself, see [`Leadership::is_leader`].
+    /// Whether it leads now. This checks the lease against the clock, see [`Leadership::is_leader`].
     pub fn is_leader(&self) -> bool {
         matches!(self.state(), CandidacyState::Leading { .. })
     }
@@ -229,8 +230,8 @@ impl Candidacy {
 
 impl Drop for Candidacy {
     fn drop(&mut self) {
-        let name = format!("{:p}", self.withdrawal);
-        self.withdrawal.get_or_init(|| self.client.contender_queue().announce_withdrawal(&self.key, name));
+        let unique_name = format!("{:p}", self.withdrawal);
+        self.withdrawal.get_or_init(|| self.client.contender_queue().announce_withdrawal(&self.key, unique_name));
         // If the caller holds another reference to this leadership, it stays until that is dropped.
         let mut leadership = None;
         self.status.send_modify(|status| leadership = status.take_leadership());

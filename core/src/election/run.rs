@@ -20,7 +20,7 @@ impl Client {
     ///   not stopped. There is no pause after `Continue`, and each round costs two proposals, so work that finds
     ///   nothing to do should wait before it returns.
     ///
-    /// The call waits indefinitely for other leaders. When a campaign fails because etcd is unavailable or the session
+    /// The call waits indefinitely for other leaders. When a campaign fails because etcd is unavailable or its lease
     /// was lost, it is tried again after a pause of at most 2 s.
     ///
     /// For work that uses `?` there is [`Client::run_as_leader_fallible`].

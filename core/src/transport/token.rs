@@ -1,6 +1,7 @@
 //! The user's auth token: one for the whole client, renewed by one task at a time.
 //!
-//! This module holds the token instead of etcd-client, so that streams, `raw()` and old clones all use the newest one.
+//! This module holds the token instead of etcd-client, so that streams, `Client::raw()` and old clones of the client
+//! all use the newest one.
 //! An Authenticate request costs the server 60–80 ms of bcrypt. So the token is renewed only when the server refuses
 //! it, and all refused requests wait for the same renewal. The renewal runs in its own task. Otherwise callers with a
 //! timeout shorter than bcrypt takes would restart it repeatedly without ever finishing it.
@@ -136,11 +137,11 @@ impl Tokens {
                 let (reply, renewed_by_task) = oneshot::channel();
                 let login = |password: &Zeroizing<String>| Login { name: name.clone(), password: password.clone() };
                 let accepted = locked(&self.accepted).clone().filter(|accepted| *accepted != password);
-                let with_accepted = accepted.map(|accepted| authenticate(login(&accepted)));
-                let (tokens, granting) = (Arc::clone(self), authenticate(login(&password)));
+                let fallback_login = accepted.map(|accepted| authenticate(login(&accepted)));
+                let (tokens, first_login) = (Arc::clone(self), authenticate(login(&password)));
                 let renewal = async move {
-                    let granted = match (granting.await, with_accepted) {
-                        (Err(error), Some(again)) if error.kind() == ErrorKind::Unauthenticated => again.await,
+                    let granted = match (first_login.await, fallback_login) {
+                        (Err(error), Some(retry)) if error.kind() == ErrorKind::Unauthenticated => retry.await,
                         (granted, _) => granted.inspect(|_| *locked(&tokens.accepted) = Some(password.clone())),
                     };
                     // The receiver no longer exists if all callers have stopped waiting.
@@ -164,8 +165,8 @@ impl Tokens {
                 }
             }
         };
-        let late = |_| Error::new(ErrorKind::DeadlineExceeded, op).with_detail("waiting for a new token");
-        deadline.limit(renewing).await.map_err(late)?
+        let timed_out = |_| Error::new(ErrorKind::DeadlineExceeded, op).with_detail("waiting for a new token");
+        deadline.limit(renewing).await.map_err(timed_out)?
     }
 
     fn finish_renewal(

@@ -24,7 +24,7 @@ impl KvView {
         self.0.view(py)?.get(key).map(|kv| KeyValue::from_core(py, kv)).transpose()
     }
 
-    /// As the result of `kv_list`.
+    /// The view's content as the tuple (keys and values, count, more, revision).
     fn listing(&self, py: Python<'_>) -> PyResult<Py<PyAny>> {
         listing_tuple(py, self.0.view(py)?.list())
     }
@@ -64,8 +64,8 @@ impl KvView {
 #[pyfunction]
 pub(crate) fn kv_view(py: Python<'_>, client: &Client, wanted: RangeArgument) -> PyResult<KvView> {
     catch_errors(py, OP, || {
-        let (connection, first) = (client.connection(OP)?.clone(), wanted.first.to_vec());
+        let (connection, first_key) = (client.connection(OP)?.clone(), wanted.first.to_vec());
         let view = connection.client.kv().view(wanted.into_range(OP)?)?;
-        Ok(KvView(ClosableView::new(OP, first, connection, view)))
+        Ok(KvView(ClosableView::new(OP, first_key, connection, view)))
     })
 }

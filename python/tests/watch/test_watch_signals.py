@@ -50,14 +50,14 @@ def alarm():
     signal.signal(signal.SIGALRM, before)
 
 
-def _candidacy(watch):
-    """Create a candidacy that returns the updates of a watch, because it has its own iteration but few states."""
+def _as_candidacy(watch):
+    """Wrap a watch in a Candidacy, to test that class's iterator: a real one changes state too rarely for this."""
     candidacy = Candidacy.__new__(Candidacy)
     candidacy._watch = watch
     return candidacy
 
 
-@pytest.mark.parametrize("iterator", [iter, _candidacy])
+@pytest.mark.parametrize("iterator", [iter, _as_candidacy])
 def test_a_signal_at_any_moment_loses_no_update(client, watched_range, alarm, iterator):
     seen, written, end = [], itertools.count(), client.key("w", "end").encode()
 

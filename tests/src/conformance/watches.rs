@@ -6,37 +6,37 @@ use super::{Responses, describe};
 
 pub(super) async fn run(responses: &mut Responses, client: Client) {
     let mut kv = client.kv_client();
-    let first = kv.put("w/1", "one", None).await.ok().and_then(|put| put.header().map(|header| header.revision()));
-    let first = first.unwrap_or(0);
-    let both = Txn::new().when([Compare::version("w/1", CompareOp::Equal, 1)]);
-    let both = both.and_then([TxnOp::put("w/1", "two", None), TxnOp::put("w/2", "two", None)]);
-    responses.add("two keys in one revision", kv.txn(both).await.map(|done| done.succeeded()));
+    let put = kv.put("w/1", "one", None).await.ok();
+    let first_revision = put.and_then(|put| put.header().map(|header| header.revision())).unwrap_or(0);
+    let put_both_keys = Txn::new().when([Compare::version("w/1", CompareOp::Equal, 1)]);
+    let put_both_keys = put_both_keys.and_then([TxnOp::put("w/1", "two", None), TxnOp::put("w/2", "two", None)]);
+    responses.add("two keys in one revision", kv.txn(put_both_keys).await.map(|done| done.succeeded()));
     responses.add("delete", kv.delete("w/1", None).await.map(|gone| gone.deleted()));
 
     let options = |id: i64| WatchOptions::new().with_watch_id(id).with_prefix();
-    let past = options(5).with_start_revision(first).with_prev_key();
+    let past = options(5).with_start_revision(first_revision).with_prev_key();
     let Ok(mut stream) = client.watch_client().watch("w/", Some(past)).await else {
         return responses.add("watch", Ok("refused"));
     };
-    events(responses, &mut stream, 4).await;
+    record_events(responses, &mut stream, 4).await;
     let _ = stream.watch("w/2", Some(WatchOptions::new().with_watch_id(6))).await;
-    events(responses, &mut stream, 0).await;
+    record_events(responses, &mut stream, 0).await;
     responses.add("put", kv.put("w/3", "three", None).await.map(drop));
-    events(responses, &mut stream, 1).await;
+    record_events(responses, &mut stream, 1).await;
     let _ = stream.cancel(5).await;
-    next(responses, &mut stream).await;
+    record_next(responses, &mut stream).await;
     responses.add("put", kv.put("w/2", "four", None).await.map(drop));
-    events(responses, &mut stream, 1).await;
+    record_events(responses, &mut stream, 1).await;
 
-    responses.add("compact", kv.compact(first + 3, None).await.map(drop));
-    let _ = stream.watch("w/", Some(options(7).with_start_revision(first))).await;
-    next(responses, &mut stream).await;
-    next(responses, &mut stream).await;
+    responses.add("compact", kv.compact(first_revision + 3, None).await.map(drop));
+    let _ = stream.watch("w/", Some(options(7).with_start_revision(first_revision))).await;
+    record_next(responses, &mut stream).await;
+    record_next(responses, &mut stream).await;
 }
 
 /// Reads responses until `count` events have arrived, or one response if `count` is 0. etcd may split the events among
 /// responses in any way.
-async fn events(responses: &mut Responses, stream: &mut WatchStream, count: usize) {
+async fn record_events(responses: &mut Responses, stream: &mut WatchStream, count: usize) {
     let mut events = Vec::new();
     loop {
         match stream.message().await {
@@ -57,7 +57,7 @@ async fn events(responses: &mut Responses, stream: &mut WatchStream, count: usiz
     }
 }
 
-async fn next(responses: &mut Responses, stream: &mut WatchStream) {
+async fn record_next(responses: &mut Responses, stream: &mut WatchStream) {
     let describe = |response: WatchResponse| {
         (response.watch_id(), response.created(), response.canceled(), response.compact_revision())
     };

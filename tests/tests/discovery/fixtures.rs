@@ -23,10 +23,10 @@ pub(crate) fn instance(name: &str, id: &str, address: &str) -> Descriptor {
 
 /// Writes an instance to the key that the Go package go-core/etcd uses.
 pub(crate) async fn put(client: &Client, instance: &Descriptor) -> i64 {
-    put_raw(client, &format!("{}/{}", instance.name, instance.id), value(instance)).await
+    put_raw(client, &format!("{}/{}", instance.name, instance.id), to_json(instance)).await
 }
 
-fn value(instance: &Descriptor) -> String {
+fn to_json(instance: &Descriptor) -> String {
     let Descriptor { name, id, address, metadata } = instance;
     json!({ "id": id, "name": name, "address": address, "metadata": metadata }).to_string()
 }
@@ -103,7 +103,7 @@ pub(crate) struct Churn {
 impl Churn {
     pub(crate) fn begin(client: &Client) -> Churn {
         let ended = Arc::new(AtomicBool::new(false));
-        Churn { ended: ended.clone(), writer: tokio::spawn(write(client.clone(), ended)) }
+        Churn { ended: ended.clone(), writer: tokio::spawn(write_changes(client.clone(), ended)) }
     }
 
     /// Stops the changes. Then adds the instance [`END`], whose event comes after all others.
@@ -111,27 +111,27 @@ impl Churn {
         self.ended.store(true, Ordering::Relaxed);
         self.writer.await.expect("no panic");
         let key = format!("/go-core/services/a/{END}");
-        let end = value(&instance("a", END, "h"));
+        let end = to_json(&instance("a", END, "h"));
         eventually(WAIT_TIMEOUT, "etcd takes writes", async || client.kv().put(key.clone(), end.clone()).await.ok())
             .await;
     }
 }
 
-async fn write(client: Client, ended: Arc<AtomicBool>) {
-    let (kv, mut chance) = (client.kv(), rng("churn"));
+async fn write_changes(client: Client, ended: Arc<AtomicBool>) {
+    let (kv, mut random) = (client.kv(), rng("churn"));
     let mut pace = tokio::time::interval(Duration::from_millis(2));
     for n in 0.. {
         pace.tick().await;
         if ended.load(Ordering::Relaxed) {
             return;
         }
-        let id = chance.usize(..30).to_string();
+        let id = random.usize(..30).to_string();
         let key = format!("/go-core/services/a/{id}");
         // A write that failed may have been applied, so the final comparison reads the actual instances.
         match n % 10 {
-            0..=5 => drop(kv.put(key, value(&instance("a", &id, &format!("h:{}", n % 50)))).await),
+            0..=5 => drop(kv.put(key, to_json(&instance("a", &id, &format!("h:{}", n % 50)))).await),
             6 => drop(kv.put(key, "unreadable").await),
-            7 => drop(kv.put(format!("/go-core/services/a/b/{id}"), value(&instance("a/b", &id, "h"))).await),
+            7 => drop(kv.put(format!("/go-core/services/a/b/{id}"), to_json(&instance("a/b", &id, "h"))).await),
             _ => drop(kv.delete(key).await),
         }
     }

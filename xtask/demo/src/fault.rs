@@ -27,8 +27,8 @@ impl Scenario<'_> {
         self.output.at(gone.at, Actor::Etcd).revision(gone.revision).print(expired);
         let won = self.workers.worker(next).expect_event(self.contest.agent.won).await?;
         let took = time(&won).saturating_sub(killed);
-        let seen = format!("after {:.2} s, with a granted TTL of {} s", took.as_secs_f64(), granted.as_secs());
-        self.verdict.add(self.contest.promises.expiry, took <= granted + EXPIRY_MARGIN, seen);
+        let evidence = format!("after {:.2} s, with a granted TTL of {} s", took.as_secs_f64(), granted.as_secs());
+        self.verdict.add(self.contest.promises.expiry, took <= granted + EXPIRY_MARGIN, evidence);
         let message = format!("{}, {:.2} s after the kill", self.contest.phrases.holds, took.as_secs_f64());
         Ok(self.record_acquisition(next, &won, &message))
     }
@@ -42,8 +42,8 @@ impl Scenario<'_> {
         self.output.now(Actor::Network).print(drops);
         let lost = time(&self.workers.worker(worker).expect_event("lost").await?);
         self.at(lost, worker).print(format!("reports that {} is lost", phrases.its));
-        let (believes, asked) = self.holds(worker).await?;
-        self.at(asked, worker).print(format!("{} returns {believes}", self.contest.agent.query));
+        let (claims_ownership, asked) = self.holds(worker).await?;
+        self.at(asked, worker).print(format!("{} returns {claims_ownership}", self.contest.agent.query));
         let gone = self.deletions.of(&owner.key).await?;
         let expired = format!(
             "its lease expired: {} is deleted, {} later",
@@ -52,15 +52,17 @@ impl Scenario<'_> {
         );
         self.output.at(gone.at, Actor::Etcd).revision(gone.revision).print(expired);
         let won = self.workers.worker(next).expect_event(self.contest.agent.won).await?;
-        let (first, then) = (format_difference(lost, gone.at), format_difference(lost, time(&won)));
-        let still = if believes { "; but it still claims it" } else { "" };
-        let seen = format!("{first} before etcd deleted its key, {then} before the next one{still}");
-        let in_time = lost < gone.at.min(time(&won)) && !believes;
-        self.verdict.add(self.contest.promises.loss, in_time, seen);
-        Ok(self.record_acquisition(next, &won, &format!("{}, {then} after {name} reported the loss", phrases.holds)))
+        let until_deleted = format_difference(lost, gone.at);
+        let until_next = format_difference(lost, time(&won));
+        let still = if claims_ownership { "; but it still claims it" } else { "" };
+        let evidence = format!("{until_deleted} before etcd deleted its key, {until_next} before the next one{still}");
+        let in_time = lost < gone.at.min(time(&won)) && !claims_ownership;
+        self.verdict.add(self.contest.promises.loss, in_time, evidence);
+        let message = format!("{}, {until_next} after {name} reported the loss", phrases.holds);
+        Ok(self.record_acquisition(next, &won, &message))
     }
 
-    /// Restores the network. The worker then tries a write with its old token, which etcd must refuse.
+    /// Restores the network. The worker then tries a write with its old fencing token, which etcd must refuse.
     pub(crate) async fn reconnect(&mut self, worker: usize) -> Result<()> {
         self.environment.proxy.pass();
         self.output.now(Actor::Network).print("lets all packets through again");
@@ -76,8 +78,9 @@ impl Scenario<'_> {
         let after = self.environment.read(&self.result).await?;
         let (value, revision) = &after;
         self.output.now(Actor::Etcd).revision(*revision).print(format!("still has {} = \"{value}\"", self.result));
-        let seen = format!("{kind}; the value is still \"{value}\"");
-        self.verdict.add("a write with an old token is refused", refused && kind == "Lost" && before == after, seen);
+        let evidence = format!("{kind}; the value is still \"{value}\"");
+        let is_fenced = refused && kind == "Lost" && before == after;
+        self.verdict.add("a write with an old token is refused", is_fenced, evidence);
         Ok(())
     }
 }

@@ -1,4 +1,7 @@
 //! Builds the nested document from its leaves, with the names that some of them have.
+//!
+//! A leaf's name is the list of its exact keys. It has one if its lower-case dotted path loses capitals, or hides that
+//! a key contains a dot.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,7 +22,7 @@ pub(crate) fn split_path(path: &str) -> impl Iterator<Item = &str> {
 /// Leaves without a name take over the names of their neighbours: beside `labels.k8s.io/app` with the name
 /// `[labels, k8s.io/app]`, `labels.k8s.io/tier` has two keys, too.
 ///
-/// If a path has a value and others below it, the others become keys with dots. A null or an empty map at that path is
+/// If a path has a value and also leaves below it, those become keys with dots. A null or an empty map at that path is
 /// dropped instead.
 pub(crate) fn unflatten(leaves: impl IntoIterator<Item = (String, Option<Vec<String>>, RawValue)>) -> RawMap {
     let (mut root, mut names, mut unnamed) = (RawMap::default(), Names::default(), Vec::new());
@@ -34,18 +37,18 @@ pub(crate) fn unflatten(leaves: impl IntoIterator<Item = (String, Option<Vec<Str
         }
     }
     for (path, value) in unnamed {
-        insert(&mut root, &names.of(&path), true, value);
+        insert(&mut root, &names.keys_of(&path), true, value);
     }
     root
 }
 
-/// What the names of some leaves imply for others.
+/// What the names of some leaves imply for the leaves without a name.
 #[derive(Default)]
 struct Names {
     /// The keys of each map that contains a leaf with a name, by its path.
     maps: BTreeMap<String, Vec<String>>,
     /// The paths below which keys contain dots, each with the first part of such a key.
-    dotted: BTreeSet<String>,
+    dotted_key_starts: BTreeSet<String>,
 }
 
 impl Names {
@@ -57,17 +60,17 @@ impl Names {
         if let Some((last, above)) = name.split_last()
             && let Some((first, _)) = last.split_once('.')
         {
-            self.dotted.insert(path(&[above, &[first.to_owned()]].concat()));
+            self.dotted_key_starts.insert(path(&[above, &[first.to_owned()]].concat()));
         }
     }
 
     /// The keys of a leaf without a name.
-    fn of(&self, path: &str) -> Vec<String> {
-        let mut ends = path.rmatch_indices('.').map(|(at, _)| at).filter(|_| !self.maps.is_empty());
-        let known = ends.find_map(|at| Some((at, self.maps.get(&path[..at])?)));
+    fn keys_of(&self, path: &str) -> Vec<String> {
+        let mut dot_positions = path.rmatch_indices('.').map(|(at, _)| at).filter(|_| !self.maps.is_empty());
+        let known = dot_positions.find_map(|at| Some((at, self.maps.get(&path[..at])?)));
         let (mut keys, rest) = known.map_or((Vec::new(), path), |(at, keys)| (keys.clone(), &path[at + 1..]));
-        let first = rest.find('.').map(|at| path.len() - rest.len() + at);
-        if first.is_some_and(|at| self.dotted.contains(&path[..at])) {
+        let first_dot = rest.find('.').map(|at| path.len() - rest.len() + at);
+        if first_dot.is_some_and(|at| self.dotted_key_starts.contains(&path[..at])) {
             keys.push(rest.to_owned());
         } else {
             keys.extend(split_path(rest).map(str::to_owned));

@@ -18,6 +18,7 @@ fn instance(id: &str, revision: i64) -> KeyValue {
     KeyValue { key, value, create_revision: revision, mod_revision: revision, version: 1, lease: 0 }
 }
 
+/// `is_consistent`: whether the changes so far add up to a state that really existed in etcd.
 fn events(change: Change, is_consistent: bool) -> Result<Update> {
     Ok(Update::Events { revision: change.revision(), changes: vec![change], coalesced: !is_consistent, is_consistent })
 }
@@ -54,7 +55,7 @@ fn the_version_increases_at_the_first_read_and_when_the_instances_change() {
 }
 
 #[test]
-fn a_refusal_lasts_until_the_next_snapshot() {
+fn a_permission_error_lasts_until_the_next_snapshot() {
     let mut updater = updater();
     updater.update(Err(Error::new(ErrorKind::PermissionDenied, "x")), at(6));
     assert!(updater.state().progress.refusal.is_some());

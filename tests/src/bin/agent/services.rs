@@ -1,4 +1,4 @@
-//! The agent's commands for service registration and discovery.
+//! Commands for service registration and discovery of the agent, a client process that tests control.
 
 use std::time::Duration;
 

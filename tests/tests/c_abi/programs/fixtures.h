@@ -60,7 +60,7 @@ static inline void finish(gocore_etcd_client *client)
     CHECK(all_freed());
 }
 
-/* Handles. */
+/* Handles. The generated program calls a_TYPE for a gocore_etcd_TYPE, and valid_TYPE to fill in such a struct. */
 
 /* A separate client, because the tested function may close it. */
 #define a_client(client) connect_to(argv)
@@ -85,6 +85,7 @@ static inline void valid_once_options(gocore_etcd_once_options *options, char **
     options->every_ms = 3600000;
 }
 
+/* A run of a job that starts once in a period. */
 static inline gocore_etcd_run *a_run(gocore_etcd_client *client)
 {
     gocore_etcd_once_options options = GOCORE_ETCD_ONCE_OPTIONS_INIT;
@@ -104,7 +105,7 @@ static inline gocore_etcd_job_listing *a_job_listing(gocore_etcd_client *client)
     return listing;
 }
 
-static inline void never(void *user_data)
+static inline void ignore_loss(void *user_data)
 {
     (void)user_data;
 }
@@ -113,7 +114,7 @@ static inline gocore_etcd_subscription *a_subscription(gocore_etcd_client *clien
 {
     gocore_etcd_lock *lock = a_lock(client);
     gocore_etcd_subscription *subscription;
-    EXPECT(OK, gocore_etcd_lock_on_lost(lock, never, NULL, NULL, &subscription, &err));
+    EXPECT(OK, gocore_etcd_lock_on_lost(lock, ignore_loss, NULL, NULL, &subscription, &err));
     gocore_etcd_lock_free(lock);
     return subscription;
 }
@@ -238,7 +239,7 @@ static inline gocore_etcd_service_call *a_service_call(gocore_etcd_client *clien
     gocore_etcd_registration *registration = a_registration(client);
     gocore_etcd_service_view *view = a_service_view(client);
     gocore_etcd_service_call *call = NULL;
-    /* The view may still see an earlier registration go. */
+    /* The view may still see an earlier registration being removed. */
     while (call == NULL) {
         EXPECT(OK, gocore_etcd_service_view_wait_synced(view, 1, 60000, NULL, &err));
         EXPECT(OK, gocore_etcd_service_view_call(view, NULL, &call, &err));
@@ -354,33 +355,33 @@ static inline gocore_etcd_txn_result *a_txn_result(gocore_etcd_client *client)
 }
 
 /* A clone of the first object that a callback received. */
-static void *kept;
+static void *first_clone;
 
 static inline void keep_clone(void *clone, void (*free_clone)(void *))
 {
     pthread_mutex_lock(&fixture_mutex);
-    if (kept == NULL)
-        kept = clone;
+    if (first_clone == NULL)
+        first_clone = clone;
     else
         free_clone(clone);
     pthread_mutex_unlock(&fixture_mutex);
 }
 
 /* Waits until a callback has stored a clone, ends the subscription and returns the clone. */
-static inline void *until_kept(gocore_etcd_subscription *subscription)
+static inline void *wait_for_clone(gocore_etcd_subscription *subscription)
 {
     void *first = NULL;
     int n;
     for (n = 0; n < 3000 && first == NULL; n++) {
         pthread_mutex_lock(&fixture_mutex);
-        first = kept;
+        first = first_clone;
         pthread_mutex_unlock(&fixture_mutex);
         usleep(first == NULL ? 10000 : 0);
     }
     EXPECT(OK, gocore_etcd_subscription_cancel_wait(subscription, 0, &err));
     gocore_etcd_subscription_free(subscription);
     CHECK(first != NULL);
-    kept = NULL;
+    first_clone = NULL;
     return first;
 }
 
@@ -397,7 +398,7 @@ static inline gocore_etcd_kv_update *a_kv_update(gocore_etcd_client *client)
 {
     gocore_etcd_subscription *subscription;
     EXPECT(OK, gocore_etcd_kv_watch(client, "/misuse", 7, NULL, keep_update, NULL, NULL, &subscription, &err));
-    return until_kept(subscription);
+    return wait_for_clone(subscription);
 }
 
 static inline void free_change(void *change) { gocore_etcd_config_change_free(change); }
@@ -416,7 +417,7 @@ static inline gocore_etcd_config_change *a_config_change(gocore_etcd_client *cli
     gocore_etcd_config_change *change;
     EXPECT(OK, gocore_etcd_config_source_save(source, "{\"a\":1}", NULL, 0, NULL, &err));
     EXPECT(OK, gocore_etcd_config_source_watch(source, keep_change, NULL, NULL, &subscription, &err));
-    change = until_kept(subscription);
+    change = wait_for_clone(subscription);
     gocore_etcd_config_source_free(source);
     return change;
 }
@@ -435,12 +436,12 @@ static inline gocore_etcd_service_event *a_service_event(gocore_etcd_client *cli
     gocore_etcd_subscription *subscription;
     gocore_etcd_service_event *event;
     EXPECT(OK, gocore_etcd_discovery_watch(client, "misuse/service", keep_event, NULL, NULL, &subscription, &err));
-    event = until_kept(subscription);
+    event = wait_for_clone(subscription);
     gocore_etcd_registration_free(registration);
     return event;
 }
 
-/* An https endpoint, because TLS options are refused for others. Nothing listens there. */
+/* An https endpoint, because TLS options are refused for other schemes. Nothing listens there. */
 static inline const char *const *https_endpoints(void)
 {
     static const char *endpoint;

@@ -30,7 +30,7 @@ static void end_watch(gocore_etcd_subscription *subscription)
         gocore_etcd_kv_update_free(record.calls[n].object);
 }
 
-static void has_key(const gocore_etcd_kv_entry *entry, const char *expected)
+static void check_key(const gocore_etcd_kv_entry *entry, const char *expected)
 {
     size_t len;
     const uint8_t *key = gocore_etcd_kv_entry_key(entry, &len);
@@ -38,20 +38,20 @@ static void has_key(const gocore_etcd_kv_entry *entry, const char *expected)
 }
 
 /* First a snapshot, then every change. A clone of an update stays valid after its client was freed. */
-static void every_kind(char **argv)
+static void test_snapshot_put_and_delete(char **argv)
 {
     gocore_etcd_client *client = connect_to(argv);
-    gocore_etcd_range_options below = GOCORE_ETCD_RANGE_OPTIONS_INIT;
+    gocore_etcd_range_options prefix = GOCORE_ETCD_RANGE_OPTIONS_INIT;
     gocore_etcd_subscription *subscription;
     const gocore_etcd_kv_update *snapshot, *change, *deletion;
     const uint8_t *deleted;
     int64_t revision;
     size_t len;
 
-    below.scope = GOCORE_ETCD_SCOPE_PREFIX;
+    prefix.scope = GOCORE_ETCD_SCOPE_PREFIX;
     put(client, "/w/kind/2", "two");
     put(client, "/w/kind/1", "one");
-    subscription = watch(client, "/w/kind/", &below);
+    subscription = watch(client, "/w/kind/", &prefix);
     wait_for_calls(&record, 1);
     put(client, "/w/king", "");
     revision = put(client, "/w/kind/3", "v");
@@ -63,14 +63,14 @@ static void every_kind(char **argv)
     snapshot = record.calls[0].object;
     CHECK(record.calls[0].state == GOCORE_ETCD_UPDATE_SNAPSHOT && record.calls[0].number < revision);
     CHECK(gocore_etcd_kv_update_len(snapshot) == 2 && gocore_etcd_kv_update_change(snapshot, 0) == 0);
-    has_key(gocore_etcd_kv_update_entry(snapshot, 0), "/w/kind/1");
+    check_key(gocore_etcd_kv_update_entry(snapshot, 0), "/w/kind/1");
     CHECK(gocore_etcd_kv_update_entry(snapshot, 2) == NULL && !gocore_etcd_kv_update_connected(snapshot));
 
     change = record.calls[1].object;
     CHECK(record.calls[1].state == GOCORE_ETCD_UPDATE_CHANGES && record.calls[1].number == revision);
     CHECK(gocore_etcd_kv_update_len(change) == 1 && !gocore_etcd_kv_update_coalesced(change));
     CHECK(gocore_etcd_kv_update_change(change, 0) == GOCORE_ETCD_CHANGE_PUT);
-    has_key(gocore_etcd_kv_update_entry(change, 0), "/w/kind/3");
+    check_key(gocore_etcd_kv_update_entry(change, 0), "/w/kind/3");
     CHECK(gocore_etcd_kv_update_deleted(change, 0, &len) == NULL && len == 0);
 
     deletion = record.calls[2].object;
@@ -84,7 +84,7 @@ static void every_kind(char **argv)
 }
 
 /* With a start revision, a watch begins without a snapshot. With prev_kv, each change contains the previous entry. */
-static void from_a_revision(gocore_etcd_client *client)
+static void test_start_revision(gocore_etcd_client *client)
 {
     gocore_etcd_range_options options = GOCORE_ETCD_RANGE_OPTIONS_INIT;
     gocore_etcd_subscription *subscription;
@@ -111,14 +111,14 @@ static void from_a_revision(gocore_etcd_client *client)
 }
 
 static int blocked, unblocked;
-static int64_t reached;
+static int64_t newest_revision;
 
 /* Notes the newest revision. */
 static void on_update_quickly(void *user_data, const gocore_etcd_kv_update *update)
 {
     (void)user_data;
     if (gocore_etcd_kv_update_kind(update) != GOCORE_ETCD_UPDATE_CONNECTED)
-        __atomic_store_n(&reached, gocore_etcd_kv_update_revision(update), __ATOMIC_SEQ_CST);
+        __atomic_store_n(&newest_revision, gocore_etcd_kv_update_revision(update), __ATOMIC_SEQ_CST);
 }
 
 /* Blocks at the first change. */
@@ -158,16 +158,17 @@ static int64_t put_hundred(gocore_etcd_client *client, int first)
  * if these are too many, a snapshot. */
 static void test_slow_callback(gocore_etcd_client *client, int keys)
 {
-    gocore_etcd_range_options below = GOCORE_ETCD_RANGE_OPTIONS_INIT;
+    gocore_etcd_range_options prefix = GOCORE_ETCD_RANGE_OPTIONS_INIT;
     gocore_etcd_subscription *subscription, *quick;
     int64_t revision = 0;
     int n, coalesced = 0, snapshots = 0;
 
-    below.scope = GOCORE_ETCD_SCOPE_PREFIX;
+    prefix.scope = GOCORE_ETCD_SCOPE_PREFIX;
     blocked = unblocked = 0;
     record_init(&record);
-    EXPECT(OK, gocore_etcd_kv_watch(client, "/w/slow/", 8, &below, on_update_slowly, &record, on_free, &subscription, &err));
-    EXPECT(OK, gocore_etcd_kv_watch(client, "/w/slow/", 8, &below, on_update_quickly, NULL, NULL, &quick, &err));
+    EXPECT(OK, gocore_etcd_kv_watch(client, "/w/slow/", 8, &prefix, on_update_slowly, &record, on_free,
+                                    &subscription, &err));
+    EXPECT(OK, gocore_etcd_kv_watch(client, "/w/slow/", 8, &prefix, on_update_quickly, NULL, NULL, &quick, &err));
     wait_for_calls(&record, 1);
     put(client, "/w/slow/begin", "");
     while (!__atomic_load_n(&blocked, __ATOMIC_SEQ_CST))
@@ -175,7 +176,7 @@ static void test_slow_callback(gocore_etcd_client *client, int keys)
     for (n = 0; n < 60; n++)
         revision = put_hundred(client, n * 100 % keys);
     /* etcd sends both watches the same changes, so now the slow one has them too. */
-    while (__atomic_load_n(&reached, __ATOMIC_SEQ_CST) < revision)
+    while (__atomic_load_n(&newest_revision, __ATOMIC_SEQ_CST) < revision)
         usleep(1000);
     EXPECT(OK, gocore_etcd_subscription_cancel_wait(quick, 0, &err));
     gocore_etcd_subscription_free(quick);
@@ -194,9 +195,9 @@ int main(int argc, char **argv)
 {
     gocore_etcd_client *client;
     CHECK(argc > 1);
-    every_kind(argv);
+    test_snapshot_put_and_delete(argv);
     client = connect_to(argv);
-    from_a_revision(client);
+    test_start_revision(client);
     test_slow_callback(client, 100);
     test_slow_callback(client, 6000);
     close_and_free(client);

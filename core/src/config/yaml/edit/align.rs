@@ -20,19 +20,19 @@ const INSERT_OR_REMOVE_COST: u32 = 4;
 pub(super) fn steps(old: &[Value], new: &[Value]) -> Vec<Step> {
     let start = old.iter().zip(new).take_while(|(old, new)| old == new).count();
     let rest = old[start..].iter().rev().zip(new[start..].iter().rev());
-    let end = rest.take_while(|(old, new)| old == new).count();
-    let (old_end, new_end) = (old.len() - end, new.len() - end);
+    let equal_suffix = rest.take_while(|(old, new)| old == new).count();
+    let (old_end, new_end) = (old.len() - equal_suffix, new.len() - equal_suffix);
     let mut steps: Vec<Step> = (0..start).map(|at| Step::Change(at, at)).collect();
-    steps.extend(between(&old[start..old_end], &new[start..new_end]).into_iter().map(|step| match step {
+    steps.extend(cheapest_steps(&old[start..old_end], &new[start..new_end]).into_iter().map(|step| match step {
         Step::Change(old, new) => Step::Change(start + old, start + new),
         Step::Remove(old) => Step::Remove(start + old),
         Step::Insert(new) => Step::Insert(start + new),
     }));
-    steps.extend((0..end).map(|at| Step::Change(old_end + at, new_end + at)));
+    steps.extend((0..equal_suffix).map(|at| Step::Change(old_end + at, new_end + at)));
     steps
 }
 
-fn between(old: &[Value], new: &[Value]) -> Vec<Step> {
+fn cheapest_steps(old: &[Value], new: &[Value]) -> Vec<Step> {
     let common = old.len().min(new.len());
     if common == 0 || old.len() * new.len() > MAX_PAIRS {
         let changed = (0..common).map(|at| Step::Change(at, at));
@@ -44,15 +44,15 @@ fn between(old: &[Value], new: &[Value]) -> Vec<Step> {
     // Edit distance: the cost of turning `old[at..]` into `new[to..]`, for each pair of positions.
     let width = new.len() + 1;
     let mut costs = vec![0; (old.len() + 1) * width];
-    let mut pairs = vec![0; old.len() * new.len()];
+    let mut pair_costs = vec![0; old.len() * new.len()];
     for at in (0..=old.len()).rev() {
         for to in (0..=new.len()).rev() {
-            let left = (old.len() - at) + (new.len() - to);
+            let remaining = (old.len() - at) + (new.len() - to);
             costs[at * width + to] = if at == old.len() || to == new.len() {
-                left as u32 * INSERT_OR_REMOVE_COST
+                remaining as u32 * INSERT_OR_REMOVE_COST
             } else {
-                let pair = difference(&old[at], &new[to]);
-                pairs[at * new.len() + to] = pair;
+                let pair = change_cost(&old[at], &new[to]);
+                pair_costs[at * new.len() + to] = pair;
                 let change = costs[(at + 1) * width + to + 1] + pair;
                 change
                     .min(costs[(at + 1) * width + to] + INSERT_OR_REMOVE_COST)
@@ -63,8 +63,9 @@ fn between(old: &[Value], new: &[Value]) -> Vec<Step> {
     let (mut at, mut to, mut steps) = (0, 0, Vec::new());
     while at < old.len() || to < new.len() {
         let cost = costs[at * width + to];
-        let is_pair =
-            at < old.len() && to < new.len() && cost == costs[(at + 1) * width + to + 1] + pairs[at * new.len() + to];
+        let is_pair = at < old.len()
+            && to < new.len()
+            && cost == costs[(at + 1) * width + to + 1] + pair_costs[at * new.len() + to];
         if is_pair {
             steps.push(Step::Change(at, to));
             (at, to) = (at + 1, to + 1);
@@ -81,7 +82,7 @@ fn between(old: &[Value], new: &[Value]) -> Vec<Step> {
 
 /// The cost of changing one item into another; lower for more similar items. It is always below that of a removal plus
 /// an insertion.
-fn difference(old: &Value, new: &Value) -> u32 {
+fn change_cost(old: &Value, new: &Value) -> u32 {
     match (old, new) {
         _ if old == new => 0,
         (Value::Map(old), Value::Map(new)) => match same_name(old, new) {
