@@ -18,13 +18,13 @@ pub(crate) struct Progress {
     pub(crate) version: u64,
     /// Why etcd denies access to the range. None after a successful read.
     pub(crate) refusal: Option<Error>,
-    /// Counts the refusals, so that each is returned once.
+    /// Counts the denials of access, so that each is returned once.
     refusals: u64,
 }
 
 impl Progress {
     /// Records an update or an error of the watch. Returns whether the changes so far may be shown: between coalesced
-    /// changes, the keys may be a combination that never existed.
+    /// changes (only the newest change of each key), the keys may be a combination that never existed.
     pub(crate) fn record(&mut self, update: &Result<Update>) -> bool {
         self.revision = match update {
             Err(error) => {
@@ -122,6 +122,7 @@ impl<C: Content> Reader<C> {
         self.content().progress().revision
     }
 
+    /// For how long the content may have been out of date.
     pub(crate) fn age(&self) -> Duration {
         let _content = self.content();
         self.staleness.age()

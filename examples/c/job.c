@@ -9,15 +9,15 @@
 
 #include <stdio.h>
 
-/* The work, with one of three permits. */
+/* The work, with one of three permits: a lock with a limit is a semaphore. */
 static gocore_etcd_status export_data(gocore_etcd_client *client, gocore_etcd_error **err)
 {
-    gocore_etcd_lock_options three = GOCORE_ETCD_LOCK_OPTIONS_INIT;
+    gocore_etcd_lock_options three_permits = GOCORE_ETCD_LOCK_OPTIONS_INIT;
     gocore_etcd_lock *permit;
     gocore_etcd_status status;
 
-    three.limit = 3;
-    status = gocore_etcd_lock_acquire(client, "exports", &three, 0, NULL, &permit, err);
+    three_permits.limit = 3;
+    status = gocore_etcd_lock_acquire(client, "exports", &three_permits, 0, NULL, &permit, err);
     if (status == GOCORE_ETCD_STATUS_OK)
         puts("exporting");
     gocore_etcd_lock_free(permit); /* releases it */

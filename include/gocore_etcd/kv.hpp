@@ -58,10 +58,10 @@ public:
     /// Reads one key. Empty if it does not exist, and on an error.
     std::optional<Entry> get(std::string_view key, const GetOptions &options, Error &error) const noexcept
     {
-        const gocore_etcd_get_options given = detail::to_c(options);
+        const gocore_etcd_get_options c_options = detail::to_c(options);
         return detail::catch_oom(error, [&] {
             gocore_etcd_kv_entry *found = nullptr;
-            gocore_etcd_kv_get(client_, key.data(), key.size(), &given, options.timeout.for_request(), &found,
+            gocore_etcd_kv_get(client_, key.data(), key.size(), &c_options, options.timeout.for_request(), &found,
                                detail::ErrorOut(error));
             return detail::take_entry(found);
         });
@@ -71,14 +71,13 @@ public:
     template <typename Handler>
     bool get_async(std::string_view key, const GetOptions &options, Handler &&handler, Error &error) const noexcept
     {
-        const gocore_etcd_get_options given = detail::to_c(options);
+        const gocore_etcd_get_options c_options = detail::to_c(options);
         const auto start = [&](auto... callback) {
-            return gocore_etcd_kv_get_async(client_, key.data(), key.size(), &given, options.timeout.for_request(),
+            return gocore_etcd_kv_get_async(client_, key.data(), key.size(), &c_options, options.timeout.for_request(),
                                             callback..., detail::ErrorOut(error));
         };
         return detail::call_async_copying_result<std::optional<Entry>, gocore_etcd_kv_entry, gocore_etcd_kv_entry_free,
-                                  detail::copy_of>(
-            std::forward<Handler>(handler), error, start);
+                                                 detail::copy_of>(std::forward<Handler>(handler), error, start);
     }
     /// Reads a range of keys.
     Listing list(const Range &range, Timeout timeout, Error &error) const noexcept
@@ -101,8 +100,8 @@ public:
             return gocore_etcd_kv_list_async(client_, range.key.data(), range.key.size(), &options,
                                              timeout.for_request(), callback..., detail::ErrorOut(error));
         };
-        return detail::call_async_copying_result<Listing, gocore_etcd_kv_listing, gocore_etcd_kv_listing_free, detail::copy_of>(
-            std::forward<Handler>(handler), error, start);
+        return detail::call_async_copying_result<Listing, gocore_etcd_kv_listing, gocore_etcd_kv_listing_free,
+                                                 detail::copy_of>(std::forward<Handler>(handler), error, start);
     }
     /// Writes a key. Returns the revision.
     int64_t put(std::string_view key, std::string_view value, const PutOptions &options, Error &error) const noexcept
@@ -116,9 +115,9 @@ public:
     bool put_async(std::string_view key, std::string_view value, const PutOptions &options, Handler &&handler,
                    Error &error) const noexcept
     {
-        const gocore_etcd_put_options given = detail::to_c(options);
+        const gocore_etcd_put_options c_options = detail::to_c(options);
         return detail::number_async<int64_t>(std::forward<Handler>(handler), error, [&](auto... callback) {
-            return gocore_etcd_kv_put_async(client_, key.data(), key.size(), value.data(), value.size(), &given,
+            return gocore_etcd_kv_put_async(client_, key.data(), key.size(), value.data(), value.size(), &c_options,
                                             options.timeout.for_request(), callback..., detail::ErrorOut(error));
         });
     }
@@ -142,22 +141,22 @@ public:
         });
     }
     /// Executes a transaction. Conditions that do not hold are not an error: TxnResult::succeeded is then false. But if
-    /// guards are the only conditions and there are no operations for `otherwise`, a guard that does not hold is the
-    /// error LOST.
+    /// guards (conditions that a lock or leadership is still held) are the only conditions and there are no operations
+    /// for `otherwise`, a guard that does not hold is the error LOST.
     TxnResult commit(const Txn &txn, Timeout timeout, Error &error) const noexcept
     {
         using Result = detail::Handle<gocore_etcd_txn_result, gocore_etcd_txn_result_free>;
         const Result result = detail::catch_oom(error, [&] {
             const detail::CTxn c_value(txn, error);
-            gocore_etcd_txn_result *given = nullptr;
+            gocore_etcd_txn_result *c_result = nullptr;
             if (!error)
-                gocore_etcd_kv_txn(client_, c_value.get(), timeout.for_request(), &given, detail::ErrorOut(error));
-            return Result(given);
+                gocore_etcd_kv_txn(client_, c_value.get(), timeout.for_request(), &c_result, detail::ErrorOut(error));
+            return Result(c_result);
         });
         if (!result)
             return TxnResult();
         // The transaction was executed, even if there is no memory for the copy.
-        return detail::catch_oom(error, [&] { return TxnResult(result.get()); }, true);
+        return detail::catch_oom(error, [&] { return TxnResult(result.get()); }, /*maybe_applied=*/true);
     }
     /// As commit, without blocking; see get_async. The handler is `handler(TxnResult, Error)`.
     template <typename Handler>
@@ -171,8 +170,9 @@ public:
                 return gocore_etcd_kv_txn_async(client_, c_value.get(), timeout.for_request(), callback...,
                                                 detail::ErrorOut(error));
             };
-            return detail::call_async_copying_result<TxnResult, gocore_etcd_txn_result, gocore_etcd_txn_result_free, detail::copy_of,
-                                     true>(std::forward<Handler>(handler), error, start);
+            return detail::call_async_copying_result<TxnResult, gocore_etcd_txn_result, gocore_etcd_txn_result_free,
+                                                     detail::copy_of, /*writes=*/true>(
+                std::forward<Handler>(handler), error, start);
         });
     }
 

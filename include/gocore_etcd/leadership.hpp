@@ -1,4 +1,4 @@
-// A leadership: whether it is still held, proclaiming, guarded writes and resigning.
+// A leadership: whether it is still held, proclaiming, writing only while it is held, and resigning.
 #ifndef GOCORE_ETCD_LEADERSHIP_HPP
 #define GOCORE_ETCD_LEADERSHIP_HPP
 

@@ -3,10 +3,10 @@
 use super::value::{Map, Value};
 
 /// The only key of a map that represents a float without a JSON form.
-const FLOAT: &str = "$float";
+const FLOAT_KEY: &str = "$float";
 
 pub(crate) fn parse(json: &str) -> Result<Value, serde_json::Error> {
-    serde_json::from_str(json).map(read)
+    serde_json::from_str(json).map(decode_value)
 }
 
 /// Whether the text has so many digits in a row that they may be an integer of more than 64 bits.
@@ -24,7 +24,7 @@ pub(crate) fn write_value(value: &Value) -> String {
 }
 
 /// The float that a word stands for, in a map with the key `$float`.
-fn non_finite(word: &str) -> Option<f64> {
+fn parse_non_finite(word: &str) -> Option<f64> {
     match word {
         "inf" => Some(f64::INFINITY),
         "-inf" => Some(f64::NEG_INFINITY),
@@ -35,24 +35,27 @@ fn non_finite(word: &str) -> Option<f64> {
 
 /// Whether a map looks like the representation of a float, with any number of `$`. If a document contains such a map
 /// itself, its key gets one more `$` when it is written, and loses it when it is read.
-fn is_non_finite(entries: &Map) -> bool {
+fn looks_like_encoded_float(entries: &Map) -> bool {
     matches!(entries.first_key_value(), Some((key, Value::Text(word)))
-        if entries.len() == 1 && key.starts_with('$') && key.trim_start_matches('$') == "float" && non_finite(word).is_some())
+        if entries.len() == 1 && key.starts_with('$') && key.trim_start_matches('$') == "float"
+            && parse_non_finite(word).is_some())
 }
 
-fn read(value: Value) -> Value {
+fn decode_value(value: Value) -> Value {
     match value {
-        Value::List(items) => Value::List(items.into_iter().map(read).collect()),
-        Value::Map(entries) if is_non_finite(&entries) => match entries.get(FLOAT).and_then(Value::as_str) {
-            Some(word) => non_finite(word).map_or(Value::Null, Value::Float),
-            None => Value::Map(entries.into_iter().map(|(key, word)| (key[1..].to_owned(), word)).collect()),
-        },
-        Value::Map(entries) => Value::Map(entries.into_iter().map(|(key, value)| (key, read(value))).collect()),
+        Value::List(items) => Value::List(items.into_iter().map(decode_value).collect()),
+        Value::Map(entries) if looks_like_encoded_float(&entries) => {
+            match entries.get(FLOAT_KEY).and_then(Value::as_str) {
+                Some(word) => parse_non_finite(word).map_or(Value::Null, Value::Float),
+                None => Value::Map(entries.into_iter().map(|(key, word)| (key[1..].to_owned(), word)).collect()),
+            }
+        }
+        Value::Map(entries) => Value::Map(entries.into_iter().map(|(key, value)| (key, decode_value(value))).collect()),
         scalar => scalar,
     }
 }
 
-/// The inverse of [`read`].
+/// The inverse of [`decode_value`].
 fn encode_value(value: &Value) -> Value {
     match value {
         Value::Float(float) if !float.is_finite() => {
@@ -63,7 +66,7 @@ fn encode_value(value: &Value) -> Value {
             } else {
                 "-inf"
             };
-            Value::Map(Map::from([(FLOAT.to_owned(), word.into())]))
+            Value::Map(Map::from([(FLOAT_KEY.to_owned(), word.into())]))
         }
         Value::List(items) => Value::List(items.iter().map(encode_value).collect()),
         Value::Map(entries) => Value::Map(encode_map(entries)),
@@ -72,7 +75,7 @@ fn encode_value(value: &Value) -> Value {
 }
 
 fn encode_map(entries: &Map) -> Map {
-    let extra = if is_non_finite(entries) { "$" } else { "" };
+    let extra = if looks_like_encoded_float(entries) { "$" } else { "" };
     entries.iter().map(|(key, value)| (format!("{extra}{key}"), encode_value(value))).collect()
 }
 

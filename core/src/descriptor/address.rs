@@ -1,4 +1,4 @@
-//! Finds addresses that only the program itself can use.
+//! Detects addresses of service instances that other machines cannot connect to, such as `0.0.0.0:80` or `:80`.
 
 use std::net::{IpAddr, Ipv6Addr};
 

@@ -2,7 +2,7 @@
 //!
 //! This relies on the conventions at the top of gocore_etcd.h ("the conventions" below): a pointer that is not NULL
 //! points to a value of its type for as long as the call runs. Everything that can be checked is checked, and the error
-//! names the argument.
+//! names the argument. `op` is the name of the operation, for errors.
 
 use std::borrow::Cow;
 use std::ffi::{CStr, c_char, c_void};
@@ -41,17 +41,17 @@ pub(crate) fn optional_handle<T: Handle>(op: &'static str, handle: *const T) -> 
     handle.shared().get(op).map(|shared| Some(Arc::clone(shared)))
 }
 
-/// Reads a value from a handle. Returns `zero` for NULL and after a panic.
-pub(crate) fn getter<T, R>(handle: *const T, zero: R, read: impl FnOnce(&T) -> R) -> R {
+/// Reads a value from a handle. Returns `fallback` for NULL and after a panic.
+pub(crate) fn getter<T, R>(handle: *const T, fallback: R, read: impl FnOnce(&T) -> R) -> R {
     // SAFETY: by the header's conventions it is NULL or a live handle of this type.
-    let Some(handle) = (unsafe { handle.as_ref() }) else { return zero };
-    catch_unwind(AssertUnwindSafe(|| read(handle))).unwrap_or(zero)
+    let Some(handle) = (unsafe { handle.as_ref() }) else { return fallback };
+    catch_unwind(AssertUnwindSafe(|| read(handle))).unwrap_or(fallback)
 }
 
 /// As [`getter`], with signals blocked, for a value that the runtime changes under a lock.
-pub(crate) fn getter_with_signals_blocked<T, R>(handle: *const T, zero: R, read: impl FnOnce(&T) -> R) -> R {
+pub(crate) fn getter_with_signals_blocked<T, R>(handle: *const T, fallback: R, read: impl FnOnce(&T) -> R) -> R {
     let _blocked = BlockedSignals::new();
-    getter(handle, zero, read)
+    getter(handle, fallback, read)
 }
 
 /// A UTF-8 string that ends with NUL.

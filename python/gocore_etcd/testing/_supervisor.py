@@ -4,7 +4,7 @@ This is a program of its own. Linux could kill etcd together with the tests (PR_
 as the thread that started etcd exits. Other systems cannot.
 
 Arguments: the pid of the tests' process, a directory to remove after that process, and the command. Each byte on
-standard input is a command. An empty line on standard output says that etcd is frozen.
+standard input is FREEZE, RESUME or KILL. An empty line on standard output says that etcd is frozen (SIGSTOP).
 """
 
 import ctypes
@@ -41,26 +41,26 @@ def _has_ended(etcd: int) -> bool:
 
 def main() -> None:
     """Run etcd until it exits, or until the test process stops it or exits."""
-    tests, directory, *command = sys.argv[1:]
-    changed, wake = os.pipe()
-    os.set_blocking(wake, False)
-    signal.set_wakeup_fd(wake)
+    tests_pid, directory, *command = sys.argv[1:]
+    wakeup_reader, wakeup_writer = os.pipe()
+    os.set_blocking(wakeup_writer, False)
+    signal.set_wakeup_fd(wakeup_writer)
     signal.signal(signal.SIGCHLD, lambda *_: None)
     etcd = _start(command)
     while not _has_ended(etcd):
-        ready, _, _ = select.select([0, changed], [], [], 1)
-        if changed in ready:
-            os.read(changed, 1)
-        order = os.read(0, 1) if 0 in ready else None
-        if order == FREEZE:
+        ready, _, _ = select.select([0, wakeup_reader], [], [], 1)
+        if wakeup_reader in ready:
+            os.read(wakeup_reader, 1)
+        control_byte = os.read(0, 1) if 0 in ready else None
+        if control_byte == FREEZE:
             os.kill(etcd, signal.SIGSTOP)
-        elif order == RESUME:
+        elif control_byte == RESUME:
             os.kill(etcd, signal.SIGCONT)
         # A child of the tests' process may have inherited the pipe. Then it stays open after the end of that process.
-        elif order is not None or os.getppid() != int(tests):
+        elif control_byte is not None or os.getppid() != int(tests_pid):
             os.kill(etcd, signal.SIGKILL)
             os.waitpid(etcd, 0)
-            if order != KILL:
+            if control_byte != KILL:
                 shutil.rmtree(directory, ignore_errors=True)
             return
 

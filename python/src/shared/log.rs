@@ -27,10 +27,10 @@ impl Log {
     #[new]
     fn new() -> Self {
         let (log, wake) = (bridge::Log::new(LogLevel::Debug), Arc::new(CompletionQueue::default()));
-        let woken = wake.clone();
+        let wake_sender = wake.clone();
         log.listen(move || {
             // This fails if the queue is closed. Then the program is exiting and the log has no reader.
-            let _ = woken.push(());
+            let _ = wake_sender.push(());
         });
         Self(ForkGuarded::new(Inner { log, wake }))
     }
@@ -43,7 +43,7 @@ impl Log {
             inner.wake.take(Duration::MAX)?;
             // Take all records: the next wake-up comes only after the buffer was empty.
             let (records, dropped) = inner.log.take(usize::MAX);
-            Some((records.into_iter().map(line).collect(), dropped))
+            Some((records.into_iter().map(to_line).collect(), dropped))
         })
     }
 
@@ -55,17 +55,17 @@ impl Log {
     }
 }
 
-fn line(record: LogRecord) -> Line {
+fn to_line(record: LogRecord) -> Line {
     let number = match record.level {
         LogLevel::Error => 40,
         LogLevel::Warn => 30,
         LogLevel::Info => 20,
         LogLevel::Debug => 10,
     };
-    let (sentence, details) = record.text.split_at(record.message_length);
+    let (message, details) = record.text.split_at(record.message_length);
     let text = match details.trim_start() {
-        "" => sentence.to_owned(),
-        details => format!("{sentence} ({details})"),
+        "" => message.to_owned(),
+        details => format!("{message} ({details})"),
     };
     (number, record.target, text)
 }

@@ -49,7 +49,7 @@ def test_an_instance_is_in_etcd_until_it_is_deregistered(client, stored):
 
 
 @each_api
-def test_a_block_deregisters_at_its_end(client, stored):
+def test_a_with_block_deregisters_at_its_end(client, stored):
     with pytest.raises(ZeroDivisionError), client.register(INSTANCE) as registration:
         assert client.leases.time_to_live(stored(registration).lease).granted_ttl == 15
         raise ZeroDivisionError

@@ -49,28 +49,29 @@ def test_no_call_starts_after_cancel_even_inside_the_handler(client, watched_ran
     subscription.cancel()
     subscription.cancel()
     release.set()
-    own, known, cancelled = [], threading.Event(), threading.Event()
-    itself = client.kv.watch(
-        watched_range, lambda update: (own.append(update), known.wait(), itself.cancel(), cancelled.set())
+    own_updates, assigned, cancelled = [], threading.Event(), threading.Event()
+    self_cancelling = client.kv.watch(
+        watched_range,
+        lambda update: (own_updates.append(update), assigned.wait(), self_cancelling.cancel(), cancelled.set()),
     )
-    known.set()
+    assigned.set()
     assert cancelled.wait(WAIT_TIMEOUT)
     done = threading.Event()
     with client.kv.watch(watched_range, lambda update: isinstance(update, Changes) and done.set()):
         while not done.is_set():
             client.kv.put(client.key("w", "a"), b"")
     assert len(received) == 1
-    assert len(own) == 1
+    assert len(own_updates) == 1
 
 
 def test_a_slow_handler_delays_no_other_and_catches_up(client, watched_range, until):
     local_copy, release, quick = LocalCopy(), threading.Event(), queue.SimpleQueue()
-    last = [None]
+    last_revision = [None]
     caught_up = threading.Event()
 
     def slow(update):
         local_copy.update(update)
-        if local_copy.revision == last[0]:
+        if local_copy.revision == last_revision[0]:
             caught_up.set()
         elif local_copy.keys:
             release.wait(300)
@@ -78,9 +79,9 @@ def test_a_slow_handler_delays_no_other_and_catches_up(client, watched_range, un
     with client.kv.watch(watched_range, slow), client.kv.watch(watched_range, quick.put):
         client.kv.put(client.key("w", "begin"), b"")
         until(lambda: local_copy.keys)
-        put_many(client, 60)
-        last[0] = client.kv.put(client.key("w", "end"), b"")
-        while getattr(quick.get(timeout=WAIT_TIMEOUT), "revision", 0) < last[0]:
+        put_many(client, revisions=60)
+        last_revision[0] = client.kv.put(client.key("w", "end"), b"")
+        while getattr(quick.get(timeout=WAIT_TIMEOUT), "revision", 0) < last_revision[0]:
             pass
         release.set()
         assert caught_up.wait(WAIT_TIMEOUT)
@@ -114,5 +115,5 @@ def test_a_subscription_without_references_continues_until_the_client_is_closed(
         assert next(seen).revision == revision
     until(lambda: waiting >= set(gocore_etcd._internal.shared.dispatch._state.waiting), "the end of the subscription")
     assert received.empty()
-    # The loggers of the core's records have longer names.
+    # The loggers for records from the Rust core have longer names.
     assert not [record for record in caplog.records if record.name == "gocore_etcd"]

@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 
 /// The index in `pids` of the process whose socket has the local address `address`.
 pub(super) fn owner(address: SocketAddr, pids: &[Arc<AtomicU32>]) -> Option<usize> {
-    let socket = format!("socket:[{}]", inode(address.port())?);
+    let socket = format!("socket:[{}]", socket_inode(address.port())?);
     pids.iter().position(|pid| {
         let Ok(open) = fs::read_dir(format!("/proc/{}/fd", pid.load(Relaxed))) else { return false };
         open.flatten().any(|fd| fs::read_link(fd.path()).is_ok_and(|target| target.as_os_str() == socket.as_str()))
@@ -16,7 +16,7 @@ pub(super) fn owner(address: SocketAddr, pids: &[Arc<AtomicU32>]) -> Option<usiz
 }
 
 /// The inode of the connected loopback socket with this local port.
-fn inode(port: u16) -> Option<String> {
+fn socket_inode(port: u16) -> Option<String> {
     let local = format!("0100007F:{port:04X}");
     let table = fs::read_to_string("/proc/net/tcp").ok()?;
     let rows = table.lines().map(|row| row.split_ascii_whitespace().collect::<Vec<_>>());

@@ -1,4 +1,4 @@
-//! Users: what they may do, and what etcd answers without a token or with an expired one.
+//! Users: what they may do, and what etcd answers without an auth token or with an expired one.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use tokio::time::sleep;
 
 use super::Responses;
 
-/// How long to send nothing, so that a token of one second expires. etcd checks once a second.
+/// How long to send nothing, so that an auth token with a TTL of one second expires. etcd checks once a second.
 const TOKEN_EXPIRY_WAIT: Duration = Duration::from_secs(3);
 
 /// What a user may do who has all permissions below `/go-core/` and none elsewhere.

@@ -49,6 +49,7 @@ async fn a_server_is_trusted_if_the_configured_authority_has_signed_its_certific
 async fn without_an_authority_in_the_configuration_the_systems_roots_are_trusted() {
     let pki = Pki::new();
     let server = Server::start(ServerOptions::new().tls(&pki)).await;
+    // The agent is a client in a process of its own, so it can have its own environment.
     let agent = |roots: &Path| {
         let mut command = Command::new(env!("CARGO_BIN_EXE_agent"));
         command.args(["/go-core", &server.endpoint()]).env_remove("SSL_CERT_DIR").env("SSL_CERT_FILE", roots);
@@ -130,8 +131,8 @@ async fn a_renewed_client_certificate_is_used_by_the_next_connection_and_a_broke
     };
     renew(&pki.client);
     let tls = tls_with_ca(&pki).cert(cert.as_path()).key(key.as_path());
-    let through = ClientConfig::new([format!("https://{}", proxy.address())]).tls(tls).request_timeout(WAIT_TIMEOUT);
-    let client = connect_with(through).await;
+    let config = ClientConfig::new([format!("https://{}", proxy.address())]).tls(tls).request_timeout(WAIT_TIMEOUT);
+    let client = connect_with(config).await;
     // If the new certificate cannot be read, the old one stays in use.
     let log = Log::capture("gocore_etcd_core=debug");
     std::fs::write(&cert, "half a certif").expect("written");
@@ -143,14 +144,14 @@ async fn a_renewed_client_certificate_is_used_by_the_next_connection_and_a_broke
     renew(&pki.foreign_client);
     proxy.drop_connections();
     // The alert may be lost with the connection. A later attempt then receives it.
-    let asking = async {
+    let refused_reads = async {
         loop {
             client.kv().get("/k").await.expect_err("refused");
         }
     };
     tokio::select! {
         _ = log.until(WAIT_TIMEOUT, &["DEBUG", "connection lost", "received fatal alert"]) => {}
-        () = asking => {}
+        () = refused_reads => {}
     }
     renew(&pki.client);
     proxy.drop_connections();

@@ -1,4 +1,4 @@
-//! A changed list loses nothing that is stored, and stores nothing from another layer.
+//! A changed list loses nothing that is stored, and stores nothing from another layer, such as overrides.
 
 use gocore_etcd_core::ErrorKind;
 use gocore_etcd_core::config::{Document, Manager};
@@ -29,7 +29,7 @@ fn stored(directory: &Directory) -> String {
     Document::from_yaml(&directory.read()).unwrap().to_yaml()
 }
 
-fn yaml(yaml: &str) -> String {
+fn normalized_yaml(yaml: &str) -> String {
     Document::from_yaml(yaml).unwrap().to_yaml()
 }
 
@@ -42,7 +42,7 @@ async fn items_that_change_and_move_keep_their_unknown_fields_as_written_or_noth
     assert_eq!(directory.read(), STORED);
     manager.update(|_| pool(&[("b", "r"), ("a", "s")])).await.unwrap();
     let expected = "servers: [{name: b, host: r, version: 2.20}, {name: a, host: s, version: 1.10}]";
-    assert_eq!(stored(&directory), yaml(expected));
+    assert_eq!(stored(&directory), normalized_yaml(expected));
 }
 
 #[tokio::test]
@@ -51,7 +51,7 @@ async fn with_strict_defaults_items_keep_the_fields_that_the_default_items_lack(
     let defaults = json!({"servers": [{"name": "", "host": ""}]});
     let manager = Manager::new("app", defaults).path(directory.path()).strict(true);
     manager.update(|_| json!({"servers": [{"name": "b", "host": "r"}]})).await.unwrap();
-    assert_eq!(stored(&directory), yaml("servers: [{name: b, host: r, version: 2.20}]"));
+    assert_eq!(stored(&directory), normalized_yaml("servers: [{name: b, host: r, version: 2.20}]"));
 }
 
 #[tokio::test]
@@ -71,5 +71,5 @@ async fn scalars_that_move_stay_as_they_were_written() {
     let directory = Directory::with("v: [1.10, 01234, NO, a]\n");
     let manager = Manager::new("app", json!({"v": []})).path(directory.path());
     manager.update(|_| json!({"v": ["a", false, 668, 1.1]})).await.unwrap();
-    assert_eq!(stored(&directory), yaml("v: [a, NO, 01234, 1.10]"));
+    assert_eq!(stored(&directory), normalized_yaml("v: [a, NO, 01234, 1.10]"));
 }

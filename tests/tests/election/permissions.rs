@@ -15,6 +15,7 @@ async fn a_missing_permission_is_reported_once_and_the_client_continues_when_it_
     let server = Server::restricted().await;
     let client = client_of_user(&server).await;
     let mut observation = client.observe("k").expect("observe");
+    // A candidacy campaigns in the background until it resigns.
     let mut candidacy = client.candidacy("k", "me", TTL).expect("candidacy");
     let denied = |error: gocore_etcd_core::Error| assert_eq!(error.kind(), ErrorKind::PermissionDenied, "{error}");
 
@@ -23,8 +24,8 @@ async fn a_missing_permission_is_reported_once_and_the_client_continues_when_it_
     denied(timeout(WAIT_TIMEOUT, observation.next()).await.expect("in time").expect_err("observe"));
     assert!(timeout(Duration::from_millis(300), observation.next()).await.is_err(), "reported once");
     let mut reported = Vec::new();
-    while let Ok(news) = timeout(Duration::from_millis(500), candidacy.changed()).await {
-        reported.push(news.map_err(|error| error.kind()));
+    while let Ok(change) = timeout(Duration::from_millis(500), candidacy.changed()).await {
+        reported.push(change.map_err(|error| error.kind()));
     }
     reported.sort_by_key(Result::is_ok);
     assert_eq!(reported, [Err(ErrorKind::PermissionDenied), Ok(CandidacyState::Waiting { place: None })], "once each");

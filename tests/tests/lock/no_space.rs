@@ -15,7 +15,7 @@ const TTL: Duration = Duration::from_secs(20);
 
 /// Writes until etcd is full. It may refuse a write for lack of space although it has applied it.
 async fn fill(client: &Client) {
-    // All blocks that are in flight at the same time exceed the quota together, so that etcd may apply some.
+    // The values that are in flight at the same time exceed the quota together, so that etcd may apply some.
     let mut writers = JoinSet::new();
     for task in 0..64 {
         let kv = client.kv();
@@ -66,7 +66,8 @@ async fn a_full_etcd_keeps_owners_refuses_new_ones_and_works_again_when_it_has_s
     // A client of its own, so that so much data does not delay the renewals of the others.
     fill(&client_of(&server).await).await;
 
-    // In an existing session, the server refuses the key; in a new session, the lease.
+    // Locks with the same TTL share a lease (a session). In an existing session, the server refuses the key; in a new
+    // session, the lease.
     for (session, ttl) in [("warm", TTL), ("cold", 2 * TTL)] {
         for kind in KINDS {
             let refused =
@@ -75,14 +76,14 @@ async fn a_full_etcd_keeps_owners_refuses_new_ones_and_works_again_when_it_has_s
             kind.until_contenders(&etcd, "new", 0).await;
         }
     }
-    let mut next = Vec::new();
+    let mut next_owners = Vec::new();
     for (kind, owned, waiter) in contending {
         assert!(owned.is_held() && !waiter.is_finished());
         owned.release().await.expect("a delete is allowed");
-        next.push((kind, outcome(waiter).await.expect("its turn")));
+        next_owners.push((kind, outcome(waiter).await.expect("its turn")));
     }
     free_space(&etcd).await;
-    for (kind, owned) in next {
+    for (kind, owned) in next_owners {
         assert!(owned.is_held());
         owned.release().await.expect("release");
         let again =

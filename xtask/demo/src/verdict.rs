@@ -1,10 +1,10 @@
-//! Collects the promises of a part and whether they held.
+//! Collects the promises (guarantees of the library) that a part of the demo demonstrates, and whether they held.
 
 use anyhow::{Result, anyhow};
 
 use super::output::Output;
 
-/// The results of a part, in order.
+/// The results of a part of the demo, in order.
 #[derive(Default)]
 pub(crate) struct Verdict {
     findings: Vec<Finding>,
@@ -13,19 +13,19 @@ pub(crate) struct Verdict {
 struct Finding {
     promise: &'static str,
     held: bool,
-    seen: String,
+    observed: String,
 }
 
 impl Verdict {
-    pub(crate) fn add(&mut self, promise: &'static str, held: bool, seen: String) {
-        self.findings.push(Finding { promise, held, seen });
+    pub(crate) fn add(&mut self, promise: &'static str, held: bool, observed: String) {
+        self.findings.push(Finding { promise, held, observed });
     }
 
     /// Prints all results. Returns the number of promises that did not hold.
     pub(crate) fn print(&self, output: &Output) -> usize {
         output.heading("Did each promise hold?");
-        for Finding { promise, held, seen } in &self.findings {
-            output.verdict(promise, *held, seen);
+        for Finding { promise, held, observed } in &self.findings {
+            output.verdict(promise, *held, observed);
         }
         self.findings.iter().filter(|finding| !finding.held).count()
     }

@@ -22,6 +22,6 @@ pub fn build_for(platform: Platform, profile: &str) -> Result<PathBuf> {
     cargo.current_dir(workspace()).args(["--locked", "--package", "gocore-etcd-cli", "--bin", NAME]);
     remove_package_env(cargo.args(["--profile", profile]));
     // The dependencies are built with the flags of the library. Only the program itself decides how musl is linked.
-    let linked = ["-C", "target-feature=+crt-static", "-C", "strip=symbols"];
-    build_files_with(cargo, &linked, [NAME]).map(|[program]| program)
+    let link_flags = ["-C", "target-feature=+crt-static", "-C", "strip=symbols"];
+    build_files_with(cargo, &link_flags, [NAME]).map(|[program]| program)
 }

@@ -18,8 +18,8 @@ pub(super) fn has_enough_free() -> bool {
         BOUNDS.set(Some(bounds));
         bounds
     });
-    let mark = 0u8;
-    let here = ptr::from_ref(&mark).addr();
+    let on_stack = 0u8;
+    let here = ptr::from_ref(&on_stack).addr();
     here < bounds.1 && here.saturating_sub(bounds.0) >= MIN_FREE_STACK
 }
 

@@ -46,7 +46,7 @@ pub(super) struct FileWatch {
 #[derive(PartialEq, Eq)]
 enum Report {
     Document(Map),
-    Nothing,
+    Missing,
     /// The message of an error.
     Error(String),
 }
@@ -102,7 +102,7 @@ impl FileWatch {
         }
         let report = match &found {
             Ok(Some(document)) => Report::Document(document.comparison_form()),
-            Ok(None) => Report::Nothing,
+            Ok(None) => Report::Missing,
             Err(error) => Report::Error(error.to_string()),
         };
         if self.reported.as_ref() == Some(&report) {

@@ -1,4 +1,4 @@
-//! Compares values with their defaults, for programs without types of their own. No I/O.
+//! Compares values with their defaults, for programs whose configuration is a plain map, not a struct. No I/O.
 
 use serde::Deserialize;
 
@@ -15,7 +15,7 @@ pub(super) struct Mismatches {
 }
 
 /// How many values a message names.
-const MAX_NAMED: usize = 10;
+const MAX_LISTED_MISMATCHES: usize = 10;
 
 impl Mismatches {
     /// With `strict`, all are refused. Otherwise only a map in place of a string or a number is.
@@ -30,10 +30,10 @@ impl Mismatches {
         (!self.refused.is_empty()).then(|| self.refused.join("; "))
     }
 
-    fn add_entries(&mut self, above: &str, map: &RawMap, defaults: &Map, strict: bool) {
+    fn add_entries(&mut self, path_prefix: &str, map: &RawMap, defaults: &Map, strict: bool) {
         for (key, default) in defaults {
             if let Some(value) = map.key_for_field(key, defaults).and_then(|key| map.entries.get(&key)) {
-                self.add(&format!("{above}{key}"), value, default, strict);
+                self.add(&format!("{path_prefix}{key}"), value, default, strict);
             }
         }
     }
@@ -50,7 +50,7 @@ impl Mismatches {
             (RawValue::List(items), Value::List(defaults)) => {
                 let default = typical_item(defaults).unwrap_or_default();
                 let items = items.iter().enumerate();
-                return items.for_each(|(at, item)| self.add(&format!("{path}[{at}]"), item, &default, strict));
+                return items.for_each(|(index, item)| self.add(&format!("{path}[{index}]"), item, &default, strict));
             }
             (_, Value::Int(_) | Value::Uint(_)) if strict && is_float => "an integer",
             _ => RawValue::from(default).kind(),
@@ -59,7 +59,7 @@ impl Mismatches {
         if found != expected {
             let is_refused = strict || (found == "a map" && matches!(expected, "a string" | "a number"));
             let list = if is_refused { &mut self.refused } else { &mut self.tolerated };
-            if list.len() < MAX_NAMED {
+            if list.len() < MAX_LISTED_MISMATCHES {
                 list.push(format!("{path}: expected {expected}, found {found}"));
             }
         }
@@ -119,10 +119,10 @@ pub(super) fn paths_without_field(values: &RawMap, fields: &Map) -> Vec<String> 
                 paths.extend(paths_without_field(below, fields).into_iter().map(|path| format!("{key}.{path}")));
             }
             (RawValue::List(items), Some(Value::List(converted))) if items.len() == converted.len() => {
-                for (at, pair) in items.iter().zip(converted).enumerate() {
+                for (index, pair) in items.iter().zip(converted).enumerate() {
                     if let (RawValue::Map(item), Value::Map(fields)) = pair {
                         let unknown = paths_without_field(&with_key_spelling_of(item, &fields.into()), fields);
-                        paths.extend(unknown.into_iter().map(|path| format!("{key}.{at}.{path}")));
+                        paths.extend(unknown.into_iter().map(|path| format!("{key}.{index}.{path}")));
                     }
                 }
             }

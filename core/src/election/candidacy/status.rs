@@ -26,6 +26,7 @@ impl Status {
         Self { state: CandidacyState::Waiting { place: None }, failure: None, failures: 0, leadership: None }
     }
 
+    /// `place` is the position in the election's queue.
     pub(super) fn queued(&mut self, place: u64) {
         self.state = CandidacyState::Waiting { place: Some(place) };
         self.failure = None;
@@ -86,7 +87,7 @@ impl Status {
     /// published the loss.
     pub(super) fn state(&self) -> CandidacyState {
         match (self.state, &self.leadership) {
-            (CandidacyState::Leading { .. }, Some(over)) if !over.is_leader() => match over.was_released() {
+            (CandidacyState::Leading { .. }, Some(ended)) if !ended.is_leader() => match ended.was_released() {
                 true => CandidacyState::Resigned,
                 false => CandidacyState::Lost,
             },

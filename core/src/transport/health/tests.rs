@@ -1,4 +1,5 @@
-//! Signals only trigger probes, verdicts change the state, and an endpoint that is down is always probed again.
+//! Signals (what requests observe) only trigger probes, verdicts (the results of probes) change the state, and an
+//! endpoint that is down is always probed again.
 
 use std::time::Duration;
 
@@ -8,6 +9,10 @@ use super::{Change, Health, HealthSignal, HealthState, MAX_PAUSE, MIN_PAUSE, NO_
 use crate::time::SuspendAwareInstant;
 
 const START: SuspendAwareInstant = SuspendAwareInstant::ZERO;
+const NO_JITTER: f64 = 0.5;
+/// Whether another endpoint is healthy.
+const HAS_ALTERNATIVE: bool = true;
+const NO_ALTERNATIVE: bool = false;
 
 fn at(millis: u64) -> SuspendAwareInstant {
     START.plus(Duration::from_millis(10_000 + millis))
@@ -15,7 +20,7 @@ fn at(millis: u64) -> SuspendAwareInstant {
 
 fn healthy() -> Health {
     let mut health = Health::new();
-    assert_eq!(health.apply_verdict(Verdict::Alive, at(0), 0.5, true), Change::None);
+    assert_eq!(health.apply_verdict(Verdict::Alive, at(0), NO_JITTER, HAS_ALTERNATIVE), Change::None);
     health
 }
 
@@ -42,7 +47,8 @@ fn a_slow_request_alone_never_marks_an_endpoint_down() {
     for second in 1..100 {
         assert_eq!(health.report(HealthSignal::Failed, at(second * 1000)), Change::None);
         assert_eq!(health.state(), HealthState::Suspect);
-        assert_eq!(health.apply_verdict(Verdict::Alive, at(second * 1000 + 1), 0.5, true), Change::None);
+        let change = health.apply_verdict(Verdict::Alive, at(second * 1000 + 1), NO_JITTER, HAS_ALTERNATIVE);
+        assert_eq!(change, Change::None);
         assert_eq!(health.state(), HealthState::Healthy);
     }
 }
@@ -60,39 +66,39 @@ fn a_refused_connection_marks_the_endpoint_down_but_keeps_its_streams() {
 fn a_silent_endpoint_loses_its_connections_each_time() {
     let mut health = healthy();
     health.report(HealthSignal::Failed, at(0));
-    assert_eq!(health.apply_verdict(Verdict::Silent, at(1000), 0.5, true), Change::Disconnect);
-    assert_eq!(health.apply_verdict(Verdict::Silent, at(2000), 0.5, true), Change::DisconnectAgain);
-    assert_eq!(health.apply_verdict(Verdict::Alive, at(3000), 0.5, true), Change::Recovered);
+    assert_eq!(health.apply_verdict(Verdict::Silent, at(1000), NO_JITTER, HAS_ALTERNATIVE), Change::Disconnect);
+    assert_eq!(health.apply_verdict(Verdict::Silent, at(2000), NO_JITTER, HAS_ALTERNATIVE), Change::DisconnectAgain);
+    assert_eq!(health.apply_verdict(Verdict::Alive, at(3000), NO_JITTER, HAS_ALTERNATIVE), Change::Recovered);
     assert_eq!((health.state(), health.due()), (HealthState::Healthy, None));
 }
 
 #[test]
 fn streams_are_not_closed_at_once_without_another_healthy_endpoint() {
     let mut health = healthy();
-    assert_eq!(health.apply_verdict(Verdict::Silent, at(0), 0.5, false), Change::MarkedDown);
-    assert_eq!(health.apply_verdict(Verdict::Silent, at(2000), 0.5, false), Change::DisconnectAgain);
+    assert_eq!(health.apply_verdict(Verdict::Silent, at(0), NO_JITTER, NO_ALTERNATIVE), Change::MarkedDown);
+    assert_eq!(health.apply_verdict(Verdict::Silent, at(2000), NO_JITTER, NO_ALTERNATIVE), Change::DisconnectAgain);
     let mut health = healthy();
-    health.apply_verdict(Verdict::NoQuorum, at(0), 0.5, false);
-    assert_eq!(health.apply_verdict(Verdict::NoQuorum, at(3000), 0.5, false), Change::MarkedDown);
+    health.apply_verdict(Verdict::NoQuorum, at(0), NO_JITTER, NO_ALTERNATIVE);
+    assert_eq!(health.apply_verdict(Verdict::NoQuorum, at(3000), NO_JITTER, NO_ALTERNATIVE), Change::MarkedDown);
 }
 
 #[test]
 fn a_member_without_quorum_is_avoided_and_later_marked_down() {
     let mut health = healthy();
     health.report(HealthSignal::Failed, at(0));
-    assert_eq!(health.apply_verdict(Verdict::NoQuorum, at(0), 0.5, true), Change::None);
-    assert_eq!(health.apply_verdict(Verdict::NoQuorum, at(2999), 0.5, true), Change::None);
+    assert_eq!(health.apply_verdict(Verdict::NoQuorum, at(0), NO_JITTER, HAS_ALTERNATIVE), Change::None);
+    assert_eq!(health.apply_verdict(Verdict::NoQuorum, at(2999), NO_JITTER, HAS_ALTERNATIVE), Change::None);
     assert_eq!(health.state(), HealthState::Suspect);
-    let lasting = at(0).plus(NO_QUORUM_TIMEOUT);
-    assert_eq!(health.apply_verdict(Verdict::NoQuorum, lasting, 0.5, true), Change::Disconnect);
+    let timed_out_at = at(0).plus(NO_QUORUM_TIMEOUT);
+    assert_eq!(health.apply_verdict(Verdict::NoQuorum, timed_out_at, NO_JITTER, HAS_ALTERNATIVE), Change::Disconnect);
     assert_eq!(health.state(), HealthState::Down);
-    assert_eq!(health.apply_verdict(Verdict::NoQuorum, lasting, 0.5, true), Change::None);
+    assert_eq!(health.apply_verdict(Verdict::NoQuorum, timed_out_at, NO_JITTER, HAS_ALTERNATIVE), Change::None);
 }
 
 #[test]
 fn a_response_from_an_endpoint_that_is_down_triggers_a_probe() {
     let mut health = healthy();
-    health.apply_verdict(Verdict::Silent, at(0), 0.5, true);
+    health.apply_verdict(Verdict::Silent, at(0), NO_JITTER, HAS_ALTERNATIVE);
     health.report(HealthSignal::Answered, at(5));
     assert_eq!(health.due(), Some(at(5)));
     assert_eq!(health.state(), HealthState::Down, "only the probe says that it is back");
@@ -107,7 +113,7 @@ fn dropped_requests_cause_few_probes_and_no_avoidance() {
         assert_eq!(health.state(), HealthState::Healthy);
         if health.due().is_some() {
             probes += 1;
-            health.apply_verdict(Verdict::Alive, at(milli), 0.5, true);
+            health.apply_verdict(Verdict::Alive, at(milli), NO_JITTER, HAS_ALTERNATIVE);
         }
     }
     assert_eq!(probes, 5);
@@ -138,12 +144,12 @@ proptest! {
     fn the_invariants_hold_for_any_sequence_of_events(events in prop::collection::vec((event(), 0u64..3000, 0.0..1.0f64, any::<bool>()), 1..60)) {
         let mut health = Health::new();
         let mut now = at(0);
-        for (event, pause, spread, has_alternative) in events {
+        for (event, pause, jitter, has_alternative) in events {
             now = now.plus(Duration::from_millis(pause));
             let before = health.state();
             let change = match event {
                 Event::HealthSignal(signal) => health.report(signal, now),
-                Event::Verdict(verdict) => health.apply_verdict(verdict, now, spread, has_alternative),
+                Event::Verdict(verdict) => health.apply_verdict(verdict, now, jitter, has_alternative),
             };
             let after = health.state();
             // An endpoint that is not healthy is probed again within the maximum pause.
@@ -154,8 +160,8 @@ proptest! {
                 prop_assert!(matches!(event, Event::Verdict(Verdict::Alive)));
             }
             // The change follows from the states before and after.
-            let left = before != HealthState::Down && after == HealthState::Down;
-            prop_assert_eq!(matches!(change, Change::MarkedDown | Change::Disconnect), left);
+            let went_down = before != HealthState::Down && after == HealthState::Down;
+            prop_assert_eq!(matches!(change, Change::MarkedDown | Change::Disconnect), went_down);
             prop_assert_eq!(change == Change::Recovered, before == HealthState::Down && after != HealthState::Down);
             // A signal never closes connections, because streams may still be working.
             if matches!(event, Event::HealthSignal(_)) {

@@ -103,7 +103,7 @@ pub(in crate::transport) struct Incoming {
     in_flight: Option<InFlightRequest>,
     /// The task that still sends the request.
     _upload: Option<AbortOnDropHandle<()>>,
-    has_trailers: bool,
+    data_ended: bool,
 }
 
 impl Incoming {
@@ -112,7 +112,7 @@ impl Incoming {
         in_flight: InFlightRequest,
         upload: Option<AbortOnDropHandle<()>>,
     ) -> Self {
-        Self { stream, in_flight: Some(in_flight), _upload: upload, has_trailers: false }
+        Self { stream, in_flight: Some(in_flight), _upload: upload, data_ended: false }
     }
 
     fn poll_trailers(&mut self, cx: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, h2::Error>>> {
@@ -124,14 +124,14 @@ impl Incoming {
         }))
     }
 
-    fn poll_part(&mut self, cx: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, h2::Error>>> {
-        if !self.has_trailers {
+    fn poll_data_or_trailers(&mut self, cx: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, h2::Error>>> {
+        if !self.data_ended {
             if let Some(data) = ready!(self.stream.poll_data(cx)) {
                 let data = data?;
                 self.stream.flow_control().release_capacity(data.len())?;
                 return Poll::Ready(Some(Ok(Frame::data(data))));
             }
-            self.has_trailers = true;
+            self.data_ended = true;
         }
         self.poll_trailers(cx)
     }
@@ -142,7 +142,7 @@ impl HttpBody for Incoming {
     type Error = Status;
 
     fn poll_frame(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, Status>>> {
-        let part = ready!(self.poll_part(cx));
+        let part = ready!(self.poll_data_or_trailers(cx));
         let Some(in_flight) = &self.in_flight else { return Poll::Ready(None) };
         in_flight.mark_received();
         let part = part.map(|part| part.map_err(|error| failure::unavailable(in_flight.explain(error))));

@@ -107,7 +107,7 @@ where
                     panic_for_a_test(op, "callback");
                     Ok(convert(result?, owner))
                 });
-                let described = |failure| {
+                let add_context = |failure| {
                     if writes {
                         mark_timed_out_write(failure, timeout, &key)
                     } else {
@@ -119,7 +119,7 @@ where
                     Err(failure) => {
                         let status = failure.kind().into();
                         allow_signals(|| {
-                            callback.call(user.data(), status, None, out::into_raw(described(failure).into()))
+                            callback.call(user.data(), status, None, out::into_raw(add_context(failure).into()))
                         });
                     }
                 }

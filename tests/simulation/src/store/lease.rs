@@ -70,8 +70,8 @@ impl Store {
         if request.id != 0 && self.leases.contains(request.id) {
             return Err(rpc_error::LEASE_EXISTS);
         }
-        let free = (1..).find(|id| !self.leases.contains(*id)).unwrap_or(1);
-        let (id, ttl) = (if request.id == 0 { free } else { request.id }, request.ttl.max(MIN_TTL));
+        let unused_id = (1..).find(|id| !self.leases.contains(*id)).unwrap_or(1);
+        let (id, ttl) = (if request.id == 0 { unused_id } else { request.id }, request.ttl.max(MIN_TTL));
         self.leases.0.insert(id, Lease { ttl, expiry: clock.after(ttl), keys: BTreeSet::new() });
         Ok(PbLeaseGrantResponse { header: None, id, ttl, error: String::new() })
     }

@@ -12,11 +12,12 @@ static void check_refused(gocore_etcd_config_source *source, const char *json, c
     gocore_etcd_error_free(err);
 }
 
-static void loaded_and_saved(gocore_etcd_client *client)
+static void test_load_and_save(gocore_etcd_client *client)
 {
-    static const char types[] = "{\"big\":18446744073709551615,\"empty\":{},\"float\":1.0,\"inf\":{\"$float\":\"inf\"},"
-                                "\"list\":[1,\"x\",null,true],\"nan\":{\"$float\":\"nan\"},\"server\":{\"port\":8080},"
-                                "\"text\":\"a\\u0000\xc3\xa9 \\\"q\\\"\"}";
+    static const char all_types[] =
+        "{\"big\":18446744073709551615,\"empty\":{},\"float\":1.0,\"inf\":{\"$float\":\"inf\"},"
+        "\"list\":[1,\"x\",null,true],\"nan\":{\"$float\":\"nan\"},\"server\":{\"port\":8080},"
+        "\"text\":\"a\\u0000\xc3\xa9 \\\"q\\\"\"}";
     gocore_etcd_config_source_options nested = GOCORE_ETCD_CONFIG_SOURCE_OPTIONS_INIT;
     gocore_etcd_config_save_options options = GOCORE_ETCD_CONFIG_SAVE_OPTIONS_INIT;
     gocore_etcd_config_source *source = (gocore_etcd_config_source *)&err_garbage;
@@ -31,9 +32,9 @@ static void loaded_and_saved(gocore_etcd_client *client)
     check_refused(source, "[1]", "json: ");
     check_refused(source, "{\"a\":\n   }", "json: expected value at line 2 column 4");
 
-    options.if_revision = -1;
-    EXPECT(OK, gocore_etcd_config_source_save(source, types, &options, 0, &first, &err));
-    CHECK(first > 0 && check_document(source, types) >= first);
+    options.if_revision = -1; /* only if nothing is stored */
+    EXPECT(OK, gocore_etcd_config_source_save(source, all_types, &options, 0, &first, &err));
+    CHECK(first > 0 && check_document(source, all_types) >= first);
     EXPECT(CONFLICT, gocore_etcd_config_source_save(source, "{\"a\":2}", &options, 0, &second, &err));
     CHECK(second == 0);
     options.if_revision = first;
@@ -62,7 +63,7 @@ static void on_change(void *user_data, const gocore_etcd_config_change *change, 
     gocore_etcd_config_change_free(kept);
 }
 
-static gocore_etcd_subscription *follow(gocore_etcd_config_source *source)
+static gocore_etcd_subscription *start_watch(gocore_etcd_config_source *source)
 {
     gocore_etcd_subscription *subscription;
     record_init(&record);
@@ -78,7 +79,7 @@ static void test_watch(gocore_etcd_client *client)
     gocore_etcd_subscription *subscription;
     int64_t revision = save(source, "{\"a\":{\"b\":1,\"c\":2}}");
 
-    subscription = follow(source);
+    subscription = start_watch(source);
     CHECK(wait_for_text(&record, "{\"a\":{\"b\":1,\"c\":2}} a.b a.c").number >= revision);
     revision = save(source, "{\"a\":{\"b\":1,\"d\":3}}");
     CHECK(wait_for_text(&record, "{\"a\":{\"b\":1,\"d\":3}} a.c a.d").number == revision);
@@ -102,7 +103,7 @@ static void on_saved(void *user_data, gocore_etcd_status status, int64_t revisio
     record_result(user_data, status, revision, NULL, err);
 }
 
-static void without_blocking(gocore_etcd_client *client)
+static void test_async_load_and_save(gocore_etcd_client *client)
 {
     gocore_etcd_config_source *source = open_source(client, "async");
     struct call loaded;
@@ -123,7 +124,7 @@ static void without_blocking(gocore_etcd_client *client)
 }
 
 /* A YAML file, without any client. */
-static void in_a_file(void)
+static void test_file_source(void)
 {
     char directory[200];
     gocore_etcd_config_source *source = open_file(fresh_directory(directory), "app");
@@ -133,7 +134,7 @@ static void in_a_file(void)
     options.if_revision = 7;
     EXPECT(UNSUPPORTED, gocore_etcd_config_source_save(source, "{}", &options, 0, NULL, &err));
     CHECK(save(source, "{\"Server\":{\"port\":80}}") == 0 && check_document(source, "{\"Server\":{\"port\":80}}") == 0);
-    subscription = follow(source);
+    subscription = start_watch(source);
     wait_for_text(&record, "{\"Server\":{\"port\":80}} server.port");
     write_file(directory, "app", "server:\n  port: 81 # by hand\n");
     wait_for_text(&record, "{\"server\":{\"port\":81}} server.port");
@@ -146,11 +147,11 @@ int main(int argc, char **argv)
 {
     gocore_etcd_client *client;
     CHECK(argc > 1);
-    in_a_file();
+    test_file_source();
     client = connect_to(argv);
-    loaded_and_saved(client);
+    test_load_and_save(client);
     test_watch(client);
-    without_blocking(client);
+    test_async_load_and_save(client);
     close_and_free(client);
     return 0;
 }

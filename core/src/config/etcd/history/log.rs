@@ -1,4 +1,7 @@
-//! The entries of a history, and what a save adds to them and prunes. No I/O.
+//! The entries of a configuration's history, and what a save adds to them and prunes. No I/O.
+//!
+//! An entry describes a version; the version's stored content is its copy. "Changes by others" are those of programs
+//! that record no history.
 
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
@@ -38,7 +41,7 @@ impl HistoryOptions {
         self
     }
 
-    /// Sets how many bytes all copies may have together. Default: 8 MiB.
+    /// Sets how many bytes the stored contents of all versions may have together. Default: 8 MiB.
     pub fn max_bytes(mut self, max_bytes: u64) -> Self {
         self.max_bytes = Some(max_bytes);
         self
@@ -65,7 +68,7 @@ impl HistoryOptions {
 pub struct ConfigVersion {
     /// Counts from 1.
     pub version: i64,
-    /// The revision of the save. For changes by others, that of their newest value.
+    /// The revision of the save. For changes by others ([`Self::by_others`]), that of their newest value.
     pub revision: i64,
     /// When it was recorded, by the clock of the recording host.
     pub time: SystemTime,
@@ -78,9 +81,9 @@ pub struct ConfigVersion {
     pub action: String,
     /// The message of the save; may be empty.
     pub message: String,
-    /// Whether programs without a history wrote this state, with one or several changes.
+    /// Whether programs that record no history wrote this state, with one or several changes.
     pub by_others: bool,
-    /// The size of the copy in bytes. 0 for a deletion.
+    /// The size of this version's stored content in bytes. 0 for a deletion.
     pub size: u64,
 }
 
@@ -203,7 +206,7 @@ impl Log {
             let Some(record) = record else { continue };
             let (version, size, digest) = (addition.log.next_version(), bytes.len() as u64, copy::digest(&bytes));
             let record = Record { size, digest: digest.clone(), max_versions, max_bytes, ..record };
-            addition.log.entries.push(Entry { version, revision: NEW, record: Some(Arc::new(record)) });
+            addition.log.entries.push(Entry { version, revision: UNCOMMITTED, record: Some(Arc::new(record)) });
             addition.copies.extend((size > 0).then_some(NewCopy { version, digest, bytes }));
         }
         if addition.added().next().is_some() {
@@ -226,7 +229,7 @@ impl Log {
 }
 
 /// The placeholder revision of an entry that a save puts. It is replaced by the revision of the save.
-const NEW: i64 = 0;
+const UNCOMMITTED: i64 = 0;
 
 /// What one save records: the changes by others, its own change, both or nothing.
 pub(super) struct Addition {
@@ -244,7 +247,7 @@ pub(super) struct NewCopy {
 
 impl Addition {
     pub(super) fn added(&self) -> impl Iterator<Item = &Entry> {
-        self.log.entries.iter().filter(|entry| entry.revision == NEW)
+        self.log.entries.iter().filter(|entry| entry.revision == UNCOMMITTED)
     }
 
     /// The operations of the save, except for putting the copies.
@@ -263,9 +266,9 @@ impl Addition {
         // Saves that were interrupted may have left copies for the same versions.
         let mut start = keys.version_copies_prefix(first.version).into_bytes();
         for copy in &self.copies {
-            let own = keys.copy_prefix(copy.version, &copy.digest).into_bytes();
-            let end = prefix_end(&own);
-            delete(std::mem::replace(&mut start, end), own);
+            let kept_prefix = keys.copy_prefix(copy.version, &copy.digest).into_bytes();
+            let end = prefix_end(&kept_prefix);
+            delete(std::mem::replace(&mut start, end), kept_prefix);
         }
         delete(start, prefix_end(keys.copies_prefix().as_bytes()));
         ops
@@ -273,7 +276,8 @@ impl Addition {
 
     /// The log after the save has succeeded at this revision.
     pub(super) fn committed_at(mut self, revision: i64) -> Log {
-        self.log.entries.iter_mut().filter(|entry| entry.revision == NEW).for_each(|entry| entry.revision = revision);
+        let added = self.log.entries.iter_mut().filter(|entry| entry.revision == UNCOMMITTED);
+        added.for_each(|entry| entry.revision = revision);
         Log { revision, ..self.log }
     }
 }
