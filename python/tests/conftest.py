@@ -95,12 +95,15 @@ def call_with_interrupt():
     return _call_with_interrupt
 
 
-def _call_with_interrupt(call, step, wanted):
-    """Make a call. Raise KeyboardInterrupt before a bytecode of the ``wanted`` code. Return (result, interrupt)."""
+def _call_with_interrupt(call, step, is_traced):
+    """Make a call, and return (result, interrupt).
+
+    KeyboardInterrupt is raised before bytecode number ``step``, counting only code objects that ``is_traced`` accepts.
+    """
     steps = itertools.count()
 
     def trace(frame, event, _):
-        if not wanted(frame.f_code):
+        if not is_traced(frame.f_code):
             return None
         frame.f_trace_opcodes = True
         if event == "opcode" and next(steps) == step:
@@ -168,7 +171,7 @@ def watched_range(client):
 
 @pytest.fixture(params=["etcd", "file"])
 def source(api, request, tmp_path):
-    """An empty source of each kind."""
+    """An empty configuration source of each kind."""
     if request.param == "file":
         return api.FileSource(tmp_path, "billing")
     return request.getfixturevalue("client").config_source("billing")
@@ -181,7 +184,7 @@ def config_dir(tmp_path):
 
 @pytest.fixture
 def make_manager(api, config_dir):
-    """Create managers, and reset them at the end."""
+    """Create configuration managers, and reset them at the end."""
     made = []
 
     def make_manager(defaults=None, **options):

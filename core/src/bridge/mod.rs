@@ -6,11 +6,11 @@
 //! - `signal_mask`: blocks the application's signals where a handler could stop the runtime
 //! - `op`: operations, which start on any thread, complete exactly once and can be cancelled from any thread
 //! - `argument_checks`: blocking calls whose arguments are checked before they start
-//! - `lock`: the same for locks and jobs
-//! - `event_stream`: the events of a watch or an observation, for a consumer in C or Python
+//! - `lock`: the same for locks and jobs (work that starts once in a period, on one host)
+//! - `event_stream`: the events of a watch or of observing an election, for a consumer in C or Python
 //! - `health_check`: a health check whose function is written in C or Python
 //! - `restart_backoff`: pauses before restarting a task that exited quickly
-//! - `queue`: completions for a dispatcher in C or Python; bounded event buffers
+//! - `queue`: completions (results of calls) until C or Python delivers them; bounded event buffers
 //! - `failure`: what the C library and the Python package add to an error
 //! - `panic_guard`: turns panics into errors and delays `pthread_cancel`
 //! - `fork`, `per_process`: detects forked children, which have none of our threads and may not touch our locks
@@ -75,8 +75,8 @@ pub fn service_key(view: &crate::ServiceView) -> &str {
     view.key()
 }
 
-/// The state of a candidacy now, then each change, and each failure that is not transient. Any number of consumers may
-/// have a stream.
+/// The state of a candidacy (a campaign in the background) now, then each change, and each failure that is not
+/// transient. Any number of consumers may have a stream.
 pub fn candidacy_states(
     candidacy: &crate::Candidacy,
 ) -> impl futures_util::Stream<Item = crate::Result<crate::CandidacyState>> + Send + 'static + use<> {

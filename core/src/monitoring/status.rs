@@ -9,8 +9,8 @@ use crate::error::{Error, ErrorKind};
 #[derive(Clone, Debug, Serialize)]
 #[non_exhaustive]
 pub struct ClientStatus {
-    /// Whether an endpoint answers, as far as the client knows. It notices a silent member with the next request or
-    /// renewal, and within 15 s if it sends nothing. False after the client was closed.
+    /// Whether an endpoint answers, as far as the client knows. It notices an unresponsive member with the next
+    /// request or lease renewal, and within 15 s if the client sends nothing. False after the client was closed.
     pub connected: bool,
     /// When `connected` last changed, in seconds since 1970.
     pub since: u64,
@@ -23,8 +23,8 @@ pub struct ClientStatus {
     pub locks: Vec<HoldingStatus>,
     /// The leaderships, with the same states.
     pub leaderships: Vec<HoldingStatus>,
-    /// The registered instances: `registered`, `suspect`, `recovering`, `paused`, `conflict` or `deregistered`, as in
-    /// [`RegistrationState`](crate::RegistrationState).
+    /// The registered service instances: `registered`, `suspect`, `recovering`, `paused`, `conflict` or `deregistered`,
+    /// as in [`RegistrationState`](crate::RegistrationState).
     pub instances: Vec<HoldingStatus>,
     /// The leases of [`Client::lease`](crate::Client::lease) by their id in hexadecimal digits, with the states of
     /// locks.
@@ -57,7 +57,7 @@ pub struct EndpointStatus {
     pub state: &'static str,
     /// Whether watches and renewals use it. Other requests use all healthy endpoints in round-robin order.
     pub in_use: bool,
-    /// Why the last check failed.
+    /// Why the last health check failed.
     pub failure: Option<String>,
 }
 

@@ -34,7 +34,7 @@ pub type gocore_etcd_raw_call_callback = Option<
     ),
 >;
 
-fn prepare(
+fn prepare_request(
     op: &'static str,
     client: &ClientShared,
     method: *const c_char,
@@ -53,13 +53,13 @@ fn prepare(
     }))
 }
 
-/// Sends a unary call of etcd's API with the client's connections, TLS and token. `request` and `*response` are
+/// Sends a unary call of etcd's API with the client's connections, TLS and auth token. `request` and `*response` are
 /// protobuf bytes, as etcd's rpc.proto, v3lock.proto and v3election.proto define them.
 ///
 /// `method` is the gRPC name, such as "/etcdserverpb.Maintenance/Alarm". The call goes to any healthy member. It is
 /// treated as a write: once it may have been applied (gocore_etcd_error_maybe_applied), it is never sent again.
 ///
-/// `timeout_ms`: 0 is the client's request timeout. Cost: one request; the proposals depend on the method.
+/// `timeout_ms`: 0 is the client's request timeout. Cost: one request; the Raft proposals depend on the method.
 ///
 /// Ownership: the caller frees `*response` and `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT if `method` is
 /// not a unary method of etcd, or etcd cannot decode `request`; the error of the server; UNAVAILABLE, DEADLINE_EXCEEDED
@@ -78,7 +78,7 @@ pub extern "C" fn gocore_etcd_client_raw_call(
     ffi_call(op, err, || {
         let out = Out::new(op, "response", response)?;
         let client = handle(op, "client", client)?;
-        let work = prepare(op, &client, method, (request, request_len), timeout_ms)?;
+        let work = prepare_request(op, &client, method, (request, request_len), timeout_ms)?;
         out.give(client.wait(op, Timeout::Never, work)?);
         Ok(OK)
     })
@@ -107,7 +107,7 @@ pub extern "C" fn gocore_etcd_client_raw_call_async(
 ) -> gocore_etcd_status {
     ffi_call_async("client.raw_call_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
-        let work = prepare(op, &client, method, (request, request_len), timeout_ms)?;
+        let work = prepare_request(op, &client, method, (request, request_len), timeout_ms)?;
         async_call(op, client, work)
     })
 }
@@ -120,6 +120,7 @@ pub extern "C" fn gocore_etcd_raw_response_data(
     response: *const gocore_etcd_raw_response,
     len: *mut usize,
 ) -> *const u8 {
+    // Sets `*len` to 0, for the case that `response` is NULL.
     OutValue::new(len);
     getter(response, ptr::null(), |response| borrowed_bytes(&response.0, len))
 }

@@ -82,7 +82,7 @@ pub extern "C" fn gocore_etcd_config_source_open_custom(
 ) -> gocore_etcd_status {
     let op = "config.custom_source";
     // Dropped after any failure below, which runs `user_free`.
-    let user = UserData::new(user_data, user_free);
+    let owned_user_data = UserData::new(user_data, user_free);
     ffi_call(op, err, move || {
         let out = Out::new(op, "source", source)?;
         let given = versioned_struct(op, "custom", custom)?.ok_or_else(|| invalid(op, "custom", "must not be NULL"))?;
@@ -107,7 +107,7 @@ pub extern "C" fn gocore_etcd_config_source_open_custom(
         };
         let background = Arc::new(Background::new(Runtime::shared(op)?, CallbackExecutor::Threads));
         // The subscription ends when the stream of requests ends.
-        subscribe(op, &background, requests, user, respond, drop)?;
+        subscribe(op, &background, requests, owned_user_data, respond, drop)?;
         out.give(gocore_etcd_config_source::new(Location::Custom(source), background));
         Ok(OK)
     })

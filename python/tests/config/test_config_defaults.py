@@ -1,4 +1,7 @@
-"""What the defaults of a manager decide: the kinds of values, and what stays in this process."""
+"""What the defaults of a manager decide: the kinds of values, and which values are never stored.
+
+Values that contain "hush" stand for secrets.
+"""
 
 import copy
 import dataclasses
@@ -9,7 +12,7 @@ import pytest
 from gocore_etcd import FileSource, InvalidArgumentError, MalformedError, config
 from support.app_settings import Settings
 
-# The native module of the next import may belong to another interpreter, whose packages are on the path.
+# The packages on the path may be another interpreter's. Then pydantic's native module cannot be imported.
 pytest.importorskip("pydantic")
 import pydantic
 from pydantic_settings import BaseSettings
@@ -63,16 +66,16 @@ class Shop(BaseSettings, env_prefix="SHOP_", env_nested_delimiter="__"):
 
 
 @dataclasses.dataclass
-class Plain:
+class OuterDataclass:
     shop: Shop
 
 
-class Outer(pydantic.BaseModel):
+class OuterModel(pydantic.BaseModel):
     shop: Shop
 
 
 @pytest.mark.parametrize("first", ["read", "write"])
-@pytest.mark.parametrize("outer", [None, Outer, Plain, dict])
+@pytest.mark.parametrize("outer", [None, OuterModel, OuterDataclass, dict])
 def test_what_pydantic_settings_has_read_is_not_saved(make_manager, config_dir, monkeypatch, first, outer):
     tmp_path = config_dir.path
     monkeypatch.setenv("SHOP_NODE", "hush-node")
@@ -199,7 +202,7 @@ class Weights:
 def test_unknown_fields_follow_their_items_when_all_items_change(make_manager, config_dir):
     config_dir.write("items: [{host: a, weight: 1, pw: A}, {host: b, weight: 1, pw: B}, {host: c, weight: 1, pw: C}]")
     settings = make_manager(Weights([]))
-    # z may be a new item, or a with another name.
+    # "z" may be a new item, or the item "a" with another name.
     with pytest.raises(InvalidArgumentError, match="not clear where they belong"):
         settings.update(lambda _: Weights([Weight(host, 2) for host in "bcz"]))
     settings.update(lambda _: Weights([Weight(host, 2) for host in "bca"]))

@@ -1,4 +1,4 @@
-//! The user of the simulated world: what they may do, and their tokens. No I/O; the time is a parameter.
+//! The etcd user of the simulated cluster: permissions and auth tokens. No I/O; the time is a parameter.
 //!
 //! Each member has its own tokens. It forgets one that was not used there for a while, and all when it restarts.
 
@@ -93,7 +93,8 @@ impl Users {
     pub(crate) fn permit(&self, caller: Caller, ranges: &[KeyRange]) -> Result<(), RpcError> {
         let is_allowed = |range: &KeyRange| {
             let (KeyRange(key, end), prefix) = (range, self.prefix.as_bytes());
-            key.starts_with(prefix) && (end.is_empty() || prefix.is_empty() || *end <= end_of(prefix) && *end != [0])
+            key.starts_with(prefix)
+                && (end.is_empty() || prefix.is_empty() || *end <= prefix_end(prefix) && *end != [0])
         };
         match () {
             () if self.ttl.is_none() || ranges.is_empty() => Ok(()),
@@ -106,7 +107,7 @@ impl Users {
 }
 
 /// The end of the range of all keys below a prefix.
-fn end_of(prefix: &[u8]) -> Vec<u8> {
+fn prefix_end(prefix: &[u8]) -> Vec<u8> {
     let mut end = prefix.to_vec();
     end.last_mut().into_iter().for_each(|last| *last += 1);
     end

@@ -18,17 +18,17 @@ async fn etcd_manager(client: &Client, defaults: Settings) -> Manager<Settings> 
     manager(defaults).source(client.config_source("app").expect("a source"))
 }
 
-async fn stored(client: &Client) -> BTreeMap<String, String> {
+async fn stored_values(client: &Client) -> BTreeMap<String, String> {
     let listing = client.kv().list(Range::prefix(PREFIX)).await.expect("list");
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
     listing.kvs.iter().map(|kv| (text(&kv.key[PREFIX.len()..]), text(&kv.value))).collect()
 }
 
 /// Saves as the Go package go-core/etcd does: one request deletes everything, and another one writes the new values.
-async fn save_as_go(client: &Client, between: Duration, leaves: &[(&str, &str)]) {
+async fn save_as_go(client: &Client, pause: Duration, entries: &[(&str, &str)]) {
     client.kv().delete(Range::prefix(PREFIX)).await.expect("delete");
-    tokio::time::sleep(between).await;
-    let puts = leaves.iter().map(|(path, value)| Op::put(format!("{PREFIX}{path}"), *value));
+    tokio::time::sleep(pause).await;
+    let puts = entries.iter().map(|(path, value)| Op::put(format!("{PREFIX}{path}"), *value));
     client.kv().commit(puts.fold(Txn::new(), Txn::then)).await.expect("put");
 }
 
@@ -40,7 +40,7 @@ async fn programs_that_start_at_once_end_with_one_document() {
     let read = futures_util::future::join_all(managers.iter().map(Manager::read)).await;
     let ports: Vec<u16> = read.iter().map(|settings| settings.as_ref().expect("read").server.port).collect();
     assert!(ports.iter().all(|port| *port == ports[0]), "{ports:?}");
-    assert_eq!(stored(&client).await["server.port"], ports[0].to_string());
+    assert_eq!(stored_values(&client).await["server.port"], ports[0].to_string());
 }
 
 #[tokio::test]
@@ -48,17 +48,17 @@ async fn defaults_do_not_come_between_the_two_requests_of_a_program_in_go() {
     let server = Server::plain().await;
     let client = client_of(&server).await;
     let manager = etcd_manager(&client, settings("default", 80)).await;
-    let leaves = [("host", "go"), ("maxconnections", "5"), ("server.port", "7"), ("newer", "1")];
-    let saved = save_as_go(&client, Duration::from_millis(500), &leaves);
+    let entries = [("host", "go"), ("maxconnections", "5"), ("server.port", "7"), ("newer", "1")];
+    let saved = save_as_go(&client, Duration::from_millis(500), &entries);
     let (read, ()) = tokio::join!(manager.read(), saved);
     let mut expected = settings("go", 7);
     expected.max_connections = 5;
     assert_eq!(*read.expect("read"), expected);
-    assert_eq!(stored(&client).await.len(), 4);
+    assert_eq!(stored_values(&client).await.len(), 4);
     // Keys that the Go program has written keep their spelling, including those that are unknown here.
     expected.server.port = 8;
     manager.write(expected).await.expect("write");
-    let now = stored(&client).await;
+    let now = stored_values(&client).await;
     let now: Vec<_> = now.iter().map(|(path, value)| (path.as_str(), value.as_str())).collect();
     assert_eq!(now, [("host", "go"), ("maxconnections", "5"), ("newer", "1"), ("server.port", "8")]);
 }
@@ -77,9 +77,9 @@ impl<S: Source> Source for ContendedSource<S> {
 
     fn save_if<'a>(&'a self, document: &'a Document, revision: i64) -> BoxFuture<'a, Result<i64>> {
         async move {
-            let earlier = self.2.fetch_add(1, Ordering::Relaxed);
-            if earlier < 2 {
-                self.1.kv().put(format!("{PREFIX}other{earlier}"), "1").await?;
+            let earlier_saves = self.2.fetch_add(1, Ordering::Relaxed);
+            if earlier_saves < 2 {
+                self.1.kv().put(format!("{PREFIX}other{earlier_saves}"), "1").await?;
             }
             self.0.save_if(document, revision).await
         }
@@ -96,7 +96,7 @@ async fn a_write_keeps_the_values_of_concurrent_writes() {
     let manager = manager(settings("a", 1)).source(source);
     manager.read().await.expect("read");
     manager.write(settings("a", 2)).await.expect("no conflict");
-    let now = stored(&client).await;
+    let now = stored_values(&client).await;
     assert_eq!(["other0", "other1", "server.port"].map(|path| now[path].as_str()), ["1", "1", "2"]);
 }
 
@@ -112,8 +112,8 @@ async fn every_save_is_reported_once_and_never_partly() {
     for port in 2..10 {
         if port % 3 == 0 {
             let text = port.to_string();
-            let leaves = [("host", "a"), ("max_connections", "10"), ("server.port", text.as_str())];
-            save_as_go(&client, Duration::from_millis(20), &leaves).await;
+            let entries = [("host", "a"), ("max_connections", "10"), ("server.port", text.as_str())];
+            save_as_go(&client, Duration::from_millis(20), &entries).await;
         } else {
             manager.write(settings("a", port)).await.expect("write");
         }
@@ -143,14 +143,14 @@ async fn concurrent_updates_are_all_applied() {
     let client = client_of(&server).await;
     let managers = futures_util::future::join_all((0..4).map(|_| etcd_manager(&client, settings("a", 0)))).await;
     let managers: Vec<_> = managers.into_iter().map(|manager| manager.validate(|_| Ok::<_, String>(()))).collect();
-    let counts = managers.iter().map(async |manager| {
+    let updates = managers.iter().map(async |manager| {
         for _ in 0..10 {
             let increment = |now: &Settings| settings(&now.host, now.server.port + 1);
             manager.update(increment).await.expect("update");
         }
     });
-    futures_util::future::join_all(counts).await;
-    assert_eq!(stored(&client).await["server.port"], "40");
+    futures_util::future::join_all(updates).await;
+    assert_eq!(stored_values(&client).await["server.port"], "40");
 }
 
 #[tokio::test]
@@ -166,6 +166,7 @@ async fn a_manager_that_starts_while_etcd_is_unavailable_follows_it_later() {
     let reported = HandlerCalls::of(&manager);
     let error = manager.start_watch().await.expect_err("etcd is unavailable");
     assert!(error.is_retryable() && error.to_string().contains("call start_watch again"), "{error}");
+    // `age` is for how long there may have been a newer configuration. None: nothing was read yet.
     assert_eq!((manager.age(), manager.get().server.port), (None, 80));
     assert!(manager.last_error().is_some());
     proxy.pass();
@@ -175,11 +176,11 @@ async fn a_manager_that_starts_while_etcd_is_unavailable_follows_it_later() {
     // This manager waits until etcd is available.
     proxy.refuse();
     let waiting = etcd_manager(&client, settings("a", 80)).await;
-    let pass = async {
+    let end_outage = async {
         tokio::time::sleep(Duration::from_secs(1)).await;
         proxy.pass();
     };
-    let (watched, ()) = tokio::join!(waiting.start_watch_when_available(), pass);
+    let (watched, ()) = tokio::join!(waiting.start_watch_when_available(), end_outage);
     watched.expect("watch");
     assert_eq!(waiting.get().server.port, 2);
 }
@@ -197,7 +198,7 @@ async fn a_lost_connection_is_an_error_until_it_is_back() {
     proxy.cut();
     let error = gocore_etcd_tests::eventually(WAIT_TIMEOUT, "an error", async || manager.last_error()).await;
     assert!(error.kind() == ErrorKind::Unavailable && error.to_string().contains("no connection"), "{error}");
-    // The error counts from the request for the snapshot, the age from the last read.
+    // The delay before the error counts from the request to reread the keys, `age` from the last read.
     assert!(manager.age() >= Some(Duration::from_secs(1)));
     proxy.pass();
     gocore_etcd_tests::eventually(WAIT_TIMEOUT, "the watch is connected again", is_current).await;

@@ -17,7 +17,7 @@ use gocore_etcd_tests::{Metrics, Server, eventually};
 
 const TTL: Duration = Duration::from_secs(30);
 
-/// The requests and proposals between two readings of the server's metrics.
+/// The requests and Raft proposals between two readings of the server's metrics.
 struct Meter {
     before: Metrics,
 }
@@ -40,11 +40,11 @@ impl Meter {
 
 /// Of three measurements, the fewest requests and the median of the proposals. Noise only adds requests.
 /// For example, a slow response causes a health probe.
-async fn min_cost(server: &Server, mut what: impl AsyncFnMut()) -> (u64, u64) {
+async fn min_cost(server: &Server, mut operation: impl AsyncFnMut()) -> (u64, u64) {
     let mut measurements = Vec::new();
     for _ in 0..3 {
         let cost = Meter::open(server).await;
-        what().await;
+        operation().await;
         measurements.push(cost.close(server).await);
     }
     // The server may count a proposal after it has answered, and so in the next measurement.
@@ -53,6 +53,7 @@ async fn min_cost(server: &Server, mut what: impl AsyncFnMut()) -> (u64, u64) {
 }
 
 /// A client whose session and watch stream are already open ("warm"), so that they add nothing to the costs.
+/// A session is the lease that a client's locks with one TTL share. Its record is a key in etcd.
 async fn warm_client(server: &Server) -> Client {
     let client = client_of(server).await;
     let lock = client.lock("warm", TTL).await.expect("lock");
@@ -139,10 +140,10 @@ async fn a_waiter_costs_nothing_and_a_hand_over_one_delete_and_one_read_however_
     let server = Server::plain().await;
     let client = warm_client(&server).await;
     let held = client.lock("k", TTL).await.expect("lock");
-    let (turn, mut turns) = tokio::sync::mpsc::channel(16);
+    let (owner_sender, mut new_owners) = tokio::sync::mpsc::channel(16);
     for n in 0..WAITERS {
-        let (client, turn) = (client.clone(), turn.clone());
-        tokio::spawn(async move { turn.send(client.lock("k", TTL).await).await });
+        let (client, owner_sender) = (client.clone(), owner_sender.clone());
+        tokio::spawn(async move { owner_sender.send(client.lock("k", TTL).await).await });
         // Each waiter watches its predecessor. The owner's key and the session record are watched too.
         let watched = n + 3;
         let watching = async || (server.metrics().await.watchers() >= watched).then_some(());
@@ -155,8 +156,8 @@ async fn a_waiter_costs_nothing_and_a_hand_over_one_delete_and_one_read_however_
     let mut owner = held;
     let cost = min_cost(&server, async || {
         owner.unlock().await.expect("unlock");
-        owner = turns.recv().await.expect("one is woken").expect("lock");
-        assert!(owner.is_held() && turns.is_empty());
+        owner = new_owners.recv().await.expect("one is woken").expect("lock");
+        assert!(owner.is_held() && new_owners.is_empty());
     });
     assert_eq!(cost.await, (2, 1), "the delete, and one read by one waiter");
 }
@@ -228,10 +229,10 @@ async fn a_hundred_candidates_cost_nothing_while_they_wait_and_one_resignation_w
     let mut leader = client.campaign("k", "leader", TTL).await.expect("campaign");
     let mut candidacy = client.candidacy("k", "next", TTL).expect("candidacy");
     while candidacy.changed().await.expect("a state") != (CandidacyState::Waiting { place: Some(1) }) {}
-    let (turn, mut turns) = tokio::sync::mpsc::channel(16);
+    let (owner_sender, mut new_owners) = tokio::sync::mpsc::channel(16);
     for n in 0..CANDIDATES - 1 {
-        let (client, turn) = (client.clone(), turn.clone());
-        tokio::spawn(async move { turn.send(client.campaign("k", &n.to_string(), TTL).await).await });
+        let (client, owner_sender) = (client.clone(), owner_sender.clone());
+        tokio::spawn(async move { owner_sender.send(client.campaign("k", &n.to_string(), TTL).await).await });
     }
     // Each candidate watches its predecessor. The leader's key and the session record are watched too.
     let watching = async || (server.metrics().await.watchers() >= CANDIDATES + 2).then_some(());
@@ -247,11 +248,11 @@ async fn a_hundred_candidates_cost_nothing_while_they_wait_and_one_resignation_w
     }
     assert_eq!(cost.close(&server).await, (2, 1), "the delete, and one read by one candidate");
     candidacy.resign().await.expect("resign");
-    leader = turns.recv().await.expect("one is woken").expect("leads");
+    leader = new_owners.recv().await.expect("one is woken").expect("leads");
     let cost = min_cost(&server, async || {
         leader.resign().await.expect("resign");
-        leader = turns.recv().await.expect("one is woken").expect("leads");
-        assert!(leader.is_leader() && turns.is_empty());
+        leader = new_owners.recv().await.expect("one is woken").expect("leads");
+        assert!(leader.is_leader() && new_owners.is_empty());
     });
     assert_eq!(cost.await, (2, 1));
 }

@@ -12,8 +12,8 @@ use crate::fixtures::{
 #[tokio::test]
 async fn the_newer_registration_wins_whatever_program_makes_it() {
     let server = Server::plain().await;
-    let (ours, etcd) = (client_of(&server).await, server.client().await);
-    let older = ours.register(billing("old:1"), LONG_TTL).await.expect("register");
+    let (client, etcd) = (client_of(&server).await, server.client().await);
+    let older = client.register(billing("old:1"), LONG_TTL).await.expect("register");
     let mut changes = older.changes();
     assert_eq!(changes.next().await, Some(RegistrationState::Registered));
     let lease = register_elsewhere(&etcd, "new:2").await;
@@ -24,19 +24,19 @@ async fn the_newer_registration_wins_whatever_program_makes_it() {
     assert!(error.to_string().contains("new:2"), "it names the other's address: {error}");
     older.deregister().await.expect("nothing is left of it");
     assert_eq!((changes.next().await, changes.next().await), (Some(RegistrationState::Deregistered), None));
-    let (value, now) = stored(&etcd).await.expect("the newer one is untouched");
-    assert!(value.contains("new:2") && now == lease, "{value}");
+    let (value, stored_lease) = stored(&etcd).await.expect("the newer one is untouched");
+    assert!(value.contains("new:2") && stored_lease == lease, "{value}");
 
-    let newest = ours.register(billing("newest:4"), LONG_TTL).await.expect("register");
-    let (value, now) = stored(&etcd).await.expect("it is there");
-    assert!(value.contains("newest:4") && now == newest.lease_id(), "{value}");
+    let newest = client.register(billing("newest:4"), LONG_TTL).await.expect("register");
+    let (value, stored_lease) = stored(&etcd).await.expect("it is there");
+    assert!(value.contains("newest:4") && stored_lease == newest.lease_id(), "{value}");
 }
 
 #[tokio::test]
 async fn a_key_that_an_operator_has_overwritten_is_restored() {
     let server = Server::plain().await;
-    let (ours, etcd) = (client_of(&server).await, server.client().await);
-    let registration = ours.register(billing("a:1"), LONG_TTL).await.expect("register");
+    let (client, etcd) = (client_of(&server).await, server.client().await);
+    let registration = client.register(billing("a:1"), LONG_TTL).await.expect("register");
     for value in ["", "{}", r#"{"id":"b-1","name":"billing","address":"by-hand:7"}"#] {
         // `etcdctl put` replaces the key without a lease, or writes it after a delete.
         etcd.kv_client().put(KEY, value, None).await.expect("put");
@@ -51,18 +51,18 @@ async fn a_key_that_an_operator_has_overwritten_is_restored() {
 #[tokio::test]
 async fn an_exclusive_registration_succeeds_right_after_the_client_has_dropped_its_own() {
     let server = Server::plain().await;
-    let (ours, etcd) = (client_of(&server).await, server.client().await);
+    let (client, etcd) = (client_of(&server).await, server.client().await);
     let exclusive = RegisterOptions { exclusive: true, timeout: Some(WAIT_TIMEOUT) };
     // With many at once, some revocations are still waiting for their turn when the new keys are written.
-    let again = async |id: usize| {
+    let register_and_drop = async |id: usize| {
         for _ in 0..3 {
             let instance = gocore_etcd_core::Descriptor::new("billing", format!("many-{id}"), "a:1");
-            drop(ours.register_with(instance, LONG_TTL, exclusive).await.expect("the earlier one was dropped"));
+            drop(client.register_with(instance, LONG_TTL, exclusive).await.expect("the earlier one was dropped"));
         }
     };
-    futures_util::future::join_all((0..50).map(again)).await;
-    let kept = ours.register_with(billing("a:1"), LONG_TTL, exclusive).await.expect("register");
-    let error = ours.register_with(billing("b:2"), LONG_TTL, exclusive).await.expect_err("that one is still held");
+    futures_util::future::join_all((0..50).map(register_and_drop)).await;
+    let kept = client.register_with(billing("a:1"), LONG_TTL, exclusive).await.expect("register");
+    let error = client.register_with(billing("b:2"), LONG_TTL, exclusive).await.expect_err("that one is still held");
     assert_eq!(error.kind(), ErrorKind::AlreadyExists, "{error}");
     assert_eq!(stored(&etcd).await.map(|(_, lease)| lease), Some(kept.lease_id()));
 }

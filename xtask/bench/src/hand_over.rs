@@ -1,5 +1,5 @@
 //! Measures how long a lock takes to go from one owner to the next, among 16 waiters: with a queue that only gets
-//! shorter, and with former owners that queue again.
+//! shorter, and with former owners that queue again. `ours` is this library, `plain` the crate etcd-client.
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -28,7 +28,7 @@ pub(crate) fn ours_queued(ours: &Client, plain: &PlainClient) -> impl Work {
     async move |until| {
         let mut all = Vec::new();
         while Instant::now() < until {
-            let head = ours.lock("queued", TTL).await?;
+            let first_owner = ours.lock("queued", TTL).await?;
             let last_release = LastRelease::default();
             let waiter = |_| {
                 let (ours, last_release) = (ours.clone(), last_release.clone());
@@ -39,12 +39,12 @@ pub(crate) fn ours_queued(ours: &Client, plain: &PlainClient) -> impl Work {
                     Ok(took)
                 }
             };
-            let begin = async {
+            let first_release = async {
                 all_queued(plain, "/go-core/locks/queued/").await?;
                 last_release.record();
-                Ok(head.unlock().await?)
+                Ok(first_owner.unlock().await?)
             };
-            let (took, ()) = tokio::try_join!(in_parallel(WAITERS, waiter), begin)?;
+            let (took, ()) = tokio::try_join!(in_parallel(WAITERS, waiter), first_release)?;
             all.extend(took);
         }
         Ok(all)
@@ -52,16 +52,16 @@ pub(crate) fn ours_queued(ours: &Client, plain: &PlainClient) -> impl Work {
 }
 
 /// The same with etcd's own lock service.
-pub(crate) fn plain_queued(plain: &PlainClient, leases: Vec<i64>, head: i64) -> impl Work {
+pub(crate) fn plain_queued(plain: &PlainClient, leases: Vec<i64>, owner_lease: i64) -> impl Work {
     async move |until| {
         let mut locks = plain.lock_client();
         let options = |lease| Some(LockOptions::new().with_lease(lease));
         let mut all = Vec::new();
         while Instant::now() < until {
-            let head = locks.lock("/bench/queued", options(head)).await?;
+            let first_owner = locks.lock("/bench/queued", options(owner_lease)).await?;
             let last_release = LastRelease::default();
-            let waiter = |place: usize| {
-                let (mut locks, last_release, lease) = (plain.lock_client(), last_release.clone(), leases[place]);
+            let waiter = |index: usize| {
+                let (mut locks, last_release, lease) = (plain.lock_client(), last_release.clone(), leases[index]);
                 async move {
                     let lock = locks.lock("/bench/queued", options(lease)).await?;
                     let took = last_release.record().into_iter().collect();
@@ -69,12 +69,12 @@ pub(crate) fn plain_queued(plain: &PlainClient, leases: Vec<i64>, head: i64) -> 
                     Ok(took)
                 }
             };
-            let begin = async {
+            let first_release = async {
                 all_queued(plain, "/bench/queued/").await?;
                 last_release.record();
-                Ok(plain.lock_client().unlock(head.key()).await?)
+                Ok(plain.lock_client().unlock(first_owner.key()).await?)
             };
-            let (took, _) = tokio::try_join!(in_parallel(WAITERS, waiter), begin)?;
+            let (took, _) = tokio::try_join!(in_parallel(WAITERS, waiter), first_release)?;
             all.extend(took);
         }
         Ok(all)
@@ -115,8 +115,8 @@ pub(crate) fn ours(ours: &Client) -> impl Work {
 pub(crate) fn plain(plain: &PlainClient, leases: Vec<i64>) -> impl Work {
     async move |until| {
         let last_release = LastRelease::default();
-        let contender = |place: usize| {
-            let (mut locks, last_release, lease) = (plain.lock_client(), last_release.clone(), leases[place]);
+        let contender = |index: usize| {
+            let (mut locks, last_release, lease) = (plain.lock_client(), last_release.clone(), leases[index]);
             async move {
                 let mut took = Vec::new();
                 while Instant::now() < until {

@@ -147,13 +147,13 @@ fn placeholder(default: &Value) -> &'static str {
 /// writes.
 fn is_duration(default: &str) -> bool {
     // `512m` is more likely an amount of memory.
-    let is_amount =
+    let is_memory_size =
         default.strip_suffix('m').is_some_and(|digits| digits.parse::<u64>().is_ok_and(|number| number >= 100));
     let is_iso = default.strip_prefix('P').is_some_and(|rest| {
         let is_part = |c: char| c.is_ascii_digit() || ".YWDTHMS".contains(c);
         rest.contains(|c: char| c.is_ascii_digit()) && rest.ends_with(char::is_alphabetic) && rest.chars().all(is_part)
     });
-    is_iso || (default != "0" && !is_amount && parse_duration(default).is_some())
+    is_iso || (default != "0" && !is_memory_size && parse_duration(default).is_some())
 }
 
 fn may_contain_secret(value: &Value) -> bool {
@@ -167,8 +167,8 @@ fn may_contain_secret(value: &Value) -> bool {
 }
 
 impl Flag {
-    /// For a program whose defaults count as its type: if the default is a duration as Go writes it, values must be
-    /// too.
+    /// For a program whose defaults determine the types of its values: if the default is a duration as Go writes it,
+    /// values must be too.
     pub(super) fn make_strict(&mut self) {
         self.needs_duration = self.default.as_str().is_some_and(|it| is_duration(it) && parse_duration(it).is_some());
     }
@@ -214,9 +214,9 @@ pub(super) fn split<A: AsRef<OsStr>>(
     while let Some(arg) = args.next() {
         let text = arg.as_ref().to_string_lossy().into_owned();
         let (name, attached) = text.split_once('=').map_or((text.as_str(), None), |(name, value)| (name, Some(value)));
-        let similar =
+        let respelled =
             || flags.iter().find(|flag| name.starts_with("--") && normalize_name(&flag.name) == normalize_name(name));
-        let Some(flag) = flags.iter().find(|flag| flag.name == name).or_else(similar) else {
+        let Some(flag) = flags.iter().find(|flag| flag.name == name).or_else(respelled) else {
             rest.push(arg);
             if text == "--" {
                 rest.extend(args.by_ref());

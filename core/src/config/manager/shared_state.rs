@@ -1,6 +1,7 @@
 //! What the parts of a manager share: its settings, the known layers, and the active configuration.
 //!
 //! The base is the source that the manager writes to. Overlays are read-only sources, merged on top of it.
+//! The layers are everything that is merged: the defaults, these sources, the environment, flags and overrides.
 
 use std::sync::{Arc, Mutex, MutexGuard};
 
@@ -24,6 +25,7 @@ pub(super) struct SharedState<V> {
     default_value: V,
     layers: Mutex<Layers>,
     active: ArcSwap<ActiveConfig<V>>,
+    /// Values that came from an overlay before it changed.
     former_values: Mutex<FormerValues>,
     /// Signals that the active configuration has changed.
     updates: watch::Sender<()>,
@@ -36,7 +38,7 @@ pub(super) struct ActiveConfig<V> {
     pub(super) generation: Generation,
     /// The configuration as the caller has converted it.
     pub(super) document: Map,
-    /// The merged document that the candidate contained.
+    /// The merged document of all layers, before the caller converted it.
     pub(super) merged: Arc<RawMap>,
     /// The base document that went into `merged`. None if nothing was read.
     pub(super) base: Option<Arc<RawMap>>,
@@ -101,7 +103,7 @@ impl<V: Clone> SharedState<V> {
         self.merged_on(&self.settings.defaults.raw(), layers, base)
     }
 
-    /// The merged document without the defaults of untagged enums. None if there are none.
+    /// The merged document without the defaults of serde's untagged enums. None if there are none.
     pub(super) fn merged_without_untagged(&self, layers: &Layers, base: &RawMap) -> Option<RawMap> {
         let Settings { defaults, untagged, .. } = &self.settings;
         (!untagged.is_empty()).then(|| {
@@ -128,8 +130,8 @@ impl<V: Clone> SharedState<V> {
                 layers.forget_handler_failure();
                 let has_overlays = self.settings.sources.len() > 1;
                 if has_overlays && let Some(base) = &before.base {
-                    let foreign = self.settings.values_of_other_layers(&before.merged, Some(base));
-                    self.former_values().record(&foreign, &before.document, &accepted.document);
+                    let non_base_values = self.settings.values_of_other_layers(&before.merged, Some(base));
+                    self.former_values().record(&non_base_values, &before.document, &accepted.document);
                 }
             }
             self.active.store(Arc::new(accepted));

@@ -1,8 +1,8 @@
 //! Threads for callbacks, as many as are busy at once. They do no I/O and never wait for the library's other threads.
 //!
 //! Each job gets an idle thread or a new one, so that a slow callback delays no other. Beyond [`MAX_EAGER_THREADS`],
-//! a thread is only added while no callback returns, or for an urgent job: the report of a loss, or a health check.
-//! Idle threads end after a while.
+//! a thread is only added while no callback returns, or for an urgent job: the report of a lost lock, leadership
+//! or lease, or a health check. Idle threads end after a while.
 //!
 //! As long as a callback may still come, one thread stays, so that the callback can run even if the system provides no
 //! more threads.
@@ -36,7 +36,7 @@ static POOL: PerProcess<Pool> = PerProcess::new();
 struct Pool {
     state: Mutex<State>,
     /// Notified when a job is queued, or when idle threads should exit.
-    filled: Condvar,
+    wake_idle: Condvar,
 }
 
 #[derive(Default)]
@@ -51,7 +51,7 @@ struct State {
     /// Whether a thread runs [`Pool::monitor`].
     is_monitored: bool,
     /// Whether idle threads end as soon as there is no reservation, because nobody uses the library any more.
-    ending: bool,
+    is_stopping: bool,
 }
 
 /// While one exists, there is a thread to run callbacks.
@@ -67,7 +67,7 @@ impl ThreadReservation {
             pool.spawn(&mut state).map_err(|error| new_error(ErrorKind::ResourceExhausted, op, error.to_string()))?;
         }
         state.reservations += 1;
-        state.ending = false;
+        state.is_stopping = false;
         Ok(Self(ForkGeneration::current()))
     }
 }
@@ -80,7 +80,7 @@ impl Drop for ThreadReservation {
             state.reservations -= 1;
             if state.should_exit() {
                 drop(state);
-                pool.filled.notify_all();
+                pool.wake_idle.notify_all();
             }
         }
     }
@@ -91,18 +91,18 @@ impl Drop for ThreadReservation {
 pub(crate) fn try_stop_pool() -> bool {
     let pool = POOL.get();
     let mut state = pool.lock();
-    let was_ending = std::mem::replace(&mut state.ending, true);
+    let was_stopping = std::mem::replace(&mut state.is_stopping, true);
     let should_exit = state.should_exit();
     drop(state);
-    if should_exit && !was_ending {
-        pool.filled.notify_all();
+    if should_exit && !was_stopping {
+        pool.wake_idle.notify_all();
     }
     should_exit
 }
 
 impl State {
     fn should_exit(&self) -> bool {
-        self.ending && self.reservations == 0
+        self.is_stopping && self.reservations == 0
     }
 
     fn has_backlog(&self) -> bool {
@@ -118,7 +118,7 @@ pub(super) fn push(job: Job) {
         pool.grow(&mut state);
     }
     drop(state);
-    pool.filled.notify_one();
+    pool.wake_idle.notify_one();
 }
 
 /// Queues a job that runs before the queued jobs, and does not wait for a busy thread.
@@ -130,7 +130,7 @@ pub(super) fn push_urgent(job: Job) {
         drop(pool.spawn(&mut state));
     }
     drop(state);
-    pool.filled.notify_one();
+    pool.wake_idle.notify_one();
 }
 
 /// Queues a job as the last action of another job. That job's thread is about to become free and runs the new job in
@@ -203,12 +203,12 @@ impl Pool {
                 return;
             }
             state.idle += 1;
-            let (waited, timeout) =
-                self.filled.wait_timeout(state, IDLE_TIMEOUT).unwrap_or_else(PoisonError::into_inner);
-            state = waited;
+            let (guard, timeout) =
+                self.wake_idle.wait_timeout(state, IDLE_TIMEOUT).unwrap_or_else(PoisonError::into_inner);
+            state = guard;
             state.idle -= 1;
-            let needed = state.threads == 1 && state.reservations > 0;
-            if timeout.timed_out() && state.jobs.is_empty() && !needed {
+            let is_reserved = state.threads == 1 && state.reservations > 0;
+            if timeout.timed_out() && state.jobs.is_empty() && !is_reserved {
                 state.threads -= 1;
                 return;
             }

@@ -62,6 +62,7 @@ class _Setup:
     """The defaults without secrets and without the values from this process's environment."""
     save_defaults: bool
     required: list[list[str]]
+    """The paths of the fields without a default."""
     secret_keys: list[str]
     variants: list[UnionVariant]
 
@@ -108,8 +109,8 @@ class ManagerBase(ManagerCalls[T]):
             name=name,
             path=os.fspath(path or ""),
             defaults=self._converter.defaults,
-            source=None if source is None else self._native_of("source", source),
-            overlays=[self._native_of("overlays", overlay) for overlay in self._sources[1:]],
+            source=None if source is None else self._native_source("source", source),
+            overlays=[self._native_source("overlays", overlay) for overlay in self._sources[1:]],
             overrides=overrides if isinstance(overrides, Document) else Document(overrides),
             environment=environment,
             environment_prefix=environment_prefix and check_str(_OP, "environment_prefix", environment_prefix),
@@ -161,7 +162,7 @@ class ManagerBase(ManagerCalls[T]):
     def age(self) -> float | None:
         """Return for how many seconds there may have been newer settings than the active ones.
 
-        It is 0 while all sources are watched and can be read, and None before the base source was read.
+        It is 0 while all sources are watched and can be read, and None before ``source`` (or the file) was read.
         """
         age: float | None = self._native.age()
         return age
@@ -176,7 +177,7 @@ class ManagerBase(ManagerCalls[T]):
         """
         self._handler_runner().check(handler)
         reporting = partial(call_and_report_errors, handler, weakref.ref(self._native))
-        return self._subscribe("config.on_change", _native.config_changes, reporting, _settings)
+        return self._subscribe("config.on_change", _native.config_changes, reporting, _old_and_new_settings)
 
     def on_error(self, handler: Callable[[EtcdError], object]) -> Subscription:
         """Call ``handler(error)`` for each problem that occurs while the sources are watched.
@@ -189,7 +190,7 @@ class ManagerBase(ManagerCalls[T]):
 
     def stop_watch(self) -> None:
         """Stop the watch of :meth:`start_watch`. Never waits: a change that is being read may still become active."""
-        self._watch(None)
+        self._replace_watch(None)
 
     def reset(self) -> None:
         """Return to the defaults, stop watching and remove the handlers. Does not change what is stored."""
@@ -202,7 +203,7 @@ class ManagerBase(ManagerCalls[T]):
         kind = type(self)
         return f"<{kind.__module__}.{kind.__name__} {self._name!r}>"
 
-    def _native_of(self, argument: str, source: Any) -> _native.ConfigSource:
+    def _native_source(self, argument: str, source: Any) -> _native.ConfigSource:
         if not is_custom(argument, source):
             native: _native.ConfigSource = source._native  # noqa: SLF001
             return native
@@ -214,14 +215,14 @@ class ManagerBase(ManagerCalls[T]):
         raise NotImplementedError
 
     def _on_watch_candidate(self, candidate: _native.ConfigCandidate) -> object:
-        """Accept or refuse a candidate that the watch has found."""
+        """Accept or refuse a candidate: a configuration that the watch has read and that is not validated yet."""
         raise NotImplementedError
 
     def _start_watch_calls(self, timeout: Timeout) -> CallGenerator[None]:
         problem = None
         try:
-            left = RemainingTimeout(request_timeout_ns("config.read", timeout))
-            yield from self._read(left, watches=True, waits=timeout is None)
+            time_left = RemainingTimeout(request_timeout_ns("config.read", timeout))
+            yield from self._read(time_left, watches=True, waits=timeout is None)
         except EtcdError as error:
             if not error.retryable:
                 raise
@@ -232,7 +233,7 @@ class ManagerBase(ManagerCalls[T]):
         native = self._native
         candidates = Events(self, "config.watch", lambda: _native.config_watch_candidates(native), keep_result)
         watching = Subscription(candidates, self._on_watch_candidate, self._handler_runner())
-        self._watch(watching)
+        self._replace_watch(watching)
         watching.begin()
         if problem is not None:
             try:
@@ -241,7 +242,7 @@ class ManagerBase(ManagerCalls[T]):
                 # Its traceback refers to this frame, see `call.convert_answer`.
                 del problem
 
-    def _watch(self, watching: Subscription | None) -> None:
+    def _replace_watch(self, watching: Subscription | None) -> None:
         """Replace the current watch, if there is one."""
         with self._lock:
             before, self._watching = self._watching, watching
@@ -253,16 +254,16 @@ class ManagerBase(ManagerCalls[T]):
         op: str,
         start: Callable[[_native.ConfigManager], _native.EventStream],
         handler: Callable[..., object],
-        read: Callable[[Any], tuple[Any, ...]],
+        to_arguments: Callable[[Any], tuple[Any, ...]],
     ) -> Subscription:
         native, runner = self._native, self._handler_runner()
         runner.check(handler)
         # The events do not refer to the manager, so handlers do not keep it alive. They end when it is deleted.
-        events = Events(None, op, lambda: start(native), read)
+        events = Events(None, op, lambda: start(native), to_arguments)
         return Subscription(events, lambda arguments: handler(*arguments), runner).begin()
 
 
-def _settings(change: tuple[ActiveSettings[T], ActiveSettings[T]]) -> tuple[T, T]:
+def _old_and_new_settings(change: tuple[ActiveSettings[T], ActiveSettings[T]]) -> tuple[T, T]:
     old, new = change
     return (old if old.is_complete else new).settings, new.settings
 

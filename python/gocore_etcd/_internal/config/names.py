@@ -26,7 +26,7 @@ from gocore_etcd._internal.shared.log import emit
 Kinds: TypeAlias = list[Any]
 """The types that a value may have: the members of a union, or one type."""
 
-_NO_MAPS: Final = (str, bytes, int, float, list, tuple, set, frozenset, enum.Enum, PurePath, types.NoneType)
+_NON_MAP_TYPES: Final = (str, bytes, int, float, list, tuple, set, frozenset, enum.Enum, PurePath, types.NoneType)
 
 
 def normalize_name(name: str) -> str:
@@ -36,7 +36,7 @@ def normalize_name(name: str) -> str:
 
 def match_fields(kinds: Kinds, value: Any, path: str = "") -> Any:
     """Return a value with the names that its possible types expect, and with exact strings and decimals."""
-    kinds = list(_members(kinds))
+    kinds = list(_unwrap_types(kinds))
     if isinstance(value, list):
         return [match_fields(_item_kinds(kinds, index), item, f"{path}[{index}]") for index, item in enumerate(value)]
     if isinstance(value, RawScalar) and _is_decimal(kinds, value.value):
@@ -58,9 +58,9 @@ def match_fields(kinds: Kinds, value: Any, path: str = "") -> Any:
         if len(models := [kind for kind in kinds if _fields([kind])]) == 1:
             _use_aliases(models[0], entries)
     else:
-        below = [kind for each in kinds if _is_map(each) for kind in typing.get_args(each)[1:]]
-        for key, entry in join_dotted_keys(value, FieldNames.of(below), path):
-            entries[key] = match_fields(below, entry, join_path(path, key))
+        value_kinds = [kind for each in kinds if _is_map(each) for kind in typing.get_args(each)[1:]]
+        for key, entry in join_dotted_keys(value, FieldNames.of(value_kinds), path):
+            entries[key] = match_fields(value_kinds, entry, join_path(path, key))
     return RawMap(entries, value.from_dots, value.is_cleared)
 
 
@@ -81,10 +81,11 @@ def _is_string(kinds: Kinds, value: object) -> bool:
     """Return whether a value that is not null must be a string, or is split into strings by a validator."""
     collections: set[Any] = {list, set, frozenset, tuple}
     lists = [kind for kind in kinds if typing.get_origin(kind) in collections]
-    items = _members(item for kind in lists for item in typing.get_args(kind) if item is not Ellipsis)
+    items = _unwrap_types(item for kind in lists for item in typing.get_args(kind) if item is not Ellipsis)
     scalars = [*(kind for kind in kinds if kind not in lists), *items]
-    refusing = (types.NoneType,) if value in {0, 1} else (types.NoneType, bool)
-    return str in scalars and all(kind in (str, *refusing) or _is_map(kind) or _fields([kind]) for kind in scalars)
+    # The types that cannot take this value. pydantic takes 0 and 1 for a bool.
+    non_accepting = (types.NoneType,) if value in {0, 1} else (types.NoneType, bool)
+    return str in scalars and all(kind in (str, *non_accepting) or _is_map(kind) or _fields([kind]) for kind in scalars)
 
 
 def _is_decimal(kinds: Kinds, value: object) -> bool:
@@ -103,15 +104,15 @@ def _use_aliases(kind: Any, entries: dict[str, Any]) -> None:
         path = next((path for path in paths if all(isinstance(key, str) for key in path)), None)
         if name not in entries or path is None or [name] in paths or path[0] in kind.model_fields:
             continue
-        value, above = entries.pop(name), entries
+        value, parent = entries.pop(name), entries
         for key in path[:-1]:
-            above = above.setdefault(key, RawMap({}, from_dots=False, is_cleared=False))
-            if not isinstance(above, dict):
+            parent = parent.setdefault(key, RawMap({}, from_dots=False, is_cleared=False))
+            if not isinstance(parent, dict):
                 break
         else:
             # A value under one of the aliases takes precedence, as in pydantic.
             if not any(len(other) == 1 and other[0] in entries for other in paths):
-                above.setdefault(path[-1], value)
+                parent.setdefault(path[-1], value)
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -169,7 +170,7 @@ def join_dotted_keys(entries: dict[str, Any], field_names: FieldNames, path: str
 def _fields(kinds: Iterable[Any]) -> dict[str, Kinds]:
     """Return the possible types of each field by the names that it can have in a document."""
     fields: dict[str, Kinds] = {}
-    for kind in _members(kinds):
+    for kind in _unwrap_types(kinds):
         for name, field in _fields_of(typing.get_origin(kind) or kind):
             fields.setdefault(name, []).append(field)
     return fields
@@ -195,26 +196,28 @@ def aliases(name: str, info: Any) -> list[str]:
     return list(dict.fromkeys(alias for alias in [*choices, info.alias, name] if isinstance(alias, str)))
 
 
-def _members(kinds: Iterable[Any]) -> Iterator[Any]:
+def _unwrap_types(kinds: Iterable[Any]) -> Iterator[Any]:
     """Yield the underlying types, unwrapping unions, ``Annotated``, type aliases, ``NewType`` and root models."""
     for kind in kinds:
         inner = getattr(kind, "__value__", None) or getattr(kind, "__supertype__", None)
         origin = typing.get_origin(kind)
         if inner is not None:
-            yield from _members([inner])
+            yield from _unwrap_types([inner])
         elif origin in {Union, types.UnionType}:
-            yield from _members(typing.get_args(kind))
+            yield from _unwrap_types(typing.get_args(kind))
         elif origin is Annotated or getattr(origin, "_name", "") in {"Required", "NotRequired", "ReadOnly"}:
-            yield from _members(typing.get_args(kind)[:1])
+            yield from _unwrap_types(typing.get_args(kind)[:1])
         elif getattr(kind, "__pydantic_root_model__", False):
-            yield from _members([kind.model_fields["root"].annotation])
+            yield from _unwrap_types([kind.model_fields["root"].annotation])
         else:
             yield kind
 
 
 def _can_be_map(kinds: Iterable[Any]) -> bool:
-    bases = [typing.get_origin(kind) or kind for kind in _members(kinds)]
-    return any(base is not Literal and not (isinstance(base, type) and issubclass(base, _NO_MAPS)) for base in bases)
+    bases = [typing.get_origin(kind) or kind for kind in _unwrap_types(kinds)]
+    return any(
+        base is not Literal and not (isinstance(base, type) and issubclass(base, _NON_MAP_TYPES)) for base in bases
+    )
 
 
 def _is_map(kind: Any) -> bool:

@@ -34,7 +34,7 @@ class CandidacyBase(ReleasableBase):
         return lazy.election.convert_state(self._native.state)
 
     def is_leader(self) -> bool:
-        """Return whether it leads now. Compares clocks, sends nothing and never waits."""
+        """Return whether it leads now. Checks the lease's expiry by the local clock, sends nothing and never waits."""
         return self._native.is_leader()
 
     def _describe(self) -> str:
@@ -52,5 +52,5 @@ class CandidacyBase(ReleasableBase):
 def start_candidacy(client: ClientBase, key: str, identity: str, ttl: Seconds) -> _native.Candidacy:
     """Start campaigning in the background."""
     op = "election.candidacy"
-    native, name, shown = client._native_client(op), check_str(op, "key", key), check_str(op, "identity", identity)  # noqa: SLF001
-    return _native.election_candidacy(native, name, shown, nanoseconds(op, "ttl", ttl))
+    native, key, identity = client._native_client(op), check_str(op, "key", key), check_str(op, "identity", identity)  # noqa: SLF001
+    return _native.election_candidacy(native, key, identity, nanoseconds(op, "ttl", ttl))

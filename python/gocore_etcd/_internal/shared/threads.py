@@ -1,7 +1,7 @@
 """System threads and locks, even where gevent or eventlet has replaced Python's with greenlets.
 
-The dispatcher and the threads of handlers wait in native code, which would block every greenlet. Waiting for an answer
-lets the other greenlets run.
+The dispatcher (the thread that delivers the results of calls) and the threads of handlers wait in native code, which
+would block every greenlet. Waiting for the result of a call lets the other greenlets run.
 """
 
 from __future__ import annotations

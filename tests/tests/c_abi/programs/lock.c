@@ -1,6 +1,8 @@
-/* Locks over the C interface. Leaderships and leases share the code for losses, releases and guarded writes. */
+/* Locks over the C interface. Leaderships and leases share the code for losses, releases and guarded writes
+ * (writes that apply only while the lock is held). */
 #include "record.h"
 
+/* The owner of a lock and each waiter have one key below this prefix. */
 #define CONTENDER_PREFIX(key) "/go-core/locks/" key "/"
 
 static gocore_etcd_lock *acquire(gocore_etcd_client *client, const char *key)
@@ -18,7 +20,7 @@ static void on_lost(void *user_data)
     record_call(user_data, 0, 0, NULL, NULL);
 }
 
-static gocore_etcd_subscription *follow(gocore_etcd_lock *lock, struct record *lost)
+static gocore_etcd_subscription *subscribe_to_loss(gocore_etcd_lock *lock, struct record *lost)
 {
     gocore_etcd_subscription *subscription;
     record_init(lost);
@@ -31,7 +33,7 @@ static void held_and_released(gocore_etcd_client *client)
     static struct record record;
     gocore_etcd_put_options leased = GOCORE_ETCD_PUT_OPTIONS_INIT;
     gocore_etcd_lock *lock = acquire(client, "/c/held/"), *second = lock;
-    gocore_etcd_subscription *subscription = follow(lock, &record);
+    gocore_etcd_subscription *subscription = subscribe_to_loss(lock, &record);
     int64_t revision = 0;
 
     CHECK(strcmp(gocore_etcd_lock_key(lock), "/go-core/locks/c/held") == 0);
@@ -59,7 +61,7 @@ static void held_and_released(gocore_etcd_client *client)
 
     /* Freeing the handle releases the lock too. A subscription does not keep it held. */
     EXPECT(OK, gocore_etcd_lock_try_acquire(client, "c/held", NULL, 0, &lock, &err));
-    subscription = follow(lock, &record);
+    subscription = subscribe_to_loss(lock, &record);
     gocore_etcd_lock_free(lock);
     CHECK(wait_until_freed(&record) == 0);
     gocore_etcd_subscription_free(subscription);
@@ -97,12 +99,13 @@ static void guarded_transaction(gocore_etcd_client *client)
     gocore_etcd_lock_free(lock);
 }
 
-/* If somebody deletes the contender's key, the lock is lost at once, and every function reports that. */
+/* If somebody deletes the owner's key, the lock is lost at once, and every function reports that. */
 static void test_key_deleted(gocore_etcd_client *client)
 {
     static struct record record, late, cancelled;
     gocore_etcd_lock *lock = acquire(client, "c/taken");
-    gocore_etcd_subscription *first = follow(lock, &record), *second = follow(lock, &cancelled);
+    gocore_etcd_subscription *first = subscribe_to_loss(lock, &record);
+    gocore_etcd_subscription *second = subscribe_to_loss(lock, &cancelled);
 
     gocore_etcd_subscription_cancel(second);
     CHECK(wait_until_freed(&cancelled) == 0);
@@ -116,7 +119,7 @@ static void test_key_deleted(gocore_etcd_client *client)
     EXPECT(LOST, gocore_etcd_lock_unlock(lock, 0, &err));
     CHECK(wait_until_freed(&record) == 1);
     /* After the loss, the callback runs at once. */
-    second = follow(lock, &late);
+    second = subscribe_to_loss(lock, &late);
     CHECK(wait_until_freed(&late) == 1);
     gocore_etcd_subscription_free(first);
     gocore_etcd_subscription_free(second);
@@ -127,7 +130,7 @@ struct waiter {
     gocore_etcd_client *client;
     gocore_etcd_cancel_token *token;
     gocore_etcd_lock *lock;
-    int begins;
+    int has_started;
 };
 
 static void *wait_until_cancelled(void *argument)
@@ -165,7 +168,7 @@ static void client_freed_during_a_call(char **argv, gocore_etcd_client *other)
 static void *wait_for_loss(void *argument)
 {
     struct waiter *waiter = argument;
-    __atomic_store_n(&waiter->begins, 1, __ATOMIC_RELEASE);
+    __atomic_store_n(&waiter->has_started, 1, __ATOMIC_RELEASE);
     EXPECT(OK, gocore_etcd_lock_wait_lost(waiter->lock, 0, NULL, &err));
     return NULL;
 }
@@ -176,9 +179,9 @@ static void lock_freed_during_a_call(gocore_etcd_client *client)
     struct waiter waiter;
     pthread_t thread;
     waiter.lock = acquire(client, "c/freed");
-    waiter.begins = 0;
+    waiter.has_started = 0;
     CHECK(pthread_create(&thread, NULL, wait_for_loss, &waiter) == 0);
-    while (!__atomic_load_n(&waiter.begins, __ATOMIC_ACQUIRE))
+    while (!__atomic_load_n(&waiter.has_started, __ATOMIC_ACQUIRE))
         usleep(1000);
     /* Give the thread time to enter the call. */
     usleep(200000);

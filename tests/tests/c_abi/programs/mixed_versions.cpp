@@ -21,15 +21,15 @@ namespace detail {
 
 inline gocore_etcd_lock_options to_c(const LockOptions &options) noexcept
 {
-    gocore_etcd_lock_options plain = GOCORE_ETCD_LOCK_OPTIONS_INIT;
-    plain.ttl_ms = options.ttl.count();
-    return plain;
+    gocore_etcd_lock_options c_options = GOCORE_ETCD_LOCK_OPTIONS_INIT;
+    c_options.ttl_ms = options.ttl.count();
+    return c_options;
 }
 
 } // namespace detail
 } // namespace gocore::etcd
 
-int64_t older_part()
+int64_t ttl_ms_with_older_header()
 {
     gocore::etcd::LockOptions options;
     options.ttl = std::chrono::seconds(3);
@@ -74,13 +74,14 @@ static_assert(sizeof(etcd::ConfigSourceOptions) == sizeof(bool));
 static_assert(sizeof(etcd::ConfigSaveOptions) == sizeof(std::optional<int64_t>) + sizeof(etcd::Timeout));
 static_assert(sizeof(etcd::Timeout) == sizeof(std::chrono::milliseconds));
 
-int64_t older_part();
+int64_t ttl_ms_with_older_header();
 
 int main()
 {
-    CHECK(older_part() == 3000);
+    CHECK(ttl_ms_with_older_header() == 3000);
     etcd::LockOptions options;
     options.timeout = std::chrono::steady_clock::now();
+    // `once` (try without waiting) is a field that the older `to_c` does not set.
     CHECK(etcd::detail::to_c(options).once == 1);
     return 0;
 }

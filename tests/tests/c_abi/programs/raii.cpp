@@ -13,17 +13,17 @@ template <typename T> constexpr bool moves_only()
 static_assert(moves_only<etcd::Client>() && moves_only<etcd::Lock>() && moves_only<etcd::Subscription>());
 
 /// A string that contains NUL is refused, because for C it would end there.
-static void nul(etcd::Client &client)
+static void test_strings_with_nul(etcd::Client &client)
 {
-    const std::string cut("job\0s", 5);
+    const std::string with_nul("job\0s", 5);
     etcd::Error error;
-    CHECK(!client.lock(cut, {}, error) && error.status() == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
+    CHECK(!client.lock(with_nul, {}, error) && error.status() == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
     CHECK(std::string(error.what()).find("key: ") != std::string::npos);
-    CHECK(thrown_by([&] { return client.try_lock(cut); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
-    CHECK(thrown_by([&] { client.key({cut}); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
+    CHECK(thrown_by([&] { return client.try_lock(with_nul); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
+    CHECK(thrown_by([&] { client.key({with_nul}); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
     etcd::Error refused;
-    const auto nothing = client.below({cut}, refused);
-    CHECK(refused && thrown_by([&] { client.kv().remove(nothing); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
+    const auto invalid_range = client.below({with_nul}, refused);
+    CHECK(refused && thrown_by([&] { client.kv().remove(invalid_range); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
 
     // The keys below user/1 do not include those below user/10.
     for (const char *number : {"1", "10"})
@@ -33,7 +33,7 @@ static void nul(etcd::Client &client)
     CHECK(client.kv().remove(client.below({"user", "1"})) == 1 && client.kv().remove(client.below({"user"})) == 2);
     etcd::Config config;
     config.endpoints = {"127.0.0.1:1"};
-    config.password = cut;
+    config.password = with_nul;
     CHECK(!etcd::Client::connect(config, error));
     CHECK(std::string(error.what()).find("config.password: ") != std::string::npos);
     CHECK(!client.set_password("new", error) && error.status() == GOCORE_ETCD_STATUS_UNAUTHENTICATED);
@@ -89,14 +89,14 @@ static void locks(etcd::Client &client)
     CHECK(thrown_by([&] { moved.put("/cpp/guarded", "v"); }) == GOCORE_ETCD_STATUS_LOST);
 }
 
-static void subscriptions_wait(etcd::Client &client)
+static void test_subscription_destructor_waits(etcd::Client &client)
 {
     auto lock = client.lock("cpp/wait");
     Counter began;
     std::atomic<bool> ended{false};
-    const auto held = std::make_shared<int>(7);
+    const auto captured = std::make_shared<int>(7);
     {
-        const auto subscription = lock.on_lost([&, held] {
+        const auto subscription = lock.on_lost([&, captured] {
             began.add();
             std::this_thread::sleep_for(300ms);
             ended = true;
@@ -104,7 +104,7 @@ static void subscriptions_wait(etcd::Client &client)
         force_loss(client, lock);
         began.until(1);
     }
-    CHECK(ended && held.use_count() == 1);
+    CHECK(ended && captured.use_count() == 1);
 
     // Inside its own handler, destroying a subscription does not wait for the handler.
     lock = client.lock("cpp/wait");
@@ -119,7 +119,7 @@ static void subscriptions_wait(etcd::Client &client)
 }
 
 /// If a handler of the log throws, it still gets the next record.
-static void the_log(char **argv)
+static void test_log_handler_that_throws(char **argv)
 {
     Counter received;
     const auto subscription = etcd::subscribe_log(etcd::LogLevel::info, [&](const etcd::LogRecord &record) {
@@ -150,14 +150,14 @@ static void test_cancel(etcd::Client &client)
 
 int main(int, char **argv)
 {
-    etcd::Config nowhere;
-    CHECK(thrown_by([&] { return etcd::Client::connect(nowhere); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
+    etcd::Config without_endpoints;
+    CHECK(thrown_by([&] { return etcd::Client::connect(without_endpoints); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
     auto client = etcd::Client::connect(config_of(argv));
     CHECK(etcd::version() == gocore_etcd_version());
-    nul(client);
-    the_log(argv);
+    test_strings_with_nul(client);
+    test_log_handler_that_throws(argv);
     locks(client);
-    subscriptions_wait(client);
+    test_subscription_destructor_waits(client);
     test_cancel(client);
     client = etcd::Client::connect(config_of(argv));
     client.close();

@@ -1,7 +1,7 @@
 use super::Failures;
 
 /// Output of cargo and of the test programs.
-const RUN: &str = "\
+const CARGO_TEST_OUTPUT: &str = "\
      Running tests/kv/main.rs (target/debug/deps/kv-0e181a789af84355)
 
 running 3 tests
@@ -76,12 +76,12 @@ failed: -p gocore-etcd-tests --test kv
 failed: -p gocore-etcd-tests --test lock
   the program exited before its tests had finished
 ";
-    assert_eq!(parsed(RUN).to_string(), report);
+    assert_eq!(parsed(CARGO_TEST_OUTPUT).to_string(), report);
 }
 
 #[test]
 fn failed_examples_of_the_documentation_are_named_too() {
-    let (tests, _) = RUN.split_once("     Running tests/lock").unwrap();
+    let (tests, _) = CARGO_TEST_OUTPUT.split_once("     Running tests/lock").unwrap();
     let examples = tests.replace("error: test failed", "error: doctest failed").replace("--test kv", "--doc");
     assert!(parsed(&examples).to_string().contains("failed: -p gocore-etcd-tests --doc\n  keys::bad\n"));
 }

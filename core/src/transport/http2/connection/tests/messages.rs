@@ -9,6 +9,8 @@ use crate::transport::http2::failure::{is_connect_error, is_unsent};
 use crate::transport::http2::message_body::Outgoing;
 use crate::transport::http2::unsent_message::UnsentMessage;
 
+const HPACK_STATUS_200: u8 = 0x88;
+
 #[tokio::test]
 async fn a_message_can_be_withdrawn_while_there_is_no_connection() {
     let (listener, address) = listener().await;
@@ -89,9 +91,9 @@ async fn at_most_two_messages_are_buffered_under_backpressure() {
     };
     let more = timeout(SHORT, sender.send(large.clone())).await;
     assert!(more.is_err(), "the sender is held up");
-    let room = (4 * 65_535_u32).to_be_bytes();
+    let window_increment = (4 * 65_535_u32).to_be_bytes();
     for stream in [0, 1] {
-        peer.send(WINDOW, 0, stream, &room).await;
+        peer.send(WINDOW, 0, stream, &window_increment).await;
     }
     timeout(LONG, sender.send(large.clone())).await.unwrap().unwrap();
     let mut seen = 0;
@@ -103,13 +105,13 @@ async fn at_most_two_messages_are_buffered_under_backpressure() {
 
 #[tokio::test]
 async fn a_reset_stream_may_have_been_executed_whatever_the_error_code() {
-    const REFUSED: u8 = 7;
-    const INTERNAL: u8 = 2;
+    const REFUSED_STREAM: u8 = 7;
+    const INTERNAL_ERROR: u8 = 2;
     let (listener, address) = listener().await;
     let connection = connection(&address, |config| config);
     let peer = async {
         let mut peer = Peer::accept(&listener).await;
-        for reason in [REFUSED, INTERNAL] {
+        for reason in [REFUSED_STREAM, INTERNAL_ERROR] {
             let stream = peer.next(HEADERS).await.stream;
             peer.send(RESET, 0, stream, &[0, 0, 0, reason]).await;
         }
@@ -196,7 +198,7 @@ async fn a_response_completes_after_the_connection_handle_is_dropped() {
     let peer = async {
         let mut peer = Peer::accept(&listener).await;
         peer.next(HEADERS).await;
-        peer.send(HEADERS, END_HEADERS, 1, &[0x88]).await;
+        peer.send(HEADERS, END_HEADERS, 1, &[HPACK_STATUS_200]).await;
         peer
     };
     let (mut peer, response) = tokio::join!(peer, send(&connection));
@@ -217,7 +219,7 @@ async fn a_sender_learns_that_its_stream_was_reset() {
     let peer = async {
         let mut peer = Peer::accept(&listener).await;
         peer.next(HEADERS).await;
-        peer.send(HEADERS, END_HEADERS, 1, &[0x88]).await;
+        peer.send(HEADERS, END_HEADERS, 1, &[HPACK_STATUS_200]).await;
         peer.send(RESET, 0, 1, &[0, 0, 0, 8]).await;
         peer
     };
@@ -230,8 +232,9 @@ async fn a_sender_learns_that_its_stream_was_reset() {
 async fn the_error_of_a_request_body_is_reported() {
     let (listener, address) = listener().await;
     let connection = connection(&address, |config| config);
-    let wrong = futures_util::stream::iter([Err::<http_body::Frame<Bytes>, _>(tonic::Status::out_of_range("large"))]);
-    let message = UnsentMessage::new(Outgoing::Stream(tonic::body::Body::new(http_body_util::StreamBody::new(wrong))));
+    let failing = futures_util::stream::iter([Err::<http_body::Frame<Bytes>, _>(tonic::Status::out_of_range("large"))]);
+    let body = tonic::body::Body::new(http_body_util::StreamBody::new(failing));
+    let message = UnsentMessage::new(Outgoing::Stream(body));
     let error = timeout(LONG, connection.send(head(), &message)).await.unwrap().err().unwrap();
     assert_eq!(crate::transport::http2::failure::unavailable(error).code(), tonic::Code::OutOfRange);
     drop(listener);
