@@ -26,7 +26,7 @@ impl Status {
         Self { state: CandidacyState::Waiting { place: None }, failure: None, failures: 0, leadership: None }
     }
 
-    /// `place` is the position in the election's queue.
+    /// `place` is how many candidates are ahead in the queue, at most.
     pub(super) fn queued(&mut self, place: u64) {
         self.state = CandidacyState::Waiting { place: Some(place) };
         self.failure = None;
