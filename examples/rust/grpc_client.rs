@@ -69,14 +69,14 @@ async fn call(service: &mut HealthClient<Channel>, endpoints: &Endpoints) -> Res
         attempts += 1;
         match service.check(HealthCheckRequest::default()).await {
             Ok(_) => return Ok(()),
-            // Retry only idempotent calls. Statuses of a lost connection have many codes, but always a source.
-            Err(status) if is_lost(&status) && attempts < 3 => endpoints.refresh().await,
+            // Retry only idempotent calls. Statuses of a lost connection have many codes, but always a `source()`.
+            Err(status) if is_connection_lost(&status) && attempts < 3 => endpoints.refresh().await,
             Err(status) => return Err(status),
         }
     }
 }
 
-fn is_lost(status: &Status) -> bool {
+fn is_connection_lost(status: &Status) -> bool {
     status.code() == Code::Unavailable || status.source().is_some()
 }
 

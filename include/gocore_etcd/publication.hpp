@@ -7,7 +7,8 @@
 #if __cplusplus >= 201703L
 GOCORE_ETCD_BEGIN
 
-/// A published key. The destructor removes it in the background.
+/// A key under a lease that the client keeps alive, and writes again if it disappears. Created by Kv::publish. The
+/// destructor removes it in the background.
 class [[nodiscard]] Publication {
 public:
     Publication() noexcept = default;
@@ -23,7 +24,7 @@ public:
     }
     /// The id of the key's current lease. It changes whenever the key is restored.
     int64_t lease_id() const noexcept { return gocore_etcd_publication_lease_id(handle_.get()); }
-    /// The current state, as that of a registration. It is `registered` while the key is in etcd.
+    /// The current state, as that of a service registration. It is `registered` while the key is in etcd.
     RegistrationState state() const noexcept
     {
         return static_cast<RegistrationState>(gocore_etcd_publication_state(handle_.get()));

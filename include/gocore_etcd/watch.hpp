@@ -17,7 +17,8 @@ struct WatchOptions {
     int64_t start_revision = 0;
     /// Whether each change includes the previous key-value pair, see WatchUpdate::prev_kv.
     bool prev_kv = false;
-    /// Whether to leave out puts, or deletes. Snapshots are complete nevertheless, and a coalesced update may be empty.
+    /// Whether to leave out puts, or deletes. Snapshots are complete nevertheless, and a coalesced update (only the
+    /// newest change of each key, for a slow handler) may be empty.
     bool no_put = false;
     bool no_delete = false;
 };
@@ -44,8 +45,8 @@ public:
         options.no_put = how.no_put ? 1 : 0;
         options.no_delete = how.no_delete ? 1 : 0;
         const gocore_etcd_kv_watch_callback callback = [](void *data, const gocore_etcd_kv_update *update) {
-            const WatchUpdate kept(update);
-            detail::run_handler([&] { Data::of(data)(kept); });
+            const WatchUpdate wrapped(update);
+            detail::run_handler([&] { Data::of(data)(wrapped); });
         };
         return detail::subscribe(std::forward<Handler>(handler), error, [&](auto... args) {
             gocore_etcd_kv_watch(static_cast<const Kv *>(this)->get(), range.key.data(), range.key.size(), &options,

@@ -44,7 +44,7 @@ class Leading:
 class Lost:
     """The candidacy was in the queue or led, and no longer does. It queues again, at the end, as soon as it can.
 
-    Its session expired because etcd was unreachable for a TTL, or its key was deleted.
+    Its lease expired because etcd was unreachable for a TTL, or its key was deleted.
     """
 
 
@@ -67,7 +67,7 @@ class Again(enum.Enum):
 
 
 AGAIN: Final = Again.AGAIN
-"""Returned by the work of ``run_as_leader`` in order to resign, let others lead, and campaign again."""
+"""Returned by the function passed to ``run_as_leader`` in order to resign, let others lead, and campaign again."""
 
 _STATES: Final[dict[str, type[CandidacyState]]] = {
     "waiting": Waiting,

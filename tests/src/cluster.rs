@@ -31,7 +31,7 @@ pub struct ClusterOptions {
 }
 
 impl ClusterOptions {
-    /// A cluster of this many plain members.
+    /// A cluster of this many members with default options.
     pub fn new(members: usize) -> ClusterOptions {
         ClusterOptions { members, server: ServerOptions::new(), peer_delay: Duration::ZERO }
     }
@@ -60,8 +60,8 @@ pub struct Cluster {
 #[derive(Debug)]
 struct Member {
     server: Server,
-    clients: Proxy,
-    peers: Proxy,
+    client_proxy: Proxy,
+    peer_proxy: Proxy,
     peer_delay: Duration,
 }
 
@@ -69,14 +69,14 @@ impl Member {
     /// Sets the normal mode of the peer proxy.
     fn connect_peers(&self) {
         match self.peer_delay {
-            Duration::ZERO => self.peers.pass(),
-            delay => self.peers.delay(delay),
+            Duration::ZERO => self.peer_proxy.pass(),
+            delay => self.peer_proxy.delay(delay),
         }
     }
 }
 
 impl Cluster {
-    /// Starts a cluster of plain members. Waits until all are healthy and agree on a leader.
+    /// Starts a cluster of members with default options. Waits until all are healthy and agree on a leader.
     ///
     /// # Panics
     /// If that does not happen in time. The logs of the members are printed.
@@ -94,7 +94,7 @@ impl Cluster {
         // A starting member contacts the others. If one accepts the connection but does not answer yet, this takes 2 s.
         // If the connection is refused, the member continues at once.
         for member in &mut cluster.members {
-            member.peers.refuse();
+            member.peer_proxy.refuse();
             member.server.launch();
         }
         for member in &mut cluster.members {
@@ -116,14 +116,14 @@ impl Cluster {
         server.timing = server.timing.or(Some(Timing::ETCD));
         let pids: Vec<Arc<AtomicU32>> = (0..members).map(|_| Arc::default()).collect();
         let ports: Vec<Ports> = (0..members).map(|_| Ports::reserve()).collect();
-        let between = |ports: &Ports| {
+        let start_peer_proxy = |ports: &Ports| {
             let pids = pids.clone();
             Proxy::start_identifying(ports.peer.address(), move |from| source::owner(from, &pids))
         };
-        let peers: Vec<Proxy> = ports.iter().map(between).collect();
+        let peers: Vec<Proxy> = ports.iter().map(start_peer_proxy).collect();
         let name = |i: usize| format!("m{i}");
-        let named = |(i, proxy): (usize, &Proxy)| format!("{}=http://{}", name(i), proxy.address());
-        let initial_cluster = peers.iter().enumerate().map(named).collect::<Vec<_>>().join(",");
+        let name_and_url = |(i, proxy): (usize, &Proxy)| format!("{}=http://{}", name(i), proxy.address());
+        let initial_cluster = peers.iter().enumerate().map(name_and_url).collect::<Vec<_>>().join(",");
         let member = |(i, (ports, peers)): (usize, (Ports, Proxy))| {
             let clients = Proxy::start(ports.client.address());
             let membership = Membership {
@@ -133,7 +133,7 @@ impl Cluster {
                 client_address: clients.address(),
             };
             let server = Server::new(server.clone(), membership, ports, pids[i].clone());
-            Member { server, clients, peers, peer_delay }
+            Member { server, client_proxy: clients, peer_proxy: peers, peer_delay }
         };
         Cluster { members: ports.into_iter().zip(peers).enumerate().map(member).collect(), _permit: permit }
     }
@@ -147,7 +147,7 @@ impl Cluster {
     pub fn endpoints(&self) -> Vec<String> {
         self.members
             .iter()
-            .map(|member| format!("{}://{}", member.server.options().scheme(), member.clients.address()))
+            .map(|member| format!("{}://{}", member.server.options().scheme(), member.client_proxy.address()))
             .collect()
     }
 
@@ -158,12 +158,12 @@ impl Cluster {
 
     /// The addresses of [`endpoints`](Cluster::endpoints).
     pub fn addresses(&self) -> Vec<SocketAddr> {
-        self.members.iter().map(|member| member.clients.address()).collect()
+        self.members.iter().map(|member| member.client_proxy.address()).collect()
     }
 
     /// The proxy in front of a member's client port.
     pub fn proxy(&self, i: usize) -> &Proxy {
-        &self.members[i].clients
+        &self.members[i].client_proxy
     }
 
     /// A member. Its methods `client()` and `metrics()` do not use the proxy.
@@ -266,7 +266,7 @@ impl Cluster {
 
     /// Drops all traffic between a member and the others. Clients can still connect to it.
     pub fn isolate(&self, i: usize) {
-        self.members[i].peers.black_hole();
+        self.members[i].peer_proxy.black_hole();
         self.mute(i, true);
     }
 
@@ -278,7 +278,7 @@ impl Cluster {
 
     fn mute(&self, source: usize, muted: bool) {
         for (_, member) in self.members.iter().enumerate().filter(|(other, _)| *other != source) {
-            member.peers.mute(source, muted);
+            member.peer_proxy.mute(source, muted);
         }
     }
 }

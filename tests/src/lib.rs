@@ -18,15 +18,15 @@
 //! - [`cluster`]: several members, with a proxy in front of each client port and each peer port
 //! - [`proxy`]: a TCP proxy that forwards, delays, refuses, drops, holds back one direction, or resets
 //! - [`grpc_proxy`]: etcd's gRPC proxy; [`balancer`]: nginx, HAProxy and a minimal load balancer
-//! - [`conformance`]: the responses that every etcd must give, and also the model of the simulation
+//! - [`conformance`]: the responses that every etcd must give, and so must the simulation's model of etcd
 //! - [`metrics`]: a server's metrics: requests by method, proposals
 //! - [`debian`]: packages of Debian, unpacked for the tests
 //! - [`tls`]: valid and invalid certificates
-//! - [`process`]: agents in their own processes, which report JSON events
+//! - [`process`]: agents: programs that use the library in their own processes, obey commands and report JSON events
 //! - [`agents`]: the agent programs, one per language
 //! - [`go`]: builds the program for the Go package go-core/etcd
 //! - [`c`]: compiles C and C++ programs with the headers and the built library
-//! - [`documents`]: the programs in the documents
+//! - [`documents`]: the code blocks of the documentation, as programs
 //! - [`fixtures`]: helpers that many tests share; [`history`]: the actual history of an election in etcd
 //! - [`eventually`](mod@eventually), [`clock`], [`seed`], [`skip`], [`trace`]: small helpers
 //!

@@ -55,8 +55,8 @@ pub struct Traffic {
     pub response_bytes: u64,
 }
 
-/// Determines the source of a connection, for [`Proxy::mute`].
-type Identify = dyn Fn(SocketAddr) -> Option<usize> + Send + Sync;
+/// Determines the source of a connection (the index of the cluster member that opened it), for [`Proxy::mute`].
+type IdentifySource = dyn Fn(SocketAddr) -> Option<usize> + Send + Sync;
 
 /// The source of a connection. It is determined only once some source is muted, because the lookup reads much of /proc.
 type Source<'a> = LazyLock<Option<usize>, Box<dyn FnOnce() -> Option<usize> + Send + 'a>>;
@@ -70,7 +70,7 @@ struct Shared {
     target: SocketAddr,
     listener: Listener,
     gate: watch::Sender<Gate>,
-    identify: Box<Identify>,
+    identify: Box<IdentifySource>,
     accepted: AtomicU64,
     open: AtomicU64,
     request_bytes: AtomicU64,

@@ -1,6 +1,6 @@
 //! The project's own commands: `cargo xtask <command>`. Each has its own file, except those that need large libraries:
-//! `demo`, `bench` and `header` are programs in the folders of these names, which are built when they run. `release`
-//! has the code that builds packages.
+//! `demo`, `bench` and `header` are programs in the folders of these names, which are built when they run. The
+//! crate `gocore_etcd_release` has the code that builds packages.
 
 mod check;
 mod dist;

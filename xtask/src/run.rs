@@ -16,8 +16,8 @@ pub(crate) fn run_command(mut command: Command) -> Result<()> {
     Ok(())
 }
 
-/// Builds the demo with the programs that it runs, and executes it. No package is selected, so the tests reuse this
-/// build.
+/// Builds the demo with the programs that it runs, and executes it. No `--package` is given, so the tests reuse
+/// this build.
 pub(crate) fn demo(args: &[String]) -> Result<()> {
     eprintln!("building the library, the command line and the demo ...");
     let build = cargo(&["build", "--locked", "--lib", "--bin", "demo", "--bin", "agent", "--bin", "gocore-etcd"]);

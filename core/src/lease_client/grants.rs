@@ -48,13 +48,13 @@ struct Stream {
     /// Whether the stream is reserved for a single lease.
     alone: bool,
     /// The approximate number of leases on the stream.
-    load: Arc<AtomicUsize>,
+    lease_count: Arc<AtomicUsize>,
     commands: mpsc::UnboundedSender<Command>,
 }
 
 impl Stream {
-    fn keep(&self, lease: Lease) {
-        self.load.fetch_add(1, Ordering::Relaxed);
+    fn keep_alive(&self, lease: Lease) {
+        self.lease_count.fetch_add(1, Ordering::Relaxed);
         // The task ends only when the client closes. Then no lease is kept alive any more.
         if self.commands.send(Command::Keep(lease.clone())).is_err() {
             lease.mark_lost(CLIENT_CLOSED);
@@ -79,7 +79,7 @@ impl LeaseClient {
     pub(crate) async fn grant(&self, kv_client: &KvClient, ttl: Ttl, purpose: LeasePurpose) -> Result<Lease> {
         self.0.renewable.check(kv_client).await?;
         let lease = self.grant_unrenewed(kv_client, ttl, purpose).await?;
-        self.keep(lease.clone(), purpose);
+        self.keep_alive(lease.clone(), purpose);
         Ok(lease)
     }
 
@@ -112,24 +112,26 @@ impl LeaseClient {
         let granted =
             kv_client.call_tracking_sent(&request, &[], CallKind::Repeatable, &revoke_on_drop.may_exist).await;
         // If the id already existed, the lease may belong to another client and must not be revoked.
-        let is_unknown =
+        let may_be_granted =
             granted.as_ref().is_err_and(|error| error.maybe_applied() && error.kind() != ErrorKind::AlreadyExists);
-        revoke_on_drop.may_exist = AtomicBool::new(is_unknown);
+        revoke_on_drop.may_exist = AtomicBool::new(may_be_granted);
         Ok(Lease::new(id, Ttl::granted(granted?.ttl), sent, purpose))
     }
 
     /// Adds a lease to a stream that has room, or to a new one.
-    fn keep(&self, lease: Lease, purpose: LeasePurpose) {
+    fn keep_alive(&self, lease: Lease, purpose: LeasePurpose) {
         let mut streams = locked(&self.0.streams);
         streams.retain(|stream| !stream.commands.is_closed());
-        let room = |stream: &&Stream| {
-            !stream.alone && stream.purpose == purpose && stream.load.load(Ordering::Relaxed) < LEASES_PER_STREAM
+        let has_room = |stream: &&Stream| {
+            !stream.alone
+                && stream.purpose == purpose
+                && stream.lease_count.load(Ordering::Relaxed) < LEASES_PER_STREAM
         };
-        match streams.iter().find(room) {
-            Some(stream) => stream.keep(lease),
+        match streams.iter().find(has_room) {
+            Some(stream) => stream.keep_alive(lease),
             None => {
-                let stream = self.open(purpose, false);
-                stream.keep(lease);
+                let stream = self.open_stream(purpose, false);
+                stream.keep_alive(lease);
                 streams.push(stream);
             }
         }
@@ -137,20 +139,20 @@ impl LeaseClient {
 
     /// Opens a stream for this lease alone, because its renewal has made a shared stream fail twice.
     fn keep_on_own_stream(&self, lease: Lease, purpose: LeasePurpose) {
-        let stream = self.open(purpose, true);
-        stream.keep(lease);
+        let stream = self.open_stream(purpose, true);
+        stream.keep_alive(lease);
         locked(&self.0.streams).push(stream);
     }
 
-    fn open(&self, purpose: LeasePurpose, alone: bool) -> Stream {
+    fn open_stream(&self, purpose: LeasePurpose, alone: bool) -> Stream {
         let (commands, received) = mpsc::unbounded_channel();
-        let load = Arc::new(AtomicUsize::new(0));
+        let count = Arc::new(AtomicUsize::new(0));
         let transport = self.0.kv_client.transport().clone();
         let leases = self.clone();
         let renew_alone = Box::new(move |lease| leases.keep_on_own_stream(lease, purpose));
-        let task = KeepAliveTask::new(transport, received, load.clone(), self.0.tasks.clone(), alone, renew_alone);
+        let task = KeepAliveTask::new(transport, received, count.clone(), self.0.tasks.clone(), alone, renew_alone);
         self.0.tasks.spawn(task.run());
-        Stream { purpose, alone, load, commands }
+        Stream { purpose, alone, lease_count: count, commands }
     }
 
     /// Marks a lease as lost, and then revokes it, which deletes its keys. Returns when etcd has confirmed that the
@@ -180,6 +182,7 @@ impl LeaseClient {
 
     /// Retries for as long as etcd is unavailable: after a change of its leader, it extends all leases by their TTL. If
     /// etcd refuses the request, this retries for one TTL. The lease is not renewed, so it has expired by then.
+    /// `awaited` says whether a caller waits for the result.
     async fn revoke(&self, id: i64, ttl: Duration, awaited: bool) {
         let kv_client = self.0.kv_client.clone().with_op("lease.revoke").for_cleanup();
         let expired = SuspendAwareInstant::now().plus(ttl);
@@ -187,7 +190,7 @@ impl LeaseClient {
         while let Err(error) = self.0.tasks.request_limit(awaited).run(revoke_once(&kv_client, id)).await {
             tracing::debug!(target: LOG, %error, lease = format_args!("{id:x}"), "revoke failed");
             if error.is_retryable() {
-                continue; // the limit has paused
+                continue; // `run` has already paused after this error
             }
             if SuspendAwareInstant::now() >= expired {
                 return;

@@ -1,4 +1,4 @@
-"""Candidacies for asyncio: campaigning in the background."""
+"""Candidacies for asyncio: campaigning in an election in the background, and again after each loss."""
 
 from __future__ import annotations
 

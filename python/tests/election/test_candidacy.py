@@ -24,9 +24,9 @@ def _until_leading(candidacy):
 
 
 @each_api
-def test_a_candidacy_reports_its_place_then_leads_and_resigns(client, other_client, election_queue, until):
+def test_a_candidacy_reports_its_queue_position_then_leads_and_resigns(client, other_client, election_queue, until):
     leader = other_client.campaign("k", "leader", ttl=TTL)
-    before = other_client.candidacy("k", "before", ttl=TTL)
+    predecessor = other_client.candidacy("k", "before", ttl=TTL)
     until(lambda: len(election_queue("k")) == 2)
     candidacy = client.candidacy("k", "me", ttl=TTL)
     assert candidacy.key == client.key("elections", "k")
@@ -40,7 +40,7 @@ def test_a_candidacy_reports_its_place_then_leads_and_resigns(client, other_clie
     assert candidacy.leadership is None
     with pytest.raises(DeadlineExceededError):
         candidacy.next(timeout=0)
-    before.resign()
+    predecessor.resign()
     assert candidacy.next(timeout=60) == Waiting(1)
     leader.resign()
     state = candidacy.next(timeout=60)

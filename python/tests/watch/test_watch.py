@@ -123,13 +123,13 @@ def test_closing_a_watch_ends_every_wait_for_it_and_nothing_else(client, watched
             pass
         ended.put("iteration")
 
-    def take():
+    def call_next():
         with pytest.raises(ClosedError):
             while True:
                 watch.next()
         ended.put("next")
 
-    threads = [threading.Thread(target=each) for each in (iterate, take, iterate)]
+    threads = [threading.Thread(target=each) for each in (iterate, call_next, iterate)]
     for thread in threads:
         thread.start()
     time.sleep(0.1)
@@ -168,7 +168,7 @@ def test_threads_or_tasks_share_a_watch_and_each_update_goes_to_one(client, watc
 
 
 @each_api
-def test_what_watches_ends_without_references_or_when_it_is_cancelled(api, etcd, until):
+def test_watches_observers_and_views_end_without_references_and_subscriptions_when_cancelled(api, etcd, until):
     with api.Client(etcd.endpoint) as client:
         subscription = client.kv.watch("/k", lambda _: None)
         for begin, wait in (

@@ -1,4 +1,5 @@
-// The C++ agent: like agent.c, with the classes of gocore_etcd.hpp. tests/src/bin/agent/main.rs describes the protocol.
+// The C++ agent, a process that tests control through its standard input: like agent.c, with the classes of
+// gocore_etcd.hpp. tests/src/bin/agent/main.rs describes the protocol.
 #include <gocore_etcd.hpp>
 
 #include "elect.hpp"
@@ -11,33 +12,33 @@ public:
     {
     }
 
-    void execute(const std::string &what, const std::string &line)
+    void execute(const std::string &command, const std::string &line)
     {
         const auto key = string_field(line, "key");
         etcd::SharedLockOptions options;
         options.ttl = etcd::Milliseconds(number_field(line.c_str(), "ttl_ms"));
         options.shared = number_field(line.c_str(), "shared") == 1;
-        if (what == "lock") {
+        if (command == "lock") {
             emit(R"({"event":"waiting","key":)", json_quoted(key.c_str()), "}");
             emit_acquired(client_.lock(key, options));
-        } else if (what == "is_held") {
+        } else if (command == "is_held") {
             emit(R"({"event":"held","held":)", lock_.is_held() ? "true" : "false", R"(,"at_ns":)", now(), "}");
-        } else if (what == "put") {
+        } else if (command == "put") {
             put(key, string_field(line, "value"));
-        } else if (what == "unlock") {
+        } else if (command == "unlock") {
             if (lock_.get() != nullptr)
                 std::exchange(lock_, etcd::Lock()).unlock();
             emit(R"({"event":"unlocked","at_ns":)", now(), "}");
-        } else if (what == "count") {
+        } else if (command == "count") {
             const auto turns = number_field(line.c_str(), "turns");
             for (long long n = 0; n < turns; ++n)
                 increment_counter(key, options, string_field(line, "counter"));
             emit(R"({"event":"counted","turns":)", turns, "}");
-        } else if (what == "close") {
+        } else if (command == "close") {
             client_.close();
             emit(R"({"event":"closed"})");
-        } else if (!elections_.execute(what, line) && !services_.execute(what, line)) {
-            emit(R"({"event":"failed","do":)", json_quoted(what.c_str()),
+        } else if (!elections_.execute(command, line) && !services_.execute(command, line)) {
+            emit(R"({"event":"failed","do":)", json_quoted(command.c_str()),
                  R"(,"kind":"Unknown","message":"no such command"})");
         }
     }
@@ -51,7 +52,7 @@ private:
     }
 
     /// Reads the counter, adds one and writes it back, without a guard. The sum is correct only if the lock excludes
-    /// others.
+    /// other processes.
     void increment_counter(const std::string &key, const etcd::SharedLockOptions &options, const std::string &counter)
     {
         auto lock = client_.lock(key, options);
@@ -67,7 +68,7 @@ private:
     void emit_acquired(etcd::Lock lock)
     {
         emit(R"({"event":"acquired","key":")", lock.key(), R"(","token":)", lock.token(), R"(,"at_ns":)", now(), "}");
-        lost_ = lock.on_lost([] { emit(R"({"event":"lost","at_ns":)", now(), "}"); });
+        loss_subscription_ = lock.on_lost([] { emit(R"({"event":"lost","at_ns":)", now(), "}"); });
         lock_ = std::move(lock);
     }
 
@@ -75,12 +76,12 @@ private:
     Elections elections_;
     Services services_;
     etcd::Lock lock_;
-    etcd::Subscription lost_;
+    etcd::Subscription loss_subscription_;
 };
 
 int main(int argc, char **argv)
 {
-    std::string what = "connect";
+    std::string command = "connect";
     try {
         etcd::Config config;
         config.prefix = argc > 1 ? argv[1] : "";
@@ -90,16 +91,16 @@ int main(int argc, char **argv)
         config.lazy = cache_dir != nullptr;
         Agent agent(config, cache_dir == nullptr ? "" : cache_dir);
         emit(R"({"event":"connected"})");
-        for (std::string line; what != "close" && std::getline(std::cin, line);) {
-            what = string_field(line, "do");
+        for (std::string line; command != "close" && std::getline(std::cin, line);) {
+            command = string_field(line, "do");
             try {
-                agent.execute(what, line);
+                agent.execute(command, line);
             } catch (const etcd::Error &error) {
-                emit_failure(what, error);
+                emit_failure(command, error);
             }
         }
     } catch (const etcd::Error &error) {
-        emit_failure(what, error);
+        emit_failure(command, error);
         return 1;
     }
     return 0;

@@ -71,7 +71,7 @@ async fn assert_reports_two_changes(mut watch: KvWatch) {
     }
 }
 
-/// Reads are answered and the creation is not, as with the gRPC proxy. But here another stream helps.
+/// Reads are answered and the watch's create request is not, as with the gRPC proxy. But here a new stream is answered.
 #[tokio::test]
 async fn a_watch_whose_new_stream_reaches_a_frozen_member_skips_no_change() {
     let server = Server::plain().await;
@@ -81,7 +81,7 @@ async fn a_watch_whose_new_stream_reaches_a_frozen_member_skips_no_change() {
     assert_eq!(member.traffic().accepted, 1);
 }
 
-/// The creation times out before the liveness check of the stream does.
+/// The watch's create request times out before the liveness check of the stream does.
 #[tokio::test]
 async fn a_watch_that_starts_just_after_its_member_froze_skips_no_change() {
     let server = Server::plain().await;
@@ -95,7 +95,7 @@ async fn a_watch_that_starts_just_after_its_member_froze_skips_no_change() {
 
 /// etcd answers no progress request while a watch starts after the store's revision, which is true of every new watch.
 #[tokio::test]
-async fn idle_watches_stay_connected_for_one_message_in_three_seconds() {
+async fn idle_watches_stay_connected_with_one_message_every_three_seconds() {
     let server = Server::plain().await;
     let clients = [client_of(&server).await, client_of(&server).await];
     let revision = clients[0].kv().put("/other", "").await.expect("put");

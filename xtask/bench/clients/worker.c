@@ -16,9 +16,9 @@
 #include <string.h>
 #include <time.h>
 
-#define AT_ONCE 32
+#define CONCURRENT_GETS 32
 #define MAX_SAMPLES 1000000
-#define PICKS 1000
+#define PICKS_PER_BATCH 1000
 
 static const char KEY[] = "/bench/key";
 
@@ -71,7 +71,7 @@ static gocore_etcd_service_view *view;
 static void pick_batch(void)
 {
     int n;
-    for (n = 0; n < PICKS; n++)
+    for (n = 0; n < PICKS_PER_BATCH; n++)
         gocore_etcd_instance_free(gocore_etcd_service_view_pick(view));
 }
 
@@ -86,65 +86,65 @@ static void open_view(void)
     check(err);
 }
 
-struct round {
+struct samples {
     void (*work)(void);
     long long until;
-    long long *took;
+    long long *durations;
     size_t len;
 };
 
 static void *repeat(void *data)
 {
-    struct round *round = data;
+    struct samples *samples = data;
     long long start = now();
-    round->took = malloc(MAX_SAMPLES * sizeof *round->took);
-    while (start < round->until && round->took != NULL && round->len < MAX_SAMPLES) {
+    samples->durations = malloc(MAX_SAMPLES * sizeof *samples->durations);
+    while (start < samples->until && samples->durations != NULL && samples->len < MAX_SAMPLES) {
         long long ended;
-        round->work();
+        samples->work();
         ended = now();
-        round->took[round->len++] = ended - start;
+        samples->durations[samples->len++] = ended - start;
         start = ended;
     }
     return NULL;
 }
 
-static void print_times(struct round *rounds, size_t len)
+static void print_times(struct samples *samples_by_thread, size_t len)
 {
-    const char *before = "[";
+    const char *separator = "[";
     size_t i, k;
     for (i = 0; i < len; i++) {
-        for (k = 0; k < rounds[i].len; k++) {
-            printf("%s%lld", before, rounds[i].took[k]);
-            before = ",";
+        for (k = 0; k < samples_by_thread[i].len; k++) {
+            printf("%s%lld", separator, samples_by_thread[i].durations[k]);
+            separator = ",";
         }
-        free(rounds[i].took);
+        free(samples_by_thread[i].durations);
     }
-    puts(before[0] == '[' ? "[]" : "]");
+    puts(separator[0] == '[' ? "[]" : "]");
     fflush(stdout);
 }
 
-static void together(void (*work)(void), long long until)
+static void repeat_concurrently(void (*work)(void), long long until)
 {
-    struct round rounds[AT_ONCE];
-    pthread_t threads[AT_ONCE];
+    struct samples samples_by_thread[CONCURRENT_GETS];
+    pthread_t threads[CONCURRENT_GETS];
     size_t i;
-    memset(rounds, 0, sizeof rounds);
-    for (i = 0; i < AT_ONCE; i++) {
-        rounds[i].work = work;
-        rounds[i].until = until;
-        if (pthread_create(&threads[i], NULL, repeat, &rounds[i]) != 0)
+    memset(samples_by_thread, 0, sizeof samples_by_thread);
+    for (i = 0; i < CONCURRENT_GETS; i++) {
+        samples_by_thread[i].work = work;
+        samples_by_thread[i].until = until;
+        if (pthread_create(&threads[i], NULL, repeat, &samples_by_thread[i]) != 0)
             exit(1);
     }
-    for (i = 0; i < AT_ONCE; i++)
+    for (i = 0; i < CONCURRENT_GETS; i++)
         pthread_join(threads[i], NULL);
-    print_times(rounds, AT_ONCE);
+    print_times(samples_by_thread, CONCURRENT_GETS);
 }
 
 /* What the watch has reported. */
 static pthread_mutex_t events_mutex = PTHREAD_MUTEX_INITIALIZER;
 static pthread_cond_t events_cond = PTHREAD_COND_INITIALIZER;
-static int watching;
-static size_t changes, wanted;
+static int has_snapshot;
+static size_t changes, wanted_changes;
 
 static void on_update(void *user_data, const gocore_etcd_kv_update *update)
 {
@@ -153,9 +153,9 @@ static void on_update(void *user_data, const gocore_etcd_kv_update *update)
     if (gocore_etcd_kv_update_kind(update) == GOCORE_ETCD_UPDATE_CHANGES)
         changes += gocore_etcd_kv_update_len(update);
     else if (gocore_etcd_kv_update_kind(update) == GOCORE_ETCD_UPDATE_SNAPSHOT)
-        watching = 1;
+        has_snapshot = 1;
     /* Wake the waiting thread only once, at the end, because wake-ups are not to be measured. */
-    if (changes >= wanted)
+    if (changes >= wanted_changes)
         pthread_cond_signal(&events_cond);
     pthread_mutex_unlock(&events_mutex);
 }
@@ -171,7 +171,7 @@ static void watch(long long number)
     gocore_etcd_kv_watch(client, prefix, strlen(prefix), &options, on_update, NULL, NULL, &subscription, &err);
     check(err);
     pthread_mutex_lock(&events_mutex);
-    while (!watching)
+    while (!has_snapshot)
         pthread_cond_wait(&events_cond, &events_mutex);
     pthread_mutex_unlock(&events_mutex);
     /* The watch stays active until the process ends. */
@@ -183,8 +183,8 @@ static void events(size_t number)
 {
     long long start = read_clock(CLOCK_PROCESS_CPUTIME_ID);
     pthread_mutex_lock(&events_mutex);
-    wanted = number;
-    while (changes < wanted)
+    wanted_changes = number;
+    while (changes < wanted_changes)
         pthread_cond_wait(&events_cond, &events_mutex);
     changes = 0;
     pthread_mutex_unlock(&events_mutex);
@@ -213,18 +213,18 @@ int main(int argc, char **argv)
         } else if (strcmp(what, "events") == 0) {
             events((size_t)number);
         } else if (strcmp(what, "gets") == 0) {
-            together(get, now() + number * 1000000);
+            repeat_concurrently(get, now() + number * 1000000);
         } else {
-            struct round round = {NULL, 0, NULL, 0};
+            struct samples samples = {NULL, 0, NULL, 0};
             size_t n;
             if (what[0] == 'p')
                 open_view();
-            round.work = what[0] == 'l' ? lock : what[0] == 'p' ? pick_batch : get;
-            round.until = now() + number * 1000000;
-            repeat(&round);
-            for (n = 0; what[0] == 'p' && n < round.len; n++)
-                round.took[n] /= PICKS;
-            print_times(&round, 1);
+            samples.work = what[0] == 'l' ? lock : what[0] == 'p' ? pick_batch : get;
+            samples.until = now() + number * 1000000;
+            repeat(&samples);
+            for (n = 0; what[0] == 'p' && n < samples.len; n++)
+                samples.durations[n] /= PICKS_PER_BATCH;
+            print_times(&samples, 1);
         }
     }
     gocore_etcd_service_view_free(view);

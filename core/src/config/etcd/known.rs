@@ -1,4 +1,4 @@
-//! The values that a source has last read or written, and which of them are written to the cache.
+//! The values that a configuration source has last read or written, and which of them are written to the cache file.
 
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex};
@@ -15,18 +15,18 @@ pub(super) struct KnownState {
     newest: Mutex<Option<(StoredState, ResponseStamp)>>,
     /// What the program uses at its next start if etcd does not answer.
     pub(super) cache: CachedRange,
-    /// Whether a manager decides which values are written to the cache.
+    /// Whether a `ConfigManager` decides which values are written to the cache.
     pub(super) is_managed: bool,
     /// The values that were last given to the cache.
-    kept: Mutex<Option<StoredState>>,
+    last_cached: Mutex<Option<StoredState>>,
     /// Whether the source is reading in the background.
     pub(super) is_reading: AtomicBool,
 }
 
 impl KnownState {
     pub(super) fn new(prefix: Arc<str>, cache: CachedRange, is_managed: bool) -> Arc<Self> {
-        let (newest, kept, is_reading) = Default::default();
-        Arc::new(Self { prefix, newest, cache, is_managed, kept, is_reading })
+        let (newest, last_cached, is_reading) = Default::default();
+        Arc::new(Self { prefix, newest, cache, is_managed, last_cached, is_reading })
     }
 
     pub(super) fn get(&self) -> Option<StoredState> {
@@ -46,13 +46,13 @@ impl KnownState {
         };
         warn(&self.prefix, before.as_ref().map(|(stored, _)| stored), stored);
         if self.cache.is_enabled() {
-            self.cache.record_response(stamp, &self.state(stored));
+            self.cache.record_response(stamp, &self.snapshot(stored));
         }
         if !self.is_managed {
-            self.keep(stored, stamp);
+            self.write_to_cache(stored, stamp);
         } else if stored.leaves.is_empty() {
-            // A running manager keeps the values of a deleted base, so it never accepts this answer.
-            self.cache.unmanaged().persist(stamp, self.state(stored));
+            // A running manager keeps its values if its base source is deleted, so it never accepts this response.
+            self.cache.unmanaged().persist(stamp, self.snapshot(stored));
         }
     }
 
@@ -61,7 +61,7 @@ impl KnownState {
     pub(super) fn record_background_read(&self, stored: &StoredState, requested_at: SuspendAwareInstant) {
         self.record(stored, requested_at);
         if self.is_managed && is_readable(stored) {
-            self.cache.unmanaged().persist(ResponseStamp::new(stored.revision, requested_at), self.state(stored));
+            self.cache.unmanaged().persist(ResponseStamp::new(stored.revision, requested_at), self.snapshot(stored));
         }
     }
 
@@ -72,35 +72,35 @@ impl KnownState {
         };
         let newest = locked(&self.newest).clone();
         if let Some((stored, stamp)) = newest.filter(is_approved) {
-            self.keep(&stored, stamp);
+            self.write_to_cache(&stored, stamp);
         }
     }
 
     /// Notes that the known values were still the newest `age` ago, unless the cache has older ones: those are kept in
-    /// place of values that cannot be read, or that a manager has refused.
+    /// place of values that cannot be parsed, or that a manager has refused.
     pub(super) fn confirm_current(&self, age: Duration) {
         if self.is_kept() {
             self.cache.confirm_current(age);
         }
     }
 
-    /// Caches the values for a start without etcd, unless one of them cannot be read.
-    fn keep(&self, stored: &StoredState, stamp: ResponseStamp) {
+    /// Caches the values for a start without etcd, unless one of them cannot be parsed.
+    fn write_to_cache(&self, stored: &StoredState, stamp: ResponseStamp) {
         if self.cache.is_enabled() && is_readable(stored) {
-            *locked(&self.kept) = Some(stored.clone());
-            self.cache.persist(stamp, self.state(stored));
+            *locked(&self.last_cached) = Some(stored.clone());
+            self.cache.persist(stamp, self.snapshot(stored));
         }
     }
 
-    fn state(&self, stored: &StoredState) -> LazySnapshot {
+    fn snapshot(&self, stored: &StoredState) -> LazySnapshot {
         let (stored, prefix) = (stored.clone(), Arc::clone(&self.prefix));
         LazySnapshot::new(stored.leaves.is_empty(), move || stored.snapshot(&prefix))
     }
 
     /// Whether the newest known values are the ones that were last given to the cache.
     fn is_kept(&self) -> bool {
-        let kept = locked(&self.kept).clone();
-        kept.zip(self.get()).is_some_and(|(kept, newest)| kept.leaves == newest.leaves)
+        let cached = locked(&self.last_cached).clone();
+        cached.zip(self.get()).is_some_and(|(cached, newest)| cached.leaves == newest.leaves)
     }
 }
 

@@ -5,7 +5,7 @@ fn document(yaml: &str) -> RawMap {
     (*Document::from_yaml(yaml).unwrap().raw()).clone()
 }
 
-fn seven() -> RawValue {
+fn raw_07() -> RawValue {
     document("v: 07").entries["v"].clone()
 }
 
@@ -27,9 +27,9 @@ fn a_value_is_replaced_where_it_is_or_added() {
         ("a: {'0': 1}", "a.0", "a: {'0': 07}"),
     ] {
         let mut root = document(before);
-        root.insert(path, seven()).unwrap();
+        root.insert(path, raw_07()).unwrap();
         assert_eq!(root, document(after), "{before}, {path}");
-        assert_eq!(root.find(path), Some(seven()));
+        assert_eq!(root.find(path), Some(raw_07()));
     }
 }
 
@@ -50,7 +50,7 @@ fn what_would_destroy_other_values_is_refused() {
         "map[\"b.c\"]",
     ] {
         let mut root = before.clone();
-        assert!(root.insert(path, seven()).is_err(), "{path}");
+        assert!(root.insert(path, raw_07()).is_err(), "{path}");
         assert_eq!(root, before);
     }
 }

@@ -74,10 +74,10 @@ async fn waiters_are_woken_when_a_renewal_is_overdue_and_when_it_is_confirmed() 
     let mut renewals = Renewals::default();
     let lease = lease(1, 10, start);
     renewals.add(lease.clone());
-    let waiting = |fresh| {
+    let waiting = |renewal| {
         let lease = lease.clone();
         tokio::spawn(
-            async move { if fresh { lease.wait_until_renewed().await } else { lease.wait_until_overdue().await } },
+            async move { if renewal { lease.wait_until_renewed().await } else { lease.wait_until_overdue().await } },
         )
     };
     let woken = async |waiting: tokio::task::JoinHandle<()>| {
@@ -187,7 +187,7 @@ fn a_response_about_a_registration_that_took_longer_than_the_ttl_is_checked_agai
 }
 
 proptest! {
-    /// In any sequence of events, the window is respected, no lease is forgotten, and none is in two states.
+    /// In any sequence of events, `MAX_IN_FLIGHT` is respected, no lease is forgotten, and none is in two states.
     #[test]
     fn nothing_is_forgotten(steps in proptest::collection::vec((0u8..6, 0i64..60, 0u64..4000), 1..300)) {
         let start = SuspendAwareInstant::now();

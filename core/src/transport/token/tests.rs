@@ -1,4 +1,4 @@
-//! One renewal for all requests that were refused with the same stale token.
+//! One renewal for all requests that were refused with the same stale auth token.
 
 use std::iter::successors;
 use std::sync::Arc;
@@ -67,8 +67,8 @@ fn the_backoff_doubles_after_each_refusal_up_to_30_seconds() {
     let first = Refusal::after(None, error(), Zeroizing::default(), SuspendAwareInstant::ZERO);
     let refusals =
         successors(Some(first), |last| Some(Refusal::after(Some(last), error(), Zeroizing::default(), last.until)));
-    let holds: Vec<_> = refusals.take(7).map(|refusal| refusal.pause.as_secs()).collect();
-    assert_eq!(holds, [1, 2, 4, 8, 16, 30, 30]);
+    let pauses: Vec<_> = refusals.take(7).map(|refusal| refusal.pause.as_secs()).collect();
+    assert_eq!(pauses, [1, 2, 4, 8, 16, 30, 30]);
 }
 
 #[tokio::test]
@@ -82,8 +82,8 @@ async fn the_renewal_continues_when_its_callers_time_out() {
         let mut granted = granted.clone();
         async move { Ok(granted.wait_for(|granted| *granted).await.map(|_| AuthOutcome::Token("t".to_string())).unwrap()) }
     };
-    let late = Deadline::after(Duration::from_millis(5));
-    let error = tokens.renew("test", seen, late, &tasks, slow).await.unwrap_err();
+    let short = Deadline::after(Duration::from_millis(5));
+    let error = tokens.renew("test", seen, short, &tasks, slow).await.unwrap_err();
     assert_eq!(error.kind(), ErrorKind::DeadlineExceeded);
     tokio::time::timeout(Duration::from_millis(5), tokens.renew("test", seen, soon(), &tasks, slow)).await.unwrap_err();
     grant.send_replace(true);

@@ -26,10 +26,10 @@ if TYPE_CHECKING:
 FailureRule: TypeAlias = type[Exception] | tuple[type[Exception], ...] | UnionType | Callable[[Any], object]
 """Which exceptions are failures of an instance, besides connection errors and timeouts."""
 
-UNREACHABLE: Final = {errno.EHOSTDOWN, errno.EHOSTUNREACH, errno.ENETDOWN, errno.ENETUNREACH}
+UNREACHABLE_ERRNOS: Final = {errno.EHOSTDOWN, errno.EHOSTUNREACH, errno.ENETDOWN, errno.ENETUNREACH}
 """Errors of the network for which Python has no ConnectionError."""
 
-FAILURES: Final = {
+FAILURE_CLASSES_BY_MODULE: Final = {
     "socket": ("gaierror",),
     "ssl": ("SSLEOFError", "SSLZeroReturnError"),
     "http.client": ("IncompleteRead", "BadStatusLine"),
@@ -50,7 +50,7 @@ class ServiceCall:
         self._begin = begin
         self._rule = None if failure_if is None else as_function(failure_if)
         self._is_rule_of_classes = isinstance(failure_if, type | tuple | UnionType)
-        self._blocks: list[tuple[int, _native.ServiceCall, BaseException | None]] = []
+        self._with_blocks: list[tuple[int, _native.ServiceCall, BaseException | None]] = []
         """The blocks that use this object now, in several tasks or threads: the id of the frame with the ``with``
         statement, its call, and the exception that was being handled before it."""
 
@@ -68,27 +68,27 @@ class ServiceCall:
             op, key = "discovery.call", self._view._native.key  # noqa: SLF001
             message = f"{op}: unavailable: there is no instance to call key={key} (retryable)"
             raise UnavailableError(message, op=op, key=key, retryable=True)
-        self._blocks.append((frame, call, sys.exception()))
+        self._with_blocks.append((frame, call, sys.exception()))
         return call.instance()
 
     def _exit(self, frame: int, error: BaseException | None) -> None:
-        blocks = self._blocks.copy()
+        blocks = self._with_blocks.copy()
         if not blocks:
             return
         # An ExitStack enters and exits in different frames.
         _, call, earlier = block = next((each for each in reversed(blocks) if each[0] == frame), blocks[-1])
         with suppress(ValueError):
-            self._blocks.remove(block)
+            self._with_blocks.remove(block)
         if error is None:
             call.report(succeeded=True)
             return
         chain = list(causes(error, earlier))
-        # A function gets no causes, because it may expect the attributes of the exceptions that the block raises.
-        for_rule = [*members(error), *(chain if self._is_rule_of_classes else ())]
-        if any(map(is_failure, chain)) or any(map(self._breaks_rule, for_rule)):
+        # A rule that is a function gets no causes: it may expect the attributes of the exceptions the block raises.
+        for_rule = [*flatten_group(error), *(chain if self._is_rule_of_classes else ())]
+        if any(map(is_failure, chain)) or any(map(self._matches_rule, for_rule)):
             call.report(succeeded=False)
 
-    def _breaks_rule(self, error: BaseException) -> bool:
+    def _matches_rule(self, error: BaseException) -> bool:
         if self._rule is None or not isinstance(error, Exception):
             return False
         try:
@@ -123,17 +123,20 @@ def as_function(rule: FailureRule) -> Callable[[Exception], object]:
     return lambda error: isinstance(error, classes)
 
 
-def members(error: BaseException) -> Iterator[BaseException]:
+def flatten_group(error: BaseException) -> Iterator[BaseException]:
     """Yield the exception or, for a group such as that of ``asyncio.TaskGroup``, each exception in it."""
     if isinstance(error, BaseExceptionGroup):
         for each in error.exceptions:
-            yield from members(each)
+            yield from flatten_group(each)
     else:
         yield error
 
 
 def causes(error: BaseException, earlier: BaseException | None) -> Iterator[BaseException]:
-    """Yield the exception, its causes and the members of groups, except ``earlier`` and errors of the caller's side."""
+    """Yield the exception, its causes and the members of groups, except errors of the caller's side.
+
+    ``earlier``, the exception that was being handled before the ``with`` block, is left out too.
+    """
     # httpx raises PoolTimeout if its own connections are all in use.
     own_errors = (EtcdError, getattr(sys.modules.get("httpx"), "PoolTimeout", EtcdError))
     seen: set[int] = set()
@@ -153,13 +156,13 @@ def is_failure(error: BaseException) -> bool:
     """Whether an instance could not be reached or did not answer."""
     if isinstance(error, ConnectionError | TimeoutError | EOFError):
         return True
-    if isinstance(error, OSError) and error.errno in UNREACHABLE:
+    if isinstance(error, OSError) and error.errno in UNREACHABLE_ERRNOS:
         return True
     # asyncio raises this without a cause if it cannot connect to any address of a name.
     if type(error) is OSError and str(error).startswith("Multiple exceptions: "):
         return True
     # Only modules that were imported can have raised it.
-    for module, names in FAILURES.items():
+    for module, names in FAILURE_CLASSES_BY_MODULE.items():
         if any(isinstance(error, getattr(sys.modules.get(module), name, ())) for name in names):
             return True
     grpc = sys.modules.get("grpc")

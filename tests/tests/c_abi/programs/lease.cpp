@@ -3,10 +3,10 @@
 
 #include <thread>
 
-static bool is_there(etcd::Client &client, const char *key) { return client.kv().get(key).has_value(); }
+static bool key_exists(etcd::Client &client, const char *key) { return client.kv().get(key).has_value(); }
 
 /// The owner is notified that somebody has revoked the lease: at the next renewal, after a third of the TTL.
-static void is_lost(etcd::Client &client)
+static void test_loss_is_reported(etcd::Client &client)
 {
     auto lease = client.lease(9s);
     Counter lost;
@@ -19,7 +19,7 @@ static void is_lost(etcd::Client &client)
 }
 
 /// Leases that the program knows by their id, and renews itself.
-static void by_id(etcd::Client &client)
+static void test_leases_by_id(etcd::Client &client)
 {
     auto leases = client.leases();
     const int64_t id = leases.grant(60s);
@@ -62,15 +62,15 @@ static void by_id(etcd::Client &client)
 int main(int, char **argv)
 {
     auto client = etcd::Client::connect(config_of(argv));
-    is_lost(client);
-    by_id(client);
+    test_loss_is_reported(client);
+    test_leases_by_id(client);
     auto kv = client.kv();
     CHECK(thrown_by([&] { return client.lease(0s); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
 
     auto lease = client.lease(10s);
     CHECK(lease.is_alive() && lease.loss_reason() == etcd::LossReason::none);
     kv.put("/cpp/lease", "here", {lease.id()});
-    CHECK(!lease.wait_lost(50ms) && is_there(client, "/cpp/lease"));
+    CHECK(!lease.wait_lost(50ms) && key_exists(client, "/cpp/lease"));
     Counter lost, released;
     const auto subscription = lease.on_lost([&] { lost.add(); });
     lease.release_async({}, [&](const etcd::Error &error) {
@@ -79,14 +79,14 @@ int main(int, char **argv)
     });
     released.until(1);
     lease.release();
-    CHECK(lease.wait_lost() && !lease.is_alive() && !is_there(client, "/cpp/lease"));
+    CHECK(lease.wait_lost() && !lease.is_alive() && !key_exists(client, "/cpp/lease"));
 
-    // Destroying a lease releases it. Calls on an empty lease are refused.
+    // Destroying a lease releases it. Calls on a default-constructed lease are refused.
     {
         const auto gone = client.lease(10s);
         kv.put("/cpp/gone", "here", {gone.id()});
     }
-    while (is_there(client, "/cpp/gone"))
+    while (key_exists(client, "/cpp/gone"))
         std::this_thread::sleep_for(1ms);
     etcd::Lease empty;
     CHECK(empty.id() == 0 && !empty.is_alive());

@@ -1,4 +1,5 @@
-// Keys in a layout of the user's own. The C++ classes call each C function of these sections.
+// Keys whose names the user chooses: publish, view, put_if_absent and wait_for. The C++ classes call each of their C
+// functions.
 #include "check.hpp"
 
 using State = etcd::RegistrationState;
@@ -23,22 +24,22 @@ static void test_publish(const etcd::Client &client)
     CHECK(!kv.get(key) && thrown_by([&] { worker.update("late"); }) == GOCORE_ETCD_STATUS_CLOSED);
 
     Counter done;
-    std::optional<etcd::Publication> later;
+    std::optional<etcd::Publication> publication;
     const auto count = [&](const etcd::Error &error) {
         CHECK(!error);
         done.add();
     };
     kv.publish_async(key, "a", {}, [&](std::optional<etcd::Publication> made, const etcd::Error &error) {
-        later = std::move(made);
+        publication = std::move(made);
         count(error);
     });
     done.until(1);
-    later->pause_async({}, count);
-    later->update_async("b", {}, count);
-    later->resume_async({}, count);
+    publication->pause_async({}, count);
+    publication->update_async("b", {}, count);
+    publication->resume_async({}, count);
     done.until(4);
     CHECK(kv.get(key)->value == "b");
-    later->unpublish_async({}, count);
+    publication->unpublish_async({}, count);
     done.until(5);
     CHECK(!kv.get(key));
 }
@@ -53,13 +54,14 @@ static void test_view(const etcd::Client &client)
     const auto changes = view.on_change([&](int64_t revision, const etcd::Error &) { revisions.add(revision); });
     CHECK(revisions.nth(0) == view.revision() && view.get("/own/view/1")->value == "a" && !view.get("/own/view/2"));
     const int64_t revision = kv.put("/own/view/2", "b");
+    // age() is how long changes may have been missing from the view.
     CHECK(revisions.nth(1) == revision && view.size() == 2 && view.age() == 0s);
     CHECK(view.list().entries.at(1).value == "b" && view.list().revision == revision);
     etcd::Error error;
     CHECK(!view.wait_synced(3, 10ms, error) && error.status() == GOCORE_ETCD_STATUS_DEADLINE_EXCEEDED);
 }
 
-static void created_and_awaited(const etcd::Client &client)
+static void test_put_if_absent_and_wait_for(const etcd::Client &client)
 {
     const auto kv = client.kv();
     CHECK(thrown_by([&] { return kv.wait_for("/own/ready", 10ms); }) == GOCORE_ETCD_STATUS_DEADLINE_EXCEEDED);
@@ -81,7 +83,7 @@ int main(int argc, char **argv)
     auto client = etcd::Client::connect(config_of(argv));
     test_publish(client);
     test_view(client);
-    created_and_awaited(client);
+    test_put_if_absent_and_wait_for(client);
     const auto lock = client.lock("own", {60s});
     const auto leadership = client.campaign("own", "me", {60s});
     CHECK(lock.remaining() > 0s && lock.remaining() < 60s && leadership.remaining() > 0s);

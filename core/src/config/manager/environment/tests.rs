@@ -14,7 +14,7 @@ fn read_with(variables: &[(&str, &str)]) -> Result<Map> {
 }
 
 #[test]
-fn a_variable_is_of_the_kind_of_the_default() {
+fn a_variable_is_parsed_as_the_type_of_its_default() {
     let found = read_with(&[
         ("MY_APP_SERVER_PORT", "8080"),
         ("MY_APP_SERVER_LOG_LEVEL", "true"),
@@ -33,7 +33,7 @@ fn a_variable_is_of_the_kind_of_the_default() {
 }
 
 #[test]
-fn a_variable_without_a_default_is_named() {
+fn a_variable_without_a_default_is_reported_as_unknown() {
     let set =
         ["MY_APP_SERVER_PORT", "MY_APP_MAXCONNECTIONS", "MY_APP_TLS_CERT", "MY_APPS", "HOME", "MY_APP_PORT_80_TCP"];
     let unknown = unknown("my-app", &map(DEFAULTS), set.into_iter().map(str::to_owned));
@@ -60,7 +60,7 @@ fn a_variable_as_the_go_package_names_it_sets_a_field_with_underscores_unless_th
 }
 
 #[test]
-fn a_variable_of_another_kind_is_refused_by_name_without_its_value() {
+fn a_variable_of_another_type_is_refused_by_name_without_its_value() {
     for (name, value) in [
         ("MY_APP_SERVER_PORT", "hush"),
         ("MY_APP_SERVER_PORT", "1.5"),
@@ -75,7 +75,7 @@ fn a_variable_of_another_kind_is_refused_by_name_without_its_value() {
 }
 
 #[test]
-fn a_map_may_have_a_variable_and_its_entries_others() {
+fn a_map_and_its_entries_may_each_have_a_variable() {
     let found = read_with(&[("MY_APP_SERVER", "{Port: 9, extra: 08}"), ("MY_APP_SERVER_TLS", "on")]);
     assert_eq!(found.unwrap(), map("{server: {port: 9, extra: 8.0, tls: true}}"));
     let error = read_with(&[("MY_APP_SERVER", "tcp://10.0.0.1:80")]).unwrap_err().to_string();

@@ -71,13 +71,13 @@ pub(super) fn is_block(node: &Node) -> bool {
 fn content_start(text: &str, value_start: usize, end: usize) -> usize {
     let mut at = value_start;
     while at < end && text[at..].starts_with(['&', '!']) {
-        let word = text[at..end].find([' ', '\t', '\r', '\n']).map_or(end, |length| at + length);
-        at = skip_whitespace(text, word).min(end);
+        let word_end = text[at..end].find([' ', '\t', '\r', '\n']).map_or(end, |length| at + length);
+        at = skip_whitespace(text, word_end).min(end);
     }
     at
 }
 
-/// The layout of a file: that of its first map and list below a key.
+/// The indentation of a file: that of its first map and list below a key.
 pub(super) fn detect_layout(tree: &Tree<'_>) -> Layout {
     let (mut step, mut list) = (None, None);
     for node in tree.nodes().iter().take(1000) {
@@ -87,15 +87,15 @@ pub(super) fn detect_layout(tree: &Tree<'_>) -> Layout {
         }
         for value in children.iter().skip(1).step_by(2).filter_map(|value| tree.node(*value)) {
             let line = tree.text[..value.start].rfind('\n').map_or(0, |newline| newline + 1);
-            let deeper = (skip_whitespace(&tree.text, line) - line + 1).checked_sub(node.column);
+            let extra_indent = (skip_whitespace(&tree.text, line) - line + 1).checked_sub(node.column);
             match &value.kind {
                 _ if value.is_flow => {}
-                Kind::Map(_) => step = step.or(deeper),
-                Kind::List(_) => list = list.or(deeper),
+                Kind::Map(_) => step = step.or(extra_indent),
+                Kind::List(_) => list = list.or(extra_indent),
                 _ => {}
             }
         }
     }
-    // The indentation indicator of a block scalar is a single digit, so the step is at most 9.
+    // The indentation indicator of a block scalar is a single digit, so the indent width is at most 9.
     Layout { step: step.filter(|step| (1..=9).contains(step)).unwrap_or(2), list, ..Layout::DEFAULT }
 }

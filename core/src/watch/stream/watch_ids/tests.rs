@@ -14,7 +14,7 @@ enum Server {
     Proxy,
 }
 
-/// What a server does with one creation.
+/// What a server does with one request to create a watch.
 #[derive(Clone, Copy, Debug)]
 enum Outcome {
     Created,
@@ -53,7 +53,7 @@ fn event(watch_id: i64) -> WatchResponse {
 }
 
 proptest! {
-    /// Whatever the order of the responses, each watch gets the events of its own, and none waits forever.
+    /// Whatever the order of the responses, each watch gets its own events, and none waits forever.
     #[test]
     fn responses_in_any_order_reach_their_own_watches(
         server in prop_oneof![Just(Server::Etcd), Just(Server::Proxy)],
@@ -64,14 +64,14 @@ proptest! {
         let mut picks = picks.into_iter();
         let mut pick = |count: usize| picks.next().map_or(0, |pick| pick.index(count));
         let mut unsent: VecDeque<_> = (FIRST_ID..).zip(outcomes).collect();
-        let (mut responses, mut late, mut numbers) = (Vec::new(), Vec::new(), 0..);
+        let (mut responses, mut late, mut proxy_ids) = (Vec::new(), Vec::new(), 0..);
         let (mut waiting, mut ended) = (VecDeque::new(), HashSet::new());
         while !unsent.is_empty() || !waiting.is_empty() {
             if ids.may_create() && !unsent.is_empty() && (responses.is_empty() || pick(2) == 0) {
                 let (ours, outcome) = unsent.pop_front().expect("not empty");
                 ids.sent(ours);
                 waiting.push_back(ours);
-                let mut number = || if server == Server::Etcd { ours } else { numbers.next().expect("endless") };
+                let mut number = || if server == Server::Etcd { ours } else { proxy_ids.next().expect("endless") };
                 match outcome {
                     Outcome::Created => responses.push((number(), Some(ours))),
                     Outcome::Refused => responses.push((-1, None)),
