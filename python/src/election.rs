@@ -33,9 +33,8 @@ pub(crate) fn election_campaign(
     catch_errors(py, op, || {
         let connection = client.connection(op)?.clone();
         let campaign = |client: CoreClient| async move { client.campaign(&key, &identity, ttl).await };
-        client.prepare(call, campaign, |py, leadership| {
-            Leadership::new(connection, Arc::new(leadership)).into_py_any(py)
-        })
+        client
+            .prepare(call, campaign, |py, leadership| Leadership::new(connection, Arc::new(leadership)).into_py_any(py))
     })
 }
 

@@ -21,7 +21,10 @@ pub(crate) struct Program {
 /// A request to the watchdog. Times are those of [`lock_expiry::now`](super::lock_expiry::now).
 #[derive(Debug, Deserialize, Serialize)]
 pub(super) enum Request {
-    Start { program: Program, held_until: Option<u64> },
+    Start {
+        program: Program,
+        held_until: Option<u64>,
+    },
     /// The lock is held until this time.
     HeldUntil(u64),
     Signal(i32),

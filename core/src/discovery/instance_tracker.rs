@@ -98,8 +98,7 @@ impl InstanceTracker {
         let (listed, previous) = match known {
             Some(Entry::Instance { listed, lease }) => {
                 // The process was started again, so the failures reported for the old one no longer count.
-                let is_restarted =
-                    std::mem::replace(lease, kv.lease) != kv.lease || listed.address != instance.address;
+                let is_restarted = std::mem::replace(lease, kv.lease) != kv.lease || listed.address != instance.address;
                 if ***listed == instance {
                     if is_restarted {
                         listed.health().recovered();

@@ -123,9 +123,7 @@ impl LeaseClient {
         let mut streams = locked(&self.0.streams);
         streams.retain(|stream| !stream.commands.is_closed());
         let has_room = |stream: &&Stream| {
-            !stream.alone
-                && stream.purpose == purpose
-                && stream.lease_count.load(Ordering::Relaxed) < LEASES_PER_STREAM
+            !stream.alone && stream.purpose == purpose && stream.lease_count.load(Ordering::Relaxed) < LEASES_PER_STREAM
         };
         match streams.iter().find(has_room) {
             Some(stream) => stream.keep_alive(lease),

@@ -12,7 +12,7 @@ use crate::common::args::bytes;
 use crate::common::entry_point::OK;
 use crate::common::error::gocore_etcd_status;
 use crate::common::out::OutValue;
-use crate::common::releasable::HeldShared;
+use crate::common::releasable::HandleState;
 
 /// Reads the guard in a condition of a transaction: the key of the lock's owner and its fencing token.
 pub(super) fn read(op: &'static str, key: *const c_void, key_len: usize, token: i64) -> Result<Guard> {
@@ -28,7 +28,7 @@ impl Put {
     pub(crate) fn write_guarded<T: LockLike>(
         self,
         op: &'static str,
-        shared: &Arc<HeldShared<T>>,
+        shared: &Arc<HandleState<T>>,
         revision: &OutValue<i64>,
     ) -> Result<gocore_etcd_status> {
         let (writer, options) = (shared.clone(), PutOptions { lease: self.lease, timeout: self.timeout.for_request() });

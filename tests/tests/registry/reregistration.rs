@@ -38,8 +38,7 @@ async fn an_instance_whose_key_is_deleted_or_whose_lease_is_revoked_is_back_unde
     }
     registration.deregister().await.expect("deregister");
     assert_eq!(stored(&etcd).await, None);
-    let no_lease_left =
-        async || etcd.lease_client().leases().await.expect("leases").leases().is_empty().then_some(());
+    let no_lease_left = async || etcd.lease_client().leases().await.expect("leases").leases().is_empty().then_some(());
     eventually(WAIT_TIMEOUT, "no lease is left behind", no_lease_left).await;
 }
 

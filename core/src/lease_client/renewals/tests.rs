@@ -76,9 +76,9 @@ async fn waiters_are_woken_when_a_renewal_is_overdue_and_when_it_is_confirmed() 
     renewals.add(lease.clone());
     let waiting = |renewal| {
         let lease = lease.clone();
-        tokio::spawn(
-            async move { if renewal { lease.wait_until_renewed().await } else { lease.wait_until_overdue().await } },
-        )
+        tokio::spawn(async move {
+            if renewal { lease.wait_until_renewed().await } else { lease.wait_until_overdue().await }
+        })
     };
     let woken = async |waiting: tokio::task::JoinHandle<()>| {
         tokio::time::timeout(10 * SECOND, waiting).await.expect("woken").expect("no panic");

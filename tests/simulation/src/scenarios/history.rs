@@ -123,8 +123,7 @@ fn check(changes: &Changes, confirmed: &[(i64, String)]) {
             }
             // An entry with `others_revision` records, afterwards, a change that was made without recording.
             let is_save_entry = entry.get("others_revision").is_none();
-            if is_save_entry
-                && (has_save_entry || recorded != before || !messages.insert(entry["message"].to_string()))
+            if is_save_entry && (has_save_entry || recorded != before || !messages.insert(entry["message"].to_string()))
             {
                 report_violation(format!("version {newest} repeats a save, or the state before it was not recorded"));
             }
