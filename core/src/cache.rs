@@ -53,7 +53,7 @@ struct Directory {
     is_lazy: bool,
     tasks: Tasks,
     /// The deadline of the oldest unanswered request. None after a response.
-    due: Mutex<Option<Deadline>>,
+    first_wait_deadline: Mutex<Option<Deadline>>,
     ranges: Mutex<Ranges>,
 }
 
@@ -68,9 +68,9 @@ struct Ranges {
 struct RangeState {
     newest: Mutex<LatestResponse>,
     /// The file with etcd's last response that could be read.
-    answered: Arc<Writer>,
+    response_file: Arc<Writer>,
     /// The file with what a configuration manager has accepted last.
-    accepted: Arc<Writer>,
+    accepted_file: Arc<Writer>,
 }
 
 /// What this client knows about a range from etcd.
@@ -99,7 +99,7 @@ impl Cache {
             cluster: format!("{user}@{}", endpoints.join(",")),
             is_lazy: config.lazy,
             tasks: tasks.clone(),
-            due: Mutex::default(),
+            first_wait_deadline: Mutex::default(),
             ranges: Mutex::default(),
         });
         tasks.spawn_cleanup(Arc::clone(&directory).replace_deleted_files());
@@ -111,7 +111,7 @@ impl Cache {
         CachedRange(self.0.as_ref().map(|directory| Handle {
             directory: Arc::clone(directory),
             range: directory.range(prefix),
-            is_managed: false,
+            is_for_config_manager: false,
         }))
     }
 }
@@ -131,8 +131,8 @@ impl Directory {
                 is_used
             });
         }
-        let writer = |is_managed| {
-            let identity = CacheIdentity { cluster: self.cluster.clone(), prefix: prefix.to_owned(), is_managed };
+        let writer = |is_for_config_manager| {
+            let identity = CacheIdentity { cluster: self.cluster.clone(), prefix: prefix.to_owned(), is_for_config_manager };
             Writer::new(CacheFile::new(&self.path, identity), self.tasks.clone())
         };
         let newest = if forgotten.remove(&checksum(prefix.as_bytes())) {
@@ -140,7 +140,7 @@ impl Directory {
         } else {
             LatestResponse::Nothing
         };
-        let range = RangeState { newest: Mutex::new(newest), answered: writer(false), accepted: writer(true) };
+        let range = RangeState { newest: Mutex::new(newest), response_file: writer(false), accepted_file: writer(true) };
         Arc::clone(by_prefix.entry(prefix.to_owned()).or_insert(Arc::new(range)))
     }
 
@@ -164,7 +164,7 @@ impl Directory {
 
 impl RangeState {
     fn writers(&self) -> impl Iterator<Item = &Arc<Writer>> {
-        [&self.answered, &self.accepted].into_iter()
+        [&self.response_file, &self.accepted_file].into_iter()
     }
 }
 
@@ -176,24 +176,24 @@ pub(crate) struct CachedRange(Option<Handle>);
 struct Handle {
     directory: Arc<Directory>,
     range: Arc<RangeState>,
-    is_managed: bool,
+    is_for_config_manager: bool,
 }
 
 impl Handle {
     fn writer(&self) -> &Arc<Writer> {
-        if self.is_managed { &self.range.accepted } else { &self.range.answered }
+        if self.is_for_config_manager { &self.range.accepted_file } else { &self.range.response_file }
     }
 }
 
 impl CachedRange {
     /// The same range for a configuration manager, which has a file of its own.
     pub(crate) fn managed(&self) -> Self {
-        Self(self.0.clone().map(|handle| Handle { is_managed: true, ..handle }))
+        Self(self.0.clone().map(|handle| Handle { is_for_config_manager: true, ..handle }))
     }
 
     /// The same range with the file for service views, and for configuration sources without a manager.
     pub(crate) fn unmanaged(&self) -> Self {
-        Self(self.0.clone().map(|handle| Handle { is_managed: false, ..handle }))
+        Self(self.0.clone().map(|handle| Handle { is_for_config_manager: false, ..handle }))
     }
 
     /// Whether the client has a cache directory.

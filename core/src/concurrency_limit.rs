@@ -40,7 +40,7 @@ impl ConcurrencyLimit {
         let permit = self.permit().await;
         let result = work.await;
         let failed = result.as_ref().is_err_and(|error| error.is_retryable());
-        let pause = locked(&self.state).ended(permit.reductions, failed);
+        let pause = locked(&self.state).record_result(permit.reductions, failed);
         if let Some(pause) = pause {
             tokio::time::sleep(jittered(pause)).await;
         }
@@ -71,7 +71,7 @@ pub(crate) struct Permit<'a> {
 impl Drop for Permit<'_> {
     fn drop(&mut self) {
         // Each call wakes the next waiter. If there are fewer waiters, a later one has a spurious wakeup.
-        for _ in 0..locked(&self.limit.state).left() {
+        for _ in 0..locked(&self.limit.state).release_permit() {
             self.limit.slot_freed.notify_one();
         }
     }
@@ -102,7 +102,7 @@ impl State {
 
     /// Adapts the limit to the result of work that started after this many `reductions`. After a failure, returns how
     /// long to pause.
-    fn ended(&mut self, reductions: u32, failed: bool) -> Option<Duration> {
+    fn record_result(&mut self, reductions: u32, failed: bool) -> Option<Duration> {
         if !failed {
             self.limit = (self.limit + 1).min(self.max);
             self.pause = MIN_PAUSE;
@@ -119,7 +119,7 @@ impl State {
     }
 
     /// Records that a request is no longer in flight. Returns how many others may start.
-    fn left(&mut self) -> u32 {
+    fn release_permit(&mut self) -> u32 {
         self.in_flight = self.in_flight.saturating_sub(1);
         self.limit.saturating_sub(self.in_flight)
     }

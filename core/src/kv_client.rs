@@ -34,7 +34,7 @@ const PAGE_BYTES: usize = 1 << 20;
 /// How long to wait for the response to a write before checking separately whether it was applied. A write is sent only
 /// once. If the member that received it is frozen, the response would not come until the request's own deadline,
 /// although the other members work.
-pub(crate) const FIRST_WRITE_TIMEOUT: Duration = Duration::from_millis(1500);
+pub(crate) const WRITE_RESPONSE_TIMEOUT: Duration = Duration::from_millis(1500);
 
 /// The state of the store that was read.
 #[derive(Clone, Copy, Debug)]

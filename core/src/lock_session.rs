@@ -57,7 +57,7 @@ struct State {
     fence: AtomicI64,
     /// Notified when the watch of the record has reconnected.
     reconnected: Notify,
-    names: Arc<KeyReservations>,
+    key_reservations: Arc<KeyReservations>,
     /// The number of contenders that use the session, or [`RETIRED`] once the session accepts no more.
     users: watch::Sender<usize>,
     kv_client: KvClient,
@@ -103,7 +103,7 @@ impl State {
     }
 
     /// Waits until the session had no user for `idle`. It is then retired and cannot be joined any more.
-    async fn idle_for(&self, idle: Duration) {
+    async fn retire_when_idle_for(&self, idle: Duration) {
         let mut users = self.users.subscribe();
         loop {
             if users.wait_for(|users| *users == 0).await.is_err() {
@@ -193,7 +193,7 @@ impl Session {
 
     /// Returns a name to append to `queue` that no other contender of this session uses.
     pub(crate) fn reserve_key(&self, queue: &str) -> KeyReservation {
-        KeyReservations::reserve(&self.0.names, queue)
+        KeyReservations::reserve(&self.0.key_reservations, queue)
     }
 }
 

@@ -59,7 +59,7 @@ impl Monitor {
 
     /// What the client holds or watches, in the order in which it began.
     pub(crate) fn status_entries(&self, kind: HoldingKind) -> Vec<HoldingStatus> {
-        self.0.status_entries.of(kind)
+        self.0.status_entries.statuses_of_kind(kind)
     }
 }
 

@@ -75,14 +75,14 @@ impl Publisher {
         let timeout = timeout.unwrap_or(shared.kv_client.request_timeout());
         let deadline = Deadline::after(timeout);
         // Wait at most half of the timeout for the health check, so that the rest is left for etcd.
-        let checked = shared.until(|status| (!status.awaits_health_check() || status.has_ended()).then_some(()));
+        let checked = shared.until(|status| (!status.awaits_health_check() || status.has_task_stopped()).then_some(()));
         if Deadline::after(timeout / 2).limit(checked).await.is_err() {
             shared.change(|status| status.stop_awaiting_health_check());
         }
         let Err(error) = until_stored(shared, shared.key_kind.op(), 1, deadline).await else { return Ok(()) };
         // A request in flight is cancelled before the state changes. Then it is known whether it was sent.
         self.end();
-        shared.until(|status| status.has_ended().then_some(())).await;
+        shared.until(|status| status.has_task_stopped().then_some(())).await;
         Err(error.with_maybe_applied(shared.was_sent.load(Ordering::Relaxed)))
     }
 
@@ -161,7 +161,7 @@ impl Publisher {
     fn end(&self) {
         self.shared.change(|status| {
             // With the status locked, so that the task cannot remove its entry from `removals` before it is added.
-            if !std::mem::replace(&mut status.is_ended, true) && status.removed.is_none() {
+            if !std::mem::replace(&mut status.is_ended_by_owner, true) && status.removed.is_none() {
                 self.removals.add(&self.shared);
             }
         });

@@ -185,8 +185,8 @@ impl Watches {
     /// A stream with room for another watch, or a new stream.
     fn stream(&self) -> stream::Handle {
         let mut streams = locked(&self.0.streams);
-        streams.retain(|stream| !stream.is_over());
-        if let Some(stream) = streams.iter().find(|stream| stream.load() < WATCHES_PER_STREAM) {
+        streams.retain(|stream| !stream.has_ended());
+        if let Some(stream) = streams.iter().find(|stream| stream.watch_count() < WATCHES_PER_STREAM) {
             return stream.clone();
         }
         let stream = stream::Handle::start(self.0.kv_client.transport().clone(), &self.0.tasks);

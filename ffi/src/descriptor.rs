@@ -47,7 +47,7 @@ pub struct gocore_etcd_descriptor {
 
 // SAFETY: repr(C), begins with the size; numbers and raw pointers.
 unsafe impl VersionedStruct for gocore_etcd_descriptor {
-    const FIRST_SIZE: usize = std::mem::offset_of!(Self, metadata_len) + size_of::<usize>();
+    const FIRST_VERSION_SIZE: usize = std::mem::offset_of!(Self, metadata_len) + size_of::<usize>();
 }
 
 pub(crate) fn read(op: &'static str, descriptor: *const gocore_etcd_descriptor) -> Result<Descriptor> {

@@ -48,7 +48,7 @@ pub struct gocore_etcd_get_options {
 
 // SAFETY: repr(C), begins with the size, and all fields are integers.
 unsafe impl VersionedStruct for gocore_etcd_get_options {
-    const FIRST_SIZE: usize = std::mem::offset_of!(Self, revision) + size_of::<i64>();
+    const FIRST_VERSION_SIZE: usize = std::mem::offset_of!(Self, revision) + size_of::<i64>();
 }
 
 /// How to write one key.
@@ -63,7 +63,7 @@ pub struct gocore_etcd_put_options {
 
 // SAFETY: repr(C), begins with the size, and all fields are integers.
 unsafe impl VersionedStruct for gocore_etcd_put_options {
-    const FIRST_SIZE: usize = std::mem::offset_of!(Self, lease) + size_of::<i64>();
+    const FIRST_VERSION_SIZE: usize = std::mem::offset_of!(Self, lease) + size_of::<i64>();
 }
 
 /// The arguments of a put, with or without the condition that a lock or leadership is held.

@@ -65,7 +65,7 @@ pub struct gocore_etcd_lock_options {
 
 // SAFETY: repr(C), begins with the size; numbers.
 unsafe impl VersionedStruct for gocore_etcd_lock_options {
-    const FIRST_SIZE: usize = std::mem::offset_of!(Self, ttl_ms) + size_of::<i64>();
+    const FIRST_VERSION_SIZE: usize = std::mem::offset_of!(Self, ttl_ms) + size_of::<i64>();
 }
 
 /// The arguments of an acquisition.

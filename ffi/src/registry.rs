@@ -83,7 +83,7 @@ pub struct gocore_etcd_register_options {
 
 // SAFETY: repr(C), begins with the size; its fields are numbers and nullable pointers.
 unsafe impl VersionedStruct for gocore_etcd_register_options {
-    const FIRST_SIZE: usize = std::mem::offset_of!(Self, reserved) + size_of::<i32>();
+    const FIRST_VERSION_SIZE: usize = std::mem::offset_of!(Self, reserved) + size_of::<i32>();
 }
 
 /// The options of a registration. They are read first, so that `check_user_free` runs after every other error.

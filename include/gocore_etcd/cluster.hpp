@@ -75,7 +75,7 @@ public:
             return gocore_etcd_cluster_revision_async(client_, timeout.for_request(), callback...,
                                                       detail::ErrorOut(error));
         };
-        return detail::number_async<int64_t>(std::forward<Handler>(handler), error, start);
+        return detail::call_async_with_number<int64_t>(std::forward<Handler>(handler), error, start);
     }
     /// Removes the history before a revision, for all keys of all users. It is not an error if that history was removed
     /// already. False on an error. The handler of compact_async is `handler(Error)`.

@@ -116,7 +116,7 @@ public:
                    Error &error) const noexcept
     {
         const gocore_etcd_put_options c_options = detail::to_c(options);
-        return detail::number_async<int64_t>(std::forward<Handler>(handler), error, [&](auto... callback) {
+        return detail::call_async_with_number<int64_t>(std::forward<Handler>(handler), error, [&](auto... callback) {
             return gocore_etcd_kv_put_async(client_, key.data(), key.size(), value.data(), value.size(), &c_options,
                                             options.timeout.for_request(), callback..., detail::ErrorOut(error));
         });
@@ -135,7 +135,7 @@ public:
     bool remove_async(const Range &range, Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
         const gocore_etcd_range_options options = detail::to_c(range);
-        return detail::number_async<uint64_t>(std::forward<Handler>(handler), error, [&](auto... callback) {
+        return detail::call_async_with_number<uint64_t>(std::forward<Handler>(handler), error, [&](auto... callback) {
             return gocore_etcd_kv_delete_async(client_, range.key.data(), range.key.size(), &options,
                                                timeout.for_request(), callback..., detail::ErrorOut(error));
         });

@@ -77,7 +77,7 @@ public:
     template <typename Handler>
     bool grant_async(Milliseconds ttl, Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
-        return detail::number_async<int64_t>(std::forward<Handler>(handler), error, [&](auto... callback) {
+        return detail::call_async_with_number<int64_t>(std::forward<Handler>(handler), error, [&](auto... callback) {
             return gocore_etcd_leases_grant_async(client_, ttl.count(), timeout.for_request(), callback...,
                                                   detail::ErrorOut(error));
         });

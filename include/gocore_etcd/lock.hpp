@@ -133,7 +133,7 @@ public:
         if (name == nullptr)
             return {};
         gocore_etcd_lock *lock = nullptr;
-        gocore_etcd_lock_acquire(client(), name, &c_options, detail::wait_ms(c_options, options.timeout),
+        gocore_etcd_lock_acquire(client(), name, &c_options, detail::acquire_timeout_ms(c_options, options.timeout),
                                  detail::handle_of(options.cancel), &lock, detail::ErrorOut(error));
         return detail::adopt<Lock>(lock);
     }
@@ -162,7 +162,7 @@ public:
             return false;
         return detail::call_async<Lock, gocore_etcd_lock>(std::forward<Handler>(handler), error, [&](auto... callback) {
             return gocore_etcd_lock_acquire_async(client(), name, &c_options,
-                                                  detail::wait_ms(c_options, options.timeout),
+                                                  detail::acquire_timeout_ms(c_options, options.timeout),
                                                   detail::handle_of(options.cancel), callback..., detail::ErrorOut(error));
         });
     }

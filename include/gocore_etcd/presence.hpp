@@ -29,7 +29,7 @@ public:
                              Error &error) const noexcept
     {
         const gocore_etcd_put_options c_options = detail::to_c(options);
-        return detail::number_async<int64_t>(std::forward<Handler>(handler), error, [&](auto... callback) {
+        return detail::call_async_with_number<int64_t>(std::forward<Handler>(handler), error, [&](auto... callback) {
             return gocore_etcd_kv_put_if_absent_async(client(), key.data(), key.size(), value.data(), value.size(),
                                                       &c_options, options.timeout.for_request(), callback...,
                                                       detail::ErrorOut(error));

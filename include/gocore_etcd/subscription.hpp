@@ -146,7 +146,7 @@ template <typename Handler, typename Start> bool call_async(Handler &&handler, E
 
 /// As start_async, for a call that returns a number. The handler receives the number and the error.
 template <typename Number, typename Handler, typename Start>
-bool number_async(Handler &&handler, Error &error, Start &&start) noexcept
+bool call_async_with_number(Handler &&handler, Error &error, Start &&start) noexcept
 {
     using Data = UserData<Handler>;
     using Callback = void (*)(void *, gocore_etcd_status, Number, gocore_etcd_error *);

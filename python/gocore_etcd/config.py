@@ -15,7 +15,7 @@ from ._errors import EtcdError
 from ._internal.config.custom_source import CustomSource
 from ._internal.config.manager import ManagerBase, changed
 from ._internal.shared.call import run_sync
-from ._internal.shared.handlers import IN_THREAD
+from ._internal.shared.handlers import THREAD_RUNNER
 from ._time import DEFAULT, Timeout
 
 if TYPE_CHECKING:
@@ -184,7 +184,7 @@ class Manager(ManagerBase[T]):
         _run(self._start_watch_calls(timeout))
 
     def _handler_runner(self) -> HandlerRunner:
-        return IN_THREAD
+        return THREAD_RUNNER
 
     def _on_watch_candidate(self, candidate: ConfigCandidate) -> None:
         # The handlers of `on_error` receive the reason why settings were refused.

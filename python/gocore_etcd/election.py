@@ -9,7 +9,7 @@ from ._internal.client import ClientBase
 from ._internal.election import calls
 from ._internal.election.run_sync import lead_until_done
 from ._internal.shared.call import run_sync
-from ._internal.shared.handlers import IN_THREAD, is_async
+from ._internal.shared.handlers import THREAD_RUNNER, is_async
 from ._internal.shared.lock_like_sync import LockLike
 from ._time import DEFAULT, Seconds, Timeout
 from .watch import Watch
@@ -28,10 +28,10 @@ class Observation(calls.ObservationBase, Watch["Leader | None"]):
     """An iterator over the leaders of an election: a :class:`Watch` that can tell whether it is up to date."""
 
 
-def _iterate_or_subscribe(
+def _deliver(
     events: Events[Leader | None], handler: Callable[[Leader | None], object] | None
 ) -> Observation | calls.Observer:
-    return Observation(events) if handler is None else calls.Observer(events, handler, IN_THREAD).begin()
+    return Observation(events) if handler is None else calls.Observer(events, handler, THREAD_RUNNER).begin()
 
 
 class Leadership(calls.LeadershipBase, LockLike):
@@ -84,7 +84,7 @@ class Leadership(calls.LeadershipBase, LockLike):
     def observe(self, handler: Callable[[Leader | None], object]) -> calls.Observer: ...
     def observe(self, handler: Callable[[Leader | None], object] | None = None) -> Observation | calls.Observer:
         """Observe who leads this key, also after this leadership has ended. See :meth:`Client.observe`."""
-        return _iterate_or_subscribe(self._observe(), handler)
+        return _deliver(self._observe(), handler)
 
 
 class WithElections(ClientBase):
@@ -217,4 +217,4 @@ class WithElections(ClientBase):
         iterator raises that instead; continue to iterate. For a handler it is logged.
 
         """
-        return _iterate_or_subscribe(calls.observe(self, key), handler)
+        return _deliver(calls.observe(self, key), handler)

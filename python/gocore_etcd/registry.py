@@ -10,7 +10,7 @@ from ._internal.kv.publication import keep_alive_in_client
 from ._internal.registry import calls
 from ._internal.shared import lazy
 from ._internal.shared.call import run_sync
-from ._internal.shared.handlers import IN_THREAD, is_async
+from ._internal.shared.handlers import THREAD_RUNNER, is_async
 from ._internal.shared.releasable_sync import Releasable
 from ._time import DEFAULT, Seconds, Timeout
 
@@ -153,7 +153,7 @@ class WithRegistry(ClientBase):
         health = lazy.health_check.HealthCheck(check, check_interval, check_timeout, check_failures)
         if check is not None and is_async(check):
             raise TypeError("check must be a plain function: an async one needs gocore_etcd.aio")
-        start = partial(health.start, self, IN_THREAD)
+        start = partial(health.start, self, THREAD_RUNNER)
         return keep_alive_in_client(
             run_sync(calls.register(self, Registration, descriptor, ttl, exclusive, background, start, timeout))
         )

@@ -9,7 +9,7 @@ from ._errors import ClosedError
 from ._internal.shared import dispatch
 from ._internal.shared.call import run_sync
 from ._internal.shared.events import NO_EVENT
-from ._internal.shared.handlers import IN_THREAD, Subscription
+from ._internal.shared.handlers import THREAD_RUNNER, Subscription
 from ._internal.watch import WatchBase
 from ._time import DEFAULT, NANOS_PER_SECOND, Timeout, wait_timeout_ns
 
@@ -89,4 +89,4 @@ def deliver(events: Events[E], handler: Callable[[E], object] | None) -> Watch[E
 
 def subscribe(events: Events[E], handler: Callable[[E], object]) -> Subscription:
     """Call the handler with each event on a daemon thread."""
-    return Subscription(events, handler, IN_THREAD).begin()
+    return Subscription(events, handler, THREAD_RUNNER).begin()

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use gocore_etcd_core::bridge::{Timeout, checked_register, start_pause};
+use gocore_etcd_core::bridge::{Timeout, checked_register, start_set_paused};
 use gocore_etcd_core::{DescriptorUpdate, RegisterOptions, Registration as CoreRegistration, RegistrationState};
 use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
@@ -22,7 +22,7 @@ use crate::shared::event_stream::EventStream;
 use crate::shared::operation::Operation;
 
 /// Defines the methods that registrations and publications share. `$op` is the prefix of the names of their operations.
-macro_rules! published_methods {
+macro_rules! registration_and_publication_methods {
     ($class:ident, $op:literal, $start_pause:ident, $release:ident, { $($own:tt)* }) => {
         #[pymethods]
         impl $class {
@@ -67,7 +67,7 @@ macro_rules! published_methods {
     };
 }
 
-pub(crate) use published_methods;
+pub(crate) use registration_and_publication_methods;
 
 /// A registered instance. When its last reference is dropped, it is deregistered in the background.
 #[pyclass(frozen, module = "gocore_etcd._native")]
@@ -80,7 +80,7 @@ impl Registration {
     }
 }
 
-published_methods! { Registration, "registration", start_pause, deregister, {
+registration_and_publication_methods! { Registration, "registration", start_set_paused, deregister, {
     #[getter]
     fn key(&self) -> &str {
         self.0.key()

@@ -49,7 +49,7 @@ impl Language {
 
     /// What this machine lacks to run programs in this language; None if nothing is missing.
     fn missing_requirement(self) -> Option<String> {
-        let compiler = |name| (!c::has(name)).then(|| format!("there is no {name}"));
+        let compiler = |name| (!c::has_compiler(name)).then(|| format!("there is no {name}"));
         match self {
             Language::Rust => None,
             Language::C => compiler("gcc"),
@@ -140,7 +140,7 @@ impl Program {
 #[derive(Clone, Debug)]
 pub struct Programs {
     /// The available programs, in the order of the request.
-    pub here: Vec<Program>,
+    pub available: Vec<Program>,
     /// The missing ones, each with what is lacking.
     pub missing: Vec<(Language, String)>,
 }
@@ -160,10 +160,10 @@ impl Programs {
     /// # Errors
     /// Those of [`make`](Programs::make).
     pub fn of(languages: &[Language], built: &Artifacts) -> Result<Programs> {
-        let mut programs = Programs { here: Vec::new(), missing: Vec::new() };
+        let mut programs = Programs { available: Vec::new(), missing: Vec::new() };
         for &language in languages {
             match language.missing_requirement() {
-                None => programs.here.push(Program::of(language, built)?),
+                None => programs.available.push(Program::of(language, built)?),
                 Some(why) => programs.missing.push((language, why)),
             }
         }

@@ -14,7 +14,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
 
 use crate::child::ChildGuard;
-use crate::debian::unpacked;
+use crate::debian::unpack_package;
 use crate::documents::blocks_of;
 use crate::eventually;
 use crate::port::Port;
@@ -143,7 +143,7 @@ impl Drop for Balancer {
 /// runs as one unprivileged process.
 fn nginx(settings: &str, directory: &TempDir) -> Result<(Command, String)> {
     const MODULE: &str = "./usr/lib/nginx/modules/ngx_stream_module.so";
-    let module = unpacked("libnginx-mod-stream", MODULE)?.join(MODULE);
+    let module = unpack_package("libnginx-mod-stream", MODULE)?.join(MODULE);
     let mut command = Command::new(program("nginx")?);
     command.args(["-e", "stderr", "-p"]).arg(directory.path()).arg("-c");
     let temporary =
@@ -159,7 +159,7 @@ fn haproxy() -> Result<Command> {
     let mut libraries = Vec::new();
     // Which of these libraries HAProxy needs depends on its release. If one is missing, HAProxy's log names it.
     for package in ["liblua5.3-0", "liblua5.4-0", "libopentracing-c-wrapper0", "libopentracing1", "libjemalloc2"] {
-        if let Ok(directory) = unpacked(package, "./usr/lib") {
+        if let Ok(directory) = unpack_package(package, "./usr/lib") {
             libraries.push(directory.join(format!("usr/lib/{}-linux-gnu", std::env::consts::ARCH)));
         }
     }
@@ -170,5 +170,5 @@ fn haproxy() -> Result<Command> {
 
 fn program(name: &str) -> Result<PathBuf> {
     let path = format!("./usr/sbin/{name}");
-    Ok(unpacked(name, &path)?.join(path))
+    Ok(unpack_package(name, &path)?.join(path))
 }

@@ -44,7 +44,7 @@ pub fn compile_if_changed(mut compiler: Command, product: &Path, sources: &[&Pat
 }
 
 /// Whether this compiler is installed.
-pub fn has(program: &str) -> bool {
+pub fn has_compiler(program: &str) -> bool {
     Command::new(program).arg("--version").output().is_ok_and(|output| output.status.success())
 }
 
@@ -98,7 +98,7 @@ impl Library {
         let cplusplus = source.extension().is_some_and(|extension| extension == "cpp");
         let mut compiler = if cplusplus { compiler("g++", "gnu++17") } else { compiler("gcc", "gnu11") };
         // With optimisation, gcc finds more to warn of in the headers, but needs almost twice as long.
-        let optimisation = if skip::runs_all() { ["-g", "-O1"] } else { ["-g1", "-O0"] };
+        let optimisation = if skip::runs_slow_tests() { ["-g", "-O1"] } else { ["-g1", "-O0"] };
         compiler.args(optimisation).arg("-pthread").args(args).arg(source);
         compiler.arg("-L").arg(&self.dir).arg("-lgocore_etcd").arg(format!("-Wl,-rpath,{}", self.dir.display()));
         compile_if_changed(compiler, program, &[source, &workspace().join("ffi/abi/symbols.txt")])

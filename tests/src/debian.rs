@@ -30,7 +30,7 @@ pub(crate) fn unpack(package: &str, path_in_package: &str, to: &Path) -> Result<
 ///
 /// # Errors
 /// The output of the tool that failed.
-pub fn unpacked(package: &str, path_in_package: &str) -> Result<PathBuf> {
+pub fn unpack_package(package: &str, path_in_package: &str) -> Result<PathBuf> {
     let directory = target().join("debian").join(package);
     build_if_changed(&directory, &[""; 0], path_in_package, || unpack(package, path_in_package, &directory))?;
     Ok(directory)

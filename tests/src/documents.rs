@@ -13,7 +13,7 @@ use crate::binary::workspace;
 #[derive(Debug, Clone)]
 pub struct Block {
     /// The document's path below the workspace, and the line where the code begins.
-    pub place: String,
+    pub path_and_line: String,
     /// The code. It ends with a newline.
     pub code: String,
     /// Whether the test should run it.
@@ -64,7 +64,7 @@ pub fn blocks_of(document: &str, language: &str) -> Vec<Block> {
         if words.next() == Some(language) {
             let in_c = matches!(language, "c" | "cpp");
             let runs = words.next() != Some("no_run") && (!in_c || code.contains("int main("));
-            blocks.push(Block { place, code, runs });
+            blocks.push(Block { path_and_line: place, code, runs });
         }
     }
     blocks

@@ -50,12 +50,12 @@ impl Metrics {
 
     /// The number of messages that the server has received on streams of one method, such as renewals for
     /// `LeaseKeepAlive`.
-    pub fn messages_of(&self, method: &str) -> u64 {
+    pub fn messages_received_on(&self, method: &str) -> u64 {
         self.sum_for_method("grpc_server_msg_received_total", method)
     }
 
     /// The number of messages that the server has sent on streams of one method, such as events for `Watch`.
-    pub fn sent_on(&self, method: &str) -> u64 {
+    pub fn messages_sent_on(&self, method: &str) -> u64 {
         self.sum_for_method("grpc_server_msg_sent_total", method)
     }
 

@@ -18,7 +18,7 @@ use std::time::Duration;
 use tokio::net::TcpStream;
 use tokio::sync::watch;
 
-use crate::runtime::harness;
+use crate::runtime::harness_runtime;
 use listener::Listener;
 use pump::Direction;
 
@@ -101,7 +101,7 @@ impl Proxy {
         target: SocketAddr,
         identify: impl Fn(SocketAddr) -> Option<usize> + Send + Sync + 'static,
     ) -> Proxy {
-        let _runtime = harness().enter();
+        let _runtime = harness_runtime().enter();
         let shared = Arc::new(Shared {
             target,
             listener: Listener::open().expect("a loopback port for the proxy"),
@@ -112,7 +112,7 @@ impl Proxy {
             request_bytes: AtomicU64::new(0),
             response_bytes: AtomicU64::new(0),
         });
-        harness().spawn(accept(shared.clone()));
+        harness_runtime().spawn(accept(shared.clone()));
         Proxy { shared }
     }
 
@@ -141,11 +141,11 @@ impl Proxy {
             gate.mode = mode;
             gate.epoch += u64::from(mode == Mode::Cut);
         });
-        let _runtime = harness().enter();
+        let _runtime = harness_runtime().enter();
         match mode {
             Mode::Pass | Mode::Delay(_) | Mode::HoldResponses | Mode::HoldRequests => self.shared.listener.accept(),
             Mode::Refuse | Mode::Cut => self.shared.listener.refuse(),
-            Mode::BlackHole => self.shared.listener.ignore(),
+            Mode::BlackHole => self.shared.listener.ignore_syn(),
         }
         .expect("the proxy's port is reserved");
     }
@@ -259,7 +259,7 @@ impl Gate {
 async fn accept(shared: Arc<Shared>) {
     while let Some((client, from)) = shared.listener.next().await {
         let epoch = shared.gate.borrow().epoch;
-        harness().spawn(serve(shared.clone(), client, from, epoch));
+        harness_runtime().spawn(serve(shared.clone(), client, from, epoch));
     }
 }
 

@@ -14,6 +14,6 @@ static HARNESS: LazyLock<Runtime> = LazyLock::new(|| {
 });
 
 /// The runtime on which proxies run.
-pub(crate) fn harness() -> &'static Runtime {
+pub(crate) fn harness_runtime() -> &'static Runtime {
     &HARNESS
 }

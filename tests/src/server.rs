@@ -199,7 +199,7 @@ impl Server {
         if let Some((name, password)) = user {
             options = options.with_user(name, password).with_auto_token_refresh(true);
         }
-        if let Some(options::Tls::Of(pki, certificate)) = &self.options.tls {
+        if let Some(options::Tls::SignedBy(pki, certificate)) = &self.options.tls {
             let other_name = *certificate == options::Certificate::OtherName;
             let name = if other_name { tls::OTHER_NAME } else { "127.0.0.1" };
             let ca = Certificate::from_pem(&pki.ca.cert);
@@ -279,7 +279,7 @@ impl Server {
         self.process.as_ref().expect("the server was killed")
     }
 
-    fn data(&self) -> PathBuf {
+    fn data_dir(&self) -> PathBuf {
         self.dir.path().join(DATA_DIR)
     }
 

@@ -20,21 +20,21 @@ pub fn not_run(what: &str, why: &str) {
 }
 
 /// Whether the slow tests of special cases, which are omitted by default, run too.
-pub fn runs_all() -> bool {
+pub fn runs_slow_tests() -> bool {
     env::var_os(ALL).is_some()
 }
 
 /// Whether to omit `what`, a test that takes long. If so, this reports it, and the caller must return.
-pub fn is_omitted(what: &str) -> bool {
-    if !runs_all() {
+pub fn skips_long_test(what: &str) -> bool {
+    if !runs_slow_tests() {
         record(&format!("{what}: takes long; `cargo xtask test --all` runs it"));
     }
-    !runs_all()
+    !runs_slow_tests()
 }
 
 /// Whether to omit `what`, a test that takes long and that CI runs. If so, this reports it, and the caller must return.
 pub fn is_left_to_ci(what: &str) -> bool {
-    !is_ci() && is_omitted(what)
+    !is_ci() && skips_long_test(what)
 }
 
 /// Reports that `what` was run but its result was not checked because of `why`, for example with an etcd that lacks the

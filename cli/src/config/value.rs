@@ -24,7 +24,7 @@ pub(super) fn parse(given: &str) -> RawValue {
         RawValue::List(_) => given.starts_with('[') && given.ends_with(']'),
         // `{name}` is a template, not a map whose key has no value.
         RawValue::Map(map) => given.starts_with('{') && given.ends_with('}') && !map.entries.values().any(has_no_value),
-        RawValue::Variable { .. } => false,
+        RawValue::EnvVariable { .. } => false,
     };
     let value = document.and_then(|document| document.raw().find("value"));
     value.filter(keeps_all_input).unwrap_or_else(|| string(given))
@@ -67,7 +67,7 @@ pub(super) fn comparable_yaml(document: &Document) -> String {
             RawValue::Scalar { text, .. } => drop(text.take_if(|text| is_in_list && text.is_empty())),
             RawValue::List(items) => items.iter_mut().for_each(|item| make_nulls_explicit(item, true)),
             RawValue::Map(map) => map.entries.values_mut().for_each(|entry| make_nulls_explicit(entry, is_in_list)),
-            RawValue::Variable { .. } => {}
+            RawValue::EnvVariable { .. } => {}
         }
     }
     let mut root = (*document.raw()).clone();

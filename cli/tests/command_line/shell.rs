@@ -93,11 +93,11 @@ impl Shell {
 
     /// Starts `gocore-etcd` in a process group of its own, as an interactive shell does.
     pub(crate) fn start(&self, arguments: &[&str]) -> Job {
-        self.start_in(&[], arguments)
+        self.start_with_wrapper(&[], arguments)
     }
 
     /// [`Shell::start`] through another program, such as `unshare`.
-    pub(crate) fn start_in(&self, wrapper: &[&str], arguments: &[&str]) -> Job {
+    pub(crate) fn start_with_wrapper(&self, wrapper: &[&str], arguments: &[&str]) -> Job {
         let mut command = self.wrapped_command(wrapper, arguments);
         // SAFETY: `signal` is async-signal-safe.
         unsafe {

@@ -93,7 +93,7 @@ async fn a_lost_lock_kills_all_processes_without_a_usable_proc() {
     // The second has the /proc of another PID namespace.
     for wrapper in [&no_proc[..], &["unshare", "-rpf", "--kill-child"]].into_iter().filter(|wrapper| can_run(wrapper)) {
         let script = "(setsid sleep 1000 &); sh -c 'echo ready; sleep 1000; :'; :";
-        let mut job = shell.start_in(wrapper, &["lock", "a", "--", "sh", "-c", script]);
+        let mut job = shell.start_with_wrapper(wrapper, &["lock", "a", "--", "sh", "-c", script]);
         assert_eq!(job.line().await, "ready");
         shell.client.kv().delete(shell.client.below(["locks"])).await.unwrap();
         job.remaining_output().await;
@@ -120,7 +120,7 @@ async fn as_process_1_it_exits_at_signals() {
     let shell = Shell::open().await;
     for arguments in [&["leader", "boss", "--watch"][..], &["lock", "a", "--", "sh", "-c", SLEEP]] {
         for signal in [libc::SIGTERM, libc::SIGINT] {
-            let mut job = shell.start_in(&CONTAINER, arguments);
+            let mut job = shell.start_with_wrapper(&CONTAINER, arguments);
             job.line().await;
             Job::signal(children(job.pid())[0], signal);
             assert_eq!(job.exited().await.code(), Some(128 + signal), "{arguments:?}");
@@ -136,7 +136,7 @@ async fn as_process_1_it_reaps_orphans() {
     let shell = Shell::open().await;
     // A child that it has not started itself, as those of `docker exec` are.
     let wrapper = [&CONTAINER[..], &["sh", "-c", r#"sleep 1000 & exec "$@""#, "sh"]].concat();
-    let mut job = shell.start_in(&wrapper, &["leader", "boss", "--watch"]);
+    let mut job = shell.start_with_wrapper(&wrapper, &["leader", "boss", "--watch"]);
     job.line().await;
     let orphan = children(children(job.pid())[0])[0];
     Job::signal(orphan, libc::SIGKILL);

@@ -89,7 +89,7 @@ pub fn checked_update(
 
 /// [`Registration::pause`] or [`Registration::resume`]. The new state is recorded locally before this returns; the
 /// future applies it in etcd.
-pub fn start_pause(
+pub fn start_set_paused(
     registration: &Registration,
     is_paused: bool,
 ) -> impl Future<Output = Result<()>> + Send + 'static + use<> {

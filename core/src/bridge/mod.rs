@@ -38,7 +38,7 @@ mod thread_sanitizer;
 
 pub use argument_checks::{
     check_key, check_lease, checked_campaign, checked_discover, checked_range, checked_register, checked_services,
-    checked_txn, checked_update, start_pause,
+    checked_txn, checked_update, start_set_paused,
 };
 pub use argument_checks::{checked_publication_update, checked_publish, start_publication_pause};
 pub use event_stream::{EventBatch, EventStream};

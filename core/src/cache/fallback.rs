@@ -45,7 +45,7 @@ impl CacheFallback {
     pub(super) fn new(range: Option<Handle>) -> Self {
         let range = range.filter(|range| range.directory.is_lazy);
         let due = range.as_ref().map_or(Deadline::NEVER, |range| {
-            *locked(&range.directory.due).get_or_insert_with(|| Deadline::after(FIRST_WAIT))
+            *locked(&range.directory.first_wait_deadline).get_or_insert_with(|| Deadline::after(FIRST_WAIT))
         });
         Self { range, due: [due, Deadline::after(LATER_WAIT)], reading: PendingRead::none(), was_read: false }
     }
@@ -53,7 +53,7 @@ impl CacheFallback {
     /// etcd has responded, possibly with an error. So the cache is not used.
     pub(crate) fn cancel(&mut self) {
         if let Some(range) = self.range.take() {
-            *locked(&range.directory.due) = None;
+            *locked(&range.directory.first_wait_deadline) = None;
         }
     }
 
@@ -135,7 +135,7 @@ fn last_known(handle: &Handle) -> Result<Option<Cached>, String> {
 /// what the manager has accepted. If the manager refuses it, it falls back to [`last_accepted`].
 fn newest_file(handle: &Handle) -> Result<Option<Cached>, String> {
     let own = read(handle.writer());
-    let from_etcd = handle.is_managed.then(|| read(&handle.range.answered).unwrap_or_default()).flatten();
+    let from_etcd = handle.is_for_config_manager.then(|| read(&handle.range.response_file).unwrap_or_default()).flatten();
     match (own, from_etcd) {
         (Ok(Some(own)), Some(from_etcd)) if own.age <= from_etcd.age => Ok(Some(own)),
         (_, Some(from_etcd)) => Ok(Some(from_etcd)),
@@ -151,7 +151,7 @@ pub(super) fn last_accepted(handle: &Handle, after_a_response: bool) -> Result<O
         LatestResponse::Received { .. } => after_a_response,
         LatestResponse::Withheld => false,
     };
-    let writer = &handle.range.accepted;
+    let writer = &handle.range.accepted_file;
     match writer.content() {
         _ if !is_allowed => Ok(None),
         Some((snapshot, age)) => Ok(Some(Cached { snapshot, age })),

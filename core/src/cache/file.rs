@@ -32,7 +32,7 @@ impl CacheFile {
         let sanitize = |c: char| if c.is_ascii_alphanumeric() || "-.".contains(c) { c } else { '_' };
         let readable: String = identity.prefix.trim_matches('/').chars().take(MAX_PREFIX_CHARS).map(sanitize).collect();
         // A configuration manager has its own file, because it does not cache documents that it has refused.
-        let managed = if identity.is_managed { "\nmanaged" } else { "" };
+        let managed = if identity.is_for_config_manager { "\nmanaged" } else { "" };
         let hash = checksum(format!("{}\n{}{managed}", identity.cluster, identity.prefix).as_bytes());
         Self {
             directory: directory.to_owned(),

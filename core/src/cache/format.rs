@@ -21,7 +21,7 @@ pub(super) struct CacheIdentity {
     pub(super) prefix: String,
     /// Whether a configuration manager decides what is cached. A configuration source without a manager also caches
     /// configurations that a manager has refused.
-    pub(super) is_managed: bool,
+    pub(super) is_for_config_manager: bool,
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -33,7 +33,7 @@ struct Header {
     #[prost(int64, tag = "3")]
     revision: i64,
     #[prost(bool, tag = "4")]
-    is_managed: bool,
+    is_for_config_manager: bool,
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -47,8 +47,8 @@ struct Entry {
 }
 
 pub(super) fn encode(owner: &CacheIdentity, snapshot: Snapshot) -> Vec<u8> {
-    let CacheIdentity { cluster, prefix, is_managed } = owner.clone();
-    let header = Header { cluster, prefix, revision: snapshot.revision, is_managed };
+    let CacheIdentity { cluster, prefix, is_for_config_manager } = owner.clone();
+    let header = Header { cluster, prefix, revision: snapshot.revision, is_for_config_manager };
     let mut content = header.encode_length_delimited_to_vec();
     for KeyValue { key, value, mod_revision, .. } in snapshot.kvs {
         content.extend(Entry { key, value, mod_revision }.encode_length_delimited_to_vec());
@@ -68,8 +68,8 @@ pub(super) fn decode(owner: &CacheIdentity, file: &[u8]) -> Result<Snapshot, &'s
         return Err(DAMAGED);
     }
     let header = Header::decode_length_delimited(&mut content).map_err(|_| DAMAGED)?;
-    let Header { cluster, prefix, revision, is_managed } = header;
-    if (CacheIdentity { cluster, prefix, is_managed }) != *owner {
+    let Header { cluster, prefix, revision, is_for_config_manager } = header;
+    if (CacheIdentity { cluster, prefix, is_for_config_manager }) != *owner {
         return Err("it belongs to other endpoints, another user or other keys");
     }
     let mut kvs = Vec::new();

@@ -18,17 +18,17 @@ fn an_outage_reduces_the_limit_to_one_and_successes_restore_it() {
         let started: Vec<u32> = std::iter::from_fn(|| state.begin()).collect();
         assert_eq!(started.len() as u32, state.limit);
         // All of them fail, which counts as one failure.
-        pauses.push(started.iter().filter_map(|reductions| state.ended(*reductions, true)).max().expect("a pause"));
+        pauses.push(started.iter().filter_map(|reductions| state.record_result(*reductions, true)).max().expect("a pause"));
         started.iter().for_each(|_| {
-            state.left();
+            state.release_permit();
         });
     }
     assert_eq!(pauses.len() as u32, MAX.ilog2());
     assert!(pauses.is_sorted() && pauses.iter().all(|pause| *pause <= MAX_PAUSE), "{pauses:?}");
     for _ in 0..MAX {
         let reductions = state.begin().expect("nothing is in flight");
-        assert_eq!(state.ended(reductions, false), None);
-        state.left();
+        assert_eq!(state.record_result(reductions, false), None);
+        state.release_permit();
     }
     assert_eq!((state.limit, state.pause), (MAX, MIN_PAUSE));
 }
@@ -37,9 +37,9 @@ fn an_outage_reduces_the_limit_to_one_and_successes_restore_it() {
 fn concurrent_failures_reduce_the_limit_once() {
     let mut state = State::new(MAX);
     let (first, second) = (state.begin().expect("free"), state.begin().expect("free"));
-    state.ended(first, true);
+    state.record_result(first, true);
     let limit = state.limit;
-    state.ended(second, true);
+    state.record_result(second, true);
     assert_eq!(state.limit, limit);
 }
 
@@ -72,9 +72,9 @@ proptest! {
                 prop_assert_eq!(started.is_some(), has_room, "{} in flight, limit {}", in_flight.len(), state.limit);
                 in_flight.extend(started);
             } else if let Some(reductions) = in_flight.pop() {
-                state.ended(reductions, fails);
+                state.record_result(reductions, fails);
                 // After a reduction, more than the new limit may be in flight. Then no waiter is woken.
-                prop_assert_eq!(state.left(), state.limit.saturating_sub(in_flight.len() as u32));
+                prop_assert_eq!(state.release_permit(), state.limit.saturating_sub(in_flight.len() as u32));
             }
             prop_assert_eq!(state.in_flight as usize, in_flight.len());
             prop_assert!((1..=MAX).contains(&state.limit));

@@ -12,7 +12,7 @@ use futures_util::stream::{self, BoxStream, Stream, StreamExt};
 use tokio::sync::{mpsc, oneshot, watch};
 
 use super::document::Document;
-use super::flatten::flat;
+use super::flatten::leaves_unchecked;
 use super::json;
 use super::raw_value::RawValue;
 use super::source::{ConfigChange, PendingLoad, Source, SourceWatch, changed_paths};
@@ -205,7 +205,7 @@ async fn restore_notation(document: Document, original: &dyn Source) -> Document
     // The program may be able to read what `original` cannot, such as an encrypted file.
     let Ok(original) = original.load().await else { return document };
     let mut raw = (*document.raw()).clone();
-    raw.keep_texts_of(&original.raw());
+    raw.keep_spellings_of(&original.raw());
     Document::from_raw(raw).with_warnings(document.warnings().to_vec())
 }
 
@@ -312,7 +312,7 @@ impl Poller {
                 &mut self.values,
                 document.as_ref().map(Document::comparison_form).unwrap_or_default(),
             );
-            let changed = changed_paths(&flat(&before), &flat(&self.values));
+            let changed = changed_paths(&leaves_unchecked(&before), &leaves_unchecked(&self.values));
             return Ok(ConfigChange { document, revision: 0, changed });
         }
     }

@@ -117,7 +117,7 @@ impl<'de> From<&'de RawValue> for Node<'de> {
             RawValue::List(items) => return Kind::List(items).into(),
             RawValue::Map(map) => return map.into(),
             RawValue::Scalar { value, text } => (value, text.as_deref()),
-            RawValue::Variable { text, parsed } => {
+            RawValue::EnvVariable { text, parsed } => {
                 return Self { parsed: Some(parsed), ..text.as_str().into() };
             }
         };

@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use super::flatten::{Leaves, flat, flatten};
+use super::flatten::{Leaves, leaves_unchecked, flatten};
 use super::letter_case::lower;
 use super::raw_value::{RawMap, RawValue};
 use super::value::{Map, Value};
@@ -123,7 +123,7 @@ impl Document {
 
     /// Every leaf (scalar, list or empty map), by its lower-case dotted path.
     pub fn flat(&self) -> Map {
-        flat(&self.root)
+        leaves_unchecked(&self.root)
     }
 
     /// The document as a nested tree.
@@ -164,7 +164,7 @@ impl Document {
         // YAML can read nearly all JSON, and keeps the original text of each scalar.
         let Ok(original) = Self::from_yaml(json) else { return self };
         let mut raw = RawMap::from(&self.root);
-        raw.keep_texts_of(&original.raw());
+        raw.keep_spellings_of(&original.raw());
         Self::from_raw(raw).with_warnings(original.warnings)
     }
 
@@ -177,7 +177,7 @@ impl Document {
                 RawValue::Scalar { text, .. } => *text = None,
                 RawValue::List(items) => items.iter_mut().for_each(forget_other_texts),
                 RawValue::Map(map) => map.entries.values_mut().for_each(forget_other_texts),
-                RawValue::Variable { .. } => {}
+                RawValue::EnvVariable { .. } => {}
             }
         }
         let mut raw = (*self.with_texts_of_json(json).raw()).clone();

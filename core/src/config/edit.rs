@@ -27,15 +27,15 @@ pub struct Edit {
     pub(super) leaves: Vec<LeafEdit>,
     /// The stored document from which the program's configuration came. None if it has read none: then its values
     /// replace all stored ones.
-    pub(super) known: Option<Arc<Map>>,
+    pub(super) last_read_document: Option<Arc<Map>>,
     /// The whole document, for the case that nothing is stored.
     pub(super) whole_document: Map,
     /// The merged layers that override the stored document: overlays, the environment, flags and overrides.
-    pub(super) upper: Map,
+    pub(super) overriding_layers: Map,
     /// The values that the program has from these layers or from secret defaults.
     pub(super) from_other_layers: Map,
     /// Whether it is a conflict if somebody else has stored the same new value.
-    pub(super) is_strict: bool,
+    pub(super) same_value_conflicts: bool,
 }
 
 /// A single value (a leaf of the document) that the program changes. The path is in the program's spelling: stored keys
@@ -86,14 +86,14 @@ impl Edit {
         for leaf in &self.leaves {
             let LeafEdit { change: Change { path, value }, is_new, .. } = leaf;
             let (stored_path, now) = locate(stored, path, *is_new);
-            if let Some(known) = &self.known {
-                let is_same = !self.is_strict && now == value.as_ref();
+            if let Some(known) = &self.last_read_document {
+                let is_same = !self.same_value_conflicts && now == value.as_ref();
                 if locate(known, path, *is_new).1 != now && !is_same {
                     let why = format!("{:?} was changed by somebody else", path.join("."));
                     return Err(Error::new(ErrorKind::Conflict, OP).with_detail(why));
                 }
             }
-            let was_read = self.known.is_some() && find(&self.from_other_layers, path).is_none();
+            let was_read = self.last_read_document.is_some() && find(&self.from_other_layers, path).is_none();
             let value = if was_read { with_unknown_fields(leaf, now, &written) } else { Ok(value.clone()) };
             let value = value.map_err(|AmbiguousChange| refused_list(path, AMBIGUOUS))?;
             set(&mut wanted, &stored_path, value.as_ref());
@@ -109,7 +109,7 @@ impl Edit {
             return Ok(());
         }
         let items = value.as_ref().and_then(Value::as_list).unwrap_or_default();
-        let stored = self.known.as_deref().and_then(|known| list_at(known, path)).unwrap_or_default();
+        let stored = self.last_read_document.as_deref().and_then(|known| list_at(known, path)).unwrap_or_default();
         let change = ListChange { items, before: &leaf.items_before, stored };
         if change.stores_other_layers_values() {
             return Err(refused_list(path, COPIES_VALUES));
@@ -125,7 +125,7 @@ impl Edit {
     pub(super) fn restored_default(&self, result: &Map) -> Option<String> {
         let restored_default = |path: &[String], value: Option<&Value>| {
             let is_there = value_at(result, path).is_some_and(|now| value.is_none() || !now.is_null());
-            is_there && value_at(&self.upper, path).is_none()
+            is_there && value_at(&self.overriding_layers, path).is_none()
         };
         let removed = self.leaves.iter().map(|leaf| &leaf.change);
         let mut removed = removed.filter(|change| change.value.as_ref().is_none_or(Value::is_null));

@@ -162,7 +162,7 @@ impl EtcdSource {
         };
         let document = stored.document(OP, &self.prefix)?;
         // A configuration manager must learn that this is not etcd's answer, and must not wait to save its defaults.
-        let is_cached_for_manager = age.is_some() && self.known.is_managed;
+        let is_cached_for_manager = age.is_some() && self.known.is_for_config_manager;
         let document = document.or_else(|| is_cached_for_manager.then(Document::default));
         let not_found = || self.error(ErrorKind::NotFound, OP, "nothing is stored");
         document.map(|document| document.with_age(age)).ok_or_else(not_found)

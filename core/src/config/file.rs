@@ -59,7 +59,7 @@ pub struct FileSource(Arc<FileState>);
 struct FileState {
     file: PathBuf,
     /// The path as a string, for errors and logs.
-    shown: String,
+    display_path: String,
     /// The warnings that were last logged for the file.
     warnings: Mutex<Vec<String>>,
 }
@@ -80,7 +80,7 @@ impl FileSource {
         let shown = file.display().to_string();
         // Otherwise it would be another file after the program has changed its directory.
         let file = std::path::absolute(&file).unwrap_or(file);
-        Ok(Self(Arc::new(FileState { file, shown, warnings: Mutex::default() })))
+        Ok(Self(Arc::new(FileState { file, display_path: shown, warnings: Mutex::default() })))
     }
 
     /// Runs `work` on a thread that may block on disk I/O.
@@ -89,11 +89,11 @@ impl FileSource {
         op: &'static str,
         work: impl FnOnce(&FileState) -> Result<T> + Send + 'static,
     ) -> Result<T> {
-        self.start(work).await.unwrap_or_else(|error| Err(join_error(op, error)))
+        self.spawn_blocking(work).await.unwrap_or_else(|error| Err(join_error(op, error)))
     }
 
     /// As [`FileSource::blocking`], without waiting for the result.
-    fn start<T: Send + 'static>(
+    fn spawn_blocking<T: Send + 'static>(
         &self,
         work: impl FnOnce(&FileState) -> Result<T> + Send + 'static,
     ) -> JoinHandle<Result<T>> {
@@ -112,7 +112,7 @@ fn join_error(op: &'static str, error: JoinError) -> Error {
 
 impl Source for FileSource {
     fn name(&self) -> &str {
-        &self.0.shown
+        &self.0.display_path
     }
 
     fn load(&self) -> BoxFuture<'_, Result<Document>> {
@@ -152,7 +152,7 @@ impl Source for FileSource {
 
 impl FileState {
     fn error(&self, op: &'static str, kind: ErrorKind) -> Error {
-        Error::new(kind, op).with_key(&self.shown)
+        Error::new(kind, op).with_key(&self.display_path)
     }
 
     fn io_error(&self, op: &'static str, error: io::Error) -> Error {
@@ -170,16 +170,16 @@ impl FileState {
     }
 
     fn read(&self) -> Result<Vec<u8>> {
-        let bytes = self.read_now()?;
+        let bytes = self.read_without_grace_period()?;
         if !bytes.is_empty() {
             return Ok(bytes);
         }
         // Many programs, including those in Go, truncate a file before they write it.
         std::thread::sleep(WRITE_GRACE_PERIOD);
-        self.read_now()
+        self.read_without_grace_period()
     }
 
-    fn read_now(&self) -> Result<Vec<u8>> {
+    fn read_without_grace_period(&self) -> Result<Vec<u8>> {
         // Opening a named pipe would block until somebody writes to it.
         let is_file = fs::metadata(&self.file).map_err(|error| self.io_error(LOAD, error))?.is_file();
         if !is_file {
@@ -207,7 +207,7 @@ impl FileState {
     fn warn_of_another_extension(&self) {
         let other = ["yml", "YAML", "YML"].map(|extension| self.file.with_extension(extension));
         if let Some(other) = other.iter().find(|other| !self.file.exists() && other.exists()) {
-            tracing::warn!(file = self.shown, "there is no such file; {} is not read", other.display());
+            tracing::warn!(file = self.display_path, "there is no such file; {} is not read", other.display());
         }
     }
 
@@ -215,7 +215,7 @@ impl FileState {
     fn warn(&self, warnings: &[String]) {
         let mut last_logged = locked(&self.warnings);
         if *last_logged != warnings {
-            warnings.iter().for_each(|warning| tracing::warn!(file = self.shown, "{warning}"));
+            warnings.iter().for_each(|warning| tracing::warn!(file = self.display_path, "{warning}"));
             *last_logged = warnings.to_vec();
         }
     }

@@ -92,7 +92,7 @@ fn invalid_document(op: &'static str, keys: &[&String], why: &str) -> Error {
 }
 
 /// Returns the leaves without any check. If two have the same path, the last one is kept.
-pub(crate) fn flat(root: &Map) -> Map {
+pub(crate) fn leaves_unchecked(root: &Map) -> Map {
     leaves(root).map(|leaf| (leaf.path(), leaf.value.clone())).collect()
 }
 

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use super::flatten::flat;
+use super::flatten::leaves_unchecked;
 use super::letter_case::{lower, normalize_name};
 use super::raw_value::{RawMap, RawValue};
 use super::value::Value;
@@ -86,7 +86,7 @@ fn lost_value(old: &RawMap, new: &RawMap) -> Option<String> {
         Some(_) => value.as_list().is_some_and(|items| !items.is_empty()),
         None => true,
     };
-    flat(&old.values()).into_iter().find(is_lost).map(|(path, _)| path).or_else(|| lost_case_variant(old, new))
+    leaves_unchecked(&old.values()).into_iter().find(is_lost).map(|(path, _)| path).or_else(|| lost_case_variant(old, new))
 }
 
 /// The path of a key that `new` lacks, and that differs only in case from another key of `old`.

@@ -35,7 +35,7 @@ pub enum RawValue {
     /// A map.
     Map(RawMap),
     /// An environment variable with a list or map, for a value of unknown type. It may also be meant as a string.
-    Variable {
+    EnvVariable {
         /// The value of the variable.
         text: String,
         /// The list or map.
@@ -50,7 +50,7 @@ pub struct RawMap {
     pub entries: BTreeMap<String, RawValue>,
     /// Whether the map comes only from dots in a key of etcd. Where the program expects no map, the dots belong to the
     /// name of an entry.
-    pub from_dots: bool,
+    pub is_from_dotted_key: bool,
     /// Whether a higher layer has `null` in place of the map. Then it is null, if the program accepts that there.
     pub is_cleared: bool,
     /// The keys that the highest layer with this map has. They decide which variant an enum has.
@@ -94,24 +94,24 @@ impl RawValue {
             Self::List(items) => Value::List(items.iter().map(Self::value).collect()),
             Self::Map(map) if map.is_cleared => Value::Null,
             Self::Map(map) => Value::Map(map.values()),
-            Self::Variable { text, .. } => text.as_str().into(),
+            Self::EnvVariable { text, .. } => text.as_str().into(),
         }
     }
 
     /// Takes the text of each scalar that has none from `before`, if that has the same value in the same place. So a
     /// program that knows only the value 668 does not replace `01234`.
-    pub(crate) fn keep_texts_of(&mut self, before: &Self) {
+    pub(crate) fn keep_spellings_of(&mut self, before: &Self) {
         match (self, before) {
             (Self::Scalar { value, text: text @ None }, Self::Scalar { value: old, text: kept }) if value == old => {
                 text.clone_from(kept);
             }
-            (Self::Map(map), Self::Map(before)) => map.keep_texts_of(before),
+            (Self::Map(map), Self::Map(before)) => map.keep_spellings_of(before),
             (Self::List(items), Self::List(before)) => {
                 // Maps may have moved, and changed too. In a long list, searching for each would take too long.
                 if before.len() <= MAX_SEARCHED_ITEMS {
                     let old: Vec<Value> = before.iter().map(Self::value).collect();
                     for (at, item) in items.iter_mut().enumerate().filter(|(_, item)| matches!(item, Self::Map(_))) {
-                        most_similar(&item.value(), at, &old).inspect(|from| item.keep_texts_of(&before[*from]));
+                        most_similar(&item.value(), at, &old).inspect(|from| item.keep_spellings_of(&before[*from]));
                     }
                 }
                 keep_texts_of_reordered_scalars(items, before);
@@ -122,7 +122,7 @@ impl RawValue {
                 };
                 let (first, rest) = items.split_at_mut(start);
                 let pairs = first.iter_mut().zip(before).chain(rest.iter_mut().rev().zip(before[start..].iter().rev()));
-                pairs.for_each(|(item, before)| item.keep_texts_of(before));
+                pairs.for_each(|(item, before)| item.keep_spellings_of(before));
                 keep_texts_of_moved_scalars(items, before);
             }
             _ => {}
@@ -161,7 +161,7 @@ impl RawValue {
         match self {
             Self::Scalar { value: Value::Bool(_), .. } => "a boolean",
             Self::Scalar { value: Value::Int(_) | Value::Uint(_) | Value::Float(_), .. } => "a number",
-            Self::Scalar { value: Value::Text(_), .. } | Self::Variable { .. } => "a string",
+            Self::Scalar { value: Value::Text(_), .. } | Self::EnvVariable { .. } => "a string",
             Self::List(_) => "a list",
             Self::Map(map) if !map.is_cleared => "a map",
             Self::Scalar { .. } | Self::Map(_) => "null",
@@ -196,7 +196,7 @@ impl RawValue {
             }
             Self::List(items) => items.iter().enumerate().flat_map(|(at, item)| below(&at.to_string(), item)).collect(),
             Self::Map(map) => map.entries.iter().flat_map(|(key, value)| below(key, value)).collect(),
-            Self::Scalar { .. } | Self::Variable { .. } => Vec::new(),
+            Self::Scalar { .. } | Self::EnvVariable { .. } => Vec::new(),
         }
     }
 
@@ -222,11 +222,11 @@ impl RawMap {
         self.entries.iter().map(|(key, value)| (key.clone(), value.value())).collect()
     }
 
-    /// See [`RawValue::keep_texts_of`].
-    pub(crate) fn keep_texts_of(&mut self, before: &Self) {
+    /// See [`RawValue::keep_spellings_of`].
+    pub(crate) fn keep_spellings_of(&mut self, before: &Self) {
         for (key, value) in &mut self.entries {
             if let Some(before) = before.entries.get(key) {
-                value.keep_texts_of(before);
+                value.keep_spellings_of(before);
             }
         }
     }
@@ -324,7 +324,7 @@ impl RawMap {
         match (self.entries.get_mut(key), value) {
             (before, Some(value)) if rest.is_empty() => {
                 let mut value = RawValue::from(value);
-                before.inspect(|before| value.keep_texts_of(before));
+                before.inspect(|before| value.keep_spellings_of(before));
                 self.entries.insert(key.clone(), value);
             }
             (_, None) if rest.is_empty() => drop(self.entries.remove(key)),
@@ -379,7 +379,7 @@ fn keep_texts_of_reordered_scalars(items: &mut [RawValue], before: &[RawValue]) 
         }
     }
     for (new, old) in groups.into_values().filter(|(new, old)| new.len() == old.len()) {
-        new.into_iter().zip(old).for_each(|(item, old)| item.keep_texts_of(old));
+        new.into_iter().zip(old).for_each(|(item, old)| item.keep_spellings_of(old));
     }
 }
 

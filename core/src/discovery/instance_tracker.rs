@@ -101,7 +101,7 @@ impl InstanceTracker {
                 let is_restarted = std::mem::replace(lease, kv.lease) != kv.lease || listed.address != instance.address;
                 if ***listed == instance {
                     if is_restarted {
-                        listed.health().recovered();
+                        listed.health().record_recovery();
                     }
                     return None;
                 }

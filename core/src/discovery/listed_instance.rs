@@ -81,7 +81,7 @@ pub(super) struct Health {
 
 impl Health {
     /// A call has failed. Returns whether the instance was not avoided before.
-    pub(super) fn failed(&self, now: SuspendAwareInstant) -> bool {
+    pub(super) fn record_failure(&self, now: SuspendAwareInstant) -> bool {
         self.failures.fetch_add(1, Ordering::SeqCst);
         self.retry_at.swap(now.plus(AVOID_DURATION).as_nanos(), Ordering::SeqCst) == 0
     }
@@ -106,7 +106,7 @@ impl Health {
     }
 
     /// A call has succeeded, or the instance was registered again. Returns whether it was avoided until now.
-    pub(super) fn recovered(&self) -> bool {
+    pub(super) fn record_recovery(&self) -> bool {
         self.retry_at.load(Ordering::Relaxed) != 0 && self.retry_at.swap(0, Ordering::Relaxed) != 0
     }
 

@@ -38,7 +38,7 @@ impl ServiceCall {
     /// Reports that the call has failed, as [`ServiceView::report_failure`](super::ServiceView::report_failure) does.
     /// Has no effect if the instance was registered again or resumed after the call began.
     pub fn failed(&self) {
-        if self.health.failed(SuspendAwareInstant::now()) {
+        if self.health.record_failure(SuspendAwareInstant::now()) {
             log_failure(&self.instance);
         }
     }

@@ -124,7 +124,7 @@ impl ServiceView {
     /// This affects all clones of this view, and nothing else. It is ignored if the instance is no longer listed at
     /// this address. No request.
     pub fn report_failure(&self, instance: &Descriptor) {
-        if self.update_health(instance, |health| health.failed(SuspendAwareInstant::now())) {
+        if self.update_health(instance, |health| health.record_failure(SuspendAwareInstant::now())) {
             log_failure(instance);
         }
     }
@@ -132,7 +132,7 @@ impl ServiceView {
     /// Reports that a call of this instance has succeeded, which ends the effect of [`ServiceView::report_failure`]. It
     /// does so even if the call began before the failure; [`ServiceView::call`] distinguishes these cases.
     pub fn report_success(&self, instance: &Descriptor) {
-        if self.update_health(instance, Health::recovered) {
+        if self.update_health(instance, Health::record_recovery) {
             log_recovery(instance);
         }
     }

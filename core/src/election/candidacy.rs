@@ -119,7 +119,7 @@ impl Client {
 /// Campaigns and leads, and campaigns again after each loss. Returns when the leadership was released.
 async fn campaign_and_lead(client: &Client, candidate: &Candidate, status: &watch::Sender<Status>) {
     let mut backoff = Backoff::new(MIN_PAUSE, MAX_PAUSE);
-    let queued = |place| status.send_modify(|status| status.queued(place));
+    let queued = |place| status.send_modify(|status| status.set_queue_position(place));
     loop {
         match candidate.campaign(client, Some(&queued)).await {
             Ok(leadership) => {

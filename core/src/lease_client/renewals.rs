@@ -57,7 +57,7 @@ pub(super) enum RenewalOutcome {
 pub(super) struct Renewals {
     entries: HashMap<i64, Entry>,
     /// The renewals that are not due yet, by the time when they are.
-    later: BTreeSet<(SuspendAwareInstant, i64)>,
+    not_yet_due: BTreeSet<(SuspendAwareInstant, i64)>,
     /// The renewals that are due, by the time when the lease expires.
     due: BTreeSet<(SuspendAwareInstant, i64)>,
     /// The deadlines of all leases.
@@ -100,7 +100,7 @@ impl Renewals {
         let id = lease.id();
         let due = due_after(lease.last_renewal_sent_at(), lease.ttl());
         let deadline = lease.overdue_at();
-        self.later.insert((due, id));
+        self.not_yet_due.insert((due, id));
         self.deadlines.insert((deadline, id));
         self.entries.insert(id, Entry { lease, deadline, renewal: Renewal::DueAt(due), stream_failures: 0 });
     }
@@ -109,7 +109,7 @@ impl Renewals {
         let entry = self.entries.remove(&id)?;
         self.deadlines.remove(&(entry.deadline, id));
         match entry.renewal {
-            Renewal::DueAt(at) => drop(self.later.remove(&(at, id))),
+            Renewal::DueAt(at) => drop(self.not_yet_due.remove(&(at, id))),
             Renewal::Due(expiry) => drop(self.due.remove(&(expiry, id))),
             Renewal::InFlight(_) => self.in_flight.retain(|other| *other != id),
         }
@@ -146,10 +146,10 @@ impl Renewals {
     /// The lease to renew now, whose renewal then counts as in flight. None if [`MAX_IN_FLIGHT`] is reached or
     /// nothing is due.
     pub(super) fn next_to_send(&mut self, now: SuspendAwareInstant) -> Option<i64> {
-        while let Some(&(at, id)) = self.later.first()
+        while let Some(&(at, id)) = self.not_yet_due.first()
             && at <= now.plus(self.response_delay)
         {
-            self.later.pop_first();
+            self.not_yet_due.pop_first();
             self.make_due(id);
         }
         if self.in_flight.len() >= MAX_IN_FLIGHT {
@@ -193,7 +193,7 @@ impl Renewals {
         // Measured from when the renewal was sent, so that a slow response does not delay the next renewal.
         let due = due_after(sent, entry.lease.ttl());
         entry.renewal = Renewal::DueAt(due);
-        self.later.insert((due, id));
+        self.not_yet_due.insert((due, id));
         RenewalOutcome::Renewed
     }
 
@@ -247,7 +247,7 @@ impl Renewals {
     /// When the next action is due if no response arrives.
     pub(super) fn wake_at(&self) -> Option<SuspendAwareInstant> {
         let due = match self.due.is_empty() {
-            true => self.later.first().map(|(at, _)| at.minus(self.response_delay)),
+            true => self.not_yet_due.first().map(|(at, _)| at.minus(self.response_delay)),
             false => Some(SuspendAwareInstant::ZERO),
         };
         let due = due.filter(|_| self.in_flight.len() < MAX_IN_FLIGHT);

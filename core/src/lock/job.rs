@@ -230,8 +230,8 @@ async fn start(store: JobStore, period: Period, ttl: Ttl) -> Result<Option<Run>>
 fn is_open(store: &JobStore, period: Period, last: Option<&Record>) -> Result<bool> {
     let Some(last) = last else { return Ok(true) };
     match period.verdict_after(last) {
-        Verdict::Open => Ok(true),
-        Verdict::Started => Ok(false),
+        Verdict::MayStart => Ok(true),
+        Verdict::AlreadyStarted => Ok(false),
         Verdict::DueInFuture(by) => {
             let (seconds, host) = (by.as_secs(), crate::error::printable(last.host.as_bytes()));
             let why = format!(

@@ -9,7 +9,7 @@ use tokio_util::sync::CancellationToken;
 use super::queue_entry::QueueEntry;
 use super::{AcquireRequest, ContenderQueue};
 use crate::error::{Error, ErrorKind, Result};
-use crate::kv_client::{Cmp, Compare, FIRST_WRITE_TIMEOUT, Guard};
+use crate::kv_client::{Cmp, Compare, WRITE_RESPONSE_TIMEOUT, Guard};
 use crate::lease_client::{CLIENT_CLOSED, Lease};
 use crate::loss_reason::LossReason;
 use crate::monitoring::{StatusGuard, StatusSource};
@@ -270,7 +270,7 @@ impl Owner {
         let mut uncertain = false;
         loop {
             let (until, kind) = match uncertain {
-                false => (deadline.min(Deadline::after(FIRST_WRITE_TIMEOUT)), CallKind::Write),
+                false => (deadline.min(Deadline::after(WRITE_RESPONSE_TIMEOUT)), CallKind::Write),
                 true => (deadline, CallKind::Repeatable),
             };
             let deletion = entry.leave(&kv_client.clone().with_deadline(until), kind).await;

@@ -24,7 +24,7 @@ pub(super) struct QueueEntry {
     presence: Presence,
     /// The session (a lease shared by the client's locks with the same TTL) and the reservation of the key's name. None
     /// once the key is withdrawn (deleted in the background) or known to be gone.
-    held: Option<(Session, KeyReservation)>,
+    session_and_reservation: Option<(Session, KeyReservation)>,
     gone: CancellationToken,
 }
 
@@ -33,7 +33,7 @@ pub(super) struct EnterResult {
     /// The create revision of the key.
     pub(super) revision: i64,
     /// The result of `LockMode::predecessor_ranges` when our key was put. None if the queue must still be read.
-    before: Option<Vec<KeyValue>>,
+    predecessors: Option<Vec<KeyValue>>,
 }
 
 impl QueueEntry {
@@ -43,7 +43,7 @@ impl QueueEntry {
         let name = session.reserve_key(&request.mode.key_prefix(&queue));
         let key = name.key();
         let (held, gone) = (Some((session, name)), CancellationToken::new());
-        Self { contenders, queue, key, presence: Presence::Absent, held, gone }
+        Self { contenders, queue, key, presence: Presence::Absent, session_and_reservation: held, gone }
     }
 
     /// Cancelled once the entry was left or withdrawn: its key was deleted, or its lease has ended.
@@ -54,7 +54,7 @@ impl QueueEntry {
     pub(super) fn session(&self) -> Result<&Session> {
         // None only after the key is gone or while the entry is being dropped.
         let missing = || Error::new(ErrorKind::Internal, "contender").with_detail("the queue entry has no session");
-        self.held.as_ref().map(|(session, _)| session).ok_or_else(missing)
+        self.session_and_reservation.as_ref().map(|(session, _)| session).ok_or_else(missing)
     }
 
     /// Deletes our key unless it was created again since. Returns whether it existed. With `Repeatable`, the request
@@ -70,7 +70,7 @@ impl QueueEntry {
     /// for the entry to be dropped.
     pub(super) fn release_name_if_gone(&mut self) {
         if self.presence == Presence::Absent {
-            self.held = None;
+            self.session_and_reservation = None;
             self.gone.cancel();
         }
     }
@@ -78,7 +78,7 @@ impl QueueEntry {
 
 impl Drop for QueueEntry {
     fn drop(&mut self) {
-        let Some((session, name)) = self.held.take() else { return };
+        let Some((session, name)) = self.session_and_reservation.take() else { return };
         if self.presence == Presence::Absent {
             return;
         }

@@ -19,7 +19,7 @@ pub(super) struct KeyReservations {
 }
 
 impl KeyReservations {
-    pub(super) fn of(lease: i64) -> Arc<Self> {
+    pub(super) fn for_lease(lease: i64) -> Arc<Self> {
         Arc::new(Self { lease, taken: Mutex::default() })
     }
 

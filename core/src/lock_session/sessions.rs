@@ -142,7 +142,7 @@ impl Sessions {
         })?;
         revoke_guard.disarm();
         let state = Arc::new(State {
-            names: KeyReservations::of(lease.id()),
+            key_reservations: KeyReservations::for_lease(lease.id()),
             lease,
             record,
             value,
@@ -164,9 +164,9 @@ impl Sessions {
             () = tasks.closing() => (CLIENT_CLOSED, false),
             () = state.lease.lost() => (state.lease.why_lost().unwrap_or("lost"), true),
             () = state.record_gone(watches) => ("its record was deleted: the lease was revoked or expired", true),
-            () = state.idle_for(state.lease.ttl()) => ("idle", false),
+            () = state.retire_when_idle_for(state.lease.ttl()) => ("idle", false),
             never = state.log_overdue_renewals() => match never {},
-            never = state.delete_restored() => match never {},
+            never = state.delete_contenders_from_backup() => match never {},
         };
         state.lease.mark_lost(why);
         if lost {

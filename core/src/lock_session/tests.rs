@@ -8,7 +8,7 @@ use crate::lease_client::Ttl;
 #[test]
 fn a_key_can_be_reserved_only_if_no_contender_uses_it() {
     let lease_id = 0xab;
-    let names = KeyReservations::of(lease_id);
+    let names = KeyReservations::for_lease(lease_id);
     let used = [KeyReservations::reserve(&names, "/q/"), KeyReservations::reserve(&names, "/q/")];
     assert_eq!(used.each_ref().map(KeyReservation::key), ["/q/ab", "/q/ab-1"]);
     for (key, is_reserved) in [

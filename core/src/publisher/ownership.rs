@@ -42,7 +42,7 @@ pub(super) struct Ownership {
     leases: VecDeque<i64>,
     /// The value that was written last, and the revision at which the key was last seen.
     value: Arc<[u8]>,
-    seen: i64,
+    seen_revision: i64,
     was_stored: bool,
     /// The owner has paused the registration, so the key is absent on purpose.
     is_withdrawn: bool,
@@ -60,7 +60,7 @@ impl Ownership {
             precondition,
             leases,
             value,
-            seen: 0,
+            seen_revision: 0,
             was_stored: false,
             is_withdrawn: false,
             exclusive,
@@ -102,7 +102,7 @@ impl Ownership {
     /// A write of `value` was applied at `revision`.
     pub(super) fn record_write(&mut self, revision: i64, value: Arc<[u8]>) {
         self.precondition = Precondition::ModRevision(revision);
-        (self.seen, self.value) = (revision, value);
+        (self.seen_revision, self.value) = (revision, value);
         (self.was_stored, self.is_withdrawn, self.uncertain) = (true, false, false);
     }
 
@@ -114,10 +114,10 @@ impl Ownership {
     /// The key was deleted because the registration is paused, or `found` was there instead of what was seen last. If
     /// that is ours too, it must be deleted again. If it is another process's, the next write is refused.
     pub(super) fn record_withdrawal(&mut self, found: Option<&KeyValue>, revision: i64) {
-        (self.precondition, self.seen) = match found {
+        (self.precondition, self.seen_revision) = match found {
             None => (Precondition::Absent, revision),
             Some(ours) if self.is_ours(ours) => (Precondition::ModRevision(ours.mod_revision), ours.mod_revision),
-            Some(_) => (Precondition::Absent, self.seen),
+            Some(_) => (Precondition::Absent, self.seen_revision),
         };
         (self.is_withdrawn, self.uncertain) = (true, false);
     }
@@ -139,7 +139,7 @@ impl Ownership {
             Some(found) if found.lease == lease && found.value == value => return KeyState::Ours(found.mod_revision),
             // The first write of a registration replaces any other one, unless the registration is exclusive.
             Some(found) if self.may_replace(&found) || !(self.was_stored || self.exclusive) => {
-                self.seen = found.mod_revision;
+                self.seen_revision = found.mod_revision;
                 self.precondition = Precondition::ModRevision(found.mod_revision);
             }
             Some(found) => return KeyState::TakenByOther(found.value),
@@ -155,7 +155,7 @@ impl Ownership {
     ///   under a lease. While the registration is paused, there is nothing of ours to replace.
     fn may_replace(&self, key: &KeyValue) -> bool {
         let replaced_ours = self.was_stored && !self.is_withdrawn;
-        self.is_ours(key) || key.mod_revision < self.seen || (replaced_ours && key.lease == 0)
+        self.is_ours(key) || key.mod_revision < self.seen_revision || (replaced_ours && key.lease == 0)
     }
 
     /// Whether a key is under one of our leases.
@@ -168,17 +168,17 @@ impl Ownership {
         match update {
             Update::Events { changes, .. } => {
                 // Only the newest change matters. Each revision has one change, and coalesced changes are a single one.
-                let newest = changes.into_iter().rfind(|change| change.revision() > self.seen);
-                newest.map_or(KeyState::Ours(self.seen), |change| match change {
+                let newest = changes.into_iter().rfind(|change| change.revision() > self.seen_revision);
+                newest.map_or(KeyState::Ours(self.seen_revision), |change| match change {
                     Change::Put { kv, .. } => self.on_key(Some(kv)),
                     Change::Delete { revision, .. } => {
-                        self.seen = revision;
+                        self.seen_revision = revision;
                         self.on_key(None)
                     }
                 })
             }
             Update::Resync(Snapshot { mut kvs, .. }) => self.on_key(kvs.pop()),
-            Update::Connected(_) => KeyState::Ours(self.seen),
+            Update::Connected(_) => KeyState::Ours(self.seen_revision),
         }
     }
 
@@ -190,7 +190,7 @@ impl Ownership {
         if !self.may_replace(&kv) {
             return KeyState::TakenByOther(kv.value);
         }
-        self.seen = kv.mod_revision;
+        self.seen_revision = kv.mod_revision;
         self.precondition = Precondition::ModRevision(kv.mod_revision);
         // The value may be that of an older write of ours that was delayed.
         let is_newest = kv.value == *self.value;

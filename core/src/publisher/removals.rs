@@ -30,7 +30,7 @@ impl Removals {
         }
     }
 
-    pub(super) fn of(&self, key: &[u8]) -> Vec<Arc<PublisherState>> {
+    pub(super) fn publishers_of_key(&self, key: &[u8]) -> Vec<Arc<PublisherState>> {
         locked(&self.0).get(key).cloned().unwrap_or_default()
     }
 }

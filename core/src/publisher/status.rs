@@ -106,7 +106,7 @@ impl PublisherState {
             is_paused: false,
             is_healthy: (!plan.has_health_check).then_some(true),
             version: 1,
-            is_ended: false,
+            is_ended_by_owner: false,
             awaited: u64::from(!plan.background),
             lease: None,
             exists: false,
@@ -212,7 +212,7 @@ pub(super) struct Status {
     /// The newest version for which a caller waits and which was not tried yet. 0 if there is none.
     awaited: u64,
     /// Whether the owner has ended the registration.
-    pub(super) is_ended: bool,
+    pub(super) is_ended_by_owner: bool,
 
     /// The current lease, or the last one.
     pub(super) lease: Option<Lease>,
@@ -309,13 +309,13 @@ impl Status {
     }
 
     /// Whether the background task has stopped writing the key.
-    pub(super) fn has_ended(&self) -> bool {
+    pub(super) fn has_task_stopped(&self) -> bool {
         self.state == RegistrationState::Deregistered
     }
 
     /// Whether the key will never be written again.
     pub(super) fn is_final(&self) -> bool {
-        self.is_ended || self.has_ended() || self.state == RegistrationState::Conflict
+        self.is_ended_by_owner || self.has_task_stopped() || self.state == RegistrationState::Conflict
     }
 
     /// Whether etcd does not have the newest version yet.

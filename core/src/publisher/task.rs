@@ -40,7 +40,7 @@ pub(super) struct Task {
     ownership: Ownership,
     /// The current lease, and earlier ones that the key may still be under.
     lease: Option<Lease>,
-    earlier: Vec<Lease>,
+    earlier_leases: Vec<Lease>,
     /// Watches the instance's key, once it was written.
     watch: Option<Watch>,
     _status_guard: StatusGuard,
@@ -66,11 +66,11 @@ impl Task {
             ttl: spec.ttl,
             exclusive: spec.exclusive,
             caller_awaits_result: !spec.background,
-            predecessors: if spec.exclusive { removals.of(&spec.key) } else { Vec::new() },
+            predecessors: if spec.exclusive { removals.publishers_of_key(&spec.key) } else { Vec::new() },
             removals,
             ownership: Ownership::new(spec.exclusive),
             lease: None,
-            earlier: Vec::new(),
+            earlier_leases: Vec::new(),
             watch: None,
         }
     }
@@ -95,7 +95,7 @@ impl Task {
         let (shared, tasks) = (self.shared.clone(), self.tasks.clone());
         tokio::select! {
             biased;
-            () = shared.until(|status| status.is_ended.then_some(())) => Some("deregistered"),
+            () = shared.until(|status| status.is_ended_by_owner.then_some(())) => Some("deregistered"),
             () = tasks.closing() => Some(CLIENT_CLOSED),
             () = self.publish(found) => None,
             never = shared.follow_lease() => match never {},
@@ -152,7 +152,7 @@ impl Task {
     async fn remove(&mut self, why: &'static str) {
         self.watch = None;
         self.shared.change(|status| status.set_gone(RegistrationState::Deregistered));
-        let leases: Vec<Lease> = self.earlier.drain(..).chain(self.lease.take()).collect();
+        let leases: Vec<Lease> = self.earlier_leases.drain(..).chain(self.lease.take()).collect();
         let ending = async {
             for lease in &leases {
                 self.leases.end(lease, why).await;
@@ -170,7 +170,7 @@ impl Task {
         }
         let Self { shared, lease, watch, ownership, tasks, .. } = self;
         let (Some(lease), Some(watch)) = (lease.as_ref(), watch.as_mut()) else { return KeyState::Outdated };
-        let needs_action = |status: &Status| (status.is_ended || status.is_outdated()).then_some(());
+        let needs_action = |status: &Status| (status.is_ended_by_owner || status.is_outdated()).then_some(());
         loop {
             // From here on, no change of the lease is missed.
             let lease_changed = lease.changed();
@@ -200,7 +200,7 @@ impl Task {
         shared.change(|status| status.set_gone(RegistrationState::Recovering));
         if ownership.is_gone() {
             // Its lease may be about to end too: when a lease is revoked, the watch reports the deleted key first.
-            self.earlier.extend(self.lease.take());
+            self.earlier_leases.extend(self.lease.take());
         }
         KeyState::Outdated
     }
@@ -209,7 +209,7 @@ impl Task {
     /// meanwhile, the next write takes a new one.
     async fn until_resumed(&mut self) -> KeyState {
         let Self { shared, watch, ownership, tasks, .. } = self;
-        let needs_action = |status: &Status| (status.is_ended || status.is_outdated()).then_some(());
+        let needs_action = |status: &Status| (status.is_ended_by_owner || status.is_outdated()).then_some(());
         while !ownership.may_exist() {
             let update = async {
                 match watch {
@@ -245,7 +245,7 @@ impl Task {
         let error = Error::new(kind, key_kind.op()).with_key(&self.shared.key).with_detail(why);
         tracing::warn!(target: LOG, key = self.shared.printable_key(), address, "{what}; this client no longer writes it");
         self.watch = None;
-        for lease in self.earlier.drain(..).chain(self.lease.take()) {
+        for lease in self.earlier_leases.drain(..).chain(self.lease.take()) {
             self.leases.end_in_background(lease, what);
         }
         self.shared.change(|status| {

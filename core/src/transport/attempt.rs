@@ -67,7 +67,7 @@ impl Attempt {
 
     /// Whether a part of the response arrived since the last call of this function. A large response takes time, and
     /// the server is not unresponsive while parts of it arrive.
-    pub(super) fn has_progressed(&self) -> bool {
+    pub(super) fn take_progress(&self) -> bool {
         let progress = self.progress.load(Ordering::Relaxed);
         self.seen_progress.swap(progress, Ordering::Relaxed) != progress
     }

@@ -22,7 +22,7 @@ const CLUSTER_ID: u8 = 0x08;
 
 /// The most bytes needed to read the cluster id: the gRPC prefix, two protobuf tags and the length of the header (one
 /// byte each), and a varint of up to 10 bytes.
-const MAX_START: usize = FRAME_PREFIX_LEN + 3 + 10;
+const MAX_BYTES_TO_READ: usize = FRAME_PREFIX_LEN + 3 + 10;
 
 /// A temporary error returned by a proxy, or by a member that cannot serve requests at the moment.
 #[derive(Debug, thiserror::Error)]
@@ -43,7 +43,7 @@ pub(super) async fn fetch(connection: &Connection) -> Result<u64, BoxError> {
         response => response,
     };
     match response {
-        Ok(response) => Ok(of_response(&response)),
+        Ok(response) => Ok(from_encoded_response(&response)),
         Err(status) if status.source().is_some() => Err(status.into()),
         Err(status) if is_temporary(&status) => Err(TemporaryRefusal(status.message().to_owned()).into()),
         Err(_) => Ok(UNKNOWN_CLUSTER),
@@ -51,7 +51,7 @@ pub(super) async fn fetch(connection: &Connection) -> Result<u64, BoxError> {
 }
 
 /// The cluster id in an encoded response.
-pub(super) fn of_response(response: &[u8]) -> u64 {
+pub(super) fn from_encoded_response(response: &[u8]) -> u64 {
     from_first_bytes(response).unwrap_or(UNKNOWN_CLUSTER)
 }
 
@@ -78,9 +78,9 @@ impl ClusterIdReader {
         if self.is_done {
             return None;
         }
-        self.bytes.extend(part.iter().take(MAX_START - self.bytes.len()));
+        self.bytes.extend(part.iter().take(MAX_BYTES_TO_READ - self.bytes.len()));
         let id = from_first_bytes(self.bytes.get(FRAME_PREFIX_LEN..)?);
-        self.is_done = id.is_some() || self.bytes.len() == MAX_START;
+        self.is_done = id.is_some() || self.bytes.len() == MAX_BYTES_TO_READ;
         id
     }
 }

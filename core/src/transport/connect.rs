@@ -98,7 +98,7 @@ impl Transport {
     /// Logs that the client is connected. The returned future checks the server's version.
     fn on_connected(&self, prefix: &str, request_timeout: Duration) -> impl Future<Output = ()> + Send + use<> {
         tracing::info!(prefix, "connected");
-        self.clone().warn_of_version(Deadline::after(request_timeout))
+        self.clone().warn_of_server_version(Deadline::after(request_timeout))
     }
 
     /// Connects in the background. Calls do not wait for this: they find a healthy endpoint and get a token by

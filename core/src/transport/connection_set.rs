@@ -45,7 +45,7 @@ impl ConnectionSet {
     }
 
     /// The same set with another connection for `class`. Requests on the old connection finish there.
-    pub(super) fn with(&self, class: TrafficClass, connection: Connection) -> Self {
+    pub(super) fn with_connection(&self, class: TrafficClass, connection: Connection) -> Self {
         let choose = |own: TrafficClass| if own == class { connection.clone() } else { self.connection(own) };
         Self {
             unary: choose(TrafficClass::Unary),

@@ -168,10 +168,10 @@ impl Endpoint {
     pub(super) fn report(&self, signal: HealthSignal) {
         let (change, probe_time_changed) = {
             let mut health = locked(&self.health);
-            let due = health.due();
+            let due = health.next_probe_at();
             let change = health.report(signal, SuspendAwareInstant::now());
             self.publish_state(health.state());
-            (change, health.due() != due)
+            (change, health.next_probe_at() != due)
         };
         self.apply_change(change, "no connection");
         if probe_time_changed {
@@ -182,7 +182,7 @@ impl Endpoint {
     /// Gives the next request of `class` a new connection, which a load balancer may pass to another member. Requests
     /// in flight on the current connection continue.
     pub(super) fn replace_connection(&self, class: TrafficClass) {
-        self.connections.rcu(|connections| connections.with(class, self.connector.connection(class)));
+        self.connections.rcu(|connections| connections.with_connection(class, self.connector.connection(class)));
     }
 
     /// Checks the cluster id of a response that came on the connection for `class`.
@@ -237,7 +237,7 @@ impl Endpoint {
     async fn probe_when_due(&self) {
         let first_response = &self.shared.cluster.first_response;
         loop {
-            let due = locked(&self.health).due();
+            let due = locked(&self.health).next_probe_at();
             match due {
                 None => self.wake.notified().await,
                 Some(at) if at > SuspendAwareInstant::now() => tokio::select! {
@@ -267,7 +267,7 @@ impl Endpoint {
         }
         if let Some(connection) = replacement {
             tracing::debug!(endpoint = %self, "a connection reaches no working member; a new one replaces it");
-            self.connections.rcu(|connections| connections.with(TrafficClass::Unary, connection.clone()));
+            self.connections.rcu(|connections| connections.with_connection(TrafficClass::Unary, connection.clone()));
             self.replacements.fetch_add(1, Ordering::Release);
         }
         self.shared.cluster.update_vote(|vote| match verdict {

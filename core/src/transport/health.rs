@@ -123,7 +123,7 @@ impl Health {
     }
 
     /// When the next probe is due; None while the endpoint looks healthy.
-    pub(super) fn due(&self) -> Option<SuspendAwareInstant> {
+    pub(super) fn next_probe_at(&self) -> Option<SuspendAwareInstant> {
         self.due
     }
 

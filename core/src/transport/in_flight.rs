@@ -63,7 +63,7 @@ impl<'a, F> InFlightAttempts<'a, F> {
 
     /// Whether a part of any response arrived since the last call of this function.
     pub(super) fn any_has_progressed(&self) -> bool {
-        self.attempts.iter().any(|attempt| attempt.attempt.has_progressed())
+        self.attempts.iter().any(|attempt| attempt.attempt.take_progress())
     }
 
     /// Whether, for every attempt, the endpoint has not answered a health probe either, or the connection was replaced.

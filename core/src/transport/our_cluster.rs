@@ -72,7 +72,7 @@ impl OurCluster {
         ClusterEpoch(locked(&self.state).epoch.subscribe())
     }
 
-    pub(super) fn is_chosen(&self) -> bool {
+    pub(super) fn has_chosen_cluster_id(&self) -> bool {
         locked(&self.state).vote.chosen().is_some()
     }
 

@@ -176,6 +176,6 @@ impl<'a> Probe<'a> {
         connection
             .call(self.token.as_ref(), &request, MAX_RESPONSE_BYTES)
             .await
-            .map(|response| cluster_id::of_response(&response))
+            .map(|response| cluster_id::from_encoded_response(&response))
     }
 }

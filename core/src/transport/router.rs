@@ -31,7 +31,7 @@ use super::http2::grpc;
 use super::http2::message_body::{Incoming, Outgoing};
 use super::picker::Picker;
 use super::shared_state::SharedState;
-use super::traffic_class::{TrafficClass, wants_token};
+use super::traffic_class::{TrafficClass, needs_auth_token};
 use crate::wire::Method;
 
 /// After this time without a response the endpoint is probed.
@@ -101,7 +101,7 @@ pub(super) async fn send_unary(router: &Router, method: Method, attempt: Arc<Att
     attempt.mark_progress();
     let response = grpc::read_unary_response(response, method.max_response, || attempt.mark_progress()).await;
     let response = response.inspect_err(|status| report_error(status, &endpoint, TrafficClass::Unary))?;
-    endpoint.check_cluster(cluster_id::of_response(&response), TrafficClass::Unary)?;
+    endpoint.check_cluster(cluster_id::from_encoded_response(&response), TrafficClass::Unary)?;
     Ok(response)
 }
 
@@ -183,7 +183,7 @@ impl<'a> RoutedRequest<'a> {
     fn head(&self, token: Option<&HeaderValue>) -> Request<()> {
         let mut head = Request::from_parts(self.head.clone(), ());
         if let Some(token) = token
-            && wants_token(head.uri().path())
+            && needs_auth_token(head.uri().path())
         {
             head.headers_mut().insert(HeaderName::from_static("token"), token.clone());
         }
@@ -197,7 +197,7 @@ impl<'a> RoutedRequest<'a> {
         token: Option<&HeaderValue>,
     ) -> Result<Response<Incoming>, BoxError> {
         let probe_on_drop = ProbeOnDrop(Some(endpoint), self.class);
-        if self.class.is_stream() && !self.router.shared.cluster.is_chosen() {
+        if self.class.is_stream() && !self.router.shared.cluster.has_chosen_cluster_id() {
             // Otherwise there would be no cluster id to compare with that in the stream's first response.
             let unary = connections.connection(TrafficClass::Unary);
             Box::pin(async { wait_guarded(pin!(unary.establish()), connections, endpoint).await }).await?;

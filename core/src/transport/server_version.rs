@@ -9,7 +9,7 @@ use crate::wire::StatusRequest;
 
 impl Transport {
     /// Queries one member's version. A user without the permission to read it gets no warning.
-    pub(super) async fn warn_of_version(self, deadline: Deadline) {
+    pub(super) async fn warn_of_server_version(self, deadline: Deadline) {
         let call = Call { op: "client.version", key: &[], deadline, kind: CallKind::Read, sent: None };
         if let Ok(status) = self.call(call, &StatusRequest {}).await
             && let Some(problem) = known_server_problem(&status.version)

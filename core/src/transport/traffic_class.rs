@@ -31,6 +31,6 @@ impl TrafficClass {
 
 /// Whether a request to this path carries the auth token. An Authenticate request does not, because etcd would refuse
 /// it if the token is stale.
-pub(super) fn wants_token(path: &str) -> bool {
+pub(super) fn needs_auth_token(path: &str) -> bool {
     path != AuthenticateRequest::METHOD.path
 }

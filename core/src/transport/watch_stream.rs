@@ -87,13 +87,13 @@ impl WatchResponses {
     pub(crate) async fn message(&mut self) -> Result<Option<WatchResponse>> {
         let message = self.messages.message().await;
         // Resets the progress marker, because the data that has arrived so far belongs to this message.
-        self.attempt.has_progressed();
+        self.attempt.take_progress();
         message.map_err(|status| error_class::into_error(OP, &[], &status))
     }
 
     /// Whether a part of the next response has arrived since the last call. A large one takes time on a slow network.
     pub(crate) fn is_receiving(&self) -> bool {
-        self.attempt.has_progressed()
+        self.attempt.take_progress()
     }
 }
 

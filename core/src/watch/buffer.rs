@@ -80,7 +80,7 @@ impl Buffer {
         })
     }
 
-    pub(super) fn gap(&self) {
+    pub(super) fn mark_gap(&self) {
         self.update_and_wake(|queue| queue.gap = true);
     }
 

@@ -43,7 +43,7 @@ pub(super) enum Step {
     Deliver(Vec<Change>),
     /// The watch started at the current revision, and the store has changed since the revision that the consumer knows.
     /// Read a snapshot once, then continue.
-    Gap,
+    ChangedBeforeStart,
     /// The next events are not available any more. Read a snapshot and start a new watch.
     Invalidated(ResyncCause),
     /// The server ended this watch for another reason: resume it.
@@ -109,7 +109,7 @@ impl Cursor {
     /// A watch resumes at the last revision that it has seen, and ignores the events of that revision. If the next one
     /// was compacted, etcd reports that. A watch that resumes at a compacted revision itself misses a delete at that
     /// revision, before etcd 3.4.36 and 3.5.18.
-    pub(super) fn start(&self) -> Option<i64> {
+    pub(super) fn start_revision(&self) -> Option<i64> {
         let start = if self.has_started { self.next.saturating_sub(1).max(1) } else { self.next };
         self.known_before_start.is_none().then_some(start)
     }
@@ -146,7 +146,7 @@ impl Cursor {
         {
             self.next = message.revision.saturating_add(1);
             let has_gap = message.revision > known;
-            return if has_gap { Step::Gap } else { Step::Deliver(Vec::new()) };
+            return if has_gap { Step::ChangedBeforeStart } else { Step::Deliver(Vec::new()) };
         }
         let is_progress = !message.created && message.events.is_empty();
         let mut events = message.events;

@@ -78,11 +78,11 @@ impl Handle {
     }
 
     /// Whether its task has ended.
-    pub(super) fn is_over(&self) -> bool {
+    pub(super) fn has_ended(&self) -> bool {
         self.commands.is_closed()
     }
 
-    pub(super) fn load(&self) -> usize {
+    pub(super) fn watch_count(&self) -> usize {
         self.load.load(Ordering::Relaxed)
     }
 
@@ -208,7 +208,7 @@ impl Task {
                     let (now, revision) = (SuspendAwareInstant::now(), response.header.as_ref().map_or(0, |header| header.revision));
                     self.transport.monitor().activity().stream_answered(now);
                     responded_at = Some(now);
-                    if heartbeat.answered(revision, response.created && response.canceled, now) {
+                    if heartbeat.record_response(revision, response.created && response.canceled, now) {
                         continue;
                     }
                     match self.handle_response(response, &mut ids, placement.token())? {
@@ -379,10 +379,10 @@ impl Task {
             // Cancelled, or abandoned, before it was created.
             return Ok(if response.created && !canceled { FollowUp::Cancel(id) } else { FollowUp::Nothing });
         };
-        Ok(match watch.answered(response) {
+        Ok(match watch.handle_response(response) {
             Progress::Continues => FollowUp::Nothing,
             Progress::Refused => FollowUp::RestartLater(id),
-            Progress::Over => {
+            Progress::NeedsSnapshot => {
                 self.watches.remove(&id);
                 // The consumer starts a new watch, so the server must end this one.
                 if canceled { FollowUp::Nothing } else { FollowUp::Cancel(id) }

@@ -20,7 +20,7 @@ const MAX_LAG: Duration = Duration::from_secs(1);
 pub(super) enum Progress {
     Continues,
     /// Changes are missing, so the consumer starts a new watch with a snapshot.
-    Over,
+    NeedsSnapshot,
     /// The server refused the watch, or ended it.
     Refused,
 }
@@ -63,7 +63,7 @@ impl Subscription {
     }
 
     /// Passes a response to the consumer. Returns whether the watch continues.
-    pub(super) fn answered(&mut self, response: WatchResponse) -> Progress {
+    pub(super) fn handle_response(&mut self, response: WatchResponse) -> Progress {
         self.is_answered = true;
         if response.created && self.began.elapsed() > MAX_LAG {
             self.cursor.expect_no_lag();
@@ -78,14 +78,14 @@ impl Subscription {
                 }
                 Progress::Continues
             }
-            Step::Gap => {
+            Step::ChangedBeforeStart => {
                 self.set_connected(true);
-                self.buffer.gap();
+                self.buffer.mark_gap();
                 Progress::Continues
             }
             Step::Invalidated(why) => {
                 self.invalidated(why);
-                Progress::Over
+                Progress::NeedsSnapshot
             }
             Step::Resume => {
                 self.refused(&reason);
@@ -134,7 +134,7 @@ impl Subscription {
     }
 
     pub(super) fn start_revision(&self) -> i64 {
-        self.cursor.start().unwrap_or(NOW)
+        self.cursor.start_revision().unwrap_or(NOW)
     }
 
     pub(super) fn request(&self) -> WatchRequest {

@@ -51,7 +51,7 @@ pub struct gocore_etcd_tls_config {
 
 // SAFETY: repr(C), begins with the size; numbers and raw pointers.
 unsafe impl VersionedStruct for gocore_etcd_tls_config {
-    const FIRST_SIZE: usize = std::mem::offset_of!(Self, server_name) + size_of::<usize>();
+    const FIRST_VERSION_SIZE: usize = std::mem::offset_of!(Self, server_name) + size_of::<usize>();
 }
 
 /// How a client reaches etcd.
@@ -113,7 +113,7 @@ pub struct gocore_etcd_client_config {
 
 // SAFETY: repr(C), begins with the size; numbers and raw pointers.
 unsafe impl VersionedStruct for gocore_etcd_client_config {
-    const FIRST_SIZE: usize = std::mem::offset_of!(Self, reserved) + size_of::<i32>();
+    const FIRST_VERSION_SIZE: usize = std::mem::offset_of!(Self, reserved) + size_of::<i32>();
 }
 
 /// A client's configuration: the settings of the core, and those that only the C library has.

@@ -114,7 +114,7 @@ pub(crate) fn array<'a, T>(op: &'static str, argument: impl Display, first: *con
 /// of it (numbers, raw pointers, optional function pointers).
 pub(crate) unsafe trait VersionedStruct: Copy {
     /// Its size in the first version of the library.
-    const FIRST_SIZE: usize;
+    const FIRST_VERSION_SIZE: usize;
 }
 
 /// Copies such a struct. None for NULL. Fields that the caller's version does not have are zero, which is their
@@ -130,7 +130,7 @@ pub(crate) fn versioned_struct<T: VersionedStruct>(
     }
     // SAFETY: by the conventions it points to such a struct, which begins with its size.
     let size = unsafe { given.cast::<usize>().read_unaligned() };
-    if !(T::FIRST_SIZE..=MAX_STRUCT_SIZE).contains(&size) {
+    if !(T::FIRST_VERSION_SIZE..=MAX_STRUCT_SIZE).contains(&size) {
         let why = format!("struct_size is {size}, expected {}: use its _INIT macro", size_of::<T>());
         return Err(invalid_argument(op, argument, why));
     }

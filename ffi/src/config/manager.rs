@@ -91,7 +91,7 @@ pub struct gocore_etcd_config_manager_settings {
 
 // SAFETY: repr(C), begins with the size; numbers and raw pointers.
 unsafe impl VersionedStruct for gocore_etcd_config_manager_settings {
-    const FIRST_SIZE: usize = std::mem::offset_of!(Self, reserved) + size_of::<i32>();
+    const FIRST_VERSION_SIZE: usize = std::mem::offset_of!(Self, reserved) + size_of::<i32>();
 }
 
 /// Decides whether a configuration may be applied. To refuse one, it returns false and writes the reason to `why`: a
@@ -249,7 +249,7 @@ pub extern "C" fn gocore_etcd_config_draft_set(draft: *mut gocore_etcd_config_dr
 type Change = extern "C" fn(*mut c_void, *const c_char, *mut gocore_etcd_config_draft);
 
 /// Lets the application change a configuration. None if it has set nothing.
-fn draft_of(change: Change, user_data: *mut c_void, json: &CStr) -> Option<Result<Document>> {
+fn run_update_callback(change: Change, user_data: *mut c_void, json: &CStr) -> Option<Result<Document>> {
     let mut draft = gocore_etcd_config_draft { document: None, keeps_number_spelling: false };
     allow_signals(|| change(user_data, json.as_ptr(), &mut draft));
     draft.document
@@ -281,7 +281,7 @@ pub extern "C" fn gocore_etcd_config_manager_update(
     ffi_call(op, err, || {
         let manager = handle(op, "manager", manager)?;
         let change = change.ok_or_else(|| invalid(op, "change", "must not be NULL"))?;
-        manager.inner.update(op, parse_timeout(op, timeout_ms)?, |json| draft_of(change, user_data, json))?;
+        manager.inner.update(op, parse_timeout(op, timeout_ms)?, |json| run_update_callback(change, user_data, json))?;
         Ok(OK)
     })
 }

@@ -55,7 +55,7 @@ pub struct gocore_etcd_config_source_options {
 
 // SAFETY: repr(C), begins with the size; numbers.
 unsafe impl VersionedStruct for gocore_etcd_config_source_options {
-    const FIRST_SIZE: usize = std::mem::offset_of!(Self, reserved) + size_of::<i32>();
+    const FIRST_VERSION_SIZE: usize = std::mem::offset_of!(Self, reserved) + size_of::<i32>();
 }
 
 /// Options for saving a document.
@@ -74,7 +74,7 @@ pub struct gocore_etcd_config_save_options {
 
 // SAFETY: repr(C), begins with the size; numbers and raw pointers.
 unsafe impl VersionedStruct for gocore_etcd_config_save_options {
-    const FIRST_SIZE: usize = std::mem::offset_of!(Self, if_revision) + size_of::<i64>();
+    const FIRST_VERSION_SIZE: usize = std::mem::offset_of!(Self, if_revision) + size_of::<i64>();
 }
 
 /// Stores one configuration document.

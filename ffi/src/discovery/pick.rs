@@ -57,7 +57,7 @@ pub struct gocore_etcd_pick_options {
 
 // SAFETY: repr(C), begins with the size; numbers, raw pointers and an optional function pointer.
 unsafe impl VersionedStruct for gocore_etcd_pick_options {
-    const FIRST_SIZE: usize = std::mem::offset_of!(Self, reserved) + size_of::<i32>();
+    const FIRST_VERSION_SIZE: usize = std::mem::offset_of!(Self, reserved) + size_of::<i32>();
 }
 
 /// Returns an instance as gocore_etcd_service_view_pick does, chosen by `options` (which may be NULL). `*instance` is

@@ -193,7 +193,7 @@ pub extern "C" fn gocore_etcd_kv_txn_async(
 ) -> gocore_etcd_status {
     ffi_call_async("kv.txn_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
-        let request = txn::commit(op, &client, txn, timeout_ms)?;
+        let request = txn::prepare_commit(op, &client, txn, timeout_ms)?;
         async_call(op, client, request)
     })
 }

@@ -40,7 +40,7 @@ pub struct gocore_etcd_publish_options {
 
 // SAFETY: repr(C), begins with the size; numbers.
 unsafe impl VersionedStruct for gocore_etcd_publish_options {
-    const FIRST_SIZE: usize = std::mem::offset_of!(Self, background) + size_of::<i32>();
+    const FIRST_VERSION_SIZE: usize = std::mem::offset_of!(Self, background) + size_of::<i32>();
 }
 
 fn publish(

@@ -78,7 +78,7 @@ pub struct gocore_etcd_range_options {
 
 // SAFETY: repr(C), begins with the size; numbers and raw pointers.
 unsafe impl VersionedStruct for gocore_etcd_range_options {
-    const FIRST_SIZE: usize = std::mem::offset_of!(Self, max_create_revision) + size_of::<i64>();
+    const FIRST_VERSION_SIZE: usize = std::mem::offset_of!(Self, max_create_revision) + size_of::<i64>();
 }
 
 /// What a range is used for. Each use allows other options.

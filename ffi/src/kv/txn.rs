@@ -138,7 +138,7 @@ pub struct gocore_etcd_txn {
 
 // SAFETY: repr(C), begins with the size; numbers and raw pointers.
 unsafe impl VersionedStruct for gocore_etcd_txn {
-    const FIRST_SIZE: usize = std::mem::offset_of!(Self, guard) + size_of::<usize>();
+    const FIRST_VERSION_SIZE: usize = std::mem::offset_of!(Self, guard) + size_of::<usize>();
 }
 
 /// Executes a transaction. Conditions that do not hold are not an error: gocore_etcd_txn_result_succeeded is then
@@ -162,14 +162,14 @@ pub extern "C" fn gocore_etcd_kv_txn(
     ffi_call(op, err, || {
         let out = Out::new(op, "result", result)?;
         let client = handle(op, "client", client)?;
-        let committing = commit(op, &client, txn, timeout_ms)?;
+        let committing = prepare_commit(op, &client, txn, timeout_ms)?;
         out.give(client.wait(op, Timeout::Never, committing)?);
         Ok(OK)
     })
 }
 
 /// Checks a transaction and prepares its request.
-pub(crate) fn commit(
+pub(crate) fn prepare_commit(
     op: &'static str,
     client: &ClientShared,
     txn: *const gocore_etcd_txn,

@@ -39,7 +39,7 @@ pub struct gocore_etcd_time_to_live_options {
 
 // SAFETY: repr(C), begins with `struct_size`, and all fields are integers.
 unsafe impl VersionedStruct for gocore_etcd_time_to_live_options {
-    const FIRST_SIZE: usize = std::mem::offset_of!(Self, reserved) + size_of::<i32>();
+    const FIRST_VERSION_SIZE: usize = std::mem::offset_of!(Self, reserved) + size_of::<i32>();
 }
 
 /// A lease as etcd knows it.

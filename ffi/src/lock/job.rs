@@ -55,7 +55,7 @@ pub struct gocore_etcd_once_options {
 
 // SAFETY: repr(C), begins with the size; numbers.
 unsafe impl VersionedStruct for gocore_etcd_once_options {
-    const FIRST_SIZE: usize = std::mem::offset_of!(Self, reserved) + size_of::<i32>();
+    const FIRST_VERSION_SIZE: usize = std::mem::offset_of!(Self, reserved) + size_of::<i32>();
 }
 
 fn read_options(op: &'static str, options: *const gocore_etcd_once_options) -> Result<OnceOptions> {

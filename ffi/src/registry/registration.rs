@@ -8,7 +8,7 @@ use std::ffi::{CString, c_char};
 use std::ptr;
 use std::sync::Arc;
 
-use gocore_etcd_core::bridge::{ForkGuarded, invalid, start_pause};
+use gocore_etcd_core::bridge::{ForkGuarded, invalid, start_set_paused};
 use gocore_etcd_core::{DescriptorUpdate, Registration, Result};
 
 use crate::common::args::{
@@ -53,7 +53,7 @@ pub struct gocore_etcd_descriptor_update {
 
 // SAFETY: repr(C), begins with the size; numbers and raw pointers.
 unsafe impl VersionedStruct for gocore_etcd_descriptor_update {
-    const FIRST_SIZE: usize = std::mem::offset_of!(Self, metadata_len) + size_of::<usize>();
+    const FIRST_VERSION_SIZE: usize = std::mem::offset_of!(Self, metadata_len) + size_of::<usize>();
 }
 
 pub(crate) fn read_update(op: &'static str, update: *const gocore_etcd_descriptor_update) -> Result<DescriptorUpdate> {
@@ -224,7 +224,7 @@ fn set_paused(
         let registration = handle(op, "registration", registration)?;
         // Check the timeout first, so that an invalid one changes nothing.
         parse_timeout(op, timeout_ms)?;
-        let paused = start_pause(&registration.held, is_paused);
+        let paused = start_set_paused(&registration.held, is_paused);
         releasable::blocking_write(op, &registration.client, registration.held.key(), timeout_ms, paused)
     })
 }

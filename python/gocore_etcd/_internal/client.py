@@ -10,7 +10,7 @@ from gocore_etcd._internal.shared import dispatch, lifetime
 from gocore_etcd._internal.shared import lazy as _lazy
 from gocore_etcd._internal.shared.arguments import check_str
 from gocore_etcd._internal.shared.block_exit import OutageWaitTime
-from gocore_etcd._internal.shared.call import Call, keep_result
+from gocore_etcd._internal.shared.call import Call, unchanged_result
 from gocore_etcd._time import DEFAULT, USE_DEFAULT_TIMEOUT, wait_timeout_ns
 
 if TYPE_CHECKING:
@@ -67,7 +67,7 @@ class ClientBase:
         self._kept_alive: dict[object, None] = {}
         """Objects that the client keeps alive until it is closed. A dict serves as a set, because adding to it calls no
         function, after which a signal handler could run."""
-        self._outage = OutageWaitTime()
+        self._outage_wait_time = OutageWaitTime()
         self._finish_init()
 
     @property
@@ -151,7 +151,7 @@ class ClientBase:
         op = "client.connect"
         lifetime.start_threads(op)
         settings = self._settings
-        return Call(op, lambda: _native.client_connect(settings), keep_result)
+        return Call(op, lambda: _native.client_connect(settings), unchanged_result)
 
     def _set_native_client(self, handle: _native.Client) -> None:
         self._handle = handle

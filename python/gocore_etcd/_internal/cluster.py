@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 from gocore_etcd import _native
 from gocore_etcd._internal.shared import lazy
 from gocore_etcd._internal.shared.arguments import check_str
-from gocore_etcd._internal.shared.call import Call, discard_result, keep_result
+from gocore_etcd._internal.shared.call import Call, discard_result, unchanged_result
 from gocore_etcd._time import Timeout, request_timeout_ns
 
 if TYPE_CHECKING:
@@ -36,7 +36,7 @@ class ClusterBase:
     def _revision(self, timeout: Timeout) -> Call[int]:
         op, native = "cluster.revision", self._native
         nanos = request_timeout_ns(op, timeout)
-        return Call(op, lambda: _native.cluster_revision(native, nanos), keep_result)
+        return Call(op, lambda: _native.cluster_revision(native, nanos), unchanged_result)
 
     def _compact(self, revision: int, timeout: Timeout) -> Call[None]:
         op, native = "cluster.compact", self._native
@@ -51,7 +51,7 @@ def raw_call(client: ClientBase, method: str, request: bytes | bytearray | memor
         raise TypeError(f"request must be bytes, not {type(request).__name__}")
     native, nanos = client._native_client(op), request_timeout_ns(op, timeout)  # noqa: SLF001
     name, message = check_str(op, "method", method), bytes(request)
-    return Call(op, lambda: _native.client_raw_call(native, nanos, name, message), keep_result)
+    return Call(op, lambda: _native.client_raw_call(native, nanos, name, message), unchanged_result)
 
 
 def _read_members(answer: list[Any]) -> list[Member]:

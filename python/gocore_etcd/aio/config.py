@@ -16,7 +16,7 @@ from gocore_etcd._errors import EtcdError
 from gocore_etcd._internal.config.custom_source import CustomSource
 from gocore_etcd._internal.config.manager import ManagerBase, changed
 from gocore_etcd._internal.shared.call_async import run_async
-from gocore_etcd._internal.shared.handlers_async import IN_LOOP
+from gocore_etcd._internal.shared.handlers_async import EVENT_LOOP_RUNNER
 from gocore_etcd._time import DEFAULT, Timeout
 
 if TYPE_CHECKING:
@@ -74,7 +74,7 @@ class Manager(ManagerBase[T]):
         return await _run(calls)
 
     def _handler_runner(self) -> HandlerRunner:
-        return IN_LOOP
+        return EVENT_LOOP_RUNNER
 
     async def _on_watch_candidate(self, candidate: ConfigCandidate) -> None:
         # The handlers of `on_error` receive the reason why settings were refused.

@@ -9,7 +9,7 @@ from gocore_etcd._internal.client import ClientBase
 from gocore_etcd._internal.election import calls
 from gocore_etcd._internal.election.run_async import lead_until_done
 from gocore_etcd._internal.shared.call_async import run_async
-from gocore_etcd._internal.shared.handlers_async import IN_LOOP
+from gocore_etcd._internal.shared.handlers_async import EVENT_LOOP_RUNNER
 from gocore_etcd._internal.shared.lock_like_async import LockLike
 from gocore_etcd._internal.shared.pending import Pending
 from gocore_etcd._time import DEFAULT, Seconds, Timeout
@@ -30,10 +30,10 @@ class Observation(calls.ObservationBase, Watch["Leader | None"]):
     """An iterator over the leaders of an election, as :class:`gocore_etcd.Observation`, for ``async for``."""
 
 
-def _iterate_or_subscribe(
+def _deliver(
     events: Events[Leader | None], handler: Callable[[Leader | None], object] | None
 ) -> Observation | calls.Observer:
-    return Observation(events) if handler is None else calls.Observer(events, handler, IN_LOOP).begin()
+    return Observation(events) if handler is None else calls.Observer(events, handler, EVENT_LOOP_RUNNER).begin()
 
 
 class Leadership(calls.LeadershipBase, LockLike):
@@ -63,7 +63,7 @@ class Leadership(calls.LeadershipBase, LockLike):
     def observe(self, handler: Callable[[Leader | None], object]) -> calls.Observer: ...
     def observe(self, handler: Callable[[Leader | None], object] | None = None) -> Observation | calls.Observer:
         """Observe who leads this key, also after this leadership has ended, as :meth:`Client.observe`."""
-        return _iterate_or_subscribe(self._observe(), handler)
+        return _deliver(self._observe(), handler)
 
 
 class WithElections(ClientBase):
@@ -141,4 +141,4 @@ class WithElections(ClientBase):
         A handler runs in the running loop. If it is ``async def``, it is awaited before the next leader. The
         subscription ends with the loop.
         """
-        return _iterate_or_subscribe(calls.observe(self, key), handler)
+        return _deliver(calls.observe(self, key), handler)

@@ -10,7 +10,7 @@ from gocore_etcd._internal.kv.publication import keep_alive_in_client
 from gocore_etcd._internal.registry import calls
 from gocore_etcd._internal.registry.health_check_async import HealthCheck
 from gocore_etcd._internal.shared.call_async import run_async
-from gocore_etcd._internal.shared.handlers_async import IN_LOOP
+from gocore_etcd._internal.shared.handlers_async import EVENT_LOOP_RUNNER
 from gocore_etcd._internal.shared.pending import Pending
 from gocore_etcd._internal.shared.releasable_async import Releasable
 from gocore_etcd._time import DEFAULT, Seconds, Timeout
@@ -82,7 +82,7 @@ class WithRegistry(ClientBase):
         running loop and may be ``async def``; then it is cancelled at ``check_timeout``. It also fails while the loop
         is blocked, and after the loop has ended.
         """
-        start_check = partial(HealthCheck(check, check_interval, check_timeout, check_failures).start, self, IN_LOOP)
+        start_check = partial(HealthCheck(check, check_interval, check_timeout, check_failures).start, self, EVENT_LOOP_RUNNER)
 
         async def register() -> Registration:
             call = calls.register(self, Registration, descriptor, ttl, exclusive, background, start_check, timeout)

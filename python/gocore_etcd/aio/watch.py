@@ -9,7 +9,7 @@ from gocore_etcd._errors import ClosedError
 from gocore_etcd._internal.shared.call_async import run_async
 from gocore_etcd._internal.shared.events import NO_EVENT
 from gocore_etcd._internal.shared.handlers import Subscription
-from gocore_etcd._internal.shared.handlers_async import IN_LOOP
+from gocore_etcd._internal.shared.handlers_async import EVENT_LOOP_RUNNER
 from gocore_etcd._internal.watch import WatchBase
 from gocore_etcd._time import DEFAULT, NANOS_PER_SECOND, Timeout, wait_timeout_ns
 
@@ -82,4 +82,4 @@ def deliver(events: Events[E], handler: Callable[[E], object] | None) -> Watch[E
 
 def subscribe(events: Events[E], handler: Callable[[E], object]) -> Subscription:
     """Call the handler with each event in the running loop."""
-    return Subscription(events, handler, IN_LOOP).begin()
+    return Subscription(events, handler, EVENT_LOOP_RUNNER).begin()

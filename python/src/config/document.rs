@@ -68,7 +68,7 @@ impl Document {
 
     /// The values together with their source text, in the types of `gocore_etcd._internal.config.raw_value`.
     fn _raw(&self, py: Python<'_>) -> PyResult<Py<PyAny>> {
-        values::raw_map(py, &self.0.raw())
+        values::raw_map_to_py(py, &self.0.raw())
     }
 
     fn __getitem__(&self, py: Python<'_>, path: &str) -> PyResult<Py<PyAny>> {

@@ -10,7 +10,7 @@ use pyo3::prelude::*;
 
 use crate::client::Client;
 use crate::kv::prepare;
-use crate::registry::published_methods;
+use crate::registry::registration_and_publication_methods;
 use crate::releasable::Releasable;
 use crate::shared::call::{Call, catch_errors};
 use crate::shared::event_stream::EventStream;
@@ -20,7 +20,7 @@ use crate::shared::operation::Operation;
 #[pyclass(frozen, module = "gocore_etcd._native")]
 pub(crate) struct Publication(Releasable<CorePublication>);
 
-published_methods! { Publication, "publication", start_publication_pause, unpublish, {
+registration_and_publication_methods! { Publication, "publication", start_publication_pause, unpublish, {
     #[getter]
     fn key(&self) -> &[u8] {
         self.0.get_ignoring_fork().key()

@@ -14,7 +14,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from support.exit_programs import CLOSING_SCENARIOS, HEAD, QUIET, SCENARIOS
+from support.exit_programs import CLOSING_SCENARIOS, SCENARIO_PRELUDE, SCENARIOS_WITHOUT_STDERR, SCENARIOS
 
 MAX_SECONDS = 30.0
 """How long the interpreter may take after its last non-daemon thread has ended, in seconds."""
@@ -31,12 +31,12 @@ def test_programs_exit_quickly_and_without_a_crash(script):
 
 def _run_scenario(script, name):
     """Return what went wrong, or None."""
-    code, out, err = script.run(textwrap.dedent(HEAD) + textwrap.dedent(SCENARIOS[name]), "-X", "faulthandler")
+    code, out, err = script.run(textwrap.dedent(SCENARIO_PRELUDE) + textwrap.dedent(SCENARIOS[name]), "-X", "faulthandler")
     ended = time.monotonic()
     done = re.search(r"done ([\d.]+)", out)
     if code != 0 or done is None or (name.startswith("non-daemon") and "worked" not in out):
         return f"{name}: exit code {code}\n{out}\n{err[:1000]}"
-    if name in QUIET and err:
+    if name in SCENARIOS_WITHOUT_STDERR and err:
         return f"{name}: it complains\n{err[:1000]}"
     seconds = ended - float(done[1])
     return f"{name}: took {seconds} s\n{err[:1000]}" if seconds > MAX_SECONDS else None

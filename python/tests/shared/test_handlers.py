@@ -109,7 +109,7 @@ def test_a_handler_that_cannot_run_is_refused(client, handler, why):
 
 
 def test_an_interrupted_start_leaves_no_subscription(client, call_with_interrupt, until):
-    startup_code = (handlers.Subscription.begin, handlers.Subscription._wait, handlers.IN_THREAD.start)
+    startup_code = (handlers.Subscription.begin, handlers.Subscription._wait, handlers.THREAD_RUNNER.start)
     startup_code = {each.__code__ for each in startup_code}
     received, interrupts, waiters_before = [[]], [], set(dispatch._state.waiting)
     for step in interrupt_points():

@@ -1,6 +1,6 @@
 """The programs whose exit test_exit.py checks."""
 
-HEAD = """
+SCENARIO_PRELUDE = """
 import gocore_etcd, logging, threading, time, os
 # The core's log messages, for instance about a slow etcd, have nothing to do with the exit.
 logging.getLogger("gocore_etcd").addHandler(logging.NullHandler())
@@ -183,7 +183,7 @@ SCENARIOS = {
     """,
 }
 
-QUIET = {"daemon threads that have just begun to wait", "non-daemon threads that go on after main"}
+SCENARIOS_WITHOUT_STDERR = {"daemon threads that have just begun to wait", "non-daemon threads that go on after main"}
 """The scenarios that must print nothing to stderr, because the program has done nothing wrong."""
 
 CLOSING_SCENARIOS = {

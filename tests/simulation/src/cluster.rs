@@ -42,13 +42,13 @@ pub struct Settings {
     /// The number of members.
     pub members: usize,
     /// How long one second on the servers' clock takes in simulated time. If it is shorter, leases expire early.
-    pub second: Duration,
+    pub server_second: Duration,
     /// How long the cluster is busy with each write.
-    pub write: Duration,
+    pub write_duration: Duration,
     /// How often a quiet watch sends a progress notification.
     pub progress_interval: Duration,
     /// The TTL of an unused auth token. None: clients need no user.
-    pub token: Option<Duration>,
+    pub auth_token_ttl: Option<Duration>,
     /// The user has all permissions below this prefix.
     pub permitted_prefix: &'static str,
 }
@@ -61,7 +61,7 @@ impl Default for Settings {
             is_learner: false,
             members: 3,
             second,
-            write: Duration::from_micros(300),
+            write_duration: Duration::from_micros(300),
             progress_interval,
             token: None,
             permitted_prefix: "",
@@ -82,7 +82,7 @@ struct Inner {
     leases_changed: watch::Sender<()>,
     /// Until when the writes that have arrived keep the cluster busy.
     busy_until: Mutex<Option<Instant>>,
-    write: Mutex<Duration>,
+    write_duration: Mutex<Duration>,
     is_full: Mutex<bool>,
     users: Mutex<Users>,
     observers: Mutex<Vec<Observer>>,
@@ -100,7 +100,7 @@ struct Member {
     /// The revision that this member has applied.
     applied: watch::Sender<i64>,
     /// The number of the newest auth token that this member knows.
-    learned: watch::Sender<u64>,
+    newest_token_number: watch::Sender<u64>,
     state: Mutex<MemberState>,
 }
 
@@ -135,7 +135,7 @@ impl Cluster {
             committed: watch::Sender::new(1),
             leases_changed: watch::Sender::new(()),
             busy_until: Mutex::default(),
-            write: Mutex::new(settings.write),
+            write_duration: Mutex::new(settings.write),
             is_full: Mutex::default(),
             users: Mutex::new(Users::new(settings.token, settings.permitted_prefix)),
             observers: Mutex::default(),
@@ -291,7 +291,7 @@ impl Cluster {
     }
 
     /// Returns when `member` has had no leader for so long that it ends the streams that require a leader.
-    pub(crate) async fn without_leader(&self, member: usize) {
+    pub(crate) async fn wait_until_leaderless_timeout(&self, member: usize) {
         let mut term = self.0.term.subscribe();
         loop {
             if self.is_without_leader(member) {

@@ -30,7 +30,7 @@ thread_local! {
 
 /// From now on, this thread has the simulated clock, and random numbers that follow from `seed`. The thread must be
 /// new, because the standard library asks for random numbers once per thread.
-pub(crate) fn replace(seed: u64) {
+pub(crate) fn replace_clock_and_random(seed: u64) {
     SIMULATES.set(true);
     RANDOM_STATE.set(seed);
 }

@@ -57,7 +57,7 @@ impl Path {
         *until = (*until).max(Some(end));
     }
 
-    pub(crate) fn slow(&self, delay: Duration) {
+    pub(crate) fn set_delay(&self, delay: Duration) {
         locked(&self.state).delay = delay;
     }
 
@@ -96,7 +96,7 @@ impl Path {
 pub(crate) struct Paths(Mutex<BTreeMap<String, Arc<Path>>>);
 
 impl Paths {
-    pub(crate) fn to(&self, client: &str) -> Arc<Path> {
+    pub(crate) fn for_client(&self, client: &str) -> Arc<Path> {
         Arc::clone(locked(&self.0).entry(client.to_owned()).or_default())
     }
 

@@ -10,7 +10,7 @@ thread_local! {
     static RNG: RefCell<Rng> = const { RefCell::new(Rng::with_seed(0)) };
 }
 
-pub(crate) fn replace(seed: u64) {
+pub(crate) fn reseed(seed: u64) {
     RNG.set(Rng::with_seed(seed));
 }
 

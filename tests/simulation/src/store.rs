@@ -49,7 +49,7 @@ impl Store {
     }
 
     /// The state of a key at `revision`.
-    pub(crate) fn at(&self, key: &[u8], revision: i64) -> Option<&PbKeyValue> {
+    pub(crate) fn key_at(&self, key: &[u8], revision: i64) -> Option<&PbKeyValue> {
         state_at(self.keys.get(key)?, revision)
     }
 
@@ -92,7 +92,7 @@ impl Store {
     }
 
     /// The keys of a range as they are at `revision`.
-    fn within(&self, key: &[u8], end: &[u8], revision: i64) -> impl Iterator<Item = &PbKeyValue> {
+    fn keys_in_range(&self, key: &[u8], end: &[u8], revision: i64) -> impl Iterator<Item = &PbKeyValue> {
         let (key, end) = (key.to_vec(), end.to_vec());
         let keys = self.keys.range(key.clone()..).take_while(move |(at, _)| contains(&key, &end, at));
         keys.filter_map(move |(_, states)| state_at(states, revision))

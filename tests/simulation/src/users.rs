@@ -58,7 +58,7 @@ pub(crate) struct Users {
     prefix: &'static str,
     /// Incremented whenever the permissions change.
     version: u64,
-    pub(crate) issued: u64,
+    pub(crate) issued_token_count: u64,
 }
 
 impl Users {
@@ -77,7 +77,7 @@ impl Users {
     }
 
     /// Records that an operator has changed the permissions. Requests in flight are then refused.
-    pub(crate) fn change(&mut self) {
+    pub(crate) fn record_permission_change(&mut self) {
         self.version += 1;
     }
 

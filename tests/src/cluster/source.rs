@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 
 /// The index in `pids` of the process whose socket has the local address `address`.
-pub(super) fn owner(address: SocketAddr, pids: &[Arc<AtomicU32>]) -> Option<usize> {
+pub(super) fn owning_process(address: SocketAddr, pids: &[Arc<AtomicU32>]) -> Option<usize> {
     let socket = format!("socket:[{}]", socket_inode(address.port())?);
     pids.iter().position(|pid| {
         let Ok(open) = fs::read_dir(format!("/proc/{}/fd", pid.load(Relaxed))) else { return false };

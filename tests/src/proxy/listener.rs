@@ -85,7 +85,7 @@ impl Listener {
     }
 
     /// Ignores connections from now on: with a full accept queue, Linux drops each SYN, and the client hangs.
-    pub(super) fn ignore(&self) -> io::Result<()> {
+    pub(super) fn ignore_syn(&self) -> io::Result<()> {
         let mut state = self.state();
         if state.ignores_syn {
             return Ok(());

@@ -95,7 +95,7 @@ impl Server {
     ///
     /// # Panics
     /// If it does not start.
-    pub async fn restricted() -> Server {
+    pub async fn with_restricted_user() -> Server {
         let auth = Auth::simple(Duration::from_secs(300)).prefix("/go-core/.gocore/");
         Server::start(ServerOptions::new().auth(auth)).await
     }

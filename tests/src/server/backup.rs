@@ -20,7 +20,7 @@ impl Server {
     pub fn back_up(&mut self) -> Backup {
         self.kill();
         let backup = tempfile::Builder::new().prefix("gocore-etcd-backup-").tempdir().expect("a directory");
-        copy(&self.data(), &backup.path().join("data"));
+        copy(&self.data_dir(), &backup.path().join("data"));
         Backup(backup)
     }
 
@@ -31,7 +31,7 @@ impl Server {
     /// If the data cannot be restored.
     pub fn restore(&mut self, backup: Backup) {
         self.kill_and_delete_data();
-        copy(&backup.0.path().join("data"), &self.data());
+        copy(&backup.0.path().join("data"), &self.data_dir());
     }
 
     /// Kills the server if it runs, and deletes its data. After a [`restart`](Server::restart) it is a new, empty
@@ -47,7 +47,7 @@ impl Server {
 
     fn kill_and_delete_data(&mut self) {
         self.kill();
-        fs::remove_dir_all(self.data()).expect("the server's data can be removed");
+        fs::remove_dir_all(self.data_dir()).expect("the server's data can be removed");
     }
 }
 

@@ -31,7 +31,7 @@ pub(super) fn flags(
     match &options.tls {
         None => {}
         Some(Tls::Auto) => flags.push("--auto-tls".into()),
-        Some(Tls::Of(pki, certificate)) => {
+        Some(Tls::SignedBy(pki, certificate)) => {
             let identity = match certificate {
                 Certificate::Server | Certificate::Mutual => &pki.server,
                 Certificate::OtherName => &pki.other_name,

@@ -22,7 +22,7 @@ pub struct ServerOptions {
 pub(crate) enum Tls {
     /// etcd generates its certificate.
     Auto,
-    Of(Arc<Pki>, Certificate),
+    SignedBy(Arc<Pki>, Certificate),
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -122,7 +122,7 @@ impl ServerOptions {
     }
 
     fn with_tls(mut self, pki: &Arc<Pki>, certificate: Certificate) -> Self {
-        self.tls = Some(Tls::Of(pki.clone(), certificate));
+        self.tls = Some(Tls::SignedBy(pki.clone(), certificate));
         self
     }
 }

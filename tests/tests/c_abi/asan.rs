@@ -8,7 +8,7 @@ use std::path::PathBuf;
 use std::process::Command;
 
 use gocore_etcd_tests::cargo::remove_package_env;
-use gocore_etcd_tests::skip::is_omitted;
+use gocore_etcd_tests::skip::skips_long_test;
 use gocore_etcd_tests::{Server, not_run};
 
 use crate::fixtures::{compile_with, root, run, run_successfully};
@@ -56,7 +56,7 @@ fn build_instrumented_library() -> PathBuf {
 
 #[tokio::test]
 async fn address_sanitizer_finds_nothing_in_the_programs_and_in_the_library() {
-    if is_omitted("AddressSanitizer over the C programs") {
+    if skips_long_test("AddressSanitizer over the C programs") {
         return;
     }
     if let Some(why) = skip_reason() {

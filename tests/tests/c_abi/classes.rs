@@ -3,8 +3,8 @@
 use std::collections::HashSet;
 use std::fs;
 
-use gocore_etcd_tests::c::has;
-use gocore_etcd_tests::skip::is_omitted;
+use gocore_etcd_tests::c::has_compiler;
+use gocore_etcd_tests::skip::skips_long_test;
 
 use crate::fixtures::{check_unless_cached, compiler, has_cplusplus, root};
 use crate::header::{assert_compiles, declarations, header};
@@ -30,7 +30,7 @@ fn each_header_compiles_alone_with_and_without_exceptions() {
     }
     check_unless_cached("alone", file!(), || {
         let dir = tempfile::tempdir().expect("a directory");
-        let parts = if is_omitted("each part of the C++ header alone") { Vec::new() } else { parts() };
+        let parts = if skips_long_test("each part of the C++ header alone") { Vec::new() } else { parts() };
         let parts = parts.iter().map(|part| (part.as_str(), "c++17"));
         let whole = ["c++17", "c++23"].map(|standard| ("gocore_etcd.hpp", standard));
         for (header, standard) in parts.chain(whole) {
@@ -104,7 +104,7 @@ fn a_compiler_warns_of_each_statement_that_discards_what_it_has_acquired() {
         fs::write(&source, &text).expect("written");
         let discarding = 6..6 + DISCARDS.trim().lines().count();
         for (program, standard) in ["c++17", "c++23"].iter().flat_map(|std| [("g++", std), ("clang++", std)]) {
-            if !has(program) {
+            if !has_function(program) {
                 continue;
             }
             let mut command = compiler(program, standard);

@@ -1,7 +1,7 @@
 //! The header documents each function's ownership, threads, errors and first version, as its declaration requires.
 
 use crate::header::header;
-use crate::parse::{Function, Header, Item};
+use crate::parse::{Function, Header, TypedName};
 
 /// What a function's documentation says under a heading, up to the next one.
 fn section<'a>(function: &'a Function, heading: &str) -> Option<&'a str> {
@@ -28,13 +28,13 @@ fn looks_like_a_status(word: &str) -> bool {
 fn each_function_says_who_owns_what_and_frees_what_it_gives() {
     let header = Header::new(header());
     for function in &header.functions {
-        if function.returns.ends_with('*') || function.parameters.iter().any(|one| one.of.ends_with('*')) {
+        if function.returns.ends_with('*') || function.parameters.iter().any(|one| one.c_type.ends_with('*')) {
             required_section(function, "Ownership");
         }
         let outputs = function.parameters.iter().filter(|one| one.output_type().is_some_and(|ty| ty.ends_with('*')));
         // The arguments of `main` remain owned by the caller.
         let outputs = outputs.filter(|one| one.name != "argv");
-        for Item { name, .. } in outputs {
+        for TypedName { name, .. } in outputs {
             // The parser removes the `*` of an output parameter together with the asterisks of the C comment.
             let ownership = required_section(function, "Ownership");
             let caller_frees = ownership.split("the caller frees").nth(1).unwrap_or_default();
@@ -84,7 +84,7 @@ fn each_function_says_with_which_status_it_fails_and_since_when_it_is_there() {
             assert!(header.has_status(status), "{}: there is no {status}", function.name);
         }
         // A reference to the errors of another function is enough.
-        let named = errors.contains("INVALID_ARGUMENT") || words(errors).any(|word| header.has(word));
+        let named = errors.contains("INVALID_ARGUMENT") || words(errors).any(|word| header.has_function(word));
         assert!(named || !fails, "{}: {errors}", function.name);
         let since = function.doc.rsplit_once(" Since ").map(|(_, version)| version.trim_end_matches('.'));
         let numbers = since.map(|version| version.split('.').filter(|part| part.parse::<u32>().is_ok()).count());

@@ -56,7 +56,7 @@ pub(crate) fn check_unless_cached(name: &str, test: &str, check: impl FnOnce()) 
 
 /// Whether C++ programs can be compiled here. If not, each call reports them as not run.
 pub(crate) fn has_cplusplus() -> bool {
-    let has = c::has("g++");
+    let has = c::has_compiler("g++");
     if !has {
         not_run("the programs in C++", "there is no g++");
     }

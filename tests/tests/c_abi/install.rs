@@ -10,7 +10,7 @@ use gocore_etcd_release::install::{Binutils, STATIC_LIBS, install};
 use gocore_etcd_release::library::Library;
 use gocore_etcd_release::platform::host;
 use gocore_etcd_tests::c::compile_if_changed;
-use gocore_etcd_tests::skip::is_omitted;
+use gocore_etcd_tests::skip::skips_long_test;
 use gocore_etcd_tests::{Server, not_run};
 
 use crate::fixtures::{
@@ -196,7 +196,7 @@ async fn the_static_library_defines_only_its_own_functions_beside_another_librar
 
 #[tokio::test]
 async fn memcheck_finds_nothing_in_the_library_with_its_suppressions() {
-    if is_omitted("memcheck with the installed suppressions") {
+    if skips_long_test("memcheck with the installed suppressions") {
         return;
     }
     let installed = Installation::new();
@@ -214,7 +214,7 @@ async fn memcheck_finds_nothing_in_the_library_with_its_suppressions() {
 
 #[tokio::test]
 async fn a_program_can_be_linked_fully_statically() {
-    if is_omitted("a program in C without any shared library") {
+    if skips_long_test("a program in C without any shared library") {
         return;
     }
     let installed = Installation::new();

@@ -14,7 +14,7 @@ use gocore_etcd_tests::Server;
 
 use crate::fixtures::{compile_with, root, run, write_source};
 use crate::header::header;
-use crate::parse::{Function, Header, Item};
+use crate::parse::{Function, Header, TypedName};
 
 /// A call with one invalid or unusual argument.
 struct Case {
@@ -65,14 +65,14 @@ impl Generator {
     }
 
     /// Declares the variable for a parameter, with a valid value.
-    fn declare_parameter(&self, parameter: &Item, function: &Function) -> String {
-        let (c_type, name) = (&parameter.of, &parameter.name);
+    fn declare_parameter(&self, parameter: &TypedName, function: &Function) -> String {
+        let (c_type, name) = (&parameter.c_type, &parameter.name);
         if let Some((_, declared)) = PARSE_ARGS_PARAMETERS.iter().find(|(known, _)| known == name) {
             return (*declared).to_owned();
         }
         if let Some(output_type) = parameter.output_type() {
             let garbage =
-                if output_type.ends_with('*') { format!("({output_type})&err_garbage") } else { "7".to_owned() };
+                if output_type.ends_with('*') { format!("({output_type})&output_sentinel") } else { "7".to_owned() };
             return format!("{output_type} o_{name} = {garbage};\n        {c_type} p_{name} = &o_{name};");
         }
         if let Some(c_type) = parameter.points_to() {
@@ -82,7 +82,7 @@ impl Generator {
                     self.declare_valid_struct(c_type, &format!("s_{name}"))
                 );
             }
-            return format!("{} p_{name} = f_{c_type};", parameter.of);
+            return format!("{} p_{name} = f_{c_type};", parameter.c_type);
         }
         let valid = match (c_type.as_str(), name.as_str()) {
             ("const char *", "name") => "\"misuse\"".to_owned(),
@@ -103,7 +103,7 @@ impl Generator {
             // The id of a lease that does not exist.
             ("int64_t", "id") => "77".to_owned(),
             ("int64_t", "version") => "1".to_owned(),
-            ("size_t", name) if name.ends_with("_len") => match self.pointer_of(function, name).of.as_str() {
+            ("size_t", name) if name.ends_with("_len") => match self.pointer_of(function, name).c_type.as_str() {
                 "const void *" => "7".to_owned(),
                 _ => "2".to_owned(),
             },
@@ -118,7 +118,7 @@ impl Generator {
     }
 
     /// The pointer to which this length belongs.
-    fn pointer_of<'a>(&self, function: &'a Function, length: &str) -> &'a Item {
+    fn pointer_of<'a>(&self, function: &'a Function, length: &str) -> &'a TypedName {
         let pointer_name = length.trim_end_matches("_len");
         let pointer = function.parameters.iter().find(|parameter| parameter.name == pointer_name);
         pointer.unwrap_or_else(|| panic!("{}: {length} is the length of nothing", function.name))
@@ -193,10 +193,10 @@ impl Generator {
                     found.iter_mut().for_each(|case| case.change = format!("{declared}{}", case.change));
                     found
                 }
-                _ if field.of == "const char *const *" => string_array_cases(&field.name, &member),
-                _ => self.scalar_cases(&field.of, &field.name, &member),
+                _ if field.c_type == "const char *const *" => string_array_cases(&field.name, &member),
+                _ => self.scalar_cases(&field.c_type, &field.name, &member),
             };
-            if length && field.of == "const void *" {
+            if length && field.c_type == "const void *" {
                 found.extend(Self::length_cases(&field.name, &member, &format!("{member}_len")));
             } else if length {
                 found.push(refused(&field.name, format!("{member} = NULL; {member}_len = 3;")));
@@ -211,7 +211,7 @@ impl Generator {
     fn cases(&self, function: &Function) -> Vec<Case> {
         let mut cases = Vec::new();
         for parameter in &function.parameters {
-            let (c_type, name) = (&parameter.of, &parameter.name);
+            let (c_type, name) = (&parameter.c_type, &parameter.name);
             let variable = format!("p_{name}");
             let is_pointer = c_type.ends_with('*') || self.header.callback(c_type).is_some();
             let has_length = function.parameters.iter().any(|other| other.name == format!("{name}_len"));
@@ -267,7 +267,7 @@ impl Generator {
             text += &format!("        {}\n", self.declare_parameter(parameter, function));
         }
         text += &format!("        {}\n", case.change);
-        for one in inputs.iter().filter(|one| one.of == "gocore_etcd_user_free") {
+        for one in inputs.iter().filter(|one| one.c_type == "gocore_etcd_user_free") {
             text += &format!("        passed += p_{} != NULL;\n", one.name);
         }
         text += &match &case.expected {
@@ -298,7 +298,7 @@ impl Generator {
         let null_result = function.result_for_null();
         for (at, wrong) in function.parameters.iter().enumerate() {
             let arguments = function.parameters.iter().enumerate().map(|(n, one)| match one {
-                _ if n == at && wrong.of.ends_with('*') => "NULL".to_owned(),
+                _ if n == at && wrong.c_type.ends_with('*') => "NULL".to_owned(),
                 _ if n == at => "(size_t)-1".to_owned(),
                 one => one.points_to().map_or("0".to_owned(), |c_type| format!("f_{c_type}")),
             });
@@ -308,7 +308,7 @@ impl Generator {
             let is_output = wrong.output_type().is_some();
             text += &match null_result {
                 _ if is_output => format!("    (void){call};\n"),
-                condition if wrong.of == "int32_t" => check_statement(&call.replace("(size_t)-1", "-1"), condition),
+                condition if wrong.c_type == "int32_t" => check_statement(&call.replace("(size_t)-1", "-1"), condition),
                 condition => check_statement(&call, condition),
             };
         }
@@ -357,20 +357,20 @@ fn program() -> (String, usize) {
     let mut count = 0;
     // Callbacks that free what they own. A callback with a status owns all its arguments, and the others own none.
     let callbacks =
-        generator.header.functions.iter().flat_map(|function| &function.parameters).map(|one| one.of.clone());
+        generator.header.functions.iter().flat_map(|function| &function.parameters).map(|one| one.c_type.clone());
     let mut callbacks: Vec<_> = callbacks.filter(|c_type| c_type.ends_with("_callback")).collect();
     callbacks.sort_unstable();
     callbacks.dedup();
     for c_type in &callbacks {
         let (returns, parameters) =
             generator.header.callback(c_type).unwrap_or_else(|| panic!("{c_type} is no callback"));
-        let owns = parameters.iter().any(|one| one.of == "gocore_etcd_status");
-        let list: Vec<_> = parameters.iter().map(|one| format!("{} {}", one.of, one.name)).collect();
+        let owns = parameters.iter().any(|one| one.c_type == "gocore_etcd_status");
+        let list: Vec<_> = parameters.iter().map(|one| format!("{} {}", one.c_type, one.name)).collect();
         program += &format!("static {returns} stub_{c_type}({})\n{{\n", list.join(", "));
         for one in &parameters {
-            let text = (one.of == "char *").then_some("gocore_etcd_string");
+            let text = (one.c_type == "char *").then_some("gocore_etcd_string");
             let owned =
-                one.points_to().or(text).filter(|c_type| owns && generator.header.has(&format!("{c_type}_free")));
+                one.points_to().or(text).filter(|c_type| owns && generator.header.has_function(&format!("{c_type}_free")));
             program += &owned
                 .map_or(format!("    (void){};\n", one.name), |c_type| format!("    {c_type}_free({});\n", one.name));
         }
@@ -378,11 +378,11 @@ fn program() -> (String, usize) {
     }
     let mut calls = String::new();
     for function in generator.header.functions.iter().filter(|function| !function.parameters.is_empty()) {
-        let handles = function.parameters.iter().filter_map(Item::points_to);
+        let handles = function.parameters.iter().filter_map(TypedName::points_to);
         let mut handles: Vec<_> = handles.filter(|c_type| generator.header.fields(c_type).is_empty()).collect();
         handles.dedup();
         // A handle that is only borrowed inside a callback.
-        let is_borrowed = handles.iter().any(|c_type| !generator.header.has(&format!("{c_type}_free")));
+        let is_borrowed = handles.iter().any(|c_type| !generator.header.has_function(&format!("{c_type}_free")));
         if is_borrowed || function.name.ends_with("_free") {
             let zeros = vec!["0"; function.parameters.len()].join(", ");
             calls += &check_statement(&format!("{}({zeros})", function.name), function.result_for_null());

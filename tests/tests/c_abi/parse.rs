@@ -4,31 +4,31 @@ use crate::header::declarations;
 
 /// A parameter or a field.
 #[derive(Clone, Debug)]
-pub(crate) struct Item {
+pub(crate) struct TypedName {
     /// Its type as C writes it, such as `const gocore_etcd_put_options *`.
-    pub(crate) of: String,
+    pub(crate) c_type: String,
     pub(crate) name: String,
 }
 
-impl Item {
+impl TypedName {
     /// Parses a declaration such as `const char *const *endpoints`. None for `void`.
     fn parse(text: &str) -> Option<Self> {
         let text = text.split_whitespace().collect::<Vec<_>>().join(" ").replace("struct ", "");
         let at = text.rfind([' ', '*'])?;
         let (of, name) = text.split_at(at + 1);
-        Some(Self { of: of.trim().to_owned(), name: name.to_owned() })
+        Some(Self { c_type: of.trim().to_owned(), name: name.to_owned() })
     }
 
     /// `gocore_etcd_x` if this is a pointer to one.
     pub(crate) fn points_to(&self) -> Option<&str> {
-        let of = self.of.strip_suffix('*')?.trim();
+        let of = self.c_type.strip_suffix('*')?.trim();
         let of = of.strip_prefix("const ").unwrap_or(of);
         (of.starts_with("gocore_etcd_") && !of.contains('*')).then_some(of)
     }
 
     /// The type of the value that an output parameter receives: `gocore_etcd_x *`, `char *` or `int64_t`.
     pub(crate) fn output_type(&self) -> Option<&str> {
-        let of = self.of.strip_suffix('*')?.trim();
+        let of = self.c_type.strip_suffix('*')?.trim();
         let pointer = of.ends_with('*') && !of.contains("const");
         (pointer || matches!(of, "int64_t" | "uint64_t" | "size_t" | "double" | "bool")).then_some(of)
     }
@@ -39,7 +39,7 @@ impl Item {
 pub(crate) struct Function {
     pub(crate) name: String,
     pub(crate) returns: String,
-    pub(crate) parameters: Vec<Item>,
+    pub(crate) parameters: Vec<TypedName>,
     pub(crate) doc: String,
 }
 
@@ -63,8 +63,8 @@ pub(crate) struct Header {
     pub(crate) functions: Vec<Function>,
 }
 
-fn parse_items(text: &str, separator: char) -> Vec<Item> {
-    text.split(separator).filter_map(Item::parse).collect()
+fn parse_items(text: &str, separator: char) -> Vec<TypedName> {
+    text.split(separator).filter_map(TypedName::parse).collect()
 }
 
 impl Header {
@@ -86,7 +86,7 @@ impl Header {
     }
 
     /// The fields of a plain struct. Empty for a handle.
-    pub(crate) fn fields(&self, name: &str) -> Vec<Item> {
+    pub(crate) fn fields(&self, name: &str) -> Vec<TypedName> {
         let Some((_, body)) = self.text.split_once(&format!("typedef struct {name} {{")) else { return Vec::new() };
         let body = body.split_once("\n}").expect("its end").0;
         let code: String = body.split("/*").map(|part| part.split_once("*/").map_or(part, |(_, code)| code)).collect();
@@ -94,13 +94,13 @@ impl Header {
     }
 
     /// The return type and the parameters of a callback type.
-    pub(crate) fn callback(&self, name: &str) -> Option<(String, Vec<Item>)> {
+    pub(crate) fn callback(&self, name: &str) -> Option<(String, Vec<TypedName>)> {
         let (before, rest) = self.text.split_once(&format!(" (*{name})("))?;
         let (_, returns) = before.rsplit_once("typedef ")?;
         Some((returns.to_owned(), parse_items(rest.split_once(");")?.0, ',')))
     }
 
-    pub(crate) fn has(&self, function: &str) -> bool {
+    pub(crate) fn has_function(&self, function: &str) -> bool {
         self.functions.iter().any(|one| one.name == function)
     }
 

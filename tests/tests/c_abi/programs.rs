@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use gocore_etcd_core::ErrorKind;
 use gocore_etcd_tests::c::compile_if_changed;
-use gocore_etcd_tests::skip::is_omitted;
+use gocore_etcd_tests::skip::skips_long_test;
 use gocore_etcd_tests::{Agent, Pki, Proxy, Server, ServerOptions, not_run};
 use serde_json::json;
 
@@ -65,7 +65,7 @@ async fn callbacks_keep_every_rule_and_free_user_data_exactly_once() {
 
 #[tokio::test]
 async fn every_callback_of_a_user_who_may_not_read_receives_the_error() {
-    let server = Server::restricted().await;
+    let server = Server::with_restricted_user().await;
     let auth = server.auth().expect("it has users");
     run(compile("denied.c"), vec![server.endpoint(), auth.user.clone(), auth.password.clone()]).await;
 }
@@ -274,7 +274,7 @@ async fn a_program_may_have_objects_that_were_compiled_with_an_older_header() {
 
 #[tokio::test]
 async fn memcheck_finds_no_error_and_nothing_lost_in_the_c_programs() {
-    if is_omitted("memcheck over the C programs") {
+    if skips_long_test("memcheck over the C programs") {
         return;
     }
     // Only definite leaks count: memcheck reports the memory of threads that still run at the end as possibly lost.

@@ -17,7 +17,7 @@ async fn the_documents_programs_compile_without_a_warning_and_do_what_they_say()
         for (number, program) in programs.into_iter().enumerate() {
             let mut include = None;
             if program.code.contains("<nlohmann/") {
-                match debian::unpacked("nlohmann-json3-dev", "./usr/include/nlohmann") {
+                match debian::unpack_package("nlohmann-json3-dev", "./usr/include/nlohmann") {
                     Ok(package) => include = Some(format!("-isystem{}", package.join("usr/include").display())),
                     Err(why) => {
                         not_run("the program with nlohmann/json", &format!("{why:#}"));
@@ -25,7 +25,7 @@ async fn the_documents_programs_compile_without_a_warning_and_do_what_they_say()
                     }
                 }
             }
-            let (document, line) = program.place.rsplit_once(':').expect("with a line");
+            let (document, line) = program.path_and_line.rsplit_once(':').expect("with a line");
             // The endpoint comes from the environment, so that the compiled program can be used again.
             let code = program.code.replace("\"127.0.0.1:2379\"", "getenv(\"ENDPOINT\")");
             let code = format!("#include <stdlib.h>\n#line {line} \"{document}\"\n{code}");
@@ -33,7 +33,7 @@ async fn the_documents_programs_compile_without_a_warning_and_do_what_they_say()
             let compiled = compile_with(source.to_str().expect("text"), include.as_deref().as_slice());
             let compiled = compiled.display().to_string();
             let output = run("env".into(), vec![format!("ENDPOINT={}", server.endpoint()), compiled]).await;
-            println!("{}: {}", program.place, String::from_utf8_lossy(&output.stdout));
+            println!("{}: {}", program.path_and_line, String::from_utf8_lossy(&output.stdout));
         }
         for (_, key) in WRITTEN_KEYS.into_iter().filter(|(written_by, _)| *written_by == language) {
             let written = server.client().await.kv_client().get(key, None).await.expect("get");
@@ -42,7 +42,7 @@ async fn the_documents_programs_compile_without_a_warning_and_do_what_they_say()
         // Snippets that are not run are compiled together in one file. `#line` makes the compiler report their place.
         let mut all = String::new();
         for snippet in snippets {
-            let (document, line) = snippet.place.rsplit_once(':').expect("with a line");
+            let (document, line) = snippet.path_and_line.rsplit_once(':').expect("with a line");
             all += &format!("#line {line} \"{document}\"\n{}", snippet.code);
         }
         let source =

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use gocore_etcd_core::{Client, ClientConfig, Descriptor, KvWatch, Lock, Registration, WatchUpdate};
 use gocore_etcd_tests::balancer::{Balancer, Setup, round_robin};
-use gocore_etcd_tests::skip::is_omitted;
+use gocore_etcd_tests::skip::skips_long_test;
 use gocore_etcd_tests::{Cluster, Proxy, Server, eventually, not_run};
 use tokio::time::{sleep, timeout};
 
@@ -77,7 +77,7 @@ async fn connections_that_reach_a_learner_are_replaced() {
     let lock = client.lock("job", TTL).await.expect("lock");
     let is_served = async || {
         let metrics = voter.metrics().await;
-        (metrics.watchers() > 0 && metrics.messages_of("LeaseKeepAlive") > 0).then_some(())
+        (metrics.watchers() > 0 && metrics.messages_received_on("LeaseKeepAlive") > 0).then_some(())
     };
     eventually(WAIT_TIMEOUT, "the voter serves the watches and the renewals", is_served).await;
     assert!(lock.is_held());
@@ -98,7 +98,7 @@ async fn a_read_succeeds_although_several_connections_in_a_row_reach_no_member()
 #[tokio::test]
 async fn behind_nginx_and_haproxy_one_bad_member_costs_no_lock_and_no_instance() {
     const TEST_NAME: &str = "nginx and HAProxy in front of a cluster";
-    if is_omitted(TEST_NAME) {
+    if skips_long_test(TEST_NAME) {
         return;
     }
     let mut cluster = Cluster::start(3).await;
@@ -141,7 +141,7 @@ async fn behind_nginx_and_haproxy_one_bad_member_costs_no_lock_and_no_instance()
 #[tokio::test]
 async fn behind_nginx_and_haproxy_a_learner_keeps_no_client_from_starting_and_costs_no_lock() {
     const TEST_NAME: &str = "nginx and HAProxy in front of a learner";
-    if is_omitted(TEST_NAME) {
+    if skips_long_test(TEST_NAME) {
         return;
     }
     let voter = Server::plain().await;

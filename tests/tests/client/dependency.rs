@@ -10,7 +10,7 @@ use gocore_etcd_tests::{Server, documents, skip};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_project_elsewhere_uses_the_crate_as_a_git_dependency() {
-    if skip::is_omitted("the crate as a git dependency") {
+    if skip::skips_long_test("the crate as a git dependency") {
         return;
     }
     let server = Server::plain().await;

@@ -6,7 +6,7 @@ use std::{env, fs, thread};
 
 use gocore_etcd_core::{Client, ClientConfig, TlsConfig};
 use gocore_etcd_tests::balancer::round_robin;
-use gocore_etcd_tests::skip::is_omitted;
+use gocore_etcd_tests::skip::skips_long_test;
 use gocore_etcd_tests::{Cluster, Pki, Proxy, Server, ServerOptions, eventually, skip_unsupported};
 use tempfile::NamedTempFile;
 use tokio::task::JoinSet;
@@ -110,7 +110,7 @@ async fn a_client_starts_although_the_first_address_is_a_learner() {
 
 #[tokio::test]
 async fn behind_one_name_one_bad_member_costs_no_lock_and_no_instance() {
-    if is_omitted("one name in front of a cluster") || !has_own_hosts() {
+    if skips_long_test("one name in front of a cluster") || !has_own_hosts() {
         return;
     }
     let mut cluster = Cluster::start(3).await;

@@ -42,7 +42,7 @@ fn roles() -> BTreeMap<String, Vec<Grant>> {
                     role.push(Grant { kind: kind.to_owned(), key: key.to_owned() });
                 }
                 [] | ["#", ..] => {}
-                _ => panic!("{}: {line}", block.place),
+                _ => panic!("{}: {line}", block.path_and_line),
             }
         }
     }

@@ -6,7 +6,7 @@ use gocore_etcd_core::{ErrorKind, EtcdSource};
 use gocore_etcd_tests::fixtures::{WAIT_TIMEOUT, client, client_of};
 use gocore_etcd_tests::{Proxy, Server, eventually};
 
-use crate::fixtures::{PREFIX, json, leaves, server_with_source, stored};
+use crate::fixtures::{PREFIX, json, document_with_leaves, server_with_source, stored};
 use crate::watching::next;
 
 #[tokio::test]
@@ -15,12 +15,12 @@ async fn a_save_whose_response_was_lost_reports_it_and_is_never_sent_again() {
     let proxy = Proxy::start(server.address());
     let source: EtcdSource = client([proxy.endpoint()]).await.config_source("app").expect("source");
     let observer = client_of(&server).await;
-    let mut revision = source.save(&leaves(3, 0)).await.expect("save");
+    let mut revision = source.save(&document_with_leaves(3, 0)).await.expect("save");
     for round in 1..=2 {
         let txns = server.metrics().await.requests_of("Txn");
         proxy.hold_responses();
         let (saver, conditional) = (source.clone(), round % 2 == 0);
-        let document = leaves(3 * round, round as i64);
+        let document = document_with_leaves(3 * round, round as i64);
         let save = tokio::spawn(async move {
             if conditional { saver.save_if(&document, revision).await } else { saver.save(&document).await }
         });
@@ -36,7 +36,7 @@ async fn a_save_whose_response_was_lost_reports_it_and_is_never_sent_again() {
         assert!(error.maybe_applied(), "{error}");
         assert!(matches!(error.kind(), ErrorKind::Unavailable | ErrorKind::DeadlineExceeded), "{error}");
         let loaded = source.load().await.expect("load");
-        assert_eq!(loaded.flat(), leaves(3 * round, round as i64).flat());
+        assert_eq!(loaded.flat(), document_with_leaves(3 * round, round as i64).flat());
         assert_eq!(stored(&observer).await, applied, "once");
         assert_eq!(server.metrics().await.requests_of("Txn"), txns + 1, "sent once");
         revision = loaded.revision();

@@ -23,7 +23,7 @@ pub(crate) fn json(json: &str) -> Document {
 }
 
 /// A document of `count` leaves (values that are not maps), all with this value.
-pub(crate) fn leaves(count: usize, value: i64) -> Document {
+pub(crate) fn document_with_leaves(count: usize, value: i64) -> Document {
     Document::new((0..count).map(|n| (format!("leaf{n:05}"), Value::from(value))).collect::<Map>())
 }
 

@@ -9,7 +9,7 @@ use gocore_etcd_core::{Client, Document, ErrorKind, EtcdSource, Range};
 use gocore_etcd_tests::fixtures::{WAIT_TIMEOUT, client, client_of, client_of_user};
 use gocore_etcd_tests::{Proxy, Server, ServerOptions, eventually};
 
-use crate::fixtures::{PREFIX, expect_error, json, leaves, server_with_source, stored};
+use crate::fixtures::{PREFIX, expect_error, json, document_with_leaves, server_with_source, stored};
 use crate::watching::next;
 
 const HISTORY: &str = "/go-core/.gocore-history/app/";
@@ -70,7 +70,7 @@ async fn each_change_is_one_version_in_the_revision_of_its_save_and_changes_by_o
 #[tokio::test]
 async fn concurrent_saves_have_one_version_each_in_their_order() {
     let (_server, client, no_history) = server_with_source().await;
-    let saves = (0..12).map(async |n| source_with_history(&client).save(&leaves(1 + 20 * n, 1)).await);
+    let saves = (0..12).map(async |n| source_with_history(&client).save(&document_with_leaves(1 + 20 * n, 1)).await);
     let mut revisions = try_join_all(saves).await.expect("all are saved");
     revisions.sort_unstable();
     assert_eq!(
@@ -87,12 +87,12 @@ async fn concurrent_saves_have_one_version_each_in_their_order() {
 async fn the_oldest_versions_are_pruned_by_count_and_by_bytes_with_the_limits_of_the_last_save() {
     let (_server, client, _) = server_with_source().await;
     source_with_limits(&client, HistoryOptions::default().max_versions(3).max_bytes(2500))
-        .save(&leaves(1, 0))
+        .save(&document_with_leaves(1, 0))
         .await
         .expect("save");
     let source = source_with_history(&client);
     for value in 1..=4 {
-        source.save(&leaves(1, value)).await.expect("save");
+        source.save(&document_with_leaves(1, value)).await.expect("save");
     }
     assert_eq!(actions(&source).await, ["3 save", "4 save", "5 save"]);
     assert!(expect_error(ErrorKind::NotFound, source.rollback(2).await).to_string().contains("has 3 to 5"));
@@ -115,7 +115,7 @@ async fn the_size_limit_stays_and_a_refused_save_leaves_no_history_key() {
     assert!(no_history.load().await.expect("load").flat() == large_document(1_500_000, "a").flat());
     // 2727 values need the most operations that fit into two levels of nested transactions.
     for (count, value) in [(2727, 1), (2727, 2), (101, 3)] {
-        source.save(&leaves(count, value)).await.expect("save");
+        source.save(&document_with_leaves(count, value)).await.expect("save");
     }
 
     let small = Server::start(ServerOptions::new().flag("--max-request-bytes=300000")).await;
@@ -129,7 +129,7 @@ async fn a_damaged_version_is_refused_by_name_and_does_not_stop_the_history() {
     let (_server, client, _) = server_with_source().await;
     let source = source_with_history(&client);
     for value in 1..=3 {
-        source.save(&leaves(1, value)).await.expect("save");
+        source.save(&document_with_leaves(1, value)).await.expect("save");
     }
     let content_keys = keys(&client, "doc/").await;
     client.kv().put(content_keys[0].as_str(), "9 1 leaf00000 7\n").await.expect("put");
@@ -143,11 +143,11 @@ async fn a_damaged_version_is_refused_by_name_and_does_not_stop_the_history() {
         assert!(error.key().is_some_and(|key| key.starts_with(HISTORY)), "{error}");
     }
     assert_eq!(stored(&client).await, before);
-    source.save(&leaves(1, 4)).await.expect("save");
+    source.save(&document_with_leaves(1, 4)).await.expect("save");
     assert_eq!(actions(&source).await, ["1 save", "2 save", "3 damaged", "4 changed by others", "5 save"]);
     assert!(!keys(&client, "").await.concat().contains("abandoned"));
     source_with_history(&client).forget_history().await.expect("forget");
-    source.save(&leaves(1, 5)).await.expect("save");
+    source.save(&document_with_leaves(1, 5)).await.expect("save");
     assert_eq!(actions(&source).await, ["1 changed by others", "2 save"]);
 }
 
@@ -185,32 +185,32 @@ async fn a_save_whose_response_was_lost_has_one_version_and_a_late_rollback_is_a
     let server = Server::plain().await;
     let (proxy, observer) = (Proxy::start(server.address()), client_of(&server).await);
     let source = source_with_history(&client([proxy.endpoint()]).await);
-    let first = source.save(&leaves(3, 1)).await.expect("save");
+    let first = source.save(&document_with_leaves(3, 1)).await.expect("save");
     proxy.hold_responses();
     let saver = source.clone();
-    let save = tokio::spawn(async move { saver.save(&leaves(3, 2)).await });
+    let save = tokio::spawn(async move { saver.save(&document_with_leaves(3, 2)).await });
     eventually(WAIT_TIMEOUT, "it is applied", async || (keys(&observer, "log/").await.len() == 2).then_some(())).await;
     proxy.drop_connections();
     proxy.pass();
     assert!(save.await.expect("no panic").expect_err("its answer was lost").maybe_applied());
     source.load().await.expect("a read connects again");
-    source.save(&leaves(3, 2)).await.expect("the program tries again");
+    source.save(&document_with_leaves(3, 2)).await.expect("the program tries again");
     expect_error(ErrorKind::Conflict, source.rollback_if(1, first).await);
     assert_eq!(actions(&source).await, ["1 save", "2 save"]);
 }
 
 #[tokio::test]
 async fn without_the_permission_a_save_is_not_recorded_and_with_it_the_etcd_user_is() {
-    let server = Server::restricted().await;
+    let server = Server::with_restricted_user().await;
     server.grant(Permission::write(PREFIX).with_prefix()).await;
     let source = source_with_history(&client_of_user(&server).await);
-    source.save(&leaves(1, 1)).await.expect("a user who may only write");
+    source.save(&document_with_leaves(1, 1)).await.expect("a user who may only write");
     server.grant(Permission::read_write(PREFIX).with_prefix()).await;
     server.grant(Permission::read(HISTORY).with_prefix()).await;
-    source.save(&leaves(1, 2)).await.expect("a user who may only read the history");
+    source.save(&document_with_leaves(1, 2)).await.expect("a user who may only read the history");
     assert_eq!(actions(&source).await, [""; 0]);
     server.grant(Permission::read_write(HISTORY).with_prefix()).await;
-    source.save(&leaves(1, 3)).await.expect("save");
+    source.save(&document_with_leaves(1, 3)).await.expect("save");
     let users: Vec<_> = source.history().await.expect("history").into_iter().map(|it| it.user).collect();
     assert_eq!(users, ["", &server.auth().expect("a user").user]);
 }

@@ -6,7 +6,7 @@ use gocore_etcd_core::{Error, ErrorKind};
 use gocore_etcd_tests::fixtures::{client_of, client_of_user};
 use gocore_etcd_tests::{Etcd, Server, ServerOptions, not_run};
 
-use crate::fixtures::{PREFIX, expect_error, json, leaves, server_with_source, stored};
+use crate::fixtures::{PREFIX, expect_error, json, document_with_leaves, server_with_source, stored};
 
 /// A document of `count` leaves (values that are not maps), with paths and values of these lengths.
 fn large_document(count: usize, path: usize, value: usize) -> Document {
@@ -25,7 +25,7 @@ fn assert_reports_size_and_limit(error: &Error, at_least: usize) {
 #[tokio::test]
 async fn what_is_too_large_changes_nothing_and_reports_how_large_it_is() {
     let (_server, client, source) = server_with_source().await;
-    source.save(&leaves(3, 1)).await.expect("save");
+    source.save(&document_with_leaves(3, 1)).await.expect("save");
     let before = stored(&client).await;
     let revision = source.load().await.expect("load").revision();
     // etcd itself refuses the first document, its gRPC server the other.
@@ -67,10 +67,10 @@ async fn an_old_server_takes_as_many_values() {
     let server = Server::start(ServerOptions::new().etcd(etcd)).await;
     let client = client_of(&server).await;
     let source = client.config_source("app").expect("source");
-    source.save_if(&leaves(4000, 1), 0).await.expect("save");
-    source.save(&leaves(4001, 2)).await.expect("save");
+    source.save_if(&document_with_leaves(4000, 1), 0).await.expect("save");
+    source.save(&document_with_leaves(4001, 2)).await.expect("save");
     let fresh_source = client.config_source("app").expect("source");
-    let revision = fresh_source.save(&leaves(4000, 3)).await.expect("save");
+    let revision = fresh_source.save(&document_with_leaves(4000, 3)).await.expect("save");
     let stored = stored(&client).await;
     assert_eq!(stored.len(), 4000);
     assert!(stored.values().all(|leaf| *leaf == ("3".to_owned(), revision)));
@@ -78,23 +78,23 @@ async fn an_old_server_takes_as_many_values() {
 
 #[tokio::test]
 async fn a_user_needs_permissions_for_the_keys_of_the_configuration_alone() {
-    let server = Server::restricted().await;
+    let server = Server::with_restricted_user().await;
     server.grant(Permission::read_write(PREFIX).with_prefix()).await;
     let client = client_of_user(&server).await;
 
     let source = client.config_source("app").expect("source");
     for size in [3, 200] {
         let fresh_source = client.config_source("app").expect("source");
-        fresh_source.save(&leaves(size, 1)).await.expect("save");
+        fresh_source.save(&document_with_leaves(size, 1)).await.expect("save");
         let revision = source.load().await.expect("load").revision();
-        let revision = source.save_if(&leaves(size, 2), revision).await.expect("save");
+        let revision = source.save_if(&document_with_leaves(size, 2), revision).await.expect("save");
         let change = source.watch().expect("watch").next().await.expect("the present document");
-        assert_eq!(change.document.expect("a document").flat(), leaves(size, 2).flat());
+        assert_eq!(change.document.expect("a document").flat(), document_with_leaves(size, 2).flat());
         assert!(change.revision >= revision);
     }
     let other = client.config_source("apps").expect("source");
     expect_error(ErrorKind::PermissionDenied, other.load().await);
-    expect_error(ErrorKind::PermissionDenied, other.save(&leaves(3, 1)).await);
-    expect_error(ErrorKind::PermissionDenied, other.save_if(&leaves(3, 1), 0).await);
+    expect_error(ErrorKind::PermissionDenied, other.save(&document_with_leaves(3, 1)).await);
+    expect_error(ErrorKind::PermissionDenied, other.save_if(&document_with_leaves(3, 1), 0).await);
     expect_error(ErrorKind::PermissionDenied, other.watch().expect("watch").next().await);
 }

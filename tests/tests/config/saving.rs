@@ -4,7 +4,7 @@ use gocore_etcd_core::{ConfigSourceOptions, ErrorKind, Source};
 use gocore_etcd_tests::Server;
 use gocore_etcd_tests::fixtures::client_of;
 
-use crate::fixtures::{PREFIX, expect_error, json, leaves, server_with_source, stored};
+use crate::fixtures::{PREFIX, expect_error, json, document_with_leaves, server_with_source, stored};
 
 #[tokio::test]
 async fn a_document_is_stored_in_etcd_leaf_by_leaf_as_the_go_package_has_it() {
@@ -64,7 +64,7 @@ async fn a_document_of_any_size_replaces_another_in_one_revision() {
     let mut last_revision = client.kv().put("/other", "").await.expect("put");
     let sizes = [(&source, 1100), (&other_source, 5), (&source, 101), (&other_source, 1100)];
     for (value, (source, size)) in sizes.into_iter().enumerate() {
-        let document = leaves(size, value as i64);
+        let document = document_with_leaves(size, value as i64);
         let revision = source.save(&document).await.unwrap_or_else(|error| panic!("{size} leaves: {error}"));
         assert_eq!(revision, last_revision + 1, "{size} leaves: one write");
         let stored = stored(&client).await;

@@ -12,13 +12,13 @@ use gocore_etcd_tests::{Proxy, Server};
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
-use crate::fixtures::leaves;
+use crate::fixtures::document_with_leaves;
 
 /// The value determines the number of leaves (scalar values), so that an incomplete document or a mix of two is
 /// detected.
 fn document_for(value: i64) -> Document {
     const SIZES: [usize; 6] = [1, 3, 90, 100, 140, 1100];
-    leaves(SIZES[value.unsigned_abs() as usize % SIZES.len()], value)
+    document_with_leaves(SIZES[value.unsigned_abs() as usize % SIZES.len()], value)
 }
 
 /// The value of a document. Checks that the document was saved in this form.

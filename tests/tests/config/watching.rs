@@ -9,7 +9,7 @@ use gocore_etcd_tests::fixtures::{WAIT_TIMEOUT, client, client_of, poll_repeated
 use gocore_etcd_tests::{Proxy, Server};
 use tokio::time::timeout;
 
-use crate::fixtures::{PREFIX, json, leaves, server_with_source};
+use crate::fixtures::{PREFIX, json, document_with_leaves, server_with_source};
 
 /// How long the configuration must be absent before the watch reports it.
 const ABSENCE_DELAY: Duration = Duration::from_secs(1);
@@ -83,18 +83,18 @@ async fn a_save_by_a_go_program_is_one_change_also_when_etcd_is_unavailable_in_b
     let proxy = Proxy::start(server.address());
     let source = client([proxy.endpoint()]).await.config_source("app").expect("source");
     let saver = GoSaver::of(&server).await;
-    saver.write(&leaves(3, 0)).await;
+    saver.write(&document_with_leaves(3, 0)).await;
     let mut watch = source.watch().expect("watch");
     next(&mut watch).await;
     saver.delete().await;
     assert_no_change(&mut watch).await;
     proxy.black_hole();
-    saver.write(&leaves(3, 1)).await;
+    saver.write(&document_with_leaves(3, 1)).await;
     let reported = timeout(ABSENCE_DELAY * 3, watch.next()).await;
     assert!(reported.is_err(), "{reported:?}");
     proxy.pass();
     let change = next(&mut watch).await;
-    assert_eq!(change.document.expect("a document").flat(), leaves(3, 1).flat());
+    assert_eq!(change.document.expect("a document").flat(), document_with_leaves(3, 1).flat());
 }
 
 #[tokio::test]
@@ -106,12 +106,12 @@ async fn that_nothing_is_stored_is_reported_after_a_second_also_to_a_caller_that
     let began = Instant::now();
     assert_eq!(poll_next().await.document, None);
     assert!(began.elapsed() >= ABSENCE_DELAY, "{:?}", began.elapsed());
-    saver.write(&leaves(2, 1)).await;
-    assert_eq!(poll_next().await.document.expect("a document").flat(), leaves(2, 1).flat());
+    saver.write(&document_with_leaves(2, 1)).await;
+    assert_eq!(poll_next().await.document.expect("a document").flat(), document_with_leaves(2, 1).flat());
     let began = Instant::now();
     saver.delete().await;
     let change = poll_next().await;
-    assert_eq!((change.document, change.changed), (None, leaves(2, 1).flat().into_keys().collect()));
+    assert_eq!((change.document, change.changed), (None, document_with_leaves(2, 1).flat().into_keys().collect()));
     assert!(began.elapsed() >= ABSENCE_DELAY, "{:?}", began.elapsed());
 }
 
@@ -138,15 +138,15 @@ async fn a_restart_and_a_compaction_lose_nothing_and_report_nothing_new() {
     let source = client([proxy.endpoint()]).await.config_source("app").expect("source");
     let other = client_of(&server).await;
     let writer = other.config_source("app").expect("source");
-    writer.save(&leaves(3, 0)).await.expect("save");
+    writer.save(&document_with_leaves(3, 0)).await.expect("save");
     let mut watch = source.watch().expect("watch");
     next(&mut watch).await;
     for round in 1..=2 {
         proxy.cut();
         let changes = round == 1;
         if changes {
-            writer.save(&leaves(3, round - 10)).await.expect("save");
-            writer.save(&leaves(3 + round as usize, round)).await.expect("save");
+            writer.save(&document_with_leaves(3, round - 10)).await.expect("save");
+            writer.save(&document_with_leaves(3 + round as usize, round)).await.expect("save");
         }
         // Two writes, so that the revision at which the watch resumes is compacted.
         other.kv().put("/other", "").await.expect("put");
@@ -157,7 +157,7 @@ async fn a_restart_and_a_compaction_lose_nothing_and_report_nothing_new() {
         proxy.pass();
         if changes {
             let change = next(&mut watch).await;
-            assert_eq!(change.document.expect("a document").flat(), leaves(3 + round as usize, round).flat());
+            assert_eq!(change.document.expect("a document").flat(), document_with_leaves(3 + round as usize, round).flat());
         }
         assert_no_change(&mut watch).await;
     }
@@ -168,7 +168,7 @@ async fn nothing_comes_after_the_client_was_closed() {
     let (_server, client, source) = server_with_source().await;
     let mut watch = source.watch().expect("watch");
     let closing = async {
-        source.save(&leaves(1, 1)).await.expect("save");
+        source.save(&document_with_leaves(1, 1)).await.expect("save");
         client.close().await.expect("close");
     };
     let ((), reported) = tokio::join!(closing, async {

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use gocore_etcd_tests::{Server, eventually};
 
-use crate::{Meter, min_cost, warm_client};
+use crate::{CostMeter, min_cost, warm_client};
 
 #[tokio::test]
 async fn discover_and_services_cost_one_request_and_no_proposal() {
@@ -46,7 +46,7 @@ async fn a_watch_and_a_view_cost_one_read_each_and_an_event_a_message_and_no_req
     let (watch, view) = &mut started[0];
     let (mut costs, mut address) = (Vec::new(), 1..);
     for _ in 0..3 {
-        let (sent, cost) = (server.metrics().await.sent_on("Watch"), Meter::open(&server).await);
+        let (sent, cost) = (server.metrics().await.messages_sent_on("Watch"), CostMeter::open(&server).await);
         for n in address.by_ref().take(10) {
             other.kv().put("/go-core/services/a/1", value(n)).await.expect("put");
             watch.next().await.expect("an event");
@@ -55,7 +55,7 @@ async fn a_watch_and_a_view_cost_one_read_each_and_an_event_a_message_and_no_req
             }
         }
         let (requests, _) = cost.close(&server).await;
-        costs.push((server.metrics().await.sent_on("Watch") - sent, requests));
+        costs.push((server.metrics().await.messages_sent_on("Watch") - sent, requests));
     }
     assert_eq!(
         costs.into_iter().min(),

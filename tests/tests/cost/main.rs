@@ -18,13 +18,13 @@ use gocore_etcd_tests::{Metrics, Server, eventually};
 const TTL: Duration = Duration::from_secs(30);
 
 /// The requests and Raft proposals between two readings of the server's metrics.
-struct Meter {
+struct CostMeter {
     before: Metrics,
 }
 
-impl Meter {
-    async fn open(server: &Server) -> Meter {
-        Meter { before: server.metrics().await }
+impl CostMeter {
+    async fn open(server: &Server) -> CostMeter {
+        CostMeter { before: server.metrics().await }
     }
 
     /// Returns the numbers of requests and of proposals since `open`.
@@ -43,7 +43,7 @@ impl Meter {
 async fn min_cost(server: &Server, mut operation: impl AsyncFnMut()) -> (u64, u64) {
     let mut measurements = Vec::new();
     for _ in 0..3 {
-        let cost = Meter::open(server).await;
+        let cost = CostMeter::open(server).await;
         operation().await;
         measurements.push(cost.close(server).await);
     }
@@ -97,7 +97,7 @@ async fn a_held_lock_costs_a_message_each_third_of_its_ttl_and_nothing_else() {
     let lock = client.lock("k", TTL).await.expect("lock");
     let watched = async || (server.metrics().await.watchers() == 2).then_some(());
     eventually(Duration::from_secs(5), "its key and its session's record are watched", watched).await;
-    let renewals = async || server.metrics().await.messages_of("LeaseKeepAlive");
+    let renewals = async || server.metrics().await.messages_received_on("LeaseKeepAlive");
     eventually(Duration::from_secs(5), "it is renewed", async || (renewals().await > 0).then_some(())).await;
     let mut least_messages = u64::MAX;
     // A fixed sleep, because nothing except renewals may happen.
@@ -207,7 +207,7 @@ async fn an_observer_costs_one_read_and_one_watch_and_each_change_one_message() 
 
     let mut costs = Vec::new();
     for _ in 0..3 {
-        let (before, cost) = (server.metrics().await.sent_on("Watch"), Meter::open(&server).await);
+        let (before, cost) = (server.metrics().await.messages_sent_on("Watch"), CostMeter::open(&server).await);
         let leadership = other.campaign("k", "me", TTL).await.expect("campaign");
         leadership.proclaim("me again").await.expect("proclaim");
         leadership.resign().await.expect("resign");
@@ -215,7 +215,7 @@ async fn an_observer_costs_one_read_and_one_watch_and_each_change_one_message() 
             observations[0].next().await.expect("next");
         }
         let (requests, _) = cost.close(&server).await;
-        costs.push((server.metrics().await.sent_on("Watch") - before, requests));
+        costs.push((server.metrics().await.messages_sent_on("Watch") - before, requests));
     }
     // The leader's own key may be watched in the meantime, which costs another message.
     assert_eq!(costs.into_iter().min(), Some((3, 3)), "campaign, proclaim and resign, and no other requests");
@@ -241,7 +241,7 @@ async fn a_hundred_candidates_cost_nothing_while_they_wait_and_one_resignation_w
     let cost = min_cost(&server, async || tokio::time::sleep(Duration::from_millis(300)).await);
     assert_eq!(cost.await, (0, 0), "no client sends anything while waiting");
 
-    let cost = Meter::open(&server).await;
+    let cost = CostMeter::open(&server).await;
     leader.resign().await.expect("resign");
     while !candidacy.is_leader() {
         candidacy.changed().await.expect("a state");

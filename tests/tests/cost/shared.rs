@@ -6,7 +6,7 @@ use gocore_etcd_core::{LockOptions, OnceOptions};
 use gocore_etcd_tests::fixtures::WAIT_TIMEOUT;
 use gocore_etcd_tests::{Server, eventually};
 
-use crate::{Meter, TTL, min_cost, warm_client};
+use crate::{CostMeter, TTL, min_cost, warm_client};
 
 #[tokio::test]
 async fn a_reader_and_a_permit_cost_as_much_as_a_lock() {
@@ -43,7 +43,7 @@ async fn passing_on_a_permit_wakes_at_most_the_limit_however_many_wait() {
     let watched = async || (server.metrics().await.watchers() > (WAITERS + 1) * u64::from(LIMIT)).then_some(());
     eventually(WAIT_TIMEOUT, "all waiters watch", watched).await;
     let is_quiet = async || {
-        let cost = Meter::open(&server).await;
+        let cost = CostMeter::open(&server).await;
         tokio::time::sleep(Duration::from_millis(200)).await;
         (cost.close(&server).await == (0, 0)).then_some(())
     };

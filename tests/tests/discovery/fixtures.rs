@@ -81,7 +81,7 @@ impl KnownInstances {
 
     /// Applies events until the instance [`END`] exists, and those that come together with it: after an interruption,
     /// the watch returns removed instances last. The event of another instance shows that there are no more.
-    pub(crate) async fn until_end(&mut self, watch: &mut ServiceWatch, client: &Client) {
+    pub(crate) async fn apply_until_churn_ends(&mut self, watch: &mut ServiceWatch, client: &Client) {
         while !self.instances.contains_key(END) {
             self.apply(next(watch).await);
         }
@@ -107,7 +107,7 @@ impl Churn {
     }
 
     /// Stops the changes. Then adds the instance [`END`], whose event comes after all others.
-    pub(crate) async fn end(self, client: &Client) {
+    pub(crate) async fn stop_and_add_end_instance(self, client: &Client) {
         self.ended.store(true, Ordering::Relaxed);
         self.writer.await.expect("no panic");
         let key = format!("/go-core/services/a/{END}");

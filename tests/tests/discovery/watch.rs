@@ -70,8 +70,8 @@ async fn a_watch_and_a_view_stay_correct_amid_500_changes_a_second_over_lost_con
             }
         }
     }
-    churn.end(&other).await;
-    known.until_end(&mut watch, &other).await;
+    churn.stop_and_add_end_instance(&other).await;
+    known.apply_until_churn_ends(&mut watch, &other).await;
     let stored = other.discover("a").await.expect("discover").instances;
     assert_eq!(known.instances.into_values().collect::<Vec<_>>(), stored);
     eventually(WAIT_TIMEOUT, "the view is up to date", async || (view.instances() == stored).then_some(())).await;
@@ -79,7 +79,7 @@ async fn a_watch_and_a_view_stay_correct_amid_500_changes_a_second_over_lost_con
 
 #[tokio::test]
 async fn a_watch_without_permission_reports_that_once_and_starts_when_it_is_granted() {
-    let server = Server::restricted().await;
+    let server = Server::with_restricted_user().await;
     let client = client_of_user(&server).await;
     let (mut watch, view) = (client.watch_service("a").expect("watch"), client.service_view("a").expect("view"));
     let mut changes = view.changes();

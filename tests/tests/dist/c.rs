@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 use gocore_etcd_release::dist;
 use gocore_etcd_release::platform::Platform;
 use gocore_etcd_tests::documents;
-use gocore_etcd_tests::skip::{is_left_to_ci, is_omitted};
+use gocore_etcd_tests::skip::{is_left_to_ci, skips_long_test};
 
-use crate::{UserMachine, example_source, files, release, run_checked};
+use crate::{UserMachine, example_source, release_files_ending_in, packages_dir, run_checked};
 
 /// The first program in C++ of README.md: a lock, a service and a configuration.
 fn write_readme_program(user: &UserMachine) -> PathBuf {
@@ -73,12 +73,12 @@ async fn the_archive_works_for_c_and_cpp_in_any_directory() {
 
 #[tokio::test]
 async fn fetch_content_of_cmake_takes_the_archive() {
-    if is_omitted("the C library with FetchContent") {
+    if skips_long_test("the C library with FetchContent") {
         return;
     }
     let user = UserMachine::new().await;
-    let archive = release().join(format!("{}.tar.gz", dist::name(Platform::of_machine())));
-    let sums = fs::read_to_string(release().join(dist::SUMS)).expect("the checksums");
+    let archive = packages_dir().join(format!("{}.tar.gz", dist::name(Platform::of_machine())));
+    let sums = fs::read_to_string(packages_dir().join(dist::CHECKSUMS_FILE)).expect("the checksums");
     let name = archive.file_name().expect("a name").to_string_lossy();
     let sum = sums.lines().find_map(|line| line.strip_suffix(&*name)).expect("its checksum").trim();
     let fetch = format!(
@@ -98,7 +98,7 @@ async fn the_packages_of_debian_work_in_a_root_of_their_own() {
     }
     let user = UserMachine::new().await;
     let root = user.path("root");
-    let mut packages = files(&format!("_{}.deb", Platform::of_machine().debian_architecture()));
+    let mut packages = release_files_ending_in(&format!("_{}.deb", Platform::of_machine().debian_architecture()));
     packages.retain(|package| package.to_string_lossy().contains("/lib"));
     let names: Vec<_> = packages.iter().map(|package| package.file_name().expect("a name").to_string_lossy()).collect();
     assert!(names[0].starts_with("libgocore-etcd-dev_") && names[1].starts_with("libgocore-etcd0_"), "{names:?}");
@@ -125,11 +125,11 @@ async fn the_packages_of_debian_work_in_a_root_of_their_own() {
 
 #[tokio::test]
 async fn the_packages_of_fedora_work_in_a_root_of_their_own() {
-    if is_omitted("the C library from its .rpm") {
+    if skips_long_test("the C library from its .rpm") {
         return;
     }
     let user = UserMachine::new().await;
-    let mut packages = files(&format!(".{}.rpm", Platform::of_machine().architecture()));
+    let mut packages = release_files_ending_in(&format!(".{}.rpm", Platform::of_machine().architecture()));
     packages.retain(|package| package.to_string_lossy().contains("/lib"));
     assert_eq!(packages.len(), 2, "{packages:?}");
     for package in packages {

@@ -6,10 +6,10 @@ use std::path::PathBuf;
 use gocore_etcd_release::dist;
 use gocore_etcd_release::platform::Platform;
 use gocore_etcd_release::zig::Zig;
-use gocore_etcd_tests::skip::is_omitted;
+use gocore_etcd_tests::skip::skips_long_test;
 use gocore_etcd_tests::{debian, skip_unsupported};
 
-use crate::{UserMachine, example_source, release, run_checked};
+use crate::{UserMachine, example_source, packages_dir, run_checked};
 
 /// Unpacks the archive of a platform, and compiles the C example for it, with these arguments. Returns the directory
 /// of the libraries, and the program.
@@ -30,7 +30,7 @@ fn compile_for(user: &UserMachine, platform: Platform, args: &[&str]) -> (PathBu
 
 /// A package of Debian, unpacked.
 fn unpacked(package: &str, path_in_package: &str) -> PathBuf {
-    debian::unpacked(package, path_in_package).unwrap_or_else(|why| panic!("{why:#}"))
+    debian::unpack_package(package, path_in_package).unwrap_or_else(|why| panic!("{why:#}"))
 }
 
 /// The emulator for programs on Arm.
@@ -45,7 +45,7 @@ pub(crate) fn can_run(platform: Platform, what: &str) -> bool {
         skip_unsupported(what, "this machine is not x86-64");
         return false;
     }
-    let is_there = release().join(format!("{}.tar.gz", dist::name(platform))).exists();
+    let is_there = packages_dir().join(format!("{}.tar.gz", dist::name(platform))).exists();
     if !is_there {
         skip_unsupported(what, "only with GOCORE_ETCD_DIST, the directory of a release for all platforms");
     }
@@ -54,7 +54,7 @@ pub(crate) fn can_run(platform: Platform, what: &str) -> bool {
 
 #[tokio::test]
 async fn a_program_in_c_runs_with_the_loader_of_musl() {
-    if is_omitted("the C library with musl") || !can_run(Platform::X86_64Musl, "the C library with musl") {
+    if skips_long_test("the C library with musl") || !can_run(Platform::X86_64Musl, "the C library with musl") {
         return;
     }
     let user = UserMachine::new().await;
@@ -67,7 +67,7 @@ async fn a_program_in_c_runs_with_the_loader_of_musl() {
 
 #[tokio::test]
 async fn a_static_program_in_c_with_musl_needs_no_library_at_all() {
-    if is_omitted("the static C library with musl") || !can_run(Platform::X86_64Musl, "the static C library with musl")
+    if skips_long_test("the static C library with musl") || !can_run(Platform::X86_64Musl, "the static C library with musl")
     {
         return;
     }
@@ -78,7 +78,7 @@ async fn a_static_program_in_c_with_musl_needs_no_library_at_all() {
 
 #[tokio::test]
 async fn a_program_in_c_runs_on_arm() {
-    if is_omitted("the C library on Arm") || !can_run(Platform::Aarch64, "the C library on Arm") {
+    if skips_long_test("the C library on Arm") || !can_run(Platform::Aarch64, "the C library on Arm") {
         return;
     }
     let user = UserMachine::new().await;

@@ -26,7 +26,7 @@ fn root() -> &'static Path {
 }
 
 /// The directory with the packages.
-fn release() -> &'static Path {
+fn packages_dir() -> &'static Path {
     static RELEASE: LazyLock<PathBuf> = LazyLock::new(|| match env::var_os("GOCORE_ETCD_DIST") {
         Some(built) => root().join(built).canonicalize().expect("GOCORE_ETCD_DIST is a directory"),
         None => {
@@ -34,7 +34,7 @@ fn release() -> &'static Path {
             // Removes old packages, because the tests check every file in the directory.
             drop(fs::remove_dir_all(&out));
             let machine = Platform::of_machine();
-            let platforms = if skip::runs_all() { vec![machine, machine.with_musl()] } else { vec![machine] };
+            let platforms = if skip::runs_slow_tests() { vec![machine, machine.with_musl()] } else { vec![machine] };
             dist::make(&platforms, "dev", &out).unwrap_or_else(|why| panic!("{why:#}"));
             out
         }
@@ -43,8 +43,8 @@ fn release() -> &'static Path {
 }
 
 /// The package files with this suffix.
-fn files(suffix: &str) -> Vec<PathBuf> {
-    let entries = fs::read_dir(release()).expect("the packages").flatten().map(|entry| entry.path());
+fn release_files_ending_in(suffix: &str) -> Vec<PathBuf> {
+    let entries = fs::read_dir(packages_dir()).expect("the packages").flatten().map(|entry| entry.path());
     let mut files: Vec<_> = entries.filter(|path| path.to_string_lossy().ends_with(suffix)).collect();
     files.sort_unstable();
     files
@@ -77,7 +77,7 @@ impl UserMachine {
     fn unpack(&self, platform: Platform, directory: &str) -> PathBuf {
         let name = dist::name(platform);
         fs::create_dir_all(self.path(directory)).expect("a directory");
-        let archive = release().join(format!("{name}.tar.gz"));
+        let archive = packages_dir().join(format!("{name}.tar.gz"));
         run_checked(self.command("tar").arg("xf").arg(archive).arg("-C").arg(self.path(directory)));
         self.path(directory).join(name)
     }

@@ -4,10 +4,10 @@ use std::path::Path;
 use std::process::Command;
 
 use gocore_etcd_release::platform::Platform;
-use gocore_etcd_tests::skip::is_omitted;
+use gocore_etcd_tests::skip::skips_long_test;
 
 use crate::elsewhere::{can_run, emulator};
-use crate::{UserMachine, files, run_checked};
+use crate::{UserMachine, release_files_ending_in, run_checked};
 
 /// Runs a command with a lock. `program` starts `gocore-etcd`, through an emulator if it needs one.
 fn assert_runs_under_lock(user: &UserMachine, mut program: Command) {
@@ -27,7 +27,7 @@ fn bash_completes(user: &UserMachine, prefix: &Path) {
 
 #[tokio::test]
 async fn the_program_in_every_archive_runs() {
-    if is_omitted("the command line program from the archives") {
+    if skips_long_test("the command line program from the archives") {
         return;
     }
     let user = UserMachine::new().await;
@@ -50,11 +50,11 @@ async fn the_program_in_every_archive_runs() {
 
 #[tokio::test]
 async fn the_program_from_its_package_of_debian_needs_no_other() {
-    if is_omitted("the command line program from its .deb") {
+    if skips_long_test("the command line program from its .deb") {
         return;
     }
     let user = UserMachine::new().await;
-    let package = files(&format!("_{}.deb", Platform::of_machine().debian_architecture()));
+    let package = release_files_ending_in(&format!("_{}.deb", Platform::of_machine().debian_architecture()));
     let package = package.iter().find(|file| file.to_string_lossy().contains("/gocore-etcd_")).expect("the package");
     run_checked(user.command("dpkg").arg("-x").arg(package).arg(user.path("root")));
     let depends = run_checked(user.command("dpkg-deb").arg("--field").arg(package).arg("Depends")).stdout;

@@ -5,9 +5,9 @@ use std::fs;
 use gocore_etcd_release::dist;
 use gocore_etcd_release::python::Python;
 use gocore_etcd_tests::documents;
-use gocore_etcd_tests::skip::{is_left_to_ci, is_omitted};
+use gocore_etcd_tests::skip::{is_left_to_ci, skips_long_test};
 
-use crate::{UserMachine, files, release, root, run_checked};
+use crate::{UserMachine, release_files_ending_in, packages_dir, root, run_checked};
 
 #[tokio::test]
 async fn pip_installs_the_wheel_without_an_index() {
@@ -18,7 +18,7 @@ async fn pip_installs_the_wheel_without_an_index() {
     run_checked(user.command(Python::of_machine().path()).args(["-m", "venv", "env"]));
     let mut install = user.command("env/bin/python");
     install.args(["-m", "pip", "install", "--disable-pip-version-check", "--no-index", "gocore-etcd", "--find-links"]);
-    run_checked(install.arg(release()));
+    run_checked(install.arg(packages_dir()));
     let files = "import importlib.metadata as m; print(*m.files('gocore-etcd'))";
     let files =
         String::from_utf8(run_checked(user.command("env/bin/python").args(["-c", files])).stdout).expect("text");
@@ -35,7 +35,7 @@ fn auditwheel_accepts_every_wheel_for_glibc() {
     }
     let tools = Python::with_tools().expect("the tools");
     // On a machine with glibc, auditwheel cannot read wheels for musl.
-    for wheel in files(".whl").into_iter().filter(|wheel| wheel.to_string_lossy().contains("manylinux")) {
+    for wheel in release_files_ending_in(".whl").into_iter().filter(|wheel| wheel.to_string_lossy().contains("manylinux")) {
         let wheel = wheel.to_str().expect("text");
         let output = tools.output(["-m", "auditwheel", "show", wheel]).expect("auditwheel");
         let needs_supported_glibc = (17..=28).any(|minor| output.contains(&format!("\"manylinux_2_{minor}_")));
@@ -48,11 +48,11 @@ fn the_checksums_name_every_file() {
     if is_left_to_ci("the checksums of a release") {
         return;
     }
-    let sums = fs::read_to_string(release().join(dist::SUMS)).expect("the checksums");
+    let sums = fs::read_to_string(packages_dir().join(dist::CHECKSUMS_FILE)).expect("the checksums");
     let mut listed: Vec<_> = sums.lines().filter_map(|line| line.split_once("  ")).map(|(_, name)| name).collect();
-    let files = files("");
+    let files = release_files_ending_in("");
     let found: Vec<_> = files.iter().map(|file| file.file_name().expect("a name").to_string_lossy()).collect();
-    listed.push(dist::SUMS);
+    listed.push(dist::CHECKSUMS_FILE);
     listed.sort_unstable();
     assert_eq!(listed, found);
     for kind in [".tar.gz", ".deb", ".rpm", ".whl", ".crate"] {
@@ -63,13 +63,13 @@ fn the_checksums_name_every_file() {
 /// A program that has the crate as a dependency. Only the C compiler and protoc come from elsewhere.
 #[test]
 fn the_crate_builds_outside_the_workspace() {
-    if is_omitted("the Rust crate from its package") {
+    if skips_long_test("the Rust crate from its package") {
         return;
     }
     let dir = tempfile::tempdir().expect("a directory");
     let name = format!("gocore-etcd-core-{}", dist::VERSION);
     let mut tar = std::process::Command::new("tar");
-    run_checked(tar.arg("xf").arg(release().join(format!("{name}.crate"))).arg("-C").arg(dir.path()));
+    run_checked(tar.arg("xf").arg(packages_dir().join(format!("{name}.crate"))).arg("-C").arg(dir.path()));
     let mut cargo = std::process::Command::new("cargo");
     cargo.current_dir(dir.path().join(name)).args(["check", "--locked", "--lib"]);
     cargo.env("PROTOC", root().join("tools/protoc")).env("CARGO_TARGET_DIR", dir.path().join("target"));

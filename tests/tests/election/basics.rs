@@ -2,7 +2,7 @@
 
 use gocore_etcd_tests::Server;
 
-use crate::fixtures::{TTL, client_of, next_token_and_identity, outcome, spawn_campaign, until_candidates};
+use crate::fixtures::{TTL, client_of, next_token_and_identity, campaign_result, spawn_campaign, until_candidates};
 
 #[tokio::test]
 async fn a_leader_is_the_oldest_candidate_and_ignores_elections_of_longer_names() {
@@ -19,7 +19,7 @@ async fn a_leader_is_the_oldest_candidate_and_ignores_elections_of_longer_names(
     assert_eq!(leader.revision, leader.token);
     assert_eq!(leadership.leader().await.expect("leader"), Some(leader));
     leadership.resign().await.expect("resign");
-    let next = outcome(next).await.expect("its turn");
+    let next = campaign_result(next).await.expect("its turn");
     assert_eq!(client.leader("scheduler").await.expect("leader").expect("one").identity, "next");
     next.resign().await.expect("resign");
     assert_eq!(client.leader("scheduler").await.expect("leader"), None);

@@ -9,7 +9,7 @@ use gocore_etcd_tests::fixtures::{SHORT_WAIT, poll_at_most};
 use gocore_etcd_tests::{Proxy, Server, eventually};
 use tokio::time::timeout;
 
-use crate::fixtures::{TTL, WAIT_TIMEOUT, candidates, client_of, put, state, until_candidates, until_leading};
+use crate::fixtures::{TTL, WAIT_TIMEOUT, candidates, client_of, put, next_state, until_candidates, until_leading};
 
 /// `place` is the number of candidates ahead, None until they are counted.
 const WAITING: CandidacyState = CandidacyState::Waiting { place: None };
@@ -23,20 +23,20 @@ async fn a_candidacy_waits_with_its_place_leads_and_resigns() {
     until_candidates(&etcd, "k", 2).await;
     let mut candidacy = ours.candidacy("k", "me", TTL).expect("candidacy");
     assert_eq!(candidacy.key(), "/go-core/elections/k");
-    assert_eq!(state(&mut candidacy).await, WAITING);
-    assert_eq!(state(&mut candidacy).await, CandidacyState::Waiting { place: Some(2) });
+    assert_eq!(next_state(&mut candidacy).await, WAITING);
+    assert_eq!(next_state(&mut candidacy).await, CandidacyState::Waiting { place: Some(2) });
     assert!(!candidacy.is_leader() && candidacy.leadership().is_none());
     before.resign().await.expect("resign");
-    assert_eq!(state(&mut candidacy).await, CandidacyState::Waiting { place: Some(1) });
+    assert_eq!(next_state(&mut candidacy).await, CandidacyState::Waiting { place: Some(1) });
     leader.resign().await.expect("resign");
-    let CandidacyState::Leading { token } = state(&mut candidacy).await else { panic!("its turn") };
+    let CandidacyState::Leading { token } = next_state(&mut candidacy).await else { panic!("its turn") };
     let leadership = candidacy.leadership().expect("leading");
     assert!(candidacy.is_leader() && token == leadership.token() && token > leader.token());
     leadership.put("/data", "mine").await.expect("leads");
     candidacy.resign().await.expect("resign");
     assert!(!candidacy.is_leader() && !leadership.is_leader() && candidacy.leadership().is_none());
     assert_eq!(candidates(&etcd, "k").await, Vec::<String>::new());
-    assert_eq!(state(&mut candidacy).await, CandidacyState::Resigned);
+    assert_eq!(next_state(&mut candidacy).await, CandidacyState::Resigned);
     assert_eq!(candidacy.changed().await.expect_err("nothing comes after").kind(), ErrorKind::Closed);
     candidacy.resign().await.expect("idempotent");
 }
@@ -67,7 +67,7 @@ async fn a_candidacy_that_is_resigned_or_dropped_while_it_waits_leaves_the_queue
     resigned.resign().await.expect("resign");
     drop(dropped);
     until_candidates(&etcd, "k", 1).await;
-    while state(&mut resigned).await != CandidacyState::Resigned {}
+    while next_state(&mut resigned).await != CandidacyState::Resigned {}
     drop(ours.candidacy("k", "at once", TTL).expect("candidacy"));
     leader.resign().await.expect("resign");
     until_candidates(&etcd, "k", 0).await;
@@ -101,14 +101,14 @@ async fn a_candidacy_whose_key_is_deleted_reports_lost_and_queues_again() {
     let leader = candidates(&etcd, "k").await.swap_remove(0);
     let mut kv = etcd.kv_client();
     // Wait for the state during the deletion. Afterwards the candidacy may already have entered the queue again.
-    let (lost, deleted) = tokio::join!(state(&mut candidacy), kv.delete(leader, None));
+    let (lost, deleted) = tokio::join!(next_state(&mut candidacy), kv.delete(leader, None));
     deleted.expect("delete");
     assert_eq!(lost, CandidacyState::Lost);
-    assert_eq!(state(&mut candidacy).await, CandidacyState::Waiting { place: Some(1) }, "at the end of the queue");
+    assert_eq!(next_state(&mut candidacy).await, CandidacyState::Waiting { place: Some(1) }, "at the end of the queue");
     let our_key = candidates(&etcd, "k").await.swap_remove(1);
     kv.delete(our_key, None).await.expect("delete");
     // The candidacy checks the queue when its predecessor leaves, and finds that its own key is gone.
-    let (lost, resigned) = tokio::join!(state(&mut candidacy), next.resign());
+    let (lost, resigned) = tokio::join!(next_state(&mut candidacy), next.resign());
     resigned.expect("resign");
     assert_eq!(lost, CandidacyState::Lost);
     assert!(until_leading(&mut candidacy).await > first_token);
@@ -125,7 +125,7 @@ async fn a_candidacy_that_is_cut_off_reports_lost_within_its_ttl_and_leads_as_so
     let first_token = until_leading(&mut leads).await;
     put(&etcd, "/go-core/elections/other/x", "leader", 0).await;
     let mut waits = ours.candidacy("other", "me", ttl).expect("candidacy");
-    while state(&mut waits).await != (CandidacyState::Waiting { place: Some(1) }) {}
+    while next_state(&mut waits).await != (CandidacyState::Waiting { place: Some(1) }) {}
     let mut resigns = ours.candidacy("resigned", "me", TTL).expect("candidacy");
     until_leading(&mut resigns).await;
 
@@ -135,11 +135,11 @@ async fn a_candidacy_that_is_cut_off_reports_lost_within_its_ttl_and_leads_as_so
     assert!(matches!(error.kind(), ErrorKind::Unavailable | ErrorKind::DeadlineExceeded), "{error}");
     assert_eq!(resigns.state(), CandidacyState::Resigned);
     for candidacy in [&mut leads, &mut waits] {
-        assert_eq!(state(candidacy).await, CandidacyState::Lost);
+        assert_eq!(next_state(candidacy).await, CandidacyState::Lost);
         assert!(!candidacy.is_leader());
     }
     let mut started = ours.candidacy("begun", "me", TTL).expect("it begins while etcd is unavailable");
-    assert_eq!(state(&mut started).await, WAITING);
+    assert_eq!(next_state(&mut started).await, WAITING);
     let abandoned = ours.candidacy("given up", "me", TTL).expect("it begins too");
     abandoned.resign().await.expect("there is nothing to resign, so nothing asks etcd");
     etcd.kv_client().delete("/go-core/elections/other/x", None).await.expect("delete");
@@ -160,7 +160,7 @@ async fn closing_the_client_ends_a_candidacy_with_closed() {
     ours.close().await.expect("close");
     for candidacy in [&mut leading, &mut waiting] {
         assert!(!candidacy.is_leader());
-        while state(candidacy).await != CandidacyState::Resigned {}
+        while next_state(candidacy).await != CandidacyState::Resigned {}
         assert_eq!(candidacy.changed().await.expect_err("ended").kind(), ErrorKind::Closed);
     }
     let has_no_leader = async || other.leader("k").await.expect("leader").is_none().then_some(());
@@ -178,7 +178,7 @@ async fn resigning_the_leadership_of_a_candidacy_ends_it_at_once() {
     assert!(resigning.as_mut().poll(&mut Context::from_waker(Waker::noop())).is_pending());
     assert_eq!(candidacy.state(), CandidacyState::Resigned);
     resigning.await.expect("resign");
-    assert_eq!(state(&mut candidacy).await, CandidacyState::Resigned);
+    assert_eq!(next_state(&mut candidacy).await, CandidacyState::Resigned);
 }
 
 #[tokio::test]

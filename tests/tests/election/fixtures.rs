@@ -25,7 +25,7 @@ pub(crate) fn spawn_campaign(
 }
 
 /// The result of a campaigning task.
-pub(crate) async fn outcome(campaigning: JoinHandle<Result<Leadership>>) -> Result<Leadership> {
+pub(crate) async fn campaign_result(campaigning: JoinHandle<Result<Leadership>>) -> Result<Leadership> {
     timeout(WAIT_TIMEOUT, campaigning).await.expect("the campaign ends").expect("no panic")
 }
 
@@ -57,14 +57,14 @@ pub(crate) async fn next_token_and_identity(observation: &mut Observation) -> Op
 }
 
 /// The next state of a candidacy.
-pub(crate) async fn state(candidacy: &mut Candidacy) -> CandidacyState {
+pub(crate) async fn next_state(candidacy: &mut Candidacy) -> CandidacyState {
     timeout(WAIT_TIMEOUT, candidacy.changed()).await.expect("a change").expect("a state")
 }
 
 /// Waits until a candidacy leads, and returns the fencing token.
 pub(crate) async fn until_leading(candidacy: &mut Candidacy) -> i64 {
     loop {
-        if let CandidacyState::Leading { token } = state(candidacy).await {
+        if let CandidacyState::Leading { token } = next_state(candidacy).await {
             return token;
         }
     }

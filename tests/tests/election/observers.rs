@@ -10,7 +10,7 @@ use gocore_etcd_tests::{Proxy, Server, eventually};
 use tokio::time::timeout;
 
 use crate::fixtures::{
-    TTL, WAIT_TIMEOUT, client, client_of, next_leader, next_token_and_identity, outcome, put, spawn_campaign,
+    TTL, WAIT_TIMEOUT, client, client_of, next_leader, next_token_and_identity, campaign_result, put, spawn_campaign,
     until_candidates,
 };
 
@@ -25,7 +25,7 @@ async fn an_observer_sees_no_leader_then_each_leader_then_no_leader() {
     let second = spawn_campaign(&ours, "k", "second", TTL);
     until_candidates(&etcd, "k", 2).await;
     first.resign().await.expect("resign");
-    let second = outcome(second).await.expect("its turn");
+    let second = campaign_result(second).await.expect("its turn");
     assert_eq!(next_token_and_identity(&mut observation).await, Some((second.token(), "second".to_owned())));
     let mut late = other.observe("k").expect("observe");
     assert_eq!(next_token_and_identity(&mut late).await, Some((second.token(), "second".to_owned())));

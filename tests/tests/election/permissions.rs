@@ -12,7 +12,7 @@ use crate::fixtures::{TTL, WAIT_TIMEOUT, next_leader, until_leading};
 
 #[tokio::test]
 async fn a_missing_permission_is_reported_once_and_the_client_continues_when_it_is_granted() {
-    let server = Server::restricted().await;
+    let server = Server::with_restricted_user().await;
     let client = client_of_user(&server).await;
     let mut observation = client.observe("k").expect("observe");
     // A candidacy campaigns in the background until it resigns.

@@ -10,7 +10,7 @@ use gocore_etcd_tests::{Proxy, Server, eventually};
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 
-use crate::fixtures::{TTL, WAIT_TIMEOUT, candidates, client_of, outcome, spawn_campaign, until_candidates};
+use crate::fixtures::{TTL, WAIT_TIMEOUT, candidates, client_of, campaign_result, spawn_campaign, until_candidates};
 
 /// Counts running work until it is dropped.
 struct RunningWork(Arc<AtomicU32>);
@@ -35,7 +35,7 @@ async fn work_that_breaks_resigns_and_returns_its_value_and_work_that_continues_
     // The fencing token of each leadership.
     let mut turns = Vec::new();
     let warm_up = spawn_campaign(&other, "warm-up", "other", TTL);
-    outcome(warm_up).await.expect("campaign").resign().await.expect("resign");
+    campaign_result(warm_up).await.expect("campaign").resign().await.expect("resign");
     let run = ours.run_as_leader("k", "me", TTL, |leadership: Arc<Leadership>| {
         turns.push(leadership.token());
         let (last, other, etcd) = (turns.len() == 2, other.clone(), etcd.clone());

@@ -16,11 +16,11 @@ async fn etcd_responds_like_the_model() {
 #[tokio::test]
 async fn older_etcds_respond_like_the_model() {
     let what = "the model of etcd, compared with older versions";
-    if skip::is_omitted(what) {
+    if skip::skips_long_test(what) {
         return;
     }
     for release_line in ["3.4", "3.5", "3.6"] {
-        match Etcd::of_line(release_line) {
+        match Etcd::of_release_line(release_line) {
             Ok(etcd) => assert_responds_like_the_model(etcd).await,
             Err(why) => skip::skip_unsupported(&format!("{what}, {release_line}"), &why),
         }

@@ -49,7 +49,7 @@ async fn in_turn(pair: Pair) {
     }
     for (before, (agent, identity)) in agents.iter_mut().zip(identities).enumerate() {
         campaign(agent, identity, LONG_TTL);
-        pair.until_keys("elections/k", before + 1).await;
+        pair.wait_for_key_count("elections/k", before + 1).await;
     }
     let mut resigned = Duration::ZERO;
     for (agent, identity) in agents.iter_mut().zip(identities) {
@@ -70,7 +70,7 @@ async fn leader_killed(pair: Pair) {
     campaign(&mut first, "first", SHORT_TTL);
     first.expect("leading", WAIT_TIMEOUT).await;
     campaign(&mut second, "second", LONG_TTL);
-    pair.until_keys("elections/k", 2).await;
+    pair.wait_for_key_count("elections/k", 2).await;
     let killed = clock::boottime();
     first.kill();
     assert!(fixtures::event_time(&second.expect("leading", EXPIRY_TIMEOUT).await) > killed);
@@ -87,7 +87,7 @@ async fn key_deleted(pair: Pair) {
     send(&mut first, json!({"do": "observe", "key": "k"}));
     assert_eq!(next_observed_leader(&mut first).await, "first");
     campaign(&mut second, "second", LONG_TTL);
-    pair.until_keys("elections/k", 2).await;
+    pair.wait_for_key_count("elections/k", 2).await;
 
     let etcd = pair.server.client().await;
     let oldest = fixtures::keys(&etcd, &format!("{}/elections/k/", pair.prefix)).await.remove(0);

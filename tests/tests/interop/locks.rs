@@ -41,7 +41,7 @@ async fn holder_and_waiter(pair: &Pair, holder: &mut Agent, ttl: Duration) -> Ag
     send_lock(holder, ttl);
     holder.expect("acquired", WAIT_TIMEOUT).await;
     send_lock(&mut waiter, LONG_TTL);
-    pair.until_keys("locks/k", 2).await;
+    pair.wait_for_key_count("locks/k", 2).await;
     waiter
 }
 
@@ -64,7 +64,7 @@ async fn acquire_in_arrival_order(pair: Pair) {
     }
     for (ahead, agent) in agents.iter_mut().enumerate() {
         send_lock(agent, LONG_TTL);
-        pair.until_keys("locks/k", ahead + 1).await;
+        pair.wait_for_key_count("locks/k", ahead + 1).await;
     }
     let mut released = Duration::ZERO;
     for agent in &mut agents {
@@ -188,7 +188,7 @@ async fn two_contenders_of_one_client(pair: Pair) {
                 }));
             }
             queued += 1;
-            pair.until_keys("locks/k", queued).await;
+            pair.wait_for_key_count("locks/k", queued).await;
         }
     }
     let (mut token, mut released) = (0, Duration::ZERO);

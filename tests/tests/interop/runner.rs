@@ -59,7 +59,7 @@ impl Pair {
     }
 
     /// Waits until there are `count` keys below `{prefix}/{directory}/`.
-    pub(crate) async fn until_keys(&self, directory: &str, count: usize) {
+    pub(crate) async fn wait_for_key_count(&self, directory: &str, count: usize) {
         let (etcd, directory) = (self.server.client().await, format!("{}/{directory}/", self.prefix));
         let has_count = async || (fixtures::keys(&etcd, &directory).await.len() == count).then_some(());
         eventually(WAIT_TIMEOUT, &format!("{count} keys below {directory}"), has_count).await;
@@ -152,7 +152,7 @@ fn programs() -> Option<&'static [Program; 2]> {
         for (_, why) in &programs.missing {
             not_run("locks, elections, services and configuration shared with the Go package", why);
         }
-        programs.here.try_into().ok()
+        programs.available.try_into().ok()
     });
     PROGRAMS.as_ref()
 }
@@ -161,12 +161,12 @@ fn programs() -> Option<&'static [Program; 2]> {
 static ETCDS: LazyLock<Vec<Etcd>> = LazyLock::new(|| {
     let mut etcds = vec![Etcd::find().clone()];
     for line in ["3.6", "3.5"] {
-        match Etcd::of_line(line) {
+        match Etcd::of_release_line(line) {
             Ok(etcd) => etcds.push(etcd),
             Err(why) => not_run(&format!("the library on etcd {line}"), &why),
         }
     }
-    match Etcd::of_line("3.4") {
+    match Etcd::of_release_line("3.4") {
         Ok(etcd) => etcds.push(etcd),
         // etcd 3.4 cannot be built with Go, and not every machine has a package, so this is allowed in CI.
         Err(why) => skip_unsupported("the library on etcd 3.4", &why),

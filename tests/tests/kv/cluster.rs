@@ -92,7 +92,7 @@ async fn the_leases_of_all_clients_are_listed() {
 
 #[tokio::test]
 async fn a_raw_call_has_the_token_of_the_user_and_the_errors_of_the_library() {
-    let server = Server::restricted().await;
+    let server = Server::with_restricted_user().await;
     let client = client_of_user(&server).await;
     let key = client.key(["raw"]);
     server.grant(Permission::read_write(key.as_str())).await;

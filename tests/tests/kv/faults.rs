@@ -7,7 +7,7 @@ use gocore_etcd_tests::fixtures::client;
 use gocore_etcd_tests::{Proxy, Server, eventually};
 use tokio::time::timeout;
 
-use crate::fixtures::{WAIT_TIMEOUT, client_of, names, server_and_client};
+use crate::fixtures::{WAIT_TIMEOUT, client_of, key_names, server_and_client};
 
 const TIMEOUT: Duration = Duration::from_secs(1);
 /// How much later than its deadline a call may end on a busy machine.
@@ -82,7 +82,7 @@ async fn with_lost_response<T>(
     method: &str,
     call: impl Future<Output = Result<T>>,
 ) -> Result<T> {
-    let answers = async || server.metrics().await.sent_on(method);
+    let answers = async || server.metrics().await.messages_sent_on(method);
     let before = answers().await;
     proxy.hold_responses();
     let breaking = async {
@@ -114,7 +114,7 @@ async fn a_write_whose_response_was_lost_is_never_sent_again() {
         assert!(matches!(error.kind(), ErrorKind::Unavailable | ErrorKind::DeadlineExceeded), "{error}");
     }
     let written = client_of(&server).await.kv().list(Range::prefix("/")).await.expect("list");
-    assert_eq!(names(&written), ["/prev", "/put", "/txn"]);
+    assert_eq!(key_names(&written), ["/prev", "/put", "/txn"]);
     assert!(written.kvs.iter().all(|kv| kv.version == 1), "written once: {written:?}");
 }
 

@@ -13,7 +13,7 @@ pub(crate) async fn server_and_client() -> (Server, Client) {
 }
 
 /// Writes the keys in this order, each with its name as the value. Returns the revisions.
-pub(crate) async fn with_keys(client: &Client, keys: &[&str]) -> Vec<i64> {
+pub(crate) async fn put_keys(client: &Client, keys: &[&str]) -> Vec<i64> {
     let mut revisions = Vec::new();
     for key in keys {
         revisions.push(client.kv().put(*key, *key).await.expect("put"));
@@ -22,7 +22,7 @@ pub(crate) async fn with_keys(client: &Client, keys: &[&str]) -> Vec<i64> {
 }
 
 /// The keys of a listing as strings.
-pub(crate) fn names(listing: &Listing) -> Vec<&str> {
+pub(crate) fn key_names(listing: &Listing) -> Vec<&str> {
     listing.kvs.iter().map(|kv| std::str::from_utf8(&kv.key).expect("text")).collect()
 }
 

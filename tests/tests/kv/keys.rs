@@ -2,7 +2,7 @@
 
 use gocore_etcd_core::{ErrorKind, KeyValue, Range};
 
-use crate::fixtures::{expect_error, names, server_and_client, with_keys};
+use crate::fixtures::{expect_error, key_names, server_and_client, put_keys};
 
 #[tokio::test]
 async fn a_key_that_does_not_exist_is_none_and_after_a_put_it_is_there_with_its_history() {
@@ -84,12 +84,12 @@ async fn a_key_is_deleted_with_its_lease_unless_it_was_put_without_one_since() {
 async fn delete_returns_the_number_of_deleted_keys() {
     let (_server, client) = server_and_client().await;
     let kv = client.kv();
-    with_keys(&client, &["/a/1", "/a/2", "/a/3", "/ab", "/b"]).await;
+    put_keys(&client, &["/a/1", "/a/2", "/a/3", "/ab", "/b"]).await;
     assert_eq!(kv.delete("/nothing").await.expect("delete"), 0);
     assert_eq!(kv.delete("/a").await.expect("no prefix by accident"), 0);
     assert_eq!(kv.delete("/b").await.expect("delete"), 1);
     assert_eq!(kv.delete(Range::between("/a/2", "/a/3")).await.expect("without its end"), 1);
-    assert_eq!(names(&kv.list(Range::prefix("/")).await.expect("list")), ["/a/1", "/a/3", "/ab"]);
+    assert_eq!(key_names(&kv.list(Range::prefix("/")).await.expect("list")), ["/a/1", "/a/3", "/ab"]);
     assert_eq!(kv.delete(Range::prefix("/a/")).await.expect("delete"), 2);
-    assert_eq!(names(&kv.list(Range::prefix("/")).await.expect("list")), ["/ab"]);
+    assert_eq!(key_names(&kv.list(Range::prefix("/")).await.expect("list")), ["/ab"]);
 }

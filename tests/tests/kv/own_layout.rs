@@ -8,12 +8,12 @@ use gocore_etcd_core::{ErrorKind, KvView, PublishOptions, Range, RegistrationSta
 use gocore_etcd_tests::fixtures::{client, client_of_user};
 use gocore_etcd_tests::{Proxy, Server, eventually};
 
-use crate::fixtures::{WAIT_TIMEOUT, client_of, expect_error, names, server_and_client, with_keys};
+use crate::fixtures::{WAIT_TIMEOUT, client_of, expect_error, key_names, server_and_client, put_keys};
 
 const LONG_TTL: Duration = Duration::from_secs(60);
 
 async fn wait_for_view_keys(view: &KvView, wanted: &[&str]) {
-    eventually(WAIT_TIMEOUT, "the keys of the view", async || (names(&view.list()) == wanted).then_some(())).await;
+    eventually(WAIT_TIMEOUT, "the keys of the view", async || (key_names(&view.list()) == wanted).then_some(())).await;
 }
 
 #[tokio::test]
@@ -56,7 +56,7 @@ async fn a_view_keeps_its_keys_during_an_outage_and_catches_up_after_a_compactio
     let (server, other) = server_and_client().await;
     let proxy = Proxy::start(server.address());
     let ours = client([proxy.endpoint()]).await;
-    with_keys(&other, &["/w/1", "/w/2", "/x"]).await;
+    put_keys(&other, &["/w/1", "/w/2", "/x"]).await;
     let view = ours.kv().view(Range::prefix("/w/")).expect("view");
     let min_keys = 2;
     view.wait_synced(min_keys).await.expect("synced");
@@ -70,9 +70,9 @@ async fn a_view_keeps_its_keys_during_an_outage_and_catches_up_after_a_compactio
     // The age is how long changes may have been missing from the view.
     eventually(WAIT_TIMEOUT, "the age grows", async || (!view.age().is_zero()).then_some(())).await;
     other.kv().delete("/w/1").await.expect("delete");
-    let last = with_keys(&other, &["/w/3", "/x"]).await[1];
+    let last = put_keys(&other, &["/w/3", "/x"]).await[1];
     server.client().await.kv_client().compact(last, None).await.expect("compact");
-    assert_eq!(names(&view.list()), ["/w/1", "/w/2"]);
+    assert_eq!(key_names(&view.list()), ["/w/1", "/w/2"]);
     proxy.pass();
     wait_for_view_keys(&view, &["/w/2", "/w/3"]).await;
     eventually(WAIT_TIMEOUT, "it is current", async || view.age().is_zero().then_some(())).await;
@@ -106,7 +106,7 @@ async fn of_many_who_create_a_key_one_succeeds_and_those_who_wait_get_its_value(
 
 #[tokio::test]
 async fn waiting_for_keys_without_permission_fails() {
-    let server = Server::restricted().await;
+    let server = Server::with_restricted_user().await;
     let kv = client_of_user(&server).await.kv();
     expect_error(ErrorKind::PermissionDenied, kv.wait_for("/foreign", WAIT_TIMEOUT).await);
     expect_error(ErrorKind::PermissionDenied, kv.view("/foreign").expect("view").wait_synced(0).await);

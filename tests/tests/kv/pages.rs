@@ -2,7 +2,7 @@
 
 use gocore_etcd_core::{Client, ErrorKind, Listing, Order, Range};
 
-use crate::fixtures::{expect_error, names, server_and_client, with_keys};
+use crate::fixtures::{expect_error, key_names, server_and_client, put_keys};
 
 /// Reads all pages and returns them. After each one, writes a new key below `/p/`.
 async fn pages(client: &Client, range: Range) -> Vec<Listing> {
@@ -20,14 +20,14 @@ async fn pages(client: &Client, range: Range) -> Vec<Listing> {
 async fn the_pages_of_a_range_have_every_key_once_as_of_the_first_page() {
     let (_server, client) = server_and_client().await;
     let keys = ["/p/", "/p/a", "/p/a\0", "/p/a\0b", "/p/b", "/p/z", "/p0", "/q"];
-    with_keys(&client, &keys).await;
+    put_keys(&client, &keys).await;
     let prefix_keys = &keys[..6];
     for limit in [1, 2, 3, 5, 6, 7, 0] {
         for descending in [false, true] {
             client.kv().delete(Range::prefix("/p/new")).await.expect("delete");
             let range = Range::prefix("/p/").limit(limit);
             let read = pages(&client, if descending { range.descending() } else { range }).await;
-            let mut found: Vec<_> = read.iter().flat_map(names).collect();
+            let mut found: Vec<_> = read.iter().flat_map(key_names).collect();
             if descending {
                 found.reverse();
             }
@@ -41,15 +41,15 @@ async fn the_pages_of_a_range_have_every_key_once_as_of_the_first_page() {
 #[tokio::test]
 async fn pages_of_an_old_revision_and_of_all_keys_stay_at_their_revision() {
     let (_server, client) = server_and_client().await;
-    let revisions = with_keys(&client, &["/a", "/b", "/c", "/d"]).await;
+    let revisions = put_keys(&client, &["/a", "/b", "/c", "/d"]).await;
     let old = pages(&client, Range::prefix("").limit(2).at_revision(revisions[2])).await;
-    assert_eq!(old.iter().flat_map(names).collect::<Vec<_>>(), ["/a", "/b", "/c"]);
+    assert_eq!(old.iter().flat_map(key_names).collect::<Vec<_>>(), ["/a", "/b", "/c"]);
     client.kv().delete(Range::prefix("/p/")).await.expect("delete");
     let all = pages(&client, Range::prefix("").limit(1).keys_only()).await;
-    assert_eq!(all.iter().flat_map(names).collect::<Vec<_>>(), ["/a", "/b", "/c", "/d"]);
+    assert_eq!(all.iter().flat_map(key_names).collect::<Vec<_>>(), ["/a", "/b", "/c", "/d"]);
     let some = pages(&client, Range::between("/b", "\0").descending().limit(1)).await;
     assert_eq!(
-        some.iter().flat_map(names).collect::<Vec<_>>(),
+        some.iter().flat_map(key_names).collect::<Vec<_>>(),
         ["/p/new3", "/p/new2", "/p/new1", "/p/new0", "/d", "/c", "/b"]
     );
 }
@@ -57,7 +57,7 @@ async fn pages_of_an_old_revision_and_of_all_keys_stay_at_their_revision() {
 #[tokio::test]
 async fn a_range_sorted_by_creation_has_no_pages_and_a_page_belongs_to_its_range() {
     let (_server, client) = server_and_client().await;
-    with_keys(&client, &["/a", "/b", "/c"]).await;
+    put_keys(&client, &["/a", "/b", "/c"]).await;
     let range = Range::prefix("/").limit(1);
     for order in [Order::OldestCreated, Order::NewestCreated] {
         let sorted = range.clone().descending().order(order);
@@ -75,11 +75,11 @@ async fn a_range_sorted_by_creation_has_no_pages_and_a_page_belongs_to_its_range
 #[tokio::test]
 async fn the_last_order_that_is_set_counts() {
     let (_server, client) = server_and_client().await;
-    with_keys(&client, &["/b", "/a", "/c"]).await;
+    put_keys(&client, &["/b", "/a", "/c"]).await;
     let range = || Range::prefix("/");
     let list = async |range| client.kv().list(range).await.expect("list");
-    assert_eq!(names(&list(range().descending()).await), ["/c", "/b", "/a"]);
-    assert_eq!(names(&list(range().order(Order::OldestCreated).descending().limit(2)).await), ["/c", "/b"]);
-    assert_eq!(names(&list(range().descending().order(Order::OldestCreated)).await), ["/b", "/a", "/c"]);
-    assert_eq!(names(&list(range().descending().order(Order::Key)).await), ["/a", "/b", "/c"]);
+    assert_eq!(key_names(&list(range().descending()).await), ["/c", "/b", "/a"]);
+    assert_eq!(key_names(&list(range().order(Order::OldestCreated).descending().limit(2)).await), ["/c", "/b"]);
+    assert_eq!(key_names(&list(range().descending().order(Order::OldestCreated)).await), ["/b", "/a", "/c"]);
+    assert_eq!(key_names(&list(range().descending().order(Order::Key)).await), ["/a", "/b", "/c"]);
 }

@@ -2,7 +2,7 @@
 
 use gocore_etcd_core::{ErrorKind, Range};
 
-use crate::fixtures::{WAIT_TIMEOUT, expect_error, names, server_and_client, with_keys};
+use crate::fixtures::{WAIT_TIMEOUT, expect_error, key_names, server_and_client, put_keys};
 
 #[tokio::test]
 async fn a_put_returns_the_key_as_it_was_before() {
@@ -25,12 +25,12 @@ async fn a_put_returns_the_key_as_it_was_before() {
 async fn a_delete_returns_the_deleted_keys_with_their_values() {
     let (_server, client) = server_and_client().await;
     let kv = client.kv();
-    with_keys(&client, &["/a/1", "/a/2", "/b"]).await;
+    put_keys(&client, &["/a/1", "/a/2", "/b"]).await;
     let before = kv.list(Range::prefix("/a/")).await.expect("list");
     let deleted = kv.delete_with_prev(Range::prefix("/a/")).await.expect("delete");
     assert_eq!((&deleted.kvs, deleted.count, deleted.more), (&before.kvs, 2, false));
     let left = kv.list(Range::prefix("/")).await.expect("list");
-    assert_eq!((names(&left), left.revision), (vec!["/b"], deleted.revision));
+    assert_eq!((key_names(&left), left.revision), (vec!["/b"], deleted.revision));
     assert_eq!(kv.delete_with_prev("/a/1").await.expect("delete").kvs, [], "it was gone");
     expect_error(ErrorKind::InvalidArgument, kv.delete_with_prev(Range::prefix("/").limit(1)).await);
     assert_eq!(kv.list(Range::prefix("/")).await.expect("list").count, 1);

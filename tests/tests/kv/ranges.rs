@@ -2,20 +2,20 @@
 
 use gocore_etcd_core::{ErrorKind, Order, Range};
 
-use crate::fixtures::{expect_error, names, server_and_client, with_keys};
+use crate::fixtures::{expect_error, key_names, server_and_client, put_keys};
 
 #[tokio::test]
 async fn a_prefix_lists_what_begins_with_it_in_order_of_keys() {
     let (_server, client) = server_and_client().await;
-    with_keys(&client, &["/a/2", "/b", "/a/1", "/a", "/a/10", "/a0"]).await;
+    put_keys(&client, &["/a/2", "/b", "/a/1", "/a", "/a/10", "/a0"]).await;
     let kv = client.kv();
     let below = kv.list(Range::prefix("/a/")).await.expect("list");
-    assert_eq!(names(&below), ["/a/1", "/a/10", "/a/2"]);
+    assert_eq!(key_names(&below), ["/a/1", "/a/10", "/a/2"]);
     assert_eq!((below.count, below.more), (3, false));
-    assert_eq!(names(&kv.list(Range::prefix("/a")).await.expect("list")), ["/a", "/a/1", "/a/10", "/a/2", "/a0"]);
-    assert_eq!(names(&kv.list(Range::between("/a/1", "/a/2")).await.expect("list")), ["/a/1", "/a/10"]);
-    assert_eq!(names(&kv.list(Range::between("/a/2", "\0")).await.expect("to the end")), ["/a/2", "/a0", "/b"]);
-    assert_eq!(names(&kv.list(Range::key("/a")).await.expect("one")), ["/a"]);
+    assert_eq!(key_names(&kv.list(Range::prefix("/a")).await.expect("list")), ["/a", "/a/1", "/a/10", "/a/2", "/a0"]);
+    assert_eq!(key_names(&kv.list(Range::between("/a/1", "/a/2")).await.expect("list")), ["/a/1", "/a/10"]);
+    assert_eq!(key_names(&kv.list(Range::between("/a/2", "\0")).await.expect("to the end")), ["/a/2", "/a0", "/b"]);
+    assert_eq!(key_names(&kv.list(Range::key("/a")).await.expect("one")), ["/a"]);
     let empty = kv.list(Range::prefix("/nothing/")).await.expect("list");
     assert_eq!((empty.kvs.len(), empty.count, empty.more), (0, 0, false));
     assert!(empty.revision >= below.revision);
@@ -25,10 +25,10 @@ async fn a_prefix_lists_what_begins_with_it_in_order_of_keys() {
 async fn what_is_below_a_key_is_neither_the_key_nor_what_begins_like_it() {
     let (_server, client) = server_and_client().await;
     let keys = ["user/1", "user/1/a", "user/1/b/c", "user/10", "user/10/a", "other"].map(|key| client.key([key]));
-    with_keys(&client, &keys.each_ref().map(String::as_str)).await;
+    put_keys(&client, &keys.each_ref().map(String::as_str)).await;
     let below = async |parts: &[&str]| client.kv().list(client.below(parts.iter().copied())).await.expect("list");
     for parts in [&["user", "1"][..], &["user", "1", ""], &["/user/1/"]] {
-        assert_eq!(names(&below(parts).await), keys[1..3], "{parts:?}");
+        assert_eq!(key_names(&below(parts).await), keys[1..3], "{parts:?}");
     }
     assert_eq!(below(&[]).await.count, 6, "all of the prefix");
 }
@@ -36,14 +36,14 @@ async fn what_is_below_a_key_is_neither_the_key_nor_what_begins_like_it() {
 #[tokio::test]
 async fn a_listing_may_be_limited_or_omit_values_or_keys_and_counts_all_keys() {
     let (_server, client) = server_and_client().await;
-    let revisions = with_keys(&client, &["/a", "/b", "/c"]).await;
+    let revisions = put_keys(&client, &["/a", "/b", "/c"]).await;
     let kv = client.kv();
     for (limit, expected, more) in [(1, 1, true), (2, 2, true), (3, 3, false), (4, 3, false), (0, 3, false)] {
         let listing = kv.list(Range::prefix("/").limit(limit)).await.expect("list");
         assert_eq!((listing.kvs.len(), listing.more, listing.count), (expected, more, 3), "limit {limit}");
     }
     let keys = kv.list(Range::prefix("/").keys_only()).await.expect("list");
-    assert_eq!(names(&keys), ["/a", "/b", "/c"]);
+    assert_eq!(key_names(&keys), ["/a", "/b", "/c"]);
     assert!(keys.kvs.iter().all(|kv| kv.value.is_empty()));
     assert_eq!(keys.kvs.iter().map(|kv| kv.mod_revision).collect::<Vec<_>>(), revisions, "their history is there");
     let count = kv.list(Range::prefix("/").count_only()).await.expect("count");
@@ -53,17 +53,17 @@ async fn a_listing_may_be_limited_or_omit_values_or_keys_and_counts_all_keys() {
 #[tokio::test]
 async fn an_order_by_creation_and_a_limit_find_the_oldest_and_the_newest() {
     let (_server, client) = server_and_client().await;
-    let revisions = with_keys(&client, &["/c", "/a", "/b"]).await;
+    let revisions = put_keys(&client, &["/c", "/a", "/b"]).await;
     let kv = client.kv();
     kv.put("/c", "changed").await.expect("a change is no creation");
     let oldest = kv.list(Range::prefix("/").order(Order::OldestCreated)).await.expect("list");
-    assert_eq!(names(&oldest), ["/c", "/a", "/b"]);
+    assert_eq!(key_names(&oldest), ["/c", "/a", "/b"]);
     let newest = kv.list(Range::prefix("/").order(Order::NewestCreated).limit(1)).await.expect("list");
-    assert_eq!((names(&newest), newest.more, newest.count), (vec!["/b"], true, 3));
+    assert_eq!((key_names(&newest), newest.more, newest.count), (vec!["/b"], true, 3));
     let until = kv.list(Range::prefix("/").created_until(revisions[1])).await.expect("list");
-    assert_eq!(names(&until), ["/a", "/c"]);
+    assert_eq!(key_names(&until), ["/a", "/c"]);
     let before = Range::prefix("/").created_until(revisions[1]).order(Order::NewestCreated).limit(1);
-    assert_eq!(names(&kv.list(before).await.expect("list")), ["/a"], "the predecessor of a contender is found so");
+    assert_eq!(key_names(&kv.list(before).await.expect("list")), ["/a"], "the predecessor of a contender is found so");
 }
 
 #[tokio::test]

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use gocore_etcd_core::{Cmp, Compare, ErrorKind, Kv, Op, OpResult, Range, Txn};
 
-use crate::fixtures::{client_of, expect_error, server_and_client, with_keys};
+use crate::fixtures::{client_of, expect_error, server_and_client, put_keys};
 
 /// Whether a condition holds, according to etcd.
 async fn holds(kv: &Kv, compare: Compare) -> bool {
@@ -37,7 +37,7 @@ async fn success_and_otherwise_give_one_result_for_each_operation_in_order() {
 async fn a_nested_transaction_has_its_own_conditions_and_does_not_fail_the_outer_one() {
     let (_server, client) = server_and_client().await;
     let kv = client.kv();
-    with_keys(&client, &["/k"]).await;
+    put_keys(&client, &["/k"]).await;
     let inner = Txn::new().when(Compare::absent("/k")).then(Op::put("/a", "no")).otherwise(Op::put("/b", "yes"));
     let txn = Txn::new().then(Op::put("/outer", "v")).then(Op::Txn(inner)).then(Op::delete("/k"));
     let done = kv.commit(txn).await.expect("commit");
@@ -45,7 +45,7 @@ async fn a_nested_transaction_has_its_own_conditions_and_does_not_fail_the_outer
     assert!(done.succeeded && !inner.succeeded);
     assert_eq!(inner.results, [OpResult::Put]);
     let all = kv.list(Range::prefix("/")).await.expect("list");
-    assert_eq!(crate::fixtures::names(&all), ["/b", "/outer"]);
+    assert_eq!(crate::fixtures::key_names(&all), ["/b", "/outer"]);
     assert!(all.kvs.iter().all(|kv| kv.mod_revision == done.revision), "all in one revision");
 }
 
@@ -89,7 +89,7 @@ async fn every_comparison_has_the_documented_result() {
 async fn a_compare_of_a_range_holds_when_it_holds_for_every_key_in_it() {
     let (_server, client) = server_and_client().await;
     let kv = client.kv();
-    let revisions = with_keys(&client, &["/a/1", "/a/2", "/b"]).await;
+    let revisions = put_keys(&client, &["/a/1", "/a/2", "/b"]).await;
     // `until` sets the end of the range, which is exclusive.
     let unchanged_since = |revision: i64| Compare::mod_revision("/a/", Cmp::Less, revision + 1).until("/a0");
     assert!(holds(&kv, unchanged_since(revisions[1])).await);

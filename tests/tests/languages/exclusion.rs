@@ -7,7 +7,7 @@ use std::time::Duration;
 use gocore_etcd_tests::Cluster;
 use serde_json::json;
 
-use crate::fixtures::{WAIT_TIMEOUT, agent, programs, send};
+use crate::fixtures::{WAIT_TIMEOUT, agent, agent_programs, send};
 
 const TTL: Duration = Duration::from_secs(20);
 const INCREMENTS: usize = 20;
@@ -17,7 +17,7 @@ const INCREMENTS: usize = 20;
 async fn programs_in_every_language_at_different_members_lose_no_update() {
     let cluster = Cluster::start(3).await;
     let (mut agents, mut endpoints) = (Vec::new(), cluster.endpoints());
-    for program in programs() {
+    for program in agent_programs() {
         // Each process uses another member first.
         endpoints.rotate_left(1);
         agents.push(agent(program, "/go-core", &endpoints).await);

@@ -14,14 +14,14 @@ pub(crate) const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The agent programs, one per language, built once for all tests of this process. An agent uses the library as a
 /// test tells it in JSON commands, and reports events.
-pub(crate) fn programs() -> &'static [Program] {
+pub(crate) fn agent_programs() -> &'static [Program] {
     static PROGRAMS: LazyLock<Vec<Program>> = LazyLock::new(|| {
         let (agent, library) = (env!("CARGO_BIN_EXE_agent").into(), built_for_tests("libgocore_etcd.so"));
         let programs = Programs::make(&Artifacts { agent, library }).unwrap_or_else(|why| panic!("{why:#}"));
         for (language, why) in &programs.missing {
             not_run(&format!("the agent in {}", language.name()), why);
         }
-        programs.here
+        programs.available
     });
     &PROGRAMS
 }

@@ -15,7 +15,7 @@ use gocore_etcd_tests::{Agent, Cluster, Etcd, Proxy, eventually, not_checked, se
 use serde_json::json;
 use tokio::time::{sleep, timeout};
 
-use crate::fixtures::{agent, programs};
+use crate::fixtures::{agent, agent_programs};
 
 const TTL: Duration = Duration::from_secs(2);
 /// How long it may take until a candidate leads. It allows for a TTL, an election among etcd's members, which restarts
@@ -143,7 +143,7 @@ async fn there_are_never_two_leaders_and_an_observer_sees_each_despite_faults() 
     let observer = client(network.iter().map(Proxy::endpoint)).await;
     let seen = spawn_observer(&observer);
     let mut candidates = Vec::new();
-    for program in programs() {
+    for program in agent_programs() {
         candidates.push(Candidate::begin(&cluster, program, 0).await);
     }
 

@@ -12,7 +12,7 @@ use serde_json::json;
 use tokio::task::JoinHandle;
 use tokio::time::{sleep, timeout};
 
-use crate::fixtures::{WAIT_TIMEOUT, agent, is_held, programs, reports_held, send, send_lock};
+use crate::fixtures::{WAIT_TIMEOUT, agent, is_held, agent_programs, reports_held, send, send_lock};
 
 const TTL: Duration = Duration::from_secs(2);
 /// The timeout until the server has deleted the lock's key, on a busy machine.
@@ -38,7 +38,7 @@ async fn a_holder_in_a_black_hole_knows_before_the_server_gives_the_lock_away() 
     let server = Server::plain().await;
     let mut rng = seed::rng("black hole");
     // The fault begins at any moment between two renewals.
-    let moments = programs().iter().map(|program| (program, TTL.mul_f64(rng.f64())));
+    let moments = agent_programs().iter().map(|program| (program, TTL.mul_f64(rng.f64())));
     let verdicts = join_all(moments.map(async |(program, moment)| {
         let proxy = Proxy::start(server.address());
         let (mut holder, deleted) = holder(program, proxy.endpoint(), &server).await;
@@ -65,7 +65,7 @@ async fn a_holder_in_a_black_hole_knows_before_the_server_gives_the_lock_away() 
 #[tokio::test]
 async fn a_holder_that_was_stopped_for_its_ttl_reports_the_loss_at_once() {
     let server = Server::plain().await;
-    join_all(programs().iter().map(async |program| {
+    join_all(agent_programs().iter().map(async |program| {
         let (mut holder, deleted) = holder(program, server.endpoint(), &server).await;
         assert!(is_held(&mut holder).await, "{:?}: nothing has happened yet", program.language);
         holder.freeze();

@@ -8,7 +8,7 @@ use gocore_etcd_tests::fixtures::{event_time, keys};
 use gocore_etcd_tests::{Agent, Server, clock, eventually, not_run};
 use serde_json::json;
 
-use crate::fixtures::{WAIT_TIMEOUT, agent, programs, send, send_lock};
+use crate::fixtures::{WAIT_TIMEOUT, agent, agent_programs, send, send_lock};
 
 const TTL: Duration = Duration::from_secs(60);
 
@@ -24,7 +24,7 @@ async fn unlock(agent: &mut Agent) -> Duration {
 async fn the_lock_of_the_go_package_and_readers_in_every_language_exclude_each_other() {
     let built = Artifacts { agent: env!("CARGO_BIN_EXE_agent").into(), library: built_for_tests("libgocore_etcd.so") };
     let go = Programs::of(&[Language::Go], &built).unwrap_or_else(|why| panic!("{why:#}"));
-    let Some(go) = go.here.first() else { return not_run("readers beside the Go package", &go.missing[0].1) };
+    let Some(go) = go.available.first() else { return not_run("readers beside the Go package", &go.missing[0].1) };
     let server = Server::plain().await;
     let (etcd, endpoints) = (server.client().await, [server.endpoint()]);
     let until_contenders = async |count: usize| {
@@ -33,7 +33,7 @@ async fn the_lock_of_the_go_package_and_readers_in_every_language_exclude_each_o
     };
     let mut writer = agent(go, "/go-core", &endpoints).await;
     let mut readers = Vec::new();
-    for program in programs() {
+    for program in agent_programs() {
         readers.push(agent(program, "/go-core", &endpoints).await);
     }
 

@@ -10,7 +10,7 @@ use gocore_etcd_tests::fixtures::client_of;
 use gocore_etcd_tests::{Agent, Proxy, Server};
 use serde_json::json;
 
-use crate::fixtures::{WAIT_TIMEOUT, programs, send};
+use crate::fixtures::{WAIT_TIMEOUT, agent_programs, send};
 
 #[tokio::test]
 async fn a_killed_program_in_each_language_starts_from_its_cache_while_etcd_is_unavailable() {
@@ -30,13 +30,13 @@ async fn a_killed_program_in_each_language_starts_from_its_cache_while_etcd_is_u
         assert_eq!(agent.expect("picked", WAIT_TIMEOUT).await.body["address"], "10.0.0.5:80");
         agent
     };
-    let caches: Vec<_> = programs().iter().map(|_| tempfile::tempdir().expect("a directory")).collect();
-    let started = join_all(programs().iter().zip(&caches).map(|(program, cache)| run(program, cache.path()))).await;
+    let caches: Vec<_> = agent_programs().iter().map(|_| tempfile::tempdir().expect("a directory")).collect();
+    let started = join_all(agent_programs().iter().zip(&caches).map(|(program, cache)| run(program, cache.path()))).await;
     for (agent, cache) in started.into_iter().zip(&caches) {
         kill_when_cached(agent, cache.path()).await;
     }
     proxy.black_hole();
-    join_all(programs().iter().zip(&caches).map(|(program, cache)| run(program, cache.path()))).await;
+    join_all(agent_programs().iter().zip(&caches).map(|(program, cache)| run(program, cache.path()))).await;
     registration.deregister().await.expect("deregister");
 }
 

@@ -11,7 +11,7 @@ use gocore_etcd_tests::fixtures::granted_ttl;
 use tokio::time::timeout;
 
 use crate::fixtures::{WAIT_TIMEOUT, client_of};
-use crate::lock_or_election::{KINDS, Kind, for_both};
+use crate::lock_or_election::{KINDS, Kind, for_lock_and_election};
 
 const TTL: Duration = Duration::from_secs(10);
 
@@ -19,9 +19,9 @@ const TTL: Duration = Duration::from_secs(10);
 async fn what_was_acquired_is_held_until_it_is_released_or_dropped() {
     let server = Server::plain().await;
     let (client, etcd) = (client_of(&server).await, server.client().await);
-    for_both(async |kind| {
+    for_lock_and_election(async |kind| {
         let owned = kind.acquire(&client, "/jobs/cleanup/", TTL).await.expect("free");
-        assert_eq!(format!("{}/", owned.key()), kind.queue("jobs/cleanup"));
+        assert_eq!(format!("{}/", owned.key()), kind.queue_prefix("jobs/cleanup"));
         assert!(owned.is_held() && owned.token() > 0);
         assert_eq!(kind.contenders(&etcd, "jobs/cleanup").await.len(), 1);
         owned.release().await.expect("release");
@@ -45,12 +45,12 @@ async fn the_default_ttl_is_30_s_for_a_lock_and_15_s_for_a_candidate() {
     let (client, etcd) = (client_of(&server).await, server.client().await);
     let _candidacy = client.candidacy("background", "me", Duration::ZERO).expect("candidacy");
     Kind::Election.until_contenders(&etcd, "background", 1).await;
-    assert_eq!(granted_ttl(&etcd, &Kind::Election.queue("background")).await, Duration::from_secs(15));
+    assert_eq!(granted_ttl(&etcd, &Kind::Election.queue_prefix("background")).await, Duration::from_secs(15));
     for (kind, default) in [(Kind::Lock, 30), (Kind::Election, 15)] {
         let _owned = kind.acquire(&client, "k", Duration::ZERO).await.expect("free");
         let _tried = kind.try_acquire(&client, "tried", Duration::ZERO).await.expect("try").expect("free");
         for key in ["k", "tried"] {
-            assert_eq!(granted_ttl(&etcd, &kind.queue(key)).await, Duration::from_secs(default));
+            assert_eq!(granted_ttl(&etcd, &kind.queue_prefix(key)).await, Duration::from_secs(default));
         }
     }
     assert_eq!((DEFAULT_LOCK_TTL.as_secs(), DEFAULT_ELECTION_TTL.as_secs()), (30, 15));
@@ -77,7 +77,7 @@ async fn try_acquire_fails_without_a_write_while_there_is_an_owner() {
 async fn try_acquire_succeeds_right_after_the_same_client_has_dropped_its_lock_or_leadership() {
     let server = Server::plain().await;
     let client = client_of(&server).await;
-    for_both(async |kind| {
+    for_lock_and_election(async |kind| {
         for round in 0..30 {
             assert!(kind.try_acquire(&client, "k", TTL).await.expect("try").is_some(), "refused in round {round}");
         }
@@ -89,7 +89,7 @@ async fn try_acquire_succeeds_right_after_the_same_client_has_dropped_its_lock_o
 async fn try_acquire_waits_for_a_release_of_the_same_client_that_is_in_flight() {
     let server = Server::plain().await;
     let client = client_of(&server).await;
-    for_both(async |kind| {
+    for_lock_and_election(async |kind| {
         let mut owner = kind.acquire(&client, "k", TTL).await.expect("free");
         for round in 0..30 {
             let (released, next) = tokio::join!(biased; owner.release(), kind.try_acquire(&client, "k", TTL));
@@ -104,7 +104,7 @@ async fn try_acquire_waits_for_a_release_of_the_same_client_that_is_in_flight() 
 async fn a_guarded_write_of_an_earlier_owner_is_refused() {
     let server = Server::plain().await;
     let client = client_of(&server).await;
-    for_both(async |kind| {
+    for_lock_and_election(async |kind| {
         let data = format!("/data/{kind:?}");
         let first = kind.acquire(&client, "k", TTL).await.expect("free");
         first.put(&data, "first").await.expect("held");
@@ -117,7 +117,7 @@ async fn a_guarded_write_of_an_earlier_owner_is_refused() {
         assert_eq!(client.kv().get(data).await.expect("get").expect("there").value, b"second");
         // The key is deleted before its owner watches it, so that only etcd can refuse the write.
         let deleted = kind.acquire(&client, "deleted", TTL).await.expect("free");
-        client.kv().delete(Range::prefix(kind.queue("deleted"))).await.expect("delete");
+        client.kv().delete(Range::prefix(kind.queue_prefix("deleted"))).await.expect("delete");
         assert_eq!(deleted.put("/data", "stale").await.expect_err("refused by etcd").kind(), ErrorKind::Lost);
     })
     .await;

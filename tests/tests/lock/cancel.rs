@@ -7,7 +7,7 @@ use gocore_etcd_tests::Server;
 use gocore_etcd_tests::fixtures::{dropped_at_every_await, poll_at_most};
 
 use crate::fixtures::{SHORT_WAIT, client_of};
-use crate::lock_or_election::for_both;
+use crate::lock_or_election::for_lock_and_election;
 
 const TTL: Duration = Duration::from_secs(20);
 
@@ -17,7 +17,7 @@ async fn an_attempt_or_a_waiter_dropped_at_any_await_leaves_nothing_behind() {
     let (other, etcd, warm) = (client_of(&server).await, server.client().await, client_of(&server).await);
     // With this lock, `warm` already has a session. A "cold" client is new and must create one first.
     let _neighbour = warm.lock("neighbour", TTL).await.expect("lock");
-    for_both(async |kind| {
+    for_lock_and_election(async |kind| {
         let nothing_is_left = async || {
             kind.until_contenders(&etcd, "k", 0).await;
             kind.until_free(&other, "k", TTL).await;
@@ -41,7 +41,7 @@ async fn an_attempt_or_a_waiter_dropped_at_any_await_leaves_nothing_behind() {
 async fn a_release_dropped_at_any_await_is_finished_in_the_background() {
     let server = Server::plain().await;
     let (etcd, client) = (server.client().await, client_of(&server).await);
-    for_both(async |kind| {
+    for_lock_and_election(async |kind| {
         for polls in 0..6 {
             let owned = kind.acquire(&client, "k", TTL).await.expect("free");
             let released = poll_at_most(owned.release(), polls, SHORT_WAIT).await;

@@ -7,7 +7,7 @@ use gocore_etcd_core::{Error, ErrorKind, LossReason};
 use gocore_etcd_tests::Server;
 
 use crate::fixtures::client_of;
-use crate::lock_or_election::{Ownership, for_both, outcome};
+use crate::lock_or_election::{Ownership, for_lock_and_election, acquisition_result};
 
 const TTL: Duration = Duration::from_secs(20);
 
@@ -15,7 +15,7 @@ const TTL: Duration = Duration::from_secs(20);
 async fn closing_a_client_releases_everything_at_once_and_later_calls_fail_with_closed() {
     let server = Server::plain().await;
     let (other, etcd) = (client_of(&server).await, server.client().await);
-    for_both(async |kind| {
+    for_lock_and_election(async |kind| {
         let ours = client_of(&server).await;
         let held = kind.acquire(&ours, "k", TTL).await.expect("free");
         let waiter = kind.spawn_acquire(&ours, "k", TTL);
@@ -26,8 +26,8 @@ async fn closing_a_client_releases_everything_at_once_and_later_calls_fail_with_
         assert!(!held.is_held());
         assert_eq!(held.loss_reason(), Some(LossReason::Closed));
         let closed = |error: Error| assert_eq!(error.kind(), ErrorKind::Closed, "{error}");
-        closed(outcome(waiter).await.expect_err("the waiter"));
-        assert!(outcome(next).await.expect("its turn, long before a TTL").is_held());
+        closed(acquisition_result(waiter).await.expect_err("the waiter"));
+        assert!(acquisition_result(next).await.expect("its turn, long before a TTL").is_held());
         closed(held.release().await.expect_err("release"));
         closed(held.put("k", "v").await.expect_err("put"));
         if let Ownership::Leadership(leadership) = held {

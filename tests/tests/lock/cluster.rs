@@ -7,8 +7,8 @@ use gocore_etcd_core::Client;
 use gocore_etcd_tests::{Cluster, eventually};
 use tokio::time::{Instant, sleep_until};
 
-use crate::fixtures::{WAIT_TIMEOUT, client, still_owns};
-use crate::lock_or_election::{KINDS, Kind, outcome};
+use crate::fixtures::{WAIT_TIMEOUT, client, assert_still_owns};
+use crate::lock_or_election::{KINDS, Kind, acquisition_result};
 
 const TTL: Duration = Duration::from_secs(10);
 
@@ -26,7 +26,7 @@ async fn owners_and_waiters_outlive_every_member_and_every_leader_for_longer_tha
     }
     let assert_all_still_owned = async || {
         for (token, owned) in &ownerships {
-            still_owns(owned, *token).await;
+            assert_still_owns(owned, *token).await;
         }
     };
     // Each member is killed once, including the leader and those that serve the clients.
@@ -42,9 +42,9 @@ async fn owners_and_waiters_outlive_every_member_and_every_leader_for_longer_tha
     sleep_until(start_time + TTL + TTL / 5).await;
     assert_all_still_owned().await;
     for ((token, owned), waiter) in ownerships.iter().zip(waiters) {
-        assert!(!waiter.is_finished(), "the waiter does not wait: {:?}", outcome(waiter).await);
+        assert!(!waiter.is_finished(), "the waiter does not wait: {:?}", acquisition_result(waiter).await);
         owned.release().await.expect("release");
-        let next = outcome(waiter).await.expect("the waiter has kept its place");
+        let next = acquisition_result(waiter).await.expect("the waiter has kept its place");
         assert!(next.is_held() && next.token() > *token);
     }
 }
@@ -83,7 +83,7 @@ async fn a_member_that_lags_behind_is_not_asked_whose_turn_it_is() {
     let watches = async || (metrics(leader).await.watchers() > watchers_before).then_some(());
     eventually(WAIT_TIMEOUT, "it watches its predecessor", watches).await;
     held.unlock().await.expect("unlock");
-    let owned = outcome(waiter).await.expect("its turn");
+    let owned = acquisition_result(waiter).await.expect("its turn");
     // This member would be asked next, but it knows neither of the release nor of the waiter.
     assert_eq!(metrics(lagging).await.requests_of("Txn"), before.requests_of("Txn"));
     assert!(owned.is_held());

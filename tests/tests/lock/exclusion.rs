@@ -7,7 +7,7 @@ use gocore_etcd_tests::Server;
 use tokio::time::timeout;
 
 use crate::fixtures::{SHORT_WAIT, client_of};
-use crate::lock_or_election::{for_both, outcome};
+use crate::lock_or_election::{for_lock_and_election, acquisition_result};
 
 const TTL: Duration = Duration::from_secs(20);
 
@@ -20,7 +20,7 @@ async fn contenders_acquire_in_order_of_arrival_with_increasing_fencing_tokens_a
     for _ in 0..CLIENTS {
         clients.push(client_of(&server).await);
     }
-    for_both(async |kind| {
+    for_lock_and_election(async |kind| {
         let mut owned = kind.acquire(&clients[0], "k", TTL).await.expect("free");
         let mut queue = Vec::new();
         // Each client queues twice, interleaved. Its second contender has another key with the same lease.
@@ -38,9 +38,9 @@ async fn contenders_acquire_in_order_of_arrival_with_increasing_fencing_tokens_a
         for (turn, waiter) in queue.into_iter().enumerate() {
             let before = owned.token();
             owned.release().await.expect("release");
-            owned = outcome(waiter).await.unwrap_or_else(|error| panic!("turn {turn}: {error}"));
+            owned = acquisition_result(waiter).await.unwrap_or_else(|error| panic!("turn {turn}: {error}"));
             assert!(owned.is_held() && owned.token() > before, "turn {turn}");
-            let oldest = Range::prefix(kind.queue("k")).order(Order::OldestCreated).limit(1);
+            let oldest = Range::prefix(kind.queue_prefix("k")).order(Order::OldestCreated).limit(1);
             let oldest = clients[0].kv().list(oldest).await.expect("list").kvs;
             assert_eq!(
                 oldest[0].create_revision,

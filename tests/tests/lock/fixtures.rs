@@ -12,12 +12,12 @@ use crate::lock_or_election::Ownership;
 pub(crate) use gocore_etcd_tests::fixtures::{SHORT_WAIT, WAIT_TIMEOUT, client, client_of};
 
 /// A client behind a proxy, with a short request timeout, so that a response soon counts as lost.
-pub(crate) async fn with_short_timeout(proxy: &Proxy, request_timeout: Duration) -> Client {
+pub(crate) async fn client_with_short_timeout(proxy: &Proxy, request_timeout: Duration) -> Client {
     Client::connect(ClientConfig::new([proxy.endpoint()]).request_timeout(request_timeout)).await.expect("connect")
 }
 
 /// Waits until at least `watches` watches are open.
-pub(crate) async fn until_watched(server: &Server, watches: u64) {
+pub(crate) async fn wait_for_watch_count(server: &Server, watches: u64) {
     let watched = async || (server.metrics().await.watchers() >= watches).then_some(());
     eventually(WAIT_TIMEOUT, "the watches are open", watched).await;
 }
@@ -44,7 +44,7 @@ pub(crate) async fn compact(etcd: &etcd_client::Client, revision: i64) {
 }
 
 /// Checks that the same owner still holds the lock or leadership, both locally and in etcd.
-pub(crate) async fn still_owns(owned: &Ownership, fencing_token: i64) {
+pub(crate) async fn assert_still_owns(owned: &Ownership, fencing_token: i64) {
     assert!(owned.is_held(), "it was lost: {:?}", owned.loss_reason());
     assert!(timeout(Duration::ZERO, owned.loss()).await.is_err(), "no loss was reported");
     assert_eq!(owned.token(), fencing_token);

@@ -8,7 +8,7 @@ use gocore_etcd_tests::Server;
 use tokio::time::timeout;
 
 use crate::fixtures::{WAIT_TIMEOUT, client_of, lease_of, put};
-use crate::lock_or_election::{for_both, outcome};
+use crate::lock_or_election::{for_lock_and_election, acquisition_result};
 
 const TTL: Duration = Duration::from_secs(30);
 
@@ -17,8 +17,8 @@ async fn keys_of_longer_names_and_odd_ones_are_not_waited_for() {
     let server = Server::plain().await;
     let (ours, etcd) = (client_of(&server).await, server.client().await);
     let odd: [&[u8]; 8] = [b"1/x", b"1/2/3", b"/", b"//", b"x/", b"\0/\0", b"\xff\xfe/\x80", b"/67"];
-    for_both(async |kind| {
-        let queue = kind.queue("jobs");
+    for_lock_and_election(async |kind| {
+        let queue = kind.queue_prefix("jobs");
         let longer_name = kind.acquire(&ours, "jobs/1", TTL).await.expect("free");
         for suffix in odd {
             put(&etcd, [queue.as_bytes(), suffix].concat(), "no contender", 0).await;
@@ -36,7 +36,7 @@ async fn keys_of_longer_names_and_odd_ones_are_not_waited_for() {
         // A newer key of a longer name may come between the waiter and its predecessor.
         put(&etcd, format!("{queue}1/newer"), "", 0).await;
         owned.release().await.expect("release");
-        outcome(waiter).await.expect("its turn").release().await.expect("release");
+        acquisition_result(waiter).await.expect("its turn").release().await.expect("release");
         assert!(kind.try_acquire(&ours, "jobs", TTL).await.expect("try").is_some(), "free");
     })
     .await;
@@ -47,9 +47,9 @@ async fn a_contender_of_any_name_and_value_is_waited_for_no_longer_than_its_own_
     let server = Server::plain().await;
     let (ours, etcd) = (client_of(&server).await, server.client().await);
     let odd: [&[u8]; 6] = [b"x", b"\xff\xfe\x80", b"\0", b"-1", b"deadbeef-zz", "ä".as_bytes()];
-    for_both(async |kind| {
+    for_lock_and_election(async |kind| {
         for suffix in odd {
-            put(&etcd, [kind.queue("jobs").as_bytes(), suffix].concat(), "{\"any\": [value", 2).await;
+            put(&etcd, [kind.queue_prefix("jobs").as_bytes(), suffix].concat(), "{\"any\": [value", 2).await;
         }
         assert!(kind.try_acquire(&ours, "jobs", TTL).await.expect("try").is_none(), "they hold it");
         let acquired =
@@ -64,17 +64,17 @@ async fn a_contender_of_any_name_and_value_is_waited_for_no_longer_than_its_own_
 async fn a_foreign_key_with_the_name_that_ours_would_get_is_an_ordinary_contender() {
     let server = Server::plain().await;
     let (ours, etcd) = (client_of(&server).await, server.client().await);
-    for_both(async |kind| {
+    for_lock_and_election(async |kind| {
         let lease_holder = kind.acquire(&ours, "warm", TTL).await.expect("free");
         let lease = lease_of(&kind.contenders(&etcd, "warm").await[0]);
-        let name = format!("{}{lease:x}", kind.queue("jobs"));
+        let name = format!("{}{lease:x}", kind.queue_prefix("jobs"));
         put(&etcd, name.as_str(), "squatter", 0).await;
         assert!(kind.try_acquire(&ours, "jobs", TTL).await.expect("try").is_none());
         let waiter = kind.spawn_acquire(&ours, "jobs", TTL);
         kind.until_contenders(&etcd, "jobs", 2).await;
         assert!(!waiter.is_finished());
         etcd.kv_client().delete(name.as_str(), None).await.expect("delete");
-        let owned = outcome(waiter).await.expect("its turn");
+        let owned = acquisition_result(waiter).await.expect("its turn");
         owned.put("/data", "guarded by the name it got instead").await.expect("held");
         owned.release().await.expect("release");
         assert_eq!(kind.contenders(&etcd, "jobs").await, Vec::<String>::new());
@@ -87,7 +87,7 @@ async fn a_foreign_key_with_the_name_that_ours_would_get_is_an_ordinary_contende
 async fn a_value_put_over_our_key_changes_nothing() {
     let server = Server::plain().await;
     let (ours, etcd) = (client_of(&server).await, server.client().await);
-    for_both(async |kind| {
+    for_lock_and_election(async |kind| {
         let owned = kind.acquire(&ours, "k", TTL).await.expect("free");
         let waiter = kind.spawn_acquire(&ours, "k", TTL);
         kind.until_contenders(&etcd, "k", 2).await;
@@ -96,7 +96,7 @@ async fn a_value_put_over_our_key_changes_nothing() {
         owned.put("/data", "mine").await.expect("still the owner");
         assert!(owned.is_held() && !waiter.is_finished());
         owned.release().await.expect("release");
-        assert!(outcome(waiter).await.expect("its turn").is_held());
+        assert!(acquisition_result(waiter).await.expect("its turn").is_held());
     })
     .await;
 }

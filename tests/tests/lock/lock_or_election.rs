@@ -21,7 +21,7 @@ pub(crate) enum Kind {
 pub(crate) const KINDS: [Kind; 2] = [Kind::Lock, Kind::Election];
 
 /// Runs a test for a lock and for an election at the same time.
-pub(crate) async fn for_both(test: impl AsyncFn(Kind)) {
+pub(crate) async fn for_lock_and_election(test: impl AsyncFn(Kind)) {
     let run_reporting_kind = async |kind| {
         // Boxed because the futures of tests are large.
         if let Err(panic) = Box::pin(AssertUnwindSafe(test(kind)).catch_unwind()).await {
@@ -56,19 +56,19 @@ impl Kind {
     }
 
     /// The prefix of the contenders' keys, below the default prefix.
-    pub(crate) fn queue(self, key: &str) -> String {
+    pub(crate) fn queue_prefix(self, key: &str) -> String {
         let kind = if self == Kind::Lock { "locks" } else { "elections" };
         format!("/go-core/{kind}/{key}/")
     }
 
     /// The keys of the contenders in order of arrival.
     pub(crate) async fn contenders(self, etcd: &etcd_client::Client, key: &str) -> Vec<String> {
-        keys(etcd, &self.queue(key)).await
+        keys(etcd, &self.queue_prefix(key)).await
     }
 
     /// Waits until there are `count` contenders.
     pub(crate) async fn until_contenders(self, etcd: &etcd_client::Client, key: &str, count: usize) {
-        let what = format!("{count} contenders below {}", self.queue(key));
+        let what = format!("{count} contenders below {}", self.queue_prefix(key));
         eventually(WAIT_TIMEOUT, &what, async || (self.contenders(etcd, key).await.len() == count).then_some(())).await;
     }
 
@@ -81,7 +81,7 @@ impl Kind {
 }
 
 /// The result of a task that waits for its turn.
-pub(crate) async fn outcome(waiting: JoinHandle<Result<Ownership>>) -> Result<Ownership> {
+pub(crate) async fn acquisition_result(waiting: JoinHandle<Result<Ownership>>) -> Result<Ownership> {
     timeout(WAIT_TIMEOUT, waiting).await.expect("the waiting ends").expect("no panic")
 }
 

@@ -8,8 +8,8 @@ use gocore_etcd_tests::fixtures::client_of_user;
 use gocore_etcd_tests::{Proxy, Server, eventually};
 use tokio::time::{sleep, timeout};
 
-use crate::fixtures::{WAIT_TIMEOUT, client, client_of, with_short_timeout};
-use crate::lock_or_election::{Kind, for_both, outcome};
+use crate::fixtures::{WAIT_TIMEOUT, client, client_of, client_with_short_timeout};
+use crate::lock_or_election::{Kind, for_lock_and_election, acquisition_result};
 
 const TTL: Duration = Duration::from_secs(20);
 /// How long responses are held back: longer than the client waits for the response to a write before it finds out in
@@ -20,7 +20,7 @@ const RESPONSE_DELAY: Duration = Duration::from_secs(2);
 async fn requests_with_lost_responses_are_resolved_and_abandoned_attempts_leave_no_contender() {
     let server = Server::plain().await;
     let (other, etcd) = (client_of(&server).await, server.client().await);
-    for_both(async |kind| {
+    for_lock_and_election(async |kind| {
         let proxy = Proxy::start(server.address());
         let ours = client([proxy.endpoint()]).await;
         let neighbour = kind.acquire(&ours, "neighbour", TTL).await.expect("free");
@@ -38,7 +38,7 @@ async fn requests_with_lost_responses_are_resolved_and_abandoned_attempts_leave_
         proxy.drop_connections();
         proxy.pass();
 
-        let owned = outcome(acquires).await.expect("it finds out that it is the owner");
+        let owned = acquisition_result(acquires).await.expect("it finds out that it is the owner");
         assert_eq!(kind.contenders(&etcd, "free").await.len(), 1, "one contender, not a second one");
         owned.release().await.expect("release");
         let released = timeout(WAIT_TIMEOUT, releasing).await.expect("ended").expect("no panic");
@@ -56,15 +56,15 @@ async fn an_attempt_that_joins_a_failing_session_keeps_its_own_timeout() {
     let server = Server::plain().await;
     let proxy = Proxy::start(server.address());
     let request_timeout = Duration::from_secs(3);
-    let ours = with_short_timeout(&proxy, request_timeout).await;
+    let ours = client_with_short_timeout(&proxy, request_timeout).await;
     proxy.cut();
     let first = Kind::Lock.spawn_acquire(&ours, "k", TTL);
     // A fixed sleep, so that the second attempt joins a session that soon fails to begin.
     sleep(request_timeout / 2).await;
     let second = Kind::Election.spawn_acquire(&ours, "k", TTL);
-    outcome(first).await.expect_err("etcd was unavailable for its whole time");
+    acquisition_result(first).await.expect_err("etcd was unavailable for its whole time");
     proxy.pass();
-    assert!(outcome(second).await.expect("etcd is back within its time").is_held());
+    assert!(acquisition_result(second).await.expect("etcd is back within its time").is_held());
 }
 
 #[tokio::test]
@@ -79,14 +79,14 @@ async fn an_attempt_whose_lease_expires_while_its_session_starts_gets_another_se
     let put = async || (now().await.requests_of("Put") > before.requests_of("Put")).then_some(());
     eventually(WAIT_TIMEOUT, "the record has come", put).await;
     proxy.pass();
-    assert!(outcome(attempt).await.expect("in another session").is_held());
+    assert!(acquisition_result(attempt).await.expect("in another session").is_held());
     assert!(now().await.requests_of("LeaseGrant") > before.requests_of("LeaseGrant") + 1);
 }
 
 /// etcd refuses to delete the key, but still renews its lease.
 #[tokio::test]
 async fn a_key_that_cannot_be_deleted_ends_the_session_rather_than_being_kept_alive() {
-    let server = Server::restricted().await;
+    let server = Server::with_restricted_user().await;
     server.grant(Permission::read_write("/go-core/locks/").with_prefix()).await;
     let ours = client_of_user(&server).await;
     let ttl = Duration::from_secs(4);

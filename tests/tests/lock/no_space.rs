@@ -9,7 +9,7 @@ use tokio::task::JoinSet;
 use tokio::time::timeout;
 
 use crate::fixtures::{WAIT_TIMEOUT, client_of, compact};
-use crate::lock_or_election::{KINDS, outcome};
+use crate::lock_or_election::{KINDS, acquisition_result};
 
 const TTL: Duration = Duration::from_secs(20);
 
@@ -80,7 +80,7 @@ async fn a_full_etcd_keeps_owners_refuses_new_ones_and_works_again_when_it_has_s
     for (kind, owned, waiter) in contending {
         assert!(owned.is_held() && !waiter.is_finished());
         owned.release().await.expect("a delete is allowed");
-        next_owners.push((kind, outcome(waiter).await.expect("its turn")));
+        next_owners.push((kind, acquisition_result(waiter).await.expect("its turn")));
     }
     free_space(&etcd).await;
     for (kind, owned) in next_owners {

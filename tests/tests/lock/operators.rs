@@ -13,8 +13,8 @@ use gocore_etcd_tests::{Proxy, Server, eventually};
 use tokio::time::timeout;
 use tracing::subscriber::set_default;
 
-use crate::fixtures::{WAIT_TIMEOUT, client, client_of, lease_of, until_watched};
-use crate::lock_or_election::{KINDS, Kind, Ownership, for_both, outcome};
+use crate::fixtures::{WAIT_TIMEOUT, client, client_of, lease_of, wait_for_watch_count};
+use crate::lock_or_election::{KINDS, Kind, Ownership, for_lock_and_election, acquisition_result};
 
 /// Much longer than every timeout here, so that no loss is detected by a failed renewal.
 const TTL: Duration = Duration::from_secs(60);
@@ -63,7 +63,7 @@ async fn a_deleted_key_loses_one_owner_and_a_revoked_lease_all_of_its_session_wi
                 let owned = acquire_again(kind, &ours).await;
                 // In the first round, the key is gone before it is watched.
                 if round > 0 {
-                    until_watched(&server, watches).await;
+                    wait_for_watch_count(&server, watches).await;
                 }
                 let key = kind.contenders(&etcd, "k").await.remove(0);
                 let since = Instant::now();
@@ -88,7 +88,7 @@ async fn a_deleted_key_loses_one_owner_and_a_revoked_lease_all_of_its_session_wi
 async fn a_waiter_whose_lease_is_revoked_fails_at_once() {
     let server = Server::plain().await;
     let (holder, etcd) = (client_of(&server).await, server.client().await);
-    for_both(async |kind| {
+    for_lock_and_election(async |kind| {
         let queued = client_of(&server).await;
         let held = kind.acquire(&holder, "k", TTL).await.expect("free");
         let waiter = kind.spawn_acquire(&queued, "k", TTL);
@@ -113,7 +113,7 @@ async fn a_waiter_whose_key_is_deleted_right_after_its_predecessor_does_not_acqu
         contending.push((kind, held, kind.spawn_acquire(&queued, "k", TTL)));
     }
     // Six keys are watched: two session records, the two owners' keys, and the predecessors of the two waiters.
-    until_watched(&server, 6).await;
+    wait_for_watch_count(&server, 6).await;
     proxy.hold_responses();
     for (kind, held, _) in &contending {
         // The waiter first gets the delete event of its predecessor, but its own key is deleted before it can check the
@@ -123,7 +123,7 @@ async fn a_waiter_whose_key_is_deleted_right_after_its_predecessor_does_not_acqu
     }
     proxy.pass();
     for (kind, _, waiter) in contending {
-        let error = outcome(waiter).await.expect_err("its place is gone");
+        let error = acquisition_result(waiter).await.expect_err("its place is gone");
         assert_eq!(error.kind(), ErrorKind::Lost, "{kind:?}: {error}");
     }
 }
@@ -134,7 +134,7 @@ async fn a_loss_is_signalled_before_it_is_logged() {
     let server = Server::plain().await;
     let etcd = server.client().await;
     for kind in KINDS {
-        for prefix in [kind.queue("k"), "/go-core/.gocore/sessions/".to_owned()] {
+        for prefix in [kind.queue_prefix("k"), "/go-core/.gocore/sessions/".to_owned()] {
             let owned = Arc::new(kind.acquire(&client_of(&server).await, "k", TTL).await.expect("free"));
             let (lines, too_early) = (Arc::new(AtomicU32::new(0)), Arc::new(Mutex::new(Vec::new())));
             let writer = {

@@ -5,8 +5,8 @@ use std::time::Duration;
 use gocore_etcd_tests::{Proxy, Server};
 use tokio::time::{sleep, timeout};
 
-use crate::fixtures::{SHORT_WAIT, WAIT_TIMEOUT, client, client_of, compact, still_owns, until_watched};
-use crate::lock_or_election::{KINDS, outcome};
+use crate::fixtures::{SHORT_WAIT, WAIT_TIMEOUT, client, client_of, compact, assert_still_owns, wait_for_watch_count};
+use crate::lock_or_election::{KINDS, acquisition_result};
 
 const TTL: Duration = Duration::from_secs(10);
 
@@ -34,13 +34,13 @@ async fn owners_waiters_and_a_concurrent_release_survive_a_restart_of_the_only_s
     sleep(Duration::from_secs(2)).await;
     server.restart().await;
     for (kept, [kept_waiter, released_waiter], releasing, late) in during {
-        assert!(outcome(late).await.expect("etcd was back in time").is_held());
+        assert!(acquisition_result(late).await.expect("etcd was back in time").is_held());
         timeout(WAIT_TIMEOUT, releasing).await.expect("ended").expect("no panic").expect("release");
-        assert!(outcome(released_waiter).await.expect("its turn").is_held());
-        still_owns(&kept, kept.token()).await;
+        assert!(acquisition_result(released_waiter).await.expect("its turn").is_held());
+        assert_still_owns(&kept, kept.token()).await;
         assert!(!kept_waiter.is_finished(), "the waiter still waits");
         kept.release().await.expect("release");
-        assert!(outcome(kept_waiter).await.expect("the waiter has kept its place").is_held());
+        assert!(acquisition_result(kept_waiter).await.expect("the waiter has kept its place").is_held());
     }
 }
 
@@ -56,7 +56,7 @@ async fn a_waiter_learns_of_a_release_that_was_compacted_away_although_the_same_
     }
     // Six keys are watched: two session records (keys that describe the process behind a lease), the two owners' keys,
     // and the predecessors of the two waiters.
-    until_watched(&server, 6).await;
+    wait_for_watch_count(&server, 6).await;
     proxy.cut();
     let mut waiting = Vec::new();
     for (kind, held, waiter) in contending {
@@ -72,9 +72,9 @@ async fn a_waiter_learns_of_a_release_that_was_compacted_away_although_the_same_
     compact(&etcd, newest).await;
     proxy.pass();
     for (waiter, requeued_holder) in waiting {
-        let owned = outcome(waiter).await.expect("its turn: the other came back behind it");
+        let owned = acquisition_result(waiter).await.expect("its turn: the other came back behind it");
         assert!(!requeued_holder.is_finished());
         owned.release().await.expect("release");
-        assert!(outcome(requeued_holder).await.expect("its turn").is_held());
+        assert!(acquisition_result(requeued_holder).await.expect("its turn").is_held());
     }
 }

@@ -7,8 +7,8 @@ use gocore_etcd_core::{Client, ErrorKind};
 use gocore_etcd_tests::{Server, eventually};
 use tokio::time::timeout;
 
-use crate::fixtures::{WAIT_TIMEOUT, client_of, until_watched};
-use crate::lock_or_election::{KINDS, Kind, Ownership, outcome};
+use crate::fixtures::{WAIT_TIMEOUT, client_of, wait_for_watch_count};
+use crate::lock_or_election::{KINDS, Kind, Ownership, acquisition_result};
 
 /// Much longer than every timeout here, so that no loss is detected by an expired lease.
 const TTL: Duration = Duration::from_secs(60);
@@ -54,7 +54,7 @@ async fn after_a_restore_only_what_the_backup_has_and_was_not_released_is_held()
     }
     // The watched keys are one key per session, four owned keys each for locks and elections, and the predecessors of
     // the waiters.
-    until_watched(&server, 2 + 2 * 4 + 2).await;
+    wait_for_watch_count(&server, 2 + 2 * 4 + 2).await;
 
     server.restore(backup);
     server.restart().await;
@@ -63,7 +63,7 @@ async fn after_a_restore_only_what_the_backup_has_and_was_not_released_is_held()
         assert_lost(&owned).await;
     }
     for waiter in waiters {
-        assert_eq!(outcome(waiter).await.expect_err("its place is gone").kind(), ErrorKind::Lost);
+        assert_eq!(acquisition_result(waiter).await.expect_err("its place is gone").kind(), ErrorKind::Lost);
     }
     for (kind, owned) in owned_by_kind {
         for key in ["released", "acquired again", "warm", "cold"] {

@@ -223,7 +223,7 @@ async fn contenders_are_listed_in_order_with_their_processes() {
 
 #[tokio::test]
 async fn the_permissions_for_locks_are_enough_for_readers_jobs_and_their_listings() {
-    let server = Server::restricted().await;
+    let server = Server::with_restricted_user().await;
     server.grant(etcd_client::Permission::read_write("/go-core/locks/").with_prefix()).await;
     let client = client_of_user(&server).await;
     let _reader = try_lock(&client, reader()).await.expect("free");

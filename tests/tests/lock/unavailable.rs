@@ -7,8 +7,8 @@ use gocore_etcd_core::{ErrorKind, Result};
 use gocore_etcd_tests::{Proxy, Server};
 use tokio::time::timeout;
 
-use crate::fixtures::{client_of, with_short_timeout};
-use crate::lock_or_election::{KINDS, outcome};
+use crate::fixtures::{client_of, client_with_short_timeout};
+use crate::lock_or_election::{KINDS, acquisition_result};
 
 /// Much longer than every timeout here, so that nothing ends because a lease expires.
 const TTL: Duration = Duration::from_secs(60);
@@ -30,7 +30,7 @@ async fn while_etcd_is_unavailable_release_and_close_time_out_and_the_release_co
     let server = Server::plain().await;
     let proxy = Proxy::start(server.address());
     let (ours, closing) =
-        (with_short_timeout(&proxy, REQUEST_TIMEOUT).await, with_short_timeout(&proxy, REQUEST_TIMEOUT).await);
+        (client_with_short_timeout(&proxy, REQUEST_TIMEOUT).await, client_with_short_timeout(&proxy, REQUEST_TIMEOUT).await);
     let (other, etcd) = (client_of(&server).await, server.client().await);
     let (mut owned, mut held, mut waiting) = (Vec::new(), Vec::new(), Vec::new());
     for kind in KINDS {
@@ -55,7 +55,7 @@ async fn while_etcd_is_unavailable_release_and_close_time_out_and_the_release_co
         assert_eq!(closed.expect_err("etcd is unavailable").kind(), ErrorKind::DeadlineExceeded);
         assert!(!held[0].is_held() && !held[2].is_held());
         for call in waiting {
-            let error = outcome(call).await.expect_err("closed");
+            let error = acquisition_result(call).await.expect_err("closed");
             assert_eq!(error.kind(), ErrorKind::Closed, "{error}");
         }
     };
@@ -96,7 +96,7 @@ async fn a_guarded_put_without_a_response_fails_at_the_loss_and_may_have_been_ap
 async fn many_new_locks_fail_together_and_not_one_group_after_the_other() {
     let server = Server::plain().await;
     let proxy = Proxy::start(server.address());
-    let ours = with_short_timeout(&proxy, REQUEST_TIMEOUT).await;
+    let ours = client_with_short_timeout(&proxy, REQUEST_TIMEOUT).await;
     let _session = ours.lock("first", TTL).await.expect("lock");
     proxy.cut();
     // If the calls failed in groups of 32, one group after the other, this would take twenty request timeouts.

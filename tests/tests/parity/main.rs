@@ -38,7 +38,7 @@ fn every_name_in_the_table_exists() {
     for row in capabilities() {
         for ((cell, names), language) in row.cells.iter().zip(&apis).zip(LANGUAGES) {
             for name in cell.names() {
-                assert!(names.contains(name), "{}: {language} has no {name}", row.about);
+                assert!(names.contains(name), "{}: {language} has no {name}", row.subject);
             }
         }
     }
@@ -50,7 +50,7 @@ fn both_variants_of_python_have_what_the_table_names() {
         for row in capabilities() {
             for name in row.cells[3].names() {
                 let shared = SHARED_WITH_ASYNCIO.contains(&name.as_str());
-                assert!(shared || names.contains(name), "{}: {variant:?} has no {name}", row.about);
+                assert!(shared || names.contains(name), "{}: {variant:?} has no {name}", row.subject);
             }
         }
     }
@@ -69,13 +69,13 @@ fn every_public_name_of_every_language_is_in_the_table() {
 fn language_specific_features_exist_and_have_a_reason() {
     let apis = apis();
     for row in language_specific() {
-        assert!(row.why.is_some(), "{}: why?", row.about);
+        assert!(row.why.is_some(), "{}: why?", row.subject);
         for ((cell, names), language) in row.cells.iter().zip(&apis).zip(LANGUAGES) {
             for pattern in cell.names() {
                 assert!(
                     names.iter().any(|name| matches_pattern(pattern, name)),
                     "{}: {language} has no {pattern}",
-                    row.about
+                    row.subject
                 );
             }
         }

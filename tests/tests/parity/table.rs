@@ -44,7 +44,7 @@ impl Cell {
 /// A row of a table: its subject, and a cell for each language.
 #[derive(Debug)]
 pub(crate) struct Row {
-    pub(crate) about: String,
+    pub(crate) subject: String,
     pub(crate) cells: Vec<Cell>,
     /// Why the languages differ: the last column of the second table.
     pub(crate) why: Option<String>,
@@ -61,7 +61,7 @@ pub(crate) fn rows(text: &str, title: &str) -> Vec<Row> {
         let parse = |text: &&str| Cell::parse(text).unwrap_or_else(|cell| panic!("{line}: {cell:?}"));
         let why = cells.get(5).map(|why| (*why).to_owned());
         assert!(why.as_ref().is_none_or(|why| !why.is_empty()), "{line}: no reason");
-        Row { about: cells[0].to_owned(), cells: cells[1..5].iter().map(parse).collect(), why }
+        Row { subject: cells[0].to_owned(), cells: cells[1..5].iter().map(parse).collect(), why }
     };
     lines.skip(1).take_while(|line| line.starts_with('|')).map(row).collect()
 }

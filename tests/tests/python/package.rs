@@ -1,7 +1,7 @@
 //! Runs pytest on the installed wheel, with the default interpreter and with others.
 
 use gocore_etcd_tests::python::{self, Python};
-use gocore_etcd_tests::skip::is_omitted;
+use gocore_etcd_tests::skip::skips_long_test;
 use gocore_etcd_tests::skip_unsupported;
 
 use crate::pytest;
@@ -18,10 +18,10 @@ fn the_installed_wheel_passes_pytest() {
 /// One wheel works with all interpreters. They differ in how they and asyncio shut down.
 #[test]
 fn the_same_wheel_works_with_the_other_interpreters_of_the_machine() {
-    if is_omitted("the wheel on other Pythons") {
+    if skips_long_test("the wheel on other Pythons") {
         return;
     }
-    let others = Python::others();
+    let others = Python::other_versions();
     if others.is_empty() {
         return skip_unsupported("the wheel on other Pythons", "this machine has one that it supports");
     }

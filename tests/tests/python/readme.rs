@@ -23,9 +23,9 @@ async fn the_documents_programs_do_what_they_say() {
     let blocks = documents::blocks("python");
     assert!(blocks.len() > 10, "the documents have programs: {blocks:?}");
     for block in blocks {
-        println!("{}", block.place);
+        println!("{}", block.path_and_line);
         // A traceback shows the name of the folder. Each program has its own folder for the files that it writes.
-        let folder = dir.path().join(block.place.replace(['/', ':'], "_"));
+        let folder = dir.path().join(block.path_and_line.replace(['/', ':'], "_"));
         fs::create_dir(&folder).expect("a folder");
         fs::write(folder.join("program.py"), block.code.replace("127.0.0.1:2379", &server.endpoint()))
             .expect("written");

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use gocore_etcd_tests::cargo::remove_package_env;
 use gocore_etcd_tests::python::{self, Python};
-use gocore_etcd_tests::skip::is_omitted;
+use gocore_etcd_tests::skip::skips_long_test;
 use gocore_etcd_tests::{Server, documents};
 use tempfile::TempDir;
 
@@ -75,7 +75,7 @@ fn without_protoc() -> OsString {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_package_installs_from_git_and_from_the_sdist_where_there_is_no_protoc() {
-    if is_omitted("pip install from git and from the sdist") {
+    if skips_long_test("pip install from git and from the sdist") {
         return;
     }
     let machine = FreshMachine::new().await;

@@ -5,7 +5,7 @@ use gocore_etcd_tests::Server;
 use tokio::time::timeout;
 
 use crate::fixtures::{
-    KEY, LONG_TTL, WAIT_TIMEOUT, billing, client_of, register_elsewhere, stored, until_registered_with_other_lease,
+    KEY, LONG_TTL, WAIT_TIMEOUT, billing_descriptor, client_of, register_elsewhere, stored_value_and_lease, until_registered_with_other_lease,
     until_state,
 };
 
@@ -13,7 +13,7 @@ use crate::fixtures::{
 async fn the_newer_registration_wins_whatever_program_makes_it() {
     let server = Server::plain().await;
     let (client, etcd) = (client_of(&server).await, server.client().await);
-    let older = client.register(billing("old:1"), LONG_TTL).await.expect("register");
+    let older = client.register(billing_descriptor("old:1"), LONG_TTL).await.expect("register");
     let mut changes = older.changes();
     assert_eq!(changes.next().await, Some(RegistrationState::Registered));
     let lease = register_elsewhere(&etcd, "new:2").await;
@@ -24,11 +24,11 @@ async fn the_newer_registration_wins_whatever_program_makes_it() {
     assert!(error.to_string().contains("new:2"), "it names the other's address: {error}");
     older.deregister().await.expect("nothing is left of it");
     assert_eq!((changes.next().await, changes.next().await), (Some(RegistrationState::Deregistered), None));
-    let (value, stored_lease) = stored(&etcd).await.expect("the newer one is untouched");
+    let (value, stored_lease) = stored_value_and_lease(&etcd).await.expect("the newer one is untouched");
     assert!(value.contains("new:2") && stored_lease == lease, "{value}");
 
-    let newest = client.register(billing("newest:4"), LONG_TTL).await.expect("register");
-    let (value, stored_lease) = stored(&etcd).await.expect("it is there");
+    let newest = client.register(billing_descriptor("newest:4"), LONG_TTL).await.expect("register");
+    let (value, stored_lease) = stored_value_and_lease(&etcd).await.expect("it is there");
     assert!(value.contains("newest:4") && stored_lease == newest.lease_id(), "{value}");
 }
 
@@ -36,7 +36,7 @@ async fn the_newer_registration_wins_whatever_program_makes_it() {
 async fn a_key_that_an_operator_has_overwritten_is_restored() {
     let server = Server::plain().await;
     let (client, etcd) = (client_of(&server).await, server.client().await);
-    let registration = client.register(billing("a:1"), LONG_TTL).await.expect("register");
+    let registration = client.register(billing_descriptor("a:1"), LONG_TTL).await.expect("register");
     for value in ["", "{}", r#"{"id":"b-1","name":"billing","address":"by-hand:7"}"#] {
         // `etcdctl put` replaces the key without a lease, or writes it after a delete.
         etcd.kv_client().put(KEY, value, None).await.expect("put");
@@ -45,7 +45,7 @@ async fn a_key_that_an_operator_has_overwritten_is_restored() {
         assert_eq!(registration.lease_id(), lease);
     }
     registration.deregister().await.expect("deregister");
-    assert_eq!(stored(&etcd).await, None);
+    assert_eq!(stored_value_and_lease(&etcd).await, None);
 }
 
 #[tokio::test]
@@ -61,8 +61,8 @@ async fn an_exclusive_registration_succeeds_right_after_the_client_has_dropped_i
         }
     };
     futures_util::future::join_all((0..50).map(register_and_drop)).await;
-    let kept = client.register_with(billing("a:1"), LONG_TTL, exclusive).await.expect("register");
-    let error = client.register_with(billing("b:2"), LONG_TTL, exclusive).await.expect_err("that one is still held");
+    let kept = client.register_with(billing_descriptor("a:1"), LONG_TTL, exclusive).await.expect("register");
+    let error = client.register_with(billing_descriptor("b:2"), LONG_TTL, exclusive).await.expect_err("that one is still held");
     assert_eq!(error.kind(), ErrorKind::AlreadyExists, "{error}");
-    assert_eq!(stored(&etcd).await.map(|(_, lease)| lease), Some(kept.lease_id()));
+    assert_eq!(stored_value_and_lease(&etcd).await.map(|(_, lease)| lease), Some(kept.lease_id()));
 }

@@ -13,12 +13,12 @@ pub(crate) const LONG_TTL: Duration = Duration::from_secs(60);
 
 pub(crate) const KEY: &str = "/go-core/services/billing/b-1";
 
-pub(crate) fn billing(address: &str) -> Descriptor {
+pub(crate) fn billing_descriptor(address: &str) -> Descriptor {
     Descriptor::new("billing", "b-1", address)
 }
 
 /// The value and the lease of the instance, as the `etcd_client` crate reads them.
-pub(crate) async fn stored(etcd: &etcd_client::Client) -> Option<(String, i64)> {
+pub(crate) async fn stored_value_and_lease(etcd: &etcd_client::Client) -> Option<(String, i64)> {
     let found = etcd.kv_client().get(KEY, None).await.expect("a read on the healthy path");
     found.kvs().first().map(|kv| (kv.value_str().expect("text").to_owned(), kv.lease()))
 }
@@ -26,7 +26,7 @@ pub(crate) async fn stored(etcd: &etcd_client::Client) -> Option<(String, i64)> 
 /// Waits until the instance is registered with this address and a lease other than `before`. Returns that lease.
 pub(crate) async fn until_registered_with_other_lease(etcd: &etcd_client::Client, address: &str, before: i64) -> i64 {
     let back = async || {
-        let (value, lease) = stored(etcd).await?;
+        let (value, lease) = stored_value_and_lease(etcd).await?;
         (value.contains(address) && lease != before).then_some(lease)
     };
     eventually(WAIT_TIMEOUT, "the instance is back under a new lease", back).await

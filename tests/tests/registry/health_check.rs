@@ -8,7 +8,7 @@ use gocore_etcd_tests::Server;
 use tokio::sync::{mpsc, oneshot};
 
 use crate::fixtures::{
-    LONG_TTL, WAIT_TIMEOUT, billing, client_of, register_elsewhere, stored, until_registered_with_other_lease,
+    LONG_TTL, WAIT_TIMEOUT, billing_descriptor, client_of, register_elsewhere, stored_value_and_lease, until_registered_with_other_lease,
     until_state,
 };
 
@@ -34,7 +34,7 @@ fn constant_check(outcome: std::result::Result<(), &'static str>) -> HealthCheck
 
 async fn register(client: &Client, exclusive: bool, timeout: Duration, check: HealthCheck) -> Result<Registration> {
     client
-        .register_checked(billing("a:1"), LONG_TTL, RegisterOptions { exclusive, timeout: Some(timeout) }, check)
+        .register_checked(billing_descriptor("a:1"), LONG_TTL, RegisterOptions { exclusive, timeout: Some(timeout) }, check)
         .await
 }
 
@@ -45,11 +45,11 @@ async fn an_instance_is_listed_from_its_first_passing_check_until_enough_have_fa
     let (check, mut requests) = scripted_check();
     let options = RegisterOptions::default();
     let registration = ours
-        .register_checked_in_background(billing("a:1"), LONG_TTL, options, check.failure_threshold(2))
+        .register_checked_in_background(billing_descriptor("a:1"), LONG_TTL, options, check.failure_threshold(2))
         .expect("register");
     let mut next_check = async || requests.recv().await.expect("another check");
     let first = next_check().await;
-    assert_eq!((stored(&etcd).await, registration.state()), (None, RegistrationState::Recovering));
+    assert_eq!((stored_value_and_lease(&etcd).await, registration.state()), (None, RegistrationState::Recovering));
     first.send(Err("starting")).expect("in time");
     until_state(&registration, RegistrationState::Paused).await;
     next_check().await.send(Ok(())).expect("in time");
@@ -58,19 +58,19 @@ async fn an_instance_is_listed_from_its_first_passing_check_until_enough_have_fa
     next_check().await.send(Err("busy")).expect("in time");
     let second = next_check().await;
     registration.resume().await.expect("etcd has the newest state");
-    assert!(stored(&etcd).await.is_some(), "one failure is not enough");
+    assert!(stored_value_and_lease(&etcd).await.is_some(), "one failure is not enough");
     drop(second);
     until_state(&registration, RegistrationState::Paused).await;
     registration.resume().await.expect("resume");
-    assert_eq!(stored(&etcd).await, None, "the check fails");
+    assert_eq!(stored_value_and_lease(&etcd).await, None, "the check fails");
 
     registration.pause().await.expect("pause");
     next_check().await.send(Ok(())).expect("in time");
     let mut running = next_check().await;
     registration.pause().await.expect("etcd has the newest state");
-    assert_eq!(stored(&etcd).await, None, "the owner has paused it");
+    assert_eq!(stored_value_and_lease(&etcd).await, None, "the owner has paused it");
     registration.resume().await.expect("resume");
-    assert!(stored(&etcd).await.is_some());
+    assert!(stored_value_and_lease(&etcd).await.is_some());
 
     registration.deregister().await.expect("deregister");
     running.closed().await;
@@ -89,7 +89,7 @@ async fn a_check_that_hangs_has_failed() {
     let registration =
         register(&ours, false, WAIT_TIMEOUT, check.interval(Duration::from_millis(500))).await.expect("register");
     until_state(&registration, RegistrationState::Paused).await;
-    assert_eq!(stored(&etcd).await, None);
+    assert_eq!(stored_value_and_lease(&etcd).await, None);
     let hangs = HealthCheck::new(pending::<std::result::Result<(), String>>).timeout(LONG_TTL);
     let registration = register(&ours, false, Duration::from_secs(4), hangs).await.expect("it returns in time");
     assert_eq!(registration.state(), RegistrationState::Paused);
@@ -111,12 +111,12 @@ async fn the_errors_of_registering_do_not_depend_on_the_check() {
     let unhealthy = register(&ours, false, WAIT_TIMEOUT, constant_check(Err("down"))).await.expect("register");
     assert_eq!(unhealthy.state(), RegistrationState::Paused);
     assert_eq!(
-        stored(&etcd).await.map(|(_, lease)| lease),
+        stored_value_and_lease(&etcd).await.map(|(_, lease)| lease),
         Some(lease),
         "it replaces no instance before it is healthy"
     );
     let healthy = register(&ours, false, WAIT_TIMEOUT, constant_check(Ok(()))).await.expect("register");
-    assert_eq!(stored(&etcd).await.map(|(_, lease)| lease), Some(healthy.lease_id()));
+    assert_eq!(stored_value_and_lease(&etcd).await.map(|(_, lease)| lease), Some(healthy.lease_id()));
     server.kill();
     for outcome in [Ok(()), Err("down")] {
         let error =

@@ -7,18 +7,18 @@ use gocore_etcd_tests::{Proxy, Server, eventually};
 use tokio::time::timeout;
 
 use crate::fixtures::{
-    KEY, LONG_TTL, WAIT_TIMEOUT, billing, client, client_of, register_elsewhere, stored, until_state,
+    KEY, LONG_TTL, WAIT_TIMEOUT, billing_descriptor, client, client_of, register_elsewhere, stored_value_and_lease, until_state,
 };
 
 async fn until_gone(etcd: &etcd_client::Client) {
-    eventually(WAIT_TIMEOUT, "the key is deleted", async || stored(etcd).await.is_none().then_some(())).await;
+    eventually(WAIT_TIMEOUT, "the key is deleted", async || stored_value_and_lease(etcd).await.is_none().then_some(())).await;
 }
 
 #[tokio::test]
 async fn a_paused_instance_is_gone_and_comes_back_under_its_lease_with_its_newest_descriptor() {
     let server = Server::plain().await;
     let (ours, etcd) = (client_of(&server).await, server.client().await);
-    let registration = ours.register(billing("a:1"), LONG_TTL).await.expect("register");
+    let registration = ours.register(billing_descriptor("a:1"), LONG_TTL).await.expect("register");
     let lease = registration.lease_id();
     let mut changes = registration.changes();
     let mut next = async || timeout(WAIT_TIMEOUT, changes.next()).await.expect("a change");
@@ -26,13 +26,13 @@ async fn a_paused_instance_is_gone_and_comes_back_under_its_lease_with_its_newes
     for address in ["b:2", "c:3"] {
         registration.pause().await.expect("pause");
         registration.pause().await.expect("it is paused");
-        assert_eq!((stored(&etcd).await, next().await), (None, Some(RegistrationState::Paused)));
+        assert_eq!((stored_value_and_lease(&etcd).await, next().await), (None, Some(RegistrationState::Paused)));
         let address = DescriptorUpdate { address: Some(address.into()), ..DescriptorUpdate::default() };
         registration.update(address.clone()).await.expect("kept for later");
-        assert_eq!((stored(&etcd).await, registration.state()), (None, RegistrationState::Paused));
+        assert_eq!((stored_value_and_lease(&etcd).await, registration.state()), (None, RegistrationState::Paused));
         registration.resume().await.expect("resume");
         registration.resume().await.expect("it is not paused");
-        let (value, stored_lease) = stored(&etcd).await.expect("it is back");
+        let (value, stored_lease) = stored_value_and_lease(&etcd).await.expect("it is back");
         assert!(value.contains(&address.address.expect("one")) && stored_lease == lease, "{value}");
         assert_eq!(next().await, Some(RegistrationState::Registered));
     }
@@ -47,7 +47,7 @@ async fn a_paused_instance_is_gone_and_comes_back_under_its_lease_with_its_newes
 async fn whoever_has_taken_the_id_meanwhile_keeps_it() {
     let server = Server::plain().await;
     let (ours, etcd) = (client_of(&server).await, server.client().await);
-    let registration = ours.register(billing("a:1"), LONG_TTL).await.expect("register");
+    let registration = ours.register(billing_descriptor("a:1"), LONG_TTL).await.expect("register");
     registration.pause().await.expect("pause");
     let lease = register_elsewhere(&etcd, "b:2").await;
     registration.pause().await.expect("it does not matter yet");
@@ -56,14 +56,14 @@ async fn whoever_has_taken_the_id_meanwhile_keeps_it() {
     assert!(error.to_string().contains("b:2"), "{error}");
     assert_eq!(registration.state(), RegistrationState::Conflict);
     registration.deregister().await.expect("nothing is left of it");
-    assert_eq!(stored(&etcd).await.expect("the other one").1, lease);
+    assert_eq!(stored_value_and_lease(&etcd).await.expect("the other one").1, lease);
 }
 
 #[tokio::test]
 async fn late_writes_and_a_new_lease_do_not_restore_a_paused_instance() {
     let server = Server::plain().await;
     let (ours, etcd) = (client_of(&server).await, server.client().await);
-    let registration = ours.register(billing("a:1"), LONG_TTL).await.expect("register");
+    let registration = ours.register(billing_descriptor("a:1"), LONG_TTL).await.expect("register");
     let lease = registration.lease_id();
     registration.pause().await.expect("pause");
     // A write of this registration that arrives late.
@@ -73,9 +73,9 @@ async fn late_writes_and_a_new_lease_do_not_restore_a_paused_instance() {
     // The instance's lease is revoked.
     etcd.lease_client().revoke(lease).await.expect("revoke");
     tokio::time::sleep(Duration::from_millis(200)).await;
-    assert_eq!((stored(&etcd).await, registration.state()), (None, RegistrationState::Paused));
+    assert_eq!((stored_value_and_lease(&etcd).await, registration.state()), (None, RegistrationState::Paused));
     registration.resume().await.expect("under a new lease");
-    assert_ne!(stored(&etcd).await.expect("it is back").1, lease);
+    assert_ne!(stored_value_and_lease(&etcd).await.expect("it is back").1, lease);
 }
 
 #[tokio::test]
@@ -83,11 +83,11 @@ async fn while_etcd_is_unavailable_a_pause_is_remembered() {
     let server = Server::plain().await;
     let proxy = Proxy::start(server.address());
     let (ours, etcd) = (client([proxy.endpoint()]).await, server.client().await);
-    let registration = ours.register(billing("a:1"), LONG_TTL).await.expect("register");
+    let registration = ours.register(billing_descriptor("a:1"), LONG_TTL).await.expect("register");
     proxy.cut();
     let soon = Duration::from_millis(300);
     timeout(soon, registration.pause()).await.expect_err("etcd is unavailable");
-    assert!(stored(&etcd).await.is_some());
+    assert!(stored_value_and_lease(&etcd).await.is_some());
     proxy.pass();
     until_gone(&etcd).await;
     until_state(&registration, RegistrationState::Paused).await;
@@ -100,10 +100,10 @@ async fn a_registration_can_be_paused_before_it_has_started() {
     let server = Server::plain().await;
     let ours: Client = client_of(&server).await;
     let registration =
-        ours.register_in_background(billing("a:1"), LONG_TTL, RegisterOptions::default()).expect("valid");
+        ours.register_in_background(billing_descriptor("a:1"), LONG_TTL, RegisterOptions::default()).expect("valid");
     registration.pause().await.expect("pause");
     let etcd = server.client().await;
-    assert_eq!((stored(&etcd).await, registration.state()), (None, RegistrationState::Paused));
+    assert_eq!((stored_value_and_lease(&etcd).await, registration.state()), (None, RegistrationState::Paused));
     registration.resume().await.expect("resume");
-    assert!(stored(&etcd).await.is_some());
+    assert!(stored_value_and_lease(&etcd).await.is_some());
 }

@@ -8,7 +8,7 @@ use gocore_etcd_tests::{Proxy, Server, eventually};
 use tokio::time::timeout;
 
 use crate::fixtures::{
-    KEY, LONG_TTL, WAIT_TIMEOUT, billing, client, client_of, stored, until_registered_with_other_lease, until_state,
+    KEY, LONG_TTL, WAIT_TIMEOUT, billing_descriptor, client, client_of, stored_value_and_lease, until_registered_with_other_lease, until_state,
 };
 
 #[tokio::test]
@@ -16,7 +16,7 @@ async fn an_instance_whose_key_is_deleted_or_whose_lease_is_revoked_is_back_unde
     let server = Server::plain().await;
     let proxy = Proxy::start(server.address());
     let (our_client, etcd) = (client([proxy.endpoint()]).await, server.client().await);
-    let registration = our_client.register(billing("a:1"), LONG_TTL).await.expect("register");
+    let registration = our_client.register(billing_descriptor("a:1"), LONG_TTL).await.expect("register");
     let mut lease = registration.lease_id();
     for change in ["revoked", "deleted", "deleted and compacted"] {
         match change {
@@ -37,7 +37,7 @@ async fn an_instance_whose_key_is_deleted_or_whose_lease_is_revoked_is_back_unde
         lease = new;
     }
     registration.deregister().await.expect("deregister");
-    assert_eq!(stored(&etcd).await, None);
+    assert_eq!(stored_value_and_lease(&etcd).await, None);
     let no_lease_left = async || etcd.lease_client().leases().await.expect("leases").leases().is_empty().then_some(());
     eventually(WAIT_TIMEOUT, "no lease is left behind", no_lease_left).await;
 }
@@ -48,7 +48,7 @@ async fn an_instance_that_expired_during_an_outage_is_back_with_its_newest_descr
     let proxy = Proxy::start(server.address());
     let config = ClientConfig::new([proxy.endpoint()]).request_timeout(Duration::from_secs(8));
     let (our_client, etcd) = (Client::connect(config).await.expect("connect"), server.client().await);
-    let registration = our_client.register(billing("a:1"), Duration::from_secs(2)).await.expect("register");
+    let registration = our_client.register(billing_descriptor("a:1"), Duration::from_secs(2)).await.expect("register");
     let lease = registration.lease_id();
     let mut changes = registration.changes();
     let mut next = async || timeout(WAIT_TIMEOUT, changes.next()).await.expect("in time");
@@ -67,7 +67,7 @@ async fn an_instance_that_expired_during_an_outage_is_back_with_its_newest_descr
     let error = updating.await.expect_err("etcd is unavailable");
     assert_eq!(error.kind(), ErrorKind::DeadlineExceeded, "{error}");
     assert_eq!(registration.info().address, "b:2", "kept for later");
-    eventually(WAIT_TIMEOUT, "it has expired", async || stored(&etcd).await.is_none().then_some(())).await;
+    eventually(WAIT_TIMEOUT, "it has expired", async || stored_value_and_lease(&etcd).await.is_none().then_some(())).await;
     proxy.pass();
     until_registered_with_other_lease(&etcd, "b:2", lease).await;
     assert_eq!(next().await, Some(RegistrationState::Registered));
@@ -77,13 +77,13 @@ async fn an_instance_that_expired_during_an_outage_is_back_with_its_newest_descr
 async fn an_instance_whose_lease_has_survived_a_restart_is_not_written_again() {
     let mut server = Server::plain().await;
     let our_client = client_of(&server).await;
-    let registration = our_client.register(billing("a:1"), LONG_TTL).await.expect("register");
-    let before = stored(&server.client().await).await;
+    let registration = our_client.register(billing_descriptor("a:1"), LONG_TTL).await.expect("register");
+    let before = stored_value_and_lease(&server.client().await).await;
     server.restart().await;
     let watched = async || (server.metrics().await.watchers() > 0).then_some(());
     eventually(WAIT_TIMEOUT, "its key is watched again", watched).await;
     until_state(&registration, RegistrationState::Registered).await;
-    assert_eq!(stored(&server.client().await).await, before);
+    assert_eq!(stored_value_and_lease(&server.client().await).await, before);
     let metrics = server.metrics().await;
     assert_eq!(["LeaseGrant", "Txn", "Put"].map(|method| metrics.requests_of(method)), [0; 3]);
 }
@@ -99,7 +99,7 @@ async fn a_registration_whose_response_was_lost_is_resolved_within_its_timeout_a
         let registering = {
             let our_client = our_client.clone();
             let options = RegisterOptions { exclusive, timeout: Some(WAIT_TIMEOUT) };
-            tokio::spawn(async move { our_client.register_with(billing("a:1"), LONG_TTL, options).await })
+            tokio::spawn(async move { our_client.register_with(billing_descriptor("a:1"), LONG_TTL, options).await })
         };
         // The grant was applied, but its response is lost with the connection.
         let granted = async || (server.metrics().await.proposals() > before).then_some(());
@@ -107,8 +107,8 @@ async fn a_registration_whose_response_was_lost_is_resolved_within_its_timeout_a
         proxy.drop_connections();
         proxy.pass();
         let registration = registering.await.expect("no panic").expect("settled");
-        assert_eq!(stored(&etcd).await.map(|(_, lease)| lease), Some(registration.lease_id()));
+        assert_eq!(stored_value_and_lease(&etcd).await.map(|(_, lease)| lease), Some(registration.lease_id()));
         registration.deregister().await.expect("deregister");
-        assert_eq!(stored(&etcd).await, None);
+        assert_eq!(stored_value_and_lease(&etcd).await, None);
     }
 }

@@ -114,7 +114,7 @@ async fn a_watch_starts_with_a_snapshot_and_continues_with_every_change() {
 
 #[tokio::test]
 async fn a_watch_without_permission_reports_that_once_and_starts_when_it_is_granted() {
-    let server = Server::restricted().await;
+    let server = Server::with_restricted_user().await;
     let client = client_of_user(&server).await;
     let mut watch = client.kv().watch(Range::prefix("/w/")).expect("watch");
     let reported = timeout(WAIT_TIMEOUT, watch.next()).await.expect("in time").expect_err("no permission");

@@ -18,7 +18,7 @@ async fn watch_after_five_changes(watching: &Client, writing: &Client) -> (KvWat
     for n in 0..5 {
         last = put(writing, &format!("/w/seen{n}")).await;
     }
-    replica.until(&mut watch, "/w/seen4").await;
+    replica.apply_until_key_exists(&mut watch, "/w/seen4").await;
     (watch, replica, last)
 }
 
@@ -40,7 +40,7 @@ async fn a_restore_causes_a_snapshot_also_when_the_store_has_overtaken_the_watch
     while put(&writing, "/w/new").await <= seen {}
     proxy.pass();
     put(&writing, "/w/end").await;
-    replica.until(&mut watch, "/w/end").await;
+    replica.apply_until_key_exists(&mut watch, "/w/end").await;
     replica.assert_matches_etcd(&writing, "/w/").await;
     assert_eq!(replica.snapshots, 2);
 }
@@ -61,7 +61,7 @@ async fn a_watch_restarts_in_another_cluster_also_if_its_revisions_are_higher() 
     assert!(matches!(update, WatchUpdate::Snapshot { .. }), "{update:?}");
     replica.update(update);
     put(&writing, "/w/end").await;
-    replica.until(&mut watch, "/w/end").await;
+    replica.apply_until_key_exists(&mut watch, "/w/end").await;
     replica.assert_matches_etcd(&writing, "/w/").await;
 }
 
@@ -86,6 +86,6 @@ async fn a_watch_that_has_only_its_first_snapshot_notices_lower_revisions() {
     server.restart().await;
     put(&writing, "/w/end").await;
     proxy.pass();
-    replica.until(&mut watch, "/w/end").await;
+    replica.apply_until_key_exists(&mut watch, "/w/end").await;
     replica.assert_matches_etcd(&writing, "/w/").await;
 }

@@ -110,7 +110,7 @@ async fn idle_watches_stay_connected_with_one_message_every_three_seconds() {
     let update = timeout(Duration::from_secs(7), updates).await.map(|(update, ..)| update);
     assert!(update.is_err(), "{update:?}");
     let after = server.metrics().await;
-    let messages = after.messages_of("Watch") - before.messages_of("Watch");
+    let messages = after.messages_received_on("Watch") - before.messages_received_on("Watch");
     assert!((2..=2 * (started.elapsed().as_secs() / 3 + 1)).contains(&messages), "{messages}");
     assert_eq!((after.requests(), after.proposals()), (before.requests(), before.proposals()));
 }

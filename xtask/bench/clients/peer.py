@@ -11,7 +11,7 @@ import threading
 import time
 from typing import TYPE_CHECKING, Any
 
-from protocol import AT_ONCE, KEY, answer, commands, prefix, repeat
+from protocol import CONCURRENT_GETS, KEY, answer, commands, prefix, repeat
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
@@ -22,7 +22,7 @@ async def run_commands(get: Callable[[], Awaitable[object]]) -> None:
     for command, number in commands():
         durations_ns: list[int] = []
         until = time.perf_counter_ns() + number * 1_000_000
-        at_once = AT_ONCE if command == "gets" else 1
+        at_once = CONCURRENT_GETS if command == "gets" else 1
         await asyncio.gather(*(repeat(get, until, durations_ns) for _ in range(at_once)))
         answer(durations_ns)
 

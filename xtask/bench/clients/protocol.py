@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 
 KEY = b"/bench/key"
 # How many gets are in flight at the same time.
-AT_ONCE = 32
+CONCURRENT_GETS = 32
 
 
 def prefix(number: int) -> str:

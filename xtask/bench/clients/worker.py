@@ -7,7 +7,7 @@ import threading
 import time
 from typing import TYPE_CHECKING
 
-from protocol import AT_ONCE, KEY, answer, commands, prefix
+from protocol import CONCURRENT_GETS, KEY, answer, commands, prefix
 
 import gocore_etcd
 from gocore_etcd import Changes, Client, Range, Snapshot
@@ -97,7 +97,7 @@ def main() -> None:
                 took = measure_picks(view, time.perf_counter_ns() + number * 1_000_000)
             elif what == "gets":
                 get = operations["get"]
-                threads = [threading.Thread(target=repeat, args=[get, until, took]) for _ in range(AT_ONCE)]
+                threads = [threading.Thread(target=repeat, args=[get, until, took]) for _ in range(CONCURRENT_GETS)]
                 for thread in threads:
                     thread.start()
                 for thread in threads:

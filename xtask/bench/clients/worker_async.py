@@ -7,7 +7,7 @@ import sys
 import time
 from typing import TYPE_CHECKING
 
-from protocol import AT_ONCE, KEY, answer, commands, prefix, repeat
+from protocol import CONCURRENT_GETS, KEY, answer, commands, prefix, repeat
 
 from gocore_etcd import Changes, Range, Snapshot, aio
 
@@ -47,7 +47,7 @@ async def main() -> None:
             elif command == "events" and watch is not None:
                 durations_ns = [await cpu_time_for_changes(watch, number)]
             elif command == "gets":
-                await asyncio.gather(*(repeat(operations["get"], until, durations_ns) for _ in range(AT_ONCE)))
+                await asyncio.gather(*(repeat(operations["get"], until, durations_ns) for _ in range(CONCURRENT_GETS)))
             else:
                 await repeat(operations[command], until, durations_ns)
             answer(durations_ns)

@@ -13,7 +13,7 @@ use gocore_etcd_tests::c::Library;
 use gocore_etcd_release::paths::workspace;
 
 /// The other packages, with the arguments for pip. etcd3 does not work with protobuf 4 or newer.
-pub(crate) const PEERS: [(&str, &[&str]); 4] = [
+pub(crate) const OTHER_PYTHON_CLIENTS: [(&str, &[&str]); 4] = [
     ("etcetra", &["etcetra==0.1.19"]),
     ("etcd-client-py", &["etcd-client-py==0.5.1"]),
     ("etcd3", &["etcd3==0.12.0", "protobuf<4"]),
@@ -44,7 +44,7 @@ pub(crate) fn python() -> Result<Python> {
     Python::of_machine().install(&wheel("release", &out)?, &directory().join("package"))
 }
 
-/// A Python environment with one of the other packages for etcd ([`PEERS`]). It is created once and then reused.
+/// A Python environment with one of the other packages for etcd ([`OTHER_PYTHON_CLIENTS`]). It is created once and then reused.
 pub(crate) fn peer(name: &str, requirements: &[&str]) -> Result<Python> {
     let venv = directory().join(name);
     let (python, stamp) = (Python::at(&venv.join("bin/python")), venv.join("installed"));

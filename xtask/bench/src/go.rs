@@ -119,7 +119,7 @@ async fn measure(
 ) -> Result<(Vec<Line>, Vec<String>)> {
     let mut lines: Vec<_> = row.lines.iter().map(Line::new).collect();
     let mut remarks = Vec::new();
-    if let Some(before) = row.before {
+    if let Some(before) = row.setup_command {
         workers.iter_mut().try_for_each(|worker| worker.request(before, 1).map(drop))?;
     }
     let rounds = if row.kind == Kind::Registrations { registration_rounds(rounds) } else { rounds };
@@ -151,12 +151,12 @@ async fn in_turn(row: &Row, workers: &mut [Worker; 2], plain: &PlainClient, roun
         let worker = &mut workers[side];
         measured[side] = match row.kind {
             Kind::Events => {
-                let cpu = process::cpu(worker.id())?;
+                let cpu = process::cpu_time(worker.id())?;
                 worker.send(row.operation, row.count)?;
                 write_events(plain, ["/ours", "/go"][side], row.count, round).await?;
                 let took = worker.read_response()?[0];
                 let per_event = |time: Duration| vec![time.as_secs_f64() / row.count as f64];
-                vec![per_event(took), per_event(process::cpu(worker.id())? - cpu)]
+                vec![per_event(took), per_event(process::cpu_time(worker.id())? - cpu)]
             }
             _ => vec![worker.request(row.operation, row.count)?.iter().map(Duration::as_secs_f64).collect()],
         };
@@ -177,11 +177,11 @@ async fn registrations(mut workers: [Worker; 2], round: usize, remarks: &mut Vec
     }
     tokio::time::sleep(SETTLE_TIME).await;
     let ids = workers.each_ref().map(Worker::id);
-    let before = [process::cpu(ids[0])?, process::cpu(ids[1])?];
+    let before = [process::cpu_time(ids[0])?, process::cpu_time(ids[1])?];
     tokio::time::sleep(MEASURE_TIME).await;
     let mut measured = [Vec::new(), Vec::new()];
     for side in 0..2 {
-        let cpu = process::cpu(ids[side])? - before[side];
+        let cpu = process::cpu_time(ids[side])? - before[side];
         let memory = process::memory(ids[side])?;
         measured[side] = vec![vec![took[side].as_secs_f64()], vec![memory as f64], vec![cpu.as_secs_f64()]];
     }

@@ -10,7 +10,7 @@ use gocore_etcd_core::{Client, ClientConfig};
 use serde_json::{Value, json};
 use tokio::runtime::Runtime;
 
-use super::build::{self, PEERS};
+use super::build::{self, OTHER_PYTHON_CLIENTS};
 use super::measure::{Round, Samples, Work, alternate_all};
 use super::report::millis;
 use super::work;
@@ -90,7 +90,7 @@ impl Workers {
             c: start("C", build::c()?, &[])?,
             python: start("Python", build::python_worker(&python, "worker.py"), &[])?,
             asyncio: start("asyncio", build::python_worker(&python, "worker_async.py"), &[])?,
-            peers: PEERS.iter().map(peer).collect::<Result<_, _>>()?,
+            peers: OTHER_PYTHON_CLIENTS.iter().map(peer).collect::<Result<_, _>>()?,
         })
     }
 
@@ -143,7 +143,7 @@ type Side<'a> = (&'static str, Box<dyn Work + 'a>);
 fn rust_work<'a>(what: &str, ours: &'a Client) -> Box<dyn Work + 'a> {
     match what {
         "get" => Box::new(work::get(ours)),
-        "gets" => Box::new(work::gets(ours)),
+        "gets" => Box::new(work::concurrent_gets(ours)),
         _ => Box::new(work::lock(ours)),
     }
 }

@@ -63,7 +63,7 @@ pub(crate) fn two_puts(plain: &PlainClient) -> impl Work {
 }
 
 // Without `repeat`, because the compiler cannot see that its future is `Send`, which a task requires.
-pub(crate) fn gets(ours: &Client) -> impl Work {
+pub(crate) fn concurrent_gets(ours: &Client) -> impl Work {
     let kv = ours.kv();
     async move |until| {
         let reader = |_| {
@@ -82,7 +82,7 @@ pub(crate) fn gets(ours: &Client) -> impl Work {
     }
 }
 
-pub(crate) fn plain_gets(plain: &PlainClient) -> impl Work {
+pub(crate) fn plain_concurrent_gets(plain: &PlainClient) -> impl Work {
     let kv = plain.kv_client();
     async move |until| {
         let reader = |_| {

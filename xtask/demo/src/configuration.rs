@@ -126,7 +126,7 @@ impl Configuration<'_> {
         self.workers.close_all().await?;
         // The configuration outlives the programs, so it must be deleted here.
         self.environment.delete_below(&format!("{}/config/{NAME}/", self.environment.prefix)).await?;
-        self.environment.nothing_is_left(&mut self.verdict).await?;
+        self.environment.check_no_keys_left(&mut self.verdict).await?;
         Ok(self.verdict)
     }
 }

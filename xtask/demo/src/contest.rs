@@ -9,7 +9,7 @@ pub(crate) struct Contest {
     /// The key that the owners write, below the prefix.
     pub(crate) result: &'static str,
     /// Whether contenders have an identity for observers.
-    pub(crate) identified: bool,
+    pub(crate) has_identity: bool,
     pub(crate) agent: Protocol,
     pub(crate) phrases: Phrases,
     pub(crate) promises: Promises,
@@ -19,7 +19,7 @@ pub(crate) struct Contest {
 pub(crate) struct Protocol {
     pub(crate) contend: &'static str,
     /// The event that confirms `contend`.
-    pub(crate) contends: &'static str,
+    pub(crate) contend_event: &'static str,
     pub(crate) won: &'static str,
     pub(crate) query: &'static str,
     /// The event that answers `query`, and the name of that event's field.
@@ -34,7 +34,7 @@ pub(crate) struct Phrases {
     pub(crate) holds: &'static str,
     pub(crate) releases: &'static str,
     /// What the worker holds.
-    pub(crate) its: &'static str,
+    pub(crate) held_thing: &'static str,
 }
 
 /// The guarantees that the demo checks, as it prints them at the end.
@@ -49,10 +49,10 @@ pub(crate) const LOCK: Contest = Contest {
     segment: "locks",
     key: "report",
     result: "result",
-    identified: false,
+    has_identity: false,
     agent: Protocol {
         contend: "lock",
-        contends: "waiting",
+        contend_event: "waiting",
         won: "acquired",
         query: "is_held",
         answer: "held",
@@ -60,7 +60,7 @@ pub(crate) const LOCK: Contest = Contest {
         release: "unlock",
         released: "unlocked",
     },
-    phrases: Phrases { holds: "holds the lock", releases: "unlocks", its: "its lock" },
+    phrases: Phrases { holds: "holds the lock", releases: "unlocks", held_thing: "its lock" },
     promises: Promises {
         expiry: "a killed owner's lock is free after its TTL",
         loss: "a loss is reported before the next one owns it",
@@ -73,10 +73,10 @@ pub(crate) const ELECTION: Contest = Contest {
     segment: "elections",
     key: "/leader/scheduler",
     result: "schedule",
-    identified: true,
+    has_identity: true,
     agent: Protocol {
         contend: "campaign",
-        contends: "campaigning",
+        contend_event: "campaigning",
         won: "leading",
         query: "is_leader",
         answer: "leads",
@@ -84,7 +84,7 @@ pub(crate) const ELECTION: Contest = Contest {
         release: "resign",
         released: "resigned",
     },
-    phrases: Phrases { holds: "leads", releases: "resigns", its: "its leadership" },
+    phrases: Phrases { holds: "leads", releases: "resigns", held_thing: "its leadership" },
     promises: Promises {
         expiry: "a killed leader is replaced after its TTL",
         loss: "a loss is reported before the next one leads",

@@ -84,12 +84,12 @@ impl Election<'_> {
     async fn one_proclaims_and_resigns(&mut self) -> Result<()> {
         self.scenario.output.heading("5. The last leader proclaims a new identity, then resigns");
         let identity = format!("{}, ready for work", self.scenario.identity(LAST));
-        let proclaims = self.scenario.at(boottime(), LAST).message(format!("proclaims \"{identity}\""));
+        let proclaims = self.scenario.line_at(boottime(), LAST).message(format!("proclaims \"{identity}\""));
         self.scenario.workers.worker(LAST).send(json!({"do": "proclaim", "identity": identity}))?;
         self.scenario.workers.worker(LAST).expect_event("proclaimed").await?;
         let leader = Some((identity, self.token()));
         self.observer_sees(leader.clone(), proclaims).await?;
-        let (leads, _) = self.scenario.holds(LAST).await?;
+        let (leads, _) = self.scenario.ask_if_owner(LAST).await?;
         let token_kept = leads && self.seen.last() == Some(&leader);
         let seen = format_leaders(&self.seen[self.seen.len() - 1..]);
         self.scenario.verdict.add("a new identity is seen, and the token stays", token_kept, seen);
@@ -120,7 +120,7 @@ impl Election<'_> {
 
     async fn next_observation(&mut self) -> Result<PendingLine> {
         let event = self.scenario.workers.worker(OBSERVER).expect_event(OBSERVED).await?;
-        let line = self.scenario.at(time(&event), OBSERVER);
+        let line = self.scenario.line_at(time(&event), OBSERVER);
         let leader = leader(&event);
         let line = match &leader {
             Some((identity, token)) => {

@@ -183,7 +183,7 @@ impl Environment {
     }
 
     /// Waits until the programs have written this many cache files.
-    pub(crate) async fn until_cached(&self, files: usize) -> Result<()> {
+    pub(crate) async fn wait_for_cache_files(&self, files: usize) -> Result<()> {
         let end = boottime() + 4 * TIMEOUT;
         loop {
             let entries = std::fs::read_dir(self.cache.path())?;
@@ -214,7 +214,7 @@ impl Environment {
     }
 
     /// Adds to the verdict whether this part of the demo has left anything in etcd.
-    pub(crate) async fn nothing_is_left(&self, verdict: &mut Verdict) -> Result<()> {
+    pub(crate) async fn check_no_keys_left(&self, verdict: &mut Verdict) -> Result<()> {
         let remaining = self.remaining().await?;
         let seen = if remaining.is_empty() { "no key, no lease".to_owned() } else { remaining.join(", ") };
         verdict.add("nothing is left in etcd", remaining.is_empty(), seen);
@@ -256,7 +256,7 @@ pub(crate) struct Deletions(mpsc::UnboundedReceiver<Deletion>);
 
 impl Deletions {
     /// Waits until this key is deleted.
-    pub(crate) async fn of(&mut self, key: &str) -> Result<Deletion> {
+    pub(crate) async fn wait_for_key(&mut self, key: &str) -> Result<Deletion> {
         let gone = async {
             while let Some(deletion) = self.0.recv().await {
                 if deletion.key == key {

@@ -20,8 +20,8 @@ impl Scenario<'_> {
         let granted = self.environment.granted_ttl(owner.lease).await?;
         let killed = boottime();
         self.workers.worker(worker).kill();
-        self.at(killed, worker).print("killed by SIGKILL");
-        let gone = self.deletions.of(&owner.key).await?;
+        self.line_at(killed, worker).print("killed by SIGKILL");
+        let gone = self.deletions.wait_for_key(&owner.key).await?;
         let expired =
             format!("its lease of {} s expired: {} is deleted", granted.as_secs(), self.shorten_key(&owner.key));
         self.output.at(gone.at, Actor::Etcd).revision(gone.revision).print(expired);
@@ -41,10 +41,10 @@ impl Scenario<'_> {
         let drops = format!("drops every packet between {name} and etcd; no connection breaks");
         self.output.now(Actor::Network).print(drops);
         let lost = time(&self.workers.worker(worker).expect_event("lost").await?);
-        self.at(lost, worker).print(format!("reports that {} is lost", phrases.its));
-        let (claims_ownership, asked) = self.holds(worker).await?;
-        self.at(asked, worker).print(format!("{} returns {claims_ownership}", self.contest.agent.query));
-        let gone = self.deletions.of(&owner.key).await?;
+        self.line_at(lost, worker).print(format!("reports that {} is lost", phrases.held_thing));
+        let (claims_ownership, asked) = self.ask_if_owner(worker).await?;
+        self.line_at(asked, worker).print(format!("{} returns {claims_ownership}", self.contest.agent.query));
+        let gone = self.deletions.wait_for_key(&owner.key).await?;
         let expired = format!(
             "its lease expired: {} is deleted, {} later",
             self.shorten_key(&owner.key),
@@ -66,18 +66,18 @@ impl Scenario<'_> {
     pub(crate) async fn reconnect(&mut self, worker: usize) -> Result<()> {
         self.environment.proxy.pass();
         self.output.now(Actor::Network).print("lets all packets through again");
-        let before = self.environment.read(&self.result).await?;
+        let before = self.environment.read(&self.result_key).await?;
         let token = self.acquisitions.iter().find(|turn| turn.worker == worker).map_or(0, |turn| turn.token);
-        let write = self.put(&format!("by {}, too late", self.name(worker)));
+        let write = self.put_command(&format!("by {}, too late", self.name(worker)));
         self.workers.worker(worker).send(write)?;
         let answer = self.workers.worker(worker).outcome_of_write().await?;
         let (kind, refused) = (text(&answer, "kind"), answer.name() == "failed");
         let outcome = if refused { format!("is refused: {kind}") } else { "succeeds".to_owned() };
         let message = format!("tries to write with its old token; this {outcome}");
-        self.at(answer.at, worker).token(token).print(message);
-        let after = self.environment.read(&self.result).await?;
+        self.line_at(answer.at, worker).token(token).print(message);
+        let after = self.environment.read(&self.result_key).await?;
         let (value, revision) = &after;
-        self.output.now(Actor::Etcd).revision(*revision).print(format!("still has {} = \"{value}\"", self.result));
+        self.output.now(Actor::Etcd).revision(*revision).print(format!("still has {} = \"{value}\"", self.result_key));
         let evidence = format!("{kind}; the value is still \"{value}\"");
         let is_fenced = refused && kind == "Lost" && before == after;
         self.verdict.add("a write with an old token is refused", is_fenced, evidence);

@@ -72,8 +72,8 @@ async fn all_contend(scenario: &mut Scenario<'_>, isolated: usize, last: usize) 
 
 async fn check_still_held(scenario: &mut Scenario<'_>, worker: usize) -> Result<()> {
     sleep(HOLD).await;
-    let (held, at) = scenario.holds(worker).await?;
+    let (held, at) = scenario.ask_if_owner(worker).await?;
     let message = if held { "still holds the lock, after more than its TTL" } else { "no longer holds the lock" };
-    scenario.at(at, worker).print(message);
+    scenario.line_at(at, worker).print(message);
     if held { Ok(()) } else { Err(anyhow!("{} lost its lock although nothing had failed", scenario.name(worker))) }
 }

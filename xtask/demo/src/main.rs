@@ -62,7 +62,7 @@ fn run(options: &Options) -> Result<()> {
         Etcd::locate()?;
     }
     let programs = build::programs()?;
-    let [.., cli_program] = build::files()?;
+    let [.., cli_program] = build::cargo_artifacts()?;
     let runtime = Builder::new_current_thread().enable_all().build()?;
     runtime.block_on(demonstrate(options, programs, &cli_program))
 }
@@ -98,7 +98,7 @@ async fn demonstrate(options: &Options, programs: Programs, cli_program: &Path) 
         () = signals.any() => bail!(INTERRUPTED),
     };
     let missing_languages = programs.missing();
-    let mut workers = Workers::of(programs.here);
+    let mut workers = Workers::of(programs.available);
     let output = Output::start(workers.names());
     let outcome = tokio::select! {
         outcome = run_parts(&mut environment, &mut workers, &missing_languages, cli_program, &output) => outcome,
@@ -128,7 +128,7 @@ async fn run_parts(
     let fourth = configuration::run(environment, workers, output).await?.print(output);
     let fifth = restart::run(environment, workers, output).await?.print(output);
     shell::run(environment, cli_program, output).await?;
-    verdict::outcome(first + second + third + fourth + fifth)
+    verdict::fail_if_broken(first + second + third + fourth + fifth)
 }
 
 /// SIGINT (Ctrl-C), SIGTERM and SIGHUP.

@@ -57,7 +57,7 @@ impl Restart<'_> {
         for worker in CALLERS {
             self.serves(worker, 9090).await?;
         }
-        self.environment.until_cached(2).await
+        self.environment.wait_for_cache_files(2).await
     }
 
     async fn callers_start_again(&mut self) -> Result<()> {
@@ -123,7 +123,7 @@ impl Restart<'_> {
     async fn finish(mut self) -> Result<Verdict> {
         self.workers.close_all().await?;
         self.environment.delete_below(&format!("{}/config/{NAME}/", self.environment.prefix)).await?;
-        self.environment.nothing_is_left(&mut self.verdict).await?;
+        self.environment.check_no_keys_left(&mut self.verdict).await?;
         Ok(self.verdict)
     }
 }

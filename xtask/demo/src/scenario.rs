@@ -27,7 +27,7 @@ pub(crate) struct Scenario<'a> {
     /// The full key of the lock or election, without the part that identifies the contender.
     pub(crate) key: String,
     /// The key that the owners write.
-    pub(crate) result: String,
+    pub(crate) result_key: String,
     pub(crate) deletions: Deletions,
     /// The workers in order of arrival, with the create revision of their keys.
     pub(crate) arrivals: Vec<(usize, i64)>,
@@ -56,7 +56,7 @@ impl<'a> Scenario<'a> {
         let deletions = environment.deletions(&key).await?;
         let result = format!("{}/{}", environment.prefix, contest.result);
         let (arrivals, acquisitions, verdict) = (Vec::new(), Vec::new(), Verdict::default());
-        Ok(Scenario { environment, workers, output, contest, key, result, deletions, arrivals, acquisitions, verdict })
+        Ok(Scenario { environment, workers, output, contest, key, result_key: result, deletions, arrivals, acquisitions, verdict })
     }
 
     /// The name of a worker.
@@ -65,7 +65,7 @@ impl<'a> Scenario<'a> {
     }
 
     /// Starts a line about what the worker did at this time.
-    pub(crate) fn at(&self, at: Duration, worker: usize) -> Line<'a> {
+    pub(crate) fn line_at(&self, at: Duration, worker: usize) -> Line<'a> {
         self.output.at(at, Actor::Worker(worker))
     }
 
@@ -101,7 +101,7 @@ impl<'a> Scenario<'a> {
     /// Another worker contends and waits. Checks in etcd that it is the last in the queue.
     pub(crate) async fn enqueue(&mut self, worker: usize) -> Result<()> {
         self.contend(worker)?;
-        self.workers.worker(worker).expect_event(self.contest.agent.contends).await?;
+        self.workers.worker(worker).expect_event(self.contest.agent.contend_event).await?;
         let last = self.arrivals.last().map_or(0, |(last, _)| *last);
         let queue = self.until_queued(self.arrivals.len() + 1).await?;
         let [.., before, mine] = &queue[..] else { bail!("the waiter has no predecessor") };
@@ -118,7 +118,7 @@ impl<'a> Scenario<'a> {
     fn contend(&mut self, worker: usize) -> Result<()> {
         let Contest { key, agent, .. } = self.contest;
         let mut command = json!({"do": agent.contend, "key": key, "ttl_ms": TTL.as_millis() as u64});
-        if self.contest.identified {
+        if self.contest.has_identity {
             command["identity"] = Value::String(self.identity(worker));
         }
         self.workers.worker(worker).send(command)
@@ -133,11 +133,11 @@ impl<'a> Scenario<'a> {
     pub(crate) fn record_acquisition(&mut self, worker: usize, won: &Event, message: &str) -> PendingLine {
         let (token, since) = (number(won, "token"), time(won));
         self.acquisitions.push(Acquisition { worker, token, since });
-        self.at(since, worker).token(token).message(message)
+        self.line_at(since, worker).token(token).message(message)
     }
 
     /// Asks the worker whether it still owns the lock or leads.
-    pub(crate) async fn holds(&mut self, worker: usize) -> Result<(bool, Duration)> {
+    pub(crate) async fn ask_if_owner(&mut self, worker: usize) -> Result<(bool, Duration)> {
         let Contest { agent, .. } = self.contest;
         self.workers.worker(worker).send(json!({"do": agent.query}))?;
         let answer = self.workers.worker(worker).expect_event(agent.answer).await?;
@@ -146,17 +146,17 @@ impl<'a> Scenario<'a> {
 
     pub(crate) async fn write(&mut self, worker: usize) -> Result<()> {
         let value = format!("by {}", self.name(worker));
-        let write = self.put(&value);
+        let write = self.put_command(&value);
         self.workers.worker(worker).send(write)?;
         let written = self.workers.worker(worker).expect_event("written").await?;
-        let message = format!("writes {} = \"{value}\", guarded by {}", self.result, self.contest.phrases.its);
-        self.at(written.at, worker).revision(number(&written, "revision")).print(message);
+        let message = format!("writes {} = \"{value}\", guarded by {}", self.result_key, self.contest.phrases.held_thing);
+        self.line_at(written.at, worker).revision(number(&written, "revision")).print(message);
         Ok(())
     }
 
     /// The command to write the result, guarded by the lock or leadership.
-    pub(crate) fn put(&self, value: &str) -> Value {
-        json!({"do": self.contest.agent.write, "key": self.result, "value": value})
+    pub(crate) fn put_command(&self, value: &str) -> Value {
+        json!({"do": self.contest.agent.write, "key": self.result_key, "value": value})
     }
 
     /// The worker releases, and the next one acquires.
@@ -219,8 +219,8 @@ impl<'a> Scenario<'a> {
         self.verdict.add(promises.tokens, rising, tokens.join(" < "));
 
         let remaining_events = self.workers.close_all().await?;
-        self.environment.delete(&self.result).await?;
-        self.environment.nothing_is_left(&mut self.verdict).await?;
+        self.environment.delete(&self.result_key).await?;
+        self.environment.check_no_keys_left(&mut self.verdict).await?;
         Ok(remaining_events)
     }
 }

@@ -147,7 +147,7 @@ impl Services<'_> {
         let seen = if known == found { found.clone() } else { format!("{known}; discover found {found}") };
         self.verdict.add("the watcher has the same list as discover", known == found, seen);
         self.workers.close_all().await?;
-        self.environment.nothing_is_left(&mut self.verdict).await?;
+        self.environment.check_no_keys_left(&mut self.verdict).await?;
         Ok(self.verdict)
     }
 

@@ -14,7 +14,7 @@ pub(crate) fn run() -> Result<()> {
     println!("protoc: {}", version(&env::var("PROTOC").unwrap_or_else(|_| "protoc".into()))?);
     println!("{}", Etcd::locate()?);
     let programs = build::programs()?;
-    let languages: Vec<_> = programs.here.iter().map(|program| program.language.name()).collect();
+    let languages: Vec<_> = programs.available.iter().map(|program| program.language.name()).collect();
     println!("languages: {}", languages.join(", "));
     if !programs.missing.is_empty() {
         println!("missing: {}", programs.missing());

@@ -32,7 +32,7 @@ impl Verdict {
 }
 
 /// Fails if a promise did not hold.
-pub(crate) fn outcome(broken: usize) -> Result<()> {
+pub(crate) fn fail_if_broken(broken: usize) -> Result<()> {
     match broken {
         0 => Ok(()),
         1 => Err(anyhow!("a promise did not hold")),

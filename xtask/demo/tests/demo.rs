@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 use std::time::Duration;
 
-use gocore_etcd_tests::skip::is_omitted;
+use gocore_etcd_tests::skip::skips_long_test;
 use gocore_etcd_tests::{Agent, Server, eventually};
 use tokio::time::timeout;
 
@@ -74,7 +74,7 @@ fn an_unreachable_cluster_is_reported_without_waiting() {
 /// part. The other runs are interrupted when all workers are queued, and when the election's leader is cut off.
 #[tokio::test(flavor = "multi_thread")]
 async fn on_the_users_cluster_it_leaves_nothing_behind_however_it_ends() {
-    if is_omitted("how the demo ends on a cluster of the user") {
+    if skips_long_test("how the demo ends on a cluster of the user") {
         return;
     }
     let server = Server::plain().await;
@@ -112,7 +112,7 @@ async fn on_the_users_cluster_it_leaves_nothing_behind_however_it_ends() {
 /// Interrupted while its etcd starts, and when the leader of the election is cut off. It runs without Python.
 #[tokio::test(flavor = "multi_thread")]
 async fn on_its_private_etcd_ctrl_c_leaves_no_process_and_no_file() {
-    if is_omitted("the demo on a private etcd, interrupted") {
+    if skips_long_test("the demo on a private etcd, interrupted") {
         return;
     }
     for trigger in [NEVER, (" drops every packet ", 2)] {

@@ -44,15 +44,15 @@ fn run(options: &Options) -> Result<()> {
     }
     let header = generate()?;
     write(HEADER, &header)?;
-    write(SYMBOLS, &symbols::declared(&header))?;
-    println!("{HEADER}: {} functions", symbols::declared(&header).lines().count());
+    write(SYMBOLS, &symbols::declared_functions(&header))?;
+    println!("{HEADER}: {} functions", symbols::declared_functions(&header).lines().count());
     Ok(())
 }
 
 /// Fails if the header or the list of symbols is stale. `tests/tests/c_abi/header.rs` compares them with the library.
 fn check() -> Result<()> {
     let header = generate()?;
-    for (path, generated) in [(HEADER, header.clone()), (SYMBOLS, symbols::declared(&header))] {
+    for (path, generated) in [(HEADER, header.clone()), (SYMBOLS, symbols::declared_functions(&header))] {
         let found = fs::read_to_string(workspace().join(path)).unwrap_or_default();
         if found != generated {
             bail!("{path} is out of date: run `cargo xtask header`");

@@ -1,7 +1,7 @@
 //! The functions that the library exports.
 
 /// The functions that a header declares, sorted, one per line.
-pub(crate) fn declared(header: &str) -> String {
+pub(crate) fn declared_functions(header: &str) -> String {
     let mut functions: Vec<_> = header
         .lines()
         .filter(|line| !line.starts_with([' ', '/', '#']) && !line.starts_with("typedef"))

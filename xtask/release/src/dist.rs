@@ -20,7 +20,7 @@ mod deb_and_rpm;
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 /// The name of the checksum file.
-pub const SUMS: &str = "SHA256SUMS";
+pub const CHECKSUMS_FILE: &str = "SHA256SUMS";
 
 /// Builds the packages for these platforms with one of cargo's profiles, and the sources. Puts them into the directory
 /// `out`, and returns the files. Files of the same names are replaced; everything else in `out` stays as it is.
@@ -28,7 +28,7 @@ pub const SUMS: &str = "SHA256SUMS";
 /// # Errors
 /// What failed, with its output.
 pub fn make(platforms: &[Platform], profile: &str, out: &Path) -> Result<Vec<PathBuf>> {
-    into_directory(out, |staged| {
+    build_into_directory(out, |staged| {
         for &platform in platforms {
             let step = |what: &str| eprintln!("gocore_etcd: building {what} for {} ...", platform.name());
             step("the C library");
@@ -51,11 +51,11 @@ pub fn make(platforms: &[Platform], profile: &str, out: &Path) -> Result<Vec<Pat
 
 /// Lets `build` fill an empty directory, and moves its files to `out` with their checksums. So the checksums list no
 /// file of an earlier build, and a build that fails changes nothing.
-fn into_directory(out: &Path, build: impl FnOnce(&Path) -> Result<()>) -> Result<Vec<PathBuf>> {
+fn build_into_directory(out: &Path, build: impl FnOnce(&Path) -> Result<()>) -> Result<Vec<PathBuf>> {
     let out_path = || out.display().to_string();
-    let earlier = fs::read(out.join(SUMS)).unwrap_or_default();
+    let earlier = fs::read(out.join(CHECKSUMS_FILE)).unwrap_or_default();
     if !String::from_utf8_lossy(&earlier).lines().all(|line| line.contains("gocore")) {
-        bail!("{} has the checksums of other files: choose another directory", out.join(SUMS).display());
+        bail!("{} has the checksums of other files: choose another directory", out.join(CHECKSUMS_FILE).display());
     }
     fs::create_dir_all(out).with_context(out_path)?;
     // The path must be absolute, because the tools run in other directories.
@@ -101,8 +101,8 @@ fn write_sums(out: &Path) -> Result<Vec<OsString>> {
     let mut names = entries.with_context(out_path)?;
     names.sort_unstable();
     let sums = output_of(Command::new("sha256sum").current_dir(out).args(&names))?;
-    fs::write(out.join(SUMS), sums).with_context(out_path)?;
-    names.push(SUMS.into());
+    fs::write(out.join(CHECKSUMS_FILE), sums).with_context(out_path)?;
+    names.push(CHECKSUMS_FILE.into());
     Ok(names)
 }
 

@@ -134,7 +134,7 @@ impl Target {
     /// The project's licence, and those of everything that this package of the workspace links in.
     fn licences(&mut self, package: &str, target: &str, dir: &str) -> Result<()> {
         self.file(&workspace().join("LICENSE"), &format!("{dir}/LICENSE"), 0o644)?;
-        self.text(&licences::third_party(package, target)?, &format!("{dir}/{}", licences::THIRD_PARTY))
+        self.text(&licences::third_party(package, target)?, &format!("{dir}/{}", licences::THIRD_PARTY_FILE_NAME))
     }
 
     fn text(&mut self, text: &str, name: &str) -> Result<()> {

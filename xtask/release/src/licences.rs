@@ -16,7 +16,7 @@ use crate::cargo::output_of;
 use crate::paths::workspace;
 
 /// The name of the licence file in packages.
-pub const THIRD_PARTY: &str = "THIRD_PARTY_LICENSES";
+pub const THIRD_PARTY_FILE_NAME: &str = "THIRD_PARTY_LICENSES";
 
 /// Files with licences and notices start with one of these, in any case.
 const LICENCE_FILE_PREFIXES: [&str; 6] = ["licen", "copying", "copyright", "notice", "unlicense", "authors"];

@@ -56,7 +56,7 @@ impl Python {
     }
 
     /// Other supported interpreters on this machine, one per version, from PATH and from pyenv.
-    pub fn others() -> Vec<Self> {
+    pub fn other_versions() -> Vec<Self> {
         let version = |python: &Python| python.output(["-c", "import sys, venv; print(sys.version_info[:2])"]).ok();
         let pyenv = env::var_os("PYENV_ROOT").map(PathBuf::from);
         let pyenv = pyenv.or_else(|| Some(PathBuf::from(env::var_os("HOME")?).join(".pyenv")));

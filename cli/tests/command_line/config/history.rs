@@ -80,7 +80,7 @@ async fn each_change_is_recorded_unless_asked_not_to_and_can_be_forgotten() {
 
 #[tokio::test]
 async fn a_user_without_the_permission_saves_and_a_warning_names_the_permission() {
-    let server = Server::restricted().await;
+    let server = Server::with_restricted_user().await;
     server.grant(gocore_etcd_core::etcd_client::Permission::read_write("/go-core/config/").with_prefix()).await;
     let auth = server.auth().unwrap();
     let shell = Shell::open().await.set("ETCDCTL_ENDPOINTS", server.endpoint()).set("GOCORE_ETCD_PREFIX", "/go-core");

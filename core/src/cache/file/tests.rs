@@ -5,7 +5,7 @@ use crate::kv_client::KeyValue;
 
 fn file(directory: &Path, endpoint: &str) -> CacheFile {
     let (cluster, prefix) = (endpoint.to_owned(), "/a/services/b c/".to_owned());
-    CacheFile::new(directory, CacheIdentity { cluster, prefix, is_managed: false })
+    CacheFile::new(directory, CacheIdentity { cluster, prefix, is_for_config_manager: false })
 }
 
 fn snapshot(size: usize) -> Snapshot {

@@ -50,7 +50,7 @@ impl<'de> MapAccess<'de> for Entries<'de> {
         let Some((mut key, value)) = self.next() else { return Ok(None) };
         // The value is read first, because its type decides how many parts the key has.
         let value = match value {
-            RawValue::Map(map) if map.from_dots => seed.deserialize(Branch { map, key: &mut key, entries: self }),
+            RawValue::Map(map) if map.is_from_dotted_key => seed.deserialize(Branch { map, key: &mut key, entries: self }),
             other => seed.deserialize(Node::from(other)),
         };
         let value = value.map_err(|error| error.prepend_key(&key))?;
@@ -91,7 +91,7 @@ impl<'de> Branch<'_, 'de> {
     fn first_value(self, continues_key: impl Fn(&RawMap) -> bool) -> Node<'de> {
         let mut node = Node::from(self.map);
         while let Kind::Map(map) = node.kind
-            && map.from_dots
+            && map.is_from_dotted_key
             && continues_key(map)
         {
             self.entries.open.push((self.key.to_string(), map.entries.iter()));
@@ -115,7 +115,7 @@ fn has_one_of(names: &[&'static str], map: &RawMap) -> bool {
 /// Logs a warning for values that the program will not get, because they may belong to the fields of a structure or to
 /// another key.
 fn warn_of_unused(key: &str, map: &RawMap, names: &[&'static str]) {
-    if !map.from_dots {
+    if !map.is_from_dotted_key {
         return;
     }
     let has_field = has_one_of(names, map);
@@ -136,7 +136,7 @@ fn is_above_structures(map: &RawMap, fields: &[&'static str]) -> bool {
     let is_set = |value: &&RawValue| match value {
         RawValue::Scalar { value, .. } => !value.is_null(),
         RawValue::Map(map) => !map.entries.is_empty(),
-        RawValue::List(_) | RawValue::Variable { .. } => true,
+        RawValue::List(_) | RawValue::EnvVariable { .. } => true,
     };
     let is_structure = |value: &RawValue| match value {
         RawValue::Map(map) => has_one_of(fields, map) || is_above_structures(map, fields),

@@ -14,11 +14,11 @@ fn map(text: &str) -> Map {
 fn edit(before: &Map, wanted: &Map, known: &Map) -> Edit {
     Edit {
         leaves: leaf_edits(before, wanted),
-        known: Some(Arc::new(known.clone())),
+        last_read_document: Some(Arc::new(known.clone())),
         whole_document: wanted.clone(),
-        upper: Map::new(),
+        overriding_layers: Map::new(),
         from_other_layers: Map::new(),
-        is_strict: false,
+        same_value_conflicts: false,
     }
 }
 
@@ -76,7 +76,7 @@ fn a_value_that_both_have_changed_is_a_conflict_and_others_are_not() {
     }
     let both = map("{port: 81, labels: {b: 2}}");
     assert_eq!(edited(&edit, &both).unwrap(), both, "both want the same");
-    assert!(edited(&Edit { is_strict: true, ..edit }, &both).is_err(), "unless the new value depends on the old one");
+    assert!(edited(&Edit { same_value_conflicts: true, ..edit }, &both).is_err(), "unless the new value depends on the old one");
 }
 
 #[test]
@@ -97,7 +97,7 @@ fn values_from_an_overriding_layer_are_left_out_of_the_whole_document() {
 fn a_removed_value_that_has_a_default_is_named() {
     let before = map("{labels: {a: 1}, tls: {cert: x}, port: 1}");
     let restored_default = |wanted: &str, result: &str, upper: &str| {
-        Edit { upper: map(upper), ..edit(&before, &map(wanted), &before) }.restored_default(&map(result))
+        Edit { overriding_layers: map(upper), ..edit(&before, &map(wanted), &before) }.restored_default(&map(result))
     };
     let all = "{labels: {a: 1}, tls: {cert: x}, port: 1}";
     assert_eq!(restored_default("{labels: {}, tls: {cert: x}, port: 1}", all, "{}").as_deref(), Some("labels.a"));

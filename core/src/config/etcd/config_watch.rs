@@ -59,7 +59,7 @@ impl EtcdSource {
         self.client.check_open(OP)?;
         let watch = self.client.watches().snapshot_and_watch(Range::prefix(&*self.prefix));
         // For a configuration manager, a snapshot counts as current only after the manager has applied it.
-        let watch = if self.known.is_managed { watch.with_deferred_apply() } else { watch };
+        let watch = if self.known.is_for_config_manager { watch.with_deferred_apply() } else { watch };
         let tracker = Tracker::new(OP, self.prefix.clone());
         Ok(ConfigWatch {
             source: self.clone(),
@@ -138,7 +138,7 @@ impl ConfigWatch {
                     if !snapshot.kvs.is_empty() {
                         self.tracker.start_from_cache(StoredState::read(&self.source.prefix, snapshot.revision, &snapshot.kvs));
                         self.age = Some(age);
-                    } else if !self.source.known.is_managed {
+                    } else if !self.source.known.is_for_config_manager {
                         // A manager already knows from its own load that the cached state is empty, and how old it is.
                         return Ok(self.tracker.confirm_deletion());
                     }

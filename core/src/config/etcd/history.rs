@@ -26,7 +26,7 @@ mod previous;
 mod record;
 
 /// What a rollback stores.
-struct Target {
+struct RollbackTarget {
     leaves: Leaves,
     /// `version 3`, or `revision 1207` for a state that was not recorded.
     name: String,
@@ -159,7 +159,7 @@ impl EtcdSource {
             Some(revision) => self.stored_at(&kv, revision).await?,
             None => super::read(&kv, &self.prefix, 0).await?,
         };
-        let Target { leaves, name } = match version {
+        let RollbackTarget { leaves, name } = match version {
             Some(version) => self.read_version(&kv, &self.read_log(&kv).await?, version).await?,
             None => self.state_before_last_change(&kv, &current).await?,
         };
@@ -185,7 +185,7 @@ impl EtcdSource {
     }
 
     /// Reads the stored content of a version.
-    async fn read_version(&self, kv: &KvClient, log: &Log, version: i64) -> Result<Target> {
+    async fn read_version(&self, kv: &KvClient, log: &Log, version: i64) -> Result<RollbackTarget> {
         let keys = &self.recorder.keys;
         let not_found = |why: String| self.error(ErrorKind::NotFound, kv.op(), why);
         let damaged = |key: String, what: &str| {
@@ -204,7 +204,7 @@ impl EtcdSource {
         let bytes: Vec<u8> = parts.into_iter().flat_map(|part| part.value).collect();
         let leaves = copy::decode(&bytes).filter(|_| copy::digest(&bytes) == record.digest);
         let leaves = leaves.filter(|leaves| !leaves.is_empty()).ok_or_else(|| damaged(prefix, "copy"))?;
-        Ok(Target { leaves, name: format!("version {version}") })
+        Ok(RollbackTarget { leaves, name: format!("version {version}") })
     }
 
     /// Reads all entries, and remembers them for the next save.

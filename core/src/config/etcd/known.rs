@@ -16,7 +16,7 @@ pub(super) struct KnownState {
     /// What the program uses at its next start if etcd does not answer.
     pub(super) cache: CachedRange,
     /// Whether a `ConfigManager` decides which values are written to the cache.
-    pub(super) is_managed: bool,
+    pub(super) is_for_config_manager: bool,
     /// The values that were last given to the cache.
     last_cached: Mutex<Option<StoredState>>,
     /// Whether the source is reading in the background.
@@ -24,9 +24,9 @@ pub(super) struct KnownState {
 }
 
 impl KnownState {
-    pub(super) fn new(prefix: Arc<str>, cache: CachedRange, is_managed: bool) -> Arc<Self> {
+    pub(super) fn new(prefix: Arc<str>, cache: CachedRange, is_for_config_manager: bool) -> Arc<Self> {
         let (newest, last_cached, is_reading) = Default::default();
-        Arc::new(Self { prefix, newest, cache, is_managed, last_cached, is_reading })
+        Arc::new(Self { prefix, newest, cache, is_for_config_manager, last_cached, is_reading })
     }
 
     pub(super) fn get(&self) -> Option<StoredState> {
@@ -48,7 +48,7 @@ impl KnownState {
         if self.cache.is_enabled() {
             self.cache.record_response(stamp, &self.snapshot(stored));
         }
-        if !self.is_managed {
+        if !self.is_for_config_manager {
             self.write_to_cache(stored, stamp);
         } else if stored.leaves.is_empty() {
             // A running manager keeps its values if its base source is deleted, so it never accepts this response.
@@ -60,7 +60,7 @@ impl KnownState {
     /// start.
     pub(super) fn record_background_read(&self, stored: &StoredState, requested_at: SuspendAwareInstant) {
         self.record(stored, requested_at);
-        if self.is_managed && is_readable(stored) {
+        if self.is_for_config_manager && is_readable(stored) {
             self.cache.unmanaged().persist(ResponseStamp::new(stored.revision, requested_at), self.snapshot(stored));
         }
     }
@@ -79,7 +79,7 @@ impl KnownState {
     /// Notes that the known values were still the newest `age` ago, unless the cache has older ones: those are kept in
     /// place of values that cannot be parsed, or that a manager has refused.
     pub(super) fn confirm_current(&self, age: Duration) {
-        if self.is_kept() {
+        if self.is_cached() {
             self.cache.confirm_current(age);
         }
     }
@@ -98,7 +98,7 @@ impl KnownState {
     }
 
     /// Whether the newest known values are the ones that were last given to the cache.
-    fn is_kept(&self) -> bool {
+    fn is_cached(&self) -> bool {
         let cached = locked(&self.last_cached).clone();
         cached.zip(self.get()).is_some_and(|(cached, newest)| cached.leaves == newest.leaves)
     }

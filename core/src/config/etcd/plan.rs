@@ -121,7 +121,7 @@ pub(super) fn leaves(document: &flatten::Leaves, known: &Leaves) -> Leaves {
             if known.name == leaf.name && value.is_stored_as(before) {
                 return (key, known.clone());
             }
-            value.keep_texts_of(before);
+            value.keep_spellings_of(before);
         }
         let text = write_leaf_as_written(&value) + &leaf.name.as_deref().map(name::comment).unwrap_or_default();
         let leaf = Leaf::new(&key, text.as_bytes(), PUT);

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::leaves::{Leaf, StoredState, malformed, without_prefix};
-use crate::config::flatten::flat;
+use crate::config::flatten::leaves_unchecked;
 use crate::config::source::{ConfigChange, changed_paths};
 use crate::config::value::Map;
 use crate::error::{Error, Result};
@@ -111,7 +111,7 @@ impl Tracker {
         self.changed = false;
         // Fails only for a malformed value that was already reported. Then the last document remains valid.
         let Ok(Some(document)) = self.stored.document(self.op, &self.prefix) else { return Ok(None) };
-        let change = self.report(Some(flat(&document.comparison_form())));
+        let change = self.report(Some(leaves_unchecked(&document.comparison_form())));
         Ok(Some(ConfigChange { document: Some(document), ..change }))
     }
 

@@ -9,7 +9,7 @@ use tokio::time::{Instant, sleep_until};
 use super::notifications::Notifications;
 use super::{FileSource, LOAD, join_error};
 use crate::config::document::Document;
-use crate::config::flatten::flat;
+use crate::config::flatten::leaves_unchecked;
 use crate::config::source::{ConfigChange, SourceWatch, changed_paths};
 use crate::config::value::Map;
 use crate::error::{ErrorKind, Result};
@@ -33,7 +33,7 @@ pub(super) struct FileWatch {
     /// The pending read of the file. Its result includes the time until the next read without a notification.
     reading: PendingRead<Result<(Duration, Result<Document>)>>,
     /// When to read the file next.
-    due: Instant,
+    next_read_at: Instant,
     /// When the first event came since the file was last read.
     first_event_at: Option<Instant>,
     missing_since: Option<Instant>,
@@ -57,7 +57,7 @@ impl FileWatch {
             source,
             notifications: Arc::default(),
             reading: PendingRead::none(),
-            due: Instant::now(),
+            next_read_at: Instant::now(),
             first_event_at: None,
             missing_since: None,
             reported: None,
@@ -74,9 +74,9 @@ impl FileWatch {
                     self.reading = PendingRead::none();
                     let now = Instant::now();
                     let since = *self.first_event_at.get_or_insert(now);
-                    self.due = (now + DEBOUNCE_DELAY).min(since + MAX_DEBOUNCE_DELAY);
+                    self.next_read_at = (now + DEBOUNCE_DELAY).min(since + MAX_DEBOUNCE_DELAY);
                 }
-                () = sleep_until(self.due) => return,
+                () = sleep_until(self.next_read_at) => return,
             }
         }
     }
@@ -89,7 +89,7 @@ impl FileWatch {
                 let gone_at = *self.missing_since.get_or_insert(now) + DELETION_DELAY;
                 // Wait in case the file is being rewritten. The first report does not wait.
                 if self.reported.is_some() && now < gone_at {
-                    self.due = gone_at;
+                    self.next_read_at = gone_at;
                     return None;
                 }
                 Ok(None)
@@ -113,9 +113,9 @@ impl FileWatch {
     }
 
     fn change(&mut self, document: Option<Document>) -> ConfigChange {
-        let before = flat(&self.document);
+        let before = leaves_unchecked(&self.document);
         self.document = document.as_ref().map(Document::comparison_form).unwrap_or_default();
-        let after = flat(&self.document);
+        let after = leaves_unchecked(&self.document);
         ConfigChange { document, revision: 0, changed: changed_paths(&before, &after) }
     }
 }
@@ -130,7 +130,7 @@ impl SourceWatch for FileWatch {
                 self.first_event_at = None;
                 let start = || {
                     let notifications = Arc::clone(&self.notifications);
-                    self.source.start(move |file_state| {
+                    self.source.spawn_blocking(move |file_state| {
                         // Watch before reading, so that no change in between is missed.
                         let interval =
                             if notifications.watch_path(file_state) { READ_INTERVAL } else { SHORT_READ_INTERVAL };
@@ -139,7 +139,7 @@ impl SourceWatch for FileWatch {
                 };
                 let read = self.reading.result(start).await;
                 let (interval, found) = read.unwrap_or_else(|error| Err(join_error(LOAD, error)))?;
-                self.due = Instant::now() + interval;
+                self.next_read_at = Instant::now() + interval;
                 if let Some(report) = self.evaluate(found) {
                     return report;
                 }

@@ -65,7 +65,7 @@ impl Notifications {
             Err(error) => {
                 state.watched = None;
                 if !std::mem::replace(&mut state.has_warned, true) {
-                    tracing::warn!(%error, file = file_state.shown, "the system sends no notifications of changes: the file is read every 2 s");
+                    tracing::warn!(%error, file = file_state.display_path, "the system sends no notifications of changes: the file is read every 2 s");
                 }
                 false
             }

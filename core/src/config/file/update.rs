@@ -24,13 +24,13 @@ impl FileState {
     /// Saves `document` to the file. Replaces a file that cannot be read.
     pub(super) fn save(&self, document: &Document) -> Result<Document> {
         let root = document.nested();
-        check_depth(SAVE, root).map_err(|error| error.with_key(&self.shown))?;
+        check_depth(SAVE, root).map_err(|error| error.with_key(&self.display_path))?;
         self.update(Some(&document.raw()), |stored| Ok(difference(stored.ok().flatten().unwrap_or(&Map::new()), root)))
     }
 
     /// Saves a document if there is no file.
     pub(super) fn create(&self, document: &Document) -> Result<Document> {
-        check_depth(SAVE, document.nested()).map_err(|error| error.with_key(&self.shown))?;
+        check_depth(SAVE, document.nested()).map_err(|error| error.with_key(&self.display_path))?;
         let content = document.to_yaml();
         let new = NewFile::write(&self.file, content.as_bytes()).map_err(|error| self.save_error(error))?;
         match new.create() {
@@ -43,7 +43,7 @@ impl FileState {
     }
 
     pub(super) fn edit(&self, edit: &Edit) -> Result<Document> {
-        let had_values = edit.known.as_ref().is_some_and(|known| !known.is_empty());
+        let had_values = edit.last_read_document.as_ref().is_some_and(|known| !known.is_empty());
         if had_values && self.none_if_missing(self.read())?.is_none_or(|bytes| bytes.is_empty()) {
             std::thread::sleep(WRITE_GRACE_PERIOD);
         }
@@ -67,7 +67,7 @@ impl FileState {
             let before = stored.as_ref().ok().and_then(Option::as_ref).map(Document::raw).unwrap_or_default();
             let mut wanted = whole.unwrap_or(&before).clone();
             match whole {
-                Some(_) => wanted.keep_texts_of(&before),
+                Some(_) => wanted.keep_spellings_of(&before),
                 None => wanted.apply(&changes),
             }
             if let Ok(Some(stored)) = &stored
@@ -78,12 +78,12 @@ impl FileState {
             let edited = non_empty.filter(|_| stored.is_ok()).and_then(|bytes| text::edit(bytes, &changes, &wanted));
             let content = edited.unwrap_or_else(|| {
                 if non_empty.is_some() {
-                    tracing::warn!(file = self.shown, "the file was rewritten without its comments");
+                    tracing::warn!(file = self.display_path, "the file was rewritten without its comments");
                 }
                 yaml::write_document_as_written(&wanted).into_bytes()
             });
             let new = NewFile::write(&self.file, &content).map_err(|error| self.save_error(error))?;
-            if self.none_if_missing(self.read_now())? != bytes {
+            if self.none_if_missing(self.read_without_grace_period())? != bytes {
                 continue;
             }
             let saved = if bytes.is_some() { new.replace() } else { new.create() };

@@ -84,17 +84,17 @@ fn insert(map: &mut RawMap, keys: &[String], from_dots: bool, value: RawValue) {
     let is_null_or_empty = |value: &RawValue| match value {
         RawValue::Scalar { value, .. } => value.is_null(),
         RawValue::Map(map) => map.entries.is_empty(),
-        RawValue::List(_) | RawValue::Variable { .. } => false,
+        RawValue::List(_) | RawValue::EnvVariable { .. } => false,
     };
     if !rest.is_empty() {
-        let new = || RawValue::Map(RawMap { from_dots, ..RawMap::default() });
+        let new = || RawValue::Map(RawMap { is_from_dotted_key: from_dots, ..RawMap::default() });
         let slot = map.entries.entry(key.clone()).or_insert_with(new);
         if is_null_or_empty(slot) && !matches!(slot, RawValue::Map(_)) {
             *slot = new();
         }
         return match slot {
             RawValue::Map(below) => {
-                below.from_dots &= from_dots;
+                below.is_from_dotted_key &= from_dots;
                 insert(below, rest, from_dots, value);
             }
             _ => drop(map.entries.insert(keys.join("."), value)),

@@ -41,7 +41,7 @@ proptest! {
     ) {
         let leaves: Map = leaves.into_iter().map(|(path, value)| (path, value.into())).collect();
         let root = read_unnamed(leaves.clone());
-        prop_assert_eq!(flat(&root), leaves.clone());
+        prop_assert_eq!(leaves_unchecked(&root), leaves.clone());
         let has_empty_key = leaves.keys().any(|path| path.split('.').any(str::is_empty));
         if !has_empty_key {
             let saved = flatten("test", &root, None).unwrap();
@@ -132,7 +132,7 @@ fn a_document_nested_too_deeply_is_refused() {
     assert!(flatten("test", &nested(MAX_DEPTH, 1.into()), None).is_ok());
     assert!(flatten_error(nested(MAX_DEPTH + 1, 1.into())).contains("nested too deeply"));
     assert!(flatten_error(nested(MAX_DEPTH, vec![].into())).contains("nested too deeply"));
-    assert_eq!(flat(&nested(500, 1.into())).len(), 1);
+    assert_eq!(leaves_unchecked(&nested(500, 1.into())).len(), 1);
 }
 
 #[test]

@@ -115,7 +115,7 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
                 let saving = shared.lock_for_saving().await;
                 let saved = shared.save(edit).await.map_err(|error| error.with_op(WRITE))?;
                 let mut layers = shared.layers();
-                if layers.epoch() != generation.epoch {
+                if layers.reset_count() != generation.epoch {
                     // The manager was reset meanwhile.
                     return Ok(());
                 }
@@ -209,7 +209,7 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
         let error = Error::new(kind, op).with_key(&self.shared.settings().name).with_detail(detail).with_source(why);
         tracing::warn!(%error, "the active configuration stays");
         let mut layers = self.shared.layers();
-        if layers.epoch() == self.generation.epoch && self.edit.is_none() {
+        if layers.reset_count() == self.generation.epoch && self.edit.is_none() {
             layers.on_refusal(error.clone());
         }
         error

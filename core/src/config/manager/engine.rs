@@ -55,7 +55,7 @@ impl<V> Snapshot<V> {
     /// The configuration as a document, which keeps the original text of its scalars, such as `01234`.
     pub fn document(&self) -> Document {
         let mut raw = RawMap::from(&self.0.document);
-        raw.keep_texts_of(&self.0.merged);
+        raw.keep_spellings_of(&self.0.merged);
         Document::from_raw(raw)
     }
 }
@@ -89,7 +89,7 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
     /// # Errors
     /// InvalidArgument if `options` name a path that does not exist.
     pub fn flags(&self, options: &FlagOptions) -> Result<Vec<Flag>> {
-        let mut flags = flags::all(&self.settings().fields, &self.settings().required, options)?;
+        let mut flags = flags::flags_of_fields(&self.settings().fields, &self.settings().required, options)?;
         if self.settings().strict {
             flags.iter_mut().for_each(Flag::make_strict);
         }
@@ -215,10 +215,10 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
         };
         loaded.map_err(|error| error.with_op(WRITE))?;
         let (snapshot, settings) = (&snapshot.0, self.settings());
-        let upper = self.0.layers().upper(&snapshot.merged, &settings.overrides.raw()).values();
+        let upper = self.0.layers().merged_above_base(&snapshot.merged, &settings.overrides.raw()).values();
         let wanted = &mut document.nested().clone();
         if !is_strict {
-            let paths = self.0.former_values().remove_from(wanted, &snapshot.document, &upper)?;
+            let paths = self.0.former_values().replace_with_current(wanted, &snapshot.document, &upper)?;
             if !paths.is_empty() {
                 tracing::warn!(name = settings.name, ?paths, "former values of an overlay are not stored");
             }
@@ -264,7 +264,7 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
         let from_other_layers = settings.values_of_other_layers(&snapshot.merged, snapshot.base.as_deref());
         let candidate = Candidate::merge(
             &self.0,
-            Some(Edit { leaves: changed, known, whole_document, upper, from_other_layers, is_strict }),
+            Some(Edit { leaves: changed, last_read_document: known, whole_document, overriding_layers: upper, from_other_layers, same_value_conflicts: is_strict }),
         )?;
         // After the checks of lists, whose errors say more.
         secrets_check?;

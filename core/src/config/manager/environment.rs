@@ -61,7 +61,7 @@ pub(super) fn read(prefix: &str, defaults: &Map, look_up: &dyn Fn(&str) -> Optio
 }
 
 /// The names in `all_names` that start like the variables of this configuration, but belong to no value of `defaults`.
-pub(super) fn unknown(prefix: &str, defaults: &Map, all_names: impl Iterator<Item = String>) -> Vec<String> {
+pub(super) fn unknown_variables(prefix: &str, defaults: &Map, all_names: impl Iterator<Item = String>) -> Vec<String> {
     let known = RefCell::new(BTreeSet::new());
     let look_up = |name: &str| {
         known.borrow_mut().insert(name.to_owned());
@@ -173,7 +173,7 @@ pub(super) fn parse(text: &str, default: &Value) -> Result<RawValue, &'static st
                 .ok()
                 .filter(|parsed| parsed.warnings.is_empty() && text.trim_start().starts_with(['[', '{']));
             match parsed.map(|parsed| Box::new(parsed.value)) {
-                Some(parsed) => return Ok(RawValue::Variable { text: text.to_owned(), parsed }),
+                Some(parsed) => return Ok(RawValue::EnvVariable { text: text.to_owned(), parsed }),
                 None => text.into(),
             }
         }

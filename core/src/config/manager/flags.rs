@@ -82,7 +82,7 @@ pub(super) fn name_of(path: &[String]) -> String {
 ///
 /// # Errors
 /// InvalidArgument if `options` name a path that does not exist: a misspelled secret would be shown.
-pub(super) fn all(fields: &Map, required: &[Vec<String>], options: &FlagOptions) -> Result<Vec<Flag>> {
+pub(super) fn flags_of_fields(fields: &Map, required: &[Vec<String>], options: &FlagOptions) -> Result<Vec<Flag>> {
     let mut flags = Vec::new();
     collect(fields, &mut Vec::new(), &mut flags);
     let is_below = |flag: &Flag, path: &str| {

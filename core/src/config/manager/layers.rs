@@ -52,12 +52,12 @@ impl Layers {
 
     /// Forgets everything but the flags. Returns the generation of the defaults, which apply now.
     pub(super) fn reset(&mut self) -> Generation {
-        let generation = Generation { epoch: self.epoch() + 1, number: self.generation.number + 1 };
+        let generation = Generation { epoch: self.reset_count() + 1, number: self.generation.number + 1 };
         *self = Self { generation, flags: std::mem::take(&mut self.flags), ..Self::new(self.sources.len()) };
         generation
     }
 
-    pub(super) fn epoch(&self) -> u64 {
+    pub(super) fn reset_count(&self) -> u64 {
         self.generation.epoch
     }
 
@@ -145,7 +145,7 @@ impl Layers {
 
     pub(super) fn on_refusal(&mut self, error: Error) {
         let error = if self.is_last_accepted { error.append_detail("the last accepted one applies") } else { error };
-        self.problems.add(Problem::Refusal, error);
+        self.problems.add(Problem::ConfigRefused, error);
     }
 
     /// Records that the last accepted configuration is active, because of this refusal.
@@ -171,7 +171,7 @@ impl Layers {
 
     /// Records that the document that was refused last does not matter any more.
     pub(super) fn forget_refusal(&mut self) {
-        self.problems.remove(Problem::Refusal);
+        self.problems.remove(Problem::ConfigRefused);
         self.mark_applied();
     }
 
@@ -243,7 +243,7 @@ impl Layers {
     }
 
     /// The merged layers above the base, with keys spelled as in `known`.
-    pub(super) fn upper(&self, known: &RawMap, overrides: &RawMap) -> RawMap {
+    pub(super) fn merged_above_base(&self, known: &RawMap, overrides: &RawMap) -> RawMap {
         let mut upper = RawMap::default();
         for layer in self.above_base(overrides) {
             merge_into(&mut upper, with_key_spelling_of(layer, known));

@@ -21,7 +21,7 @@ pub(super) fn merge<'a>(layers: impl IntoIterator<Item = &'a RawMap>) -> RawMap 
 /// Merges `upper` into `lower`. Both must have the same spelling.
 pub(super) fn merge_into(lower: &mut RawMap, upper: RawMap) {
     lower.drop_replaced_variant(&upper);
-    lower.from_dots &= upper.from_dots;
+    lower.is_from_dotted_key &= upper.is_from_dotted_key;
     lower.is_cleared = upper.is_cleared;
     lower.top_layer_keys = upper.entries.keys().cloned().collect();
     lower.variant = lower.variant.take().or(upper.variant);
@@ -52,7 +52,7 @@ pub(super) fn with_key_spelling_of(document: &RawMap, known: &RawMap) -> RawMap 
     let names = known.entries.keys().rev().map(|key| (normalize_name(key), key.as_str())).collect();
     let level = Level { document, known, names };
     let mut respelled =
-        RawMap { from_dots: document.from_dots, variant: document.variant.clone(), ..RawMap::default() };
+        RawMap { is_from_dotted_key: document.is_from_dotted_key, variant: document.variant.clone(), ..RawMap::default() };
     for (key, value) in &document.entries {
         level.add(key, value, &mut respelled);
     }
@@ -78,7 +78,7 @@ impl<'a> Level<'a> {
     fn add(&self, key: &str, value: &RawValue, out: &mut RawMap) {
         let mut put = |key: &str, value| {
             let entries = [(key.to_owned(), value)].into();
-            merge_into(out, RawMap { entries, from_dots: true, ..RawMap::default() });
+            merge_into(out, RawMap { entries, is_from_dotted_key: true, ..RawMap::default() });
         };
         let respell_below = |name: &str, document: &RawMap| match self.known.entries.get(name) {
             Some(RawValue::Map(known)) => Some(RawValue::Map(with_key_spelling_of(document, known))),

@@ -14,7 +14,7 @@ pub(super) enum Problem {
     /// The source with this index cannot be read.
     Source(usize),
     /// The program refused the last new configuration.
-    Refusal,
+    ConfigRefused,
     /// A change handler has failed for the active configuration.
     Handler,
 }

@@ -57,7 +57,7 @@ impl<V: Clone + Send + Sync + 'static> Watch<V> {
         for (index, watch) in &sources {
             layers.set_watch(*index, &alive, watch.as_ref());
         }
-        let (epoch, updates) = (layers.epoch(), shared.updates());
+        let (epoch, updates) = (layers.reset_count(), shared.updates());
         let versions = layers.sources().iter().map(SourceState::version).collect();
         drop(layers);
         Ok(Self { shared: Arc::clone(shared), epoch, updates, sources, versions, alive, offered: None })
@@ -78,7 +78,7 @@ impl<V: Clone + Send + Sync + 'static> Watch<V> {
     pub async fn next(&mut self) -> Result<Candidate<V>> {
         loop {
             self.updates.mark_unchanged();
-            if self.shared.layers().epoch() != self.epoch || self.sources.is_empty() {
+            if self.shared.layers().reset_count() != self.epoch || self.sources.is_empty() {
                 return Err(Error::closed(OP)
                     .with_detail("the watch has ended")
                     .with_key(&self.shared.settings().name));
@@ -101,7 +101,7 @@ impl<V: Clone + Send + Sync + 'static> Watch<V> {
             }
             let outcome = {
                 let mut layers = self.shared.layers();
-                if layers.epoch() != self.epoch {
+                if layers.reset_count() != self.epoch {
                     continue;
                 }
                 let version = std::mem::replace(&mut self.versions[source], layers.sources()[source].version());

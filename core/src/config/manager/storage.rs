@@ -39,7 +39,7 @@ impl<V: Clone + Send + Sync + 'static> SharedState<V> {
         layers.set_environment(found);
         if !layers.has_read() {
             let names = std::env::vars_os().filter_map(|(name, _)| name.into_string().ok());
-            let variables = environment::unknown(prefix, &settings.fields, names);
+            let variables = environment::unknown_variables(prefix, &settings.fields, names);
             if !variables.is_empty() {
                 tracing::warn!(
                     ?variables,
@@ -65,7 +65,7 @@ impl<V: Clone + Send + Sync + 'static> SharedState<V> {
         loop {
             let (epoch, version) = {
                 let layers = self.layers();
-                (layers.epoch(), layers.sources()[source].version())
+                (layers.reset_count(), layers.sources()[source].version())
             };
             let loaded = match source {
                 0 if missing_base == MissingBase::SaveDefaults => self.base_or_defaults().await,
@@ -73,7 +73,7 @@ impl<V: Clone + Send + Sync + 'static> SharedState<V> {
                 overlay => self.load_stored(overlay, OVERLAY_SAVE_GRACE_PERIOD).await,
             };
             let mut layers = self.layers();
-            if layers.epoch() != epoch {
+            if layers.reset_count() != epoch {
                 return Err(Error::new(ErrorKind::Cancelled, READ).with_detail("the manager was reset"));
             }
             let error = match loaded.map(|document| layers.on_load(source, version, document)) {

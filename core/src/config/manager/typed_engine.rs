@@ -23,8 +23,8 @@ use crate::time::Backoff;
 const MIN_PAUSE: Duration = Duration::from_millis(1);
 const MAX_PAUSE: Duration = Duration::from_secs(1);
 
-type Refusal = Box<dyn StdError + Send + Sync>;
-pub(super) type Validator<T> = Arc<dyn Fn(&T) -> Result<(), Refusal> + Send + Sync>;
+type ConfigRefused = Box<dyn StdError + Send + Sync>;
+pub(super) type Validator<T> = Arc<dyn Fn(&T) -> Result<(), ConfigRefused> + Send + Sync>;
 type ChangeHandler<T> = Arc<dyn Fn(&T, &T) + Send + Sync>;
 type ErrorHandler = Arc<dyn Fn(&Error) + Send + Sync>;
 
@@ -100,7 +100,7 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> TypedEngine<T> {
                 untagged: &settings.untagged,
                 without_defaults: candidate.without_defaults(),
             };
-            let read = typed_value::read::<T>(&raw, &hints).map_err(Refusal::from);
+            let read = typed_value::read::<T>(&raw, &hints).map_err(ConfigRefused::from);
             match read.and_then(|value| self.validate(&value).map(|()| value)) {
                 Ok(value) => break value,
                 Err(why) => candidate = candidate.fall_back(why)?,
@@ -111,7 +111,7 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> TypedEngine<T> {
         Ok(())
     }
 
-    fn validate(&self, value: &T) -> Result<(), Refusal> {
+    fn validate(&self, value: &T) -> Result<(), ConfigRefused> {
         let Some(validator) = &self.validator else { return Ok(()) };
         let validated = catch_unwind(AssertUnwindSafe(|| validator(value)));
         validated.unwrap_or_else(|_| Err("the validator panicked".into()))

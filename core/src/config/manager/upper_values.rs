@@ -63,7 +63,7 @@ impl FormerValues {
     ///
     /// # Errors
     /// Conflict if no higher layer sets such a value any more. Only once, because the program may want to store it.
-    pub(super) fn remove_from(&mut self, wanted: &mut Map, current: &Map, upper: &Map) -> Result<Vec<String>> {
+    pub(super) fn replace_with_current(&mut self, wanted: &mut Map, current: &Map, upper: &Map) -> Result<Vec<String>> {
         let (mut replaced, mut conflict) = (Vec::new(), None);
         for FormerValue { path, value: former, is_reported } in &mut self.0 {
             let now = find(current, path).map(|(_, now)| now);

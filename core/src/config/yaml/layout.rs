@@ -9,9 +9,9 @@ use crate::config::value::{Map, Value};
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Layout {
     /// How many columns the entries of a map are further to the right than the map's key.
-    pub(super) step: usize,
+    pub(super) indent_width: usize,
     /// The indent of a list's `-`, relative to its key. None: a list of simple values is written in brackets.
-    pub(super) list: Option<usize>,
+    pub(super) list_indent: Option<usize>,
     /// Whether a string may be written as a block (`|`), and without quotes where the value that it replaces had none.
     pub(super) may_omit_quotes: bool,
 }
@@ -22,7 +22,7 @@ pub(crate) fn write_document(root: &Map) -> String {
 }
 
 impl Layout {
-    pub(super) const DEFAULT: Self = Self { step: 2, list: None, may_omit_quotes: true };
+    pub(super) const DEFAULT: Self = Self { indent_width: 2, list_indent: None, may_omit_quotes: true };
 
     /// Writes the entries of a map as lines with this indent.
     pub(super) fn format_entries(&self, entries: &Map, column: usize) -> String {
@@ -67,7 +67,7 @@ impl Layout {
         let start = out.len();
         match value {
             Value::Map(entries) if !entries.is_empty() => {
-                let column = column + if is_item { 2 } else { self.step };
+                let column = column + if is_item { 2 } else { self.indent_width };
                 out.push('\n');
                 self.add_entries(out, entries, column);
                 if is_item {
@@ -75,7 +75,7 @@ impl Layout {
                 }
             }
             Value::List(items) if self.is_block(items) => {
-                let column = column + if is_item { 2 } else { self.list.unwrap_or(2) };
+                let column = column + if is_item { 2 } else { self.list_indent.unwrap_or(2) };
                 out.push('\n');
                 items.iter().for_each(|item| self.add_item(out, item, column));
                 if is_item {
@@ -83,8 +83,8 @@ impl Layout {
                 }
             }
             Value::Text(value) if self.may_omit_quotes && value.trim_end_matches('\n').contains('\n') => {
-                match text::literal(value, self.step) {
-                    Some(lines) => out.push_str(&lines.format_with_header(column + self.step)),
+                match text::literal(value, self.indent_width) {
+                    Some(lines) => out.push_str(&lines.format_with_header(column + self.indent_width)),
                     None => out.push_str(&format!(" {}\n", quoted(value))),
                 }
             }
@@ -100,7 +100,7 @@ impl Layout {
             Value::Text(text) => text.contains('\n'),
             _ => false,
         };
-        !items.is_empty() && (self.list.is_some() || items.iter().any(is_large))
+        !items.is_empty() && (self.list_indent.is_some() || items.iter().any(is_large))
     }
 
     /// Writes a string on one line, with the quoting style of `old_text`, which it replaces.
@@ -123,8 +123,8 @@ impl Layout {
         let folded = || text::folded(value, old_text);
         match old_text.chars().next()? {
             _ if !self.may_omit_quotes => None,
-            '|' => text::literal(value, self.step),
-            '>' => folded().or_else(|| text::literal(value, self.step)),
+            '|' => text::literal(value, self.indent_width),
+            '>' => folded().or_else(|| text::literal(value, self.indent_width)),
             _ => None,
         }
     }

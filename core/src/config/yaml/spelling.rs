@@ -36,7 +36,7 @@ fn has_own_spelling(value: &RawValue) -> bool {
         RawValue::Scalar { value, text } => text.as_ref().is_some_and(|text| *text != write_leaf(value)),
         RawValue::List(items) => items.iter().any(has_own_spelling),
         RawValue::Map(map) => map.entries.values().any(has_own_spelling),
-        RawValue::Variable { .. } => false,
+        RawValue::EnvVariable { .. } => false,
     }
 }
 
@@ -77,7 +77,7 @@ fn forget_empty_texts(value: &mut RawValue) {
         RawValue::Scalar { text, .. } => drop(text.take_if(|text| text.is_empty())),
         RawValue::List(items) => items.iter_mut().for_each(forget_empty_texts),
         RawValue::Map(map) => map.entries.values_mut().for_each(forget_empty_texts),
-        RawValue::Variable { .. } => {}
+        RawValue::EnvVariable { .. } => {}
     }
 }
 

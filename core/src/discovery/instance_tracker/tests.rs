@@ -80,7 +80,7 @@ fn failed_calls_to_an_instance_are_remembered_until_its_address_or_lease_changes
         (write("h:2", "2", 8), true, "its process was started again"),
         (write("h:2", "3", 9), true, "its process was started again with other metadata"),
     ] {
-        tracker.instances()[0].health().failed(now());
+        tracker.instances()[0].health().record_failure(now());
         tracker.update(next);
         assert_eq!(is_usable(&tracker), is_forgotten, "{what}");
     }

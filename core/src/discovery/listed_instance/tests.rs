@@ -8,15 +8,15 @@ fn at(seconds: u64) -> SuspendAwareInstant {
 fn after_a_failure_one_call_tries_the_instance_every_20_seconds_until_one_succeeds() {
     let health = Health::default();
     assert!(health.admit_call(|| at(1)) && health.admit_call(|| at(1)));
-    assert!(health.failed(at(100)), "the state has changed");
-    assert!(!health.failed(at(101)), "it is not");
+    assert!(health.record_failure(at(100)), "the state has changed");
+    assert!(!health.record_failure(at(101)), "it is not");
     assert!(!health.is_usable(|| at(120)) && !health.admit_call(|| at(120)));
     assert!(health.is_usable(|| at(121)));
     assert!(health.admit_call(|| at(121)), "the first");
     assert!(!health.admit_call(|| at(121)) && !health.admit_call(|| at(140)), "it never reports");
     assert!(health.admit_call(|| at(141)), "so another one tries");
-    assert!(health.recovered(), "the state has changed");
-    assert!(!health.recovered(), "it is not");
+    assert!(health.record_recovery(), "the state has changed");
+    assert!(!health.record_recovery(), "it is not");
     assert!(health.admit_call(|| at(142)) && health.admit_call(|| at(142)));
 }
 
@@ -24,7 +24,7 @@ fn after_a_failure_one_call_tries_the_instance_every_20_seconds_until_one_succee
 fn only_one_of_many_concurrent_threads_tries_a_failed_instance() {
     for _ in 0..20 {
         let (health, barrier) = (Health::default(), std::sync::Barrier::new(100));
-        health.failed(at(1));
+        health.record_failure(at(1));
         let tries = std::thread::scope(|scope| {
             let try_call = || {
                 barrier.wait();

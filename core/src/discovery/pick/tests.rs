@@ -32,12 +32,12 @@ fn shares<'a>(times: usize, mut pick: impl FnMut(usize) -> Option<&'a ListedInst
 #[test]
 fn a_failed_instance_is_skipped_and_the_others_share_its_calls() {
     let (all, picker) = (instances(["1"; 4]), Picker::new());
-    all[1].health().failed(SuspendAwareInstant::now());
+    all[1].health().record_failure(SuspendAwareInstant::now());
     let fair = BTreeMap::from([("0", 100), ("2", 100), ("3", 100)]);
     assert_eq!(shares(300, |_| picker.pick_next(&all)), fair);
     assert_eq!(shares(300, |_| picker.pick_with(&all, &PickOptions::new())), fair);
     for instance in all.iter() {
-        instance.health().failed(SuspendAwareInstant::now());
+        instance.health().record_failure(SuspendAwareInstant::now());
     }
     assert_eq!(shares(400, |_| picker.pick_next(&all)).into_values().collect::<Vec<_>>(), [100; 4], "all are left");
     assert_eq!(shares(400, |_| picker.pick_with(&all, &PickOptions::new())).into_values().min(), Some(100));
@@ -89,8 +89,8 @@ fn each_filter_has_its_own_round_robin_position() {
     let no_match = PickOptions::new().with_metadata("zone", "a").with_metadata("zone", "b");
     assert!(picker.pick_with(&all, &no_match).is_none());
     // All of the zone are avoided, so they are candidates again. Those of the other zone are not.
-    all[0].health().failed(SuspendAwareInstant::now());
-    all[1].health().failed(SuspendAwareInstant::now());
+    all[0].health().record_failure(SuspendAwareInstant::now());
+    all[1].health().record_failure(SuspendAwareInstant::now());
     assert_eq!(shares(10, |_| picker.pick_with(&all, &options[0])).len(), 2);
 }
 
@@ -111,8 +111,8 @@ fn a_thread_that_uses_many_views_goes_through_the_instances_of_each() {
 #[test]
 fn an_instance_with_weight_zero_does_not_replace_avoided_ones() {
     let (all, picker, weighted) = (instances(["1", "0", "2"]), Picker::new(), PickOptions::new().weighted(true));
-    all[0].health().failed(SuspendAwareInstant::now());
-    all[2].health().failed(SuspendAwareInstant::now());
+    all[0].health().record_failure(SuspendAwareInstant::now());
+    all[2].health().record_failure(SuspendAwareInstant::now());
     for options in [weighted.clone(), weighted.key("k")] {
         assert!(!shares(20, |_| picker.pick_with(&all, &options)).contains_key("1"));
     }
@@ -148,9 +148,9 @@ fn a_key_stays_at_its_instance_and_few_keys_move() {
         for (before, after) in before.iter().zip(place(&all[1..].into(), weighted)) {
             assert!(*before == after || before == "0", "only the keys of the removed instance have moved");
         }
-        all[0].health().failed(SuspendAwareInstant::now());
+        all[0].health().record_failure(SuspendAwareInstant::now());
         assert_eq!(place(&all, weighted), place(&all[1..].into(), weighted), "as if it were gone");
-        all[0].health().recovered();
+        all[0].health().record_recovery();
         assert_eq!(place(&all, weighted), before);
     }
     // Programs of other versions and languages must find the same instances.
@@ -164,11 +164,11 @@ fn preferred_instances_get_the_calls_and_the_others_are_the_fallback() {
     for options in [near.clone(), near.clone().weighted(true), near.key("k")] {
         let picked = || shares(40, |_| picker.pick_with(&all, &options)).into_keys().collect::<String>();
         assert!("01".contains(&picked()), "{options:?}");
-        all[0].health().failed(SuspendAwareInstant::now());
+        all[0].health().record_failure(SuspendAwareInstant::now());
         assert_eq!(picked(), "1");
-        all[1].health().failed(SuspendAwareInstant::now());
+        all[1].health().record_failure(SuspendAwareInstant::now());
         assert!("23".contains(&picked()), "{options:?}");
-        assert!(all[0].health().recovered() && all[1].health().recovered());
+        assert!(all[0].health().record_recovery() && all[1].health().record_recovery());
     }
     assert_eq!(shares(40, |_| picker.pick_with(&all, &PickOptions::new().prefer("zone", "c"))).len(), 4);
     let only_b = PickOptions::new().with_metadata("zone", "b").prefer("zone", "a");
@@ -182,14 +182,14 @@ fn when_all_are_avoided_calls_with_a_key_or_weights_find_the_healthy_instance() 
         for living in ["0", "1", "2", "3"] {
             let (all, picker) = (instances(["1000000", "1", "1000", "1"]), Picker::new());
             let mut clock = (1..).map(|nanos| SuspendAwareInstant::now().plus(std::time::Duration::from_micros(nanos)));
-            all.iter().zip(&mut clock).for_each(|(instance, now)| assert!(instance.health().failed(now)));
+            all.iter().zip(&mut clock).for_each(|(instance, now)| assert!(instance.health().record_failure(now)));
             let mut failed = 0;
             for now in clock.take(100) {
                 let picked = picker.pick_with(&all, &options).expect("an instance");
                 if picked.id == living {
                     ServiceCall::begin(picked).succeeded();
                 } else {
-                    picked.health().failed(now);
+                    picked.health().record_failure(now);
                     failed += 1;
                 }
             }

@@ -27,7 +27,7 @@ impl Status {
     }
 
     /// `place` is how many candidates are ahead in the queue, at most.
-    pub(super) fn queued(&mut self, place: u64) {
+    pub(super) fn set_queue_position(&mut self, place: u64) {
         self.state = CandidacyState::Waiting { place: Some(place) };
         self.failure = None;
     }

@@ -210,7 +210,7 @@ proptest! {
                 lease.mark_lost("test");
             }
             prop_assert!(renewals.in_flight.len() <= MAX_IN_FLIGHT);
-            let renewals_known = renewals.later.len() + renewals.due.len() + renewals.in_flight.len();
+            let renewals_known = renewals.not_yet_due.len() + renewals.due.len() + renewals.in_flight.len();
             prop_assert_eq!(renewals_known, renewals.entries.len());
             prop_assert_eq!(renewals.deadlines.len(), renewals.entries.len());
             prop_assert_eq!(renewals.wake_at().is_none(), renewals.is_empty());

@@ -49,7 +49,7 @@ async fn leases_share_streams_and_have_no_tasks_of_their_own() {
 /// The follower has a delay of 1 ms to its leader.
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn thousands_of_leases_cost_few_streams_and_tasks_and_hold_through_a_slow_follower() {
-    if skip::is_omitted("renewing thousands of leases in time, which needs an idle machine") {
+    if skip::skips_long_test("renewing thousands of leases in time, which needs an idle machine") {
         return;
     }
     let cluster = Cluster::start_with(ClusterOptions::new(3).peer_delay(Duration::from_millis(1))).await;

@@ -72,9 +72,9 @@ pub(super) struct Period {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Verdict {
     /// No run has started for this period, or its run may be retried.
-    Open,
+    MayStart,
     /// This period or a later one was started.
-    Started,
+    AlreadyStarted,
     /// The last run is due this long from now, so it would block the job until then.
     DueInFuture(Duration),
 }
@@ -84,11 +84,11 @@ impl Period {
     pub(super) fn verdict_after(self, last: &Record) -> Verdict {
         let has_succeeded = last.end.as_ref().is_some_and(|end| end.failure.is_none());
         if last.due < self.due || (last.due == self.due && self.retry && !has_succeeded) {
-            Verdict::Open
+            Verdict::MayStart
         } else if last.due > self.due.max(self.now) + MAX_CLOCK_SKEW {
             Verdict::DueInFuture(Duration::from_millis(last.due - self.now))
         } else {
-            Verdict::Started
+            Verdict::AlreadyStarted
         }
     }
 }

@@ -4,7 +4,7 @@ use super::record::Record;
 use crate::client::Client;
 use crate::error::{Error, ErrorKind, Result};
 use crate::keyspace::DEFAULT_PREFIX;
-use crate::kv_client::{Cmp, Compare, FIRST_WRITE_TIMEOUT, KeyValue, Op, OpResult, Txn};
+use crate::kv_client::{Cmp, Compare, WRITE_RESPONSE_TIMEOUT, KeyValue, Op, OpResult, Txn};
 use crate::lock_queue::Owner;
 use crate::time::Deadline;
 use crate::transport::CallKind;
@@ -83,7 +83,7 @@ impl JobStore {
         };
         owner.check_held(op)?;
         // Only the first attempt has the short timeout, so that a slow cluster gets the full time afterwards.
-        let result = match commit(deadline.min(Deadline::after(FIRST_WRITE_TIMEOUT))).await {
+        let result = match commit(deadline.min(Deadline::after(WRITE_RESPONSE_TIMEOUT))).await {
             Err(first) if first.is_retryable() && !deadline.has_passed() => commit(deadline).await.map_err(|second| {
                 let maybe_applied = first.maybe_applied() || second.maybe_applied();
                 second.with_maybe_applied(maybe_applied)

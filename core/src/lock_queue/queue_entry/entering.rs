@@ -5,7 +5,7 @@
 
 use super::{EnterResult, QueueEntry};
 use crate::error::{Error, ErrorKind, Result};
-use crate::kv_client::{Cmp, Compare, FIRST_WRITE_TIMEOUT, KeyValue, Op, OpResult, Txn};
+use crate::kv_client::{Cmp, Compare, WRITE_RESPONSE_TIMEOUT, KeyValue, Op, OpResult, Txn};
 use crate::lease_client::LEASE_NOT_FOUND;
 use crate::lock_queue::AcquireRequest;
 use crate::lock_queue::withdrawal::Presence;
@@ -24,7 +24,7 @@ impl QueueEntry {
         let (_slot, deadline) =
             kv_client.acquire_slot(tasks.queue_entry_limit()).await.map_err(|error| error.with_key(request.key))?;
         // Only the first attempt has the short timeout, so that a slow cluster gets the full time afterwards.
-        let mut attempt = kv_client.clone().with_deadline(deadline.min(Deadline::after(FIRST_WRITE_TIMEOUT)));
+        let mut attempt = kv_client.clone().with_deadline(deadline.min(Deadline::after(WRITE_RESPONSE_TIMEOUT)));
         let mut lost_responses = 0;
         loop {
             let session = self.session()?;
@@ -54,7 +54,7 @@ impl QueueEntry {
                         Ok(None) => self.presence = previous_presence,
                         Ok(Some(mine)) => {
                             self.presence = Presence::CreatedAt(mine.create_revision);
-                            return Ok(EnterResult { revision: mine.create_revision, before: None });
+                            return Ok(EnterResult { revision: mine.create_revision, predecessors: None });
                         }
                         // Dropping the entry withdraws the key.
                         Err(why) => tracing::debug!(%why, key = self.key, "it is unknown whether the key exists"),
@@ -81,11 +81,11 @@ impl QueueEntry {
             }
             let mut results = result.results.into_iter().map(OpResult::into_kvs);
             let entered = if result.succeeded {
-                EnterResult { revision: result.revision, before: Some(results.flatten().collect()) }
+                EnterResult { revision: result.revision, predecessors: Some(results.flatten().collect()) }
             } else {
                 let mut next = || results.next().unwrap_or_default();
                 match self.handle_failed_compare(fence, next().pop(), next().pop(), request)? {
-                    Some(revision) => EnterResult { revision, before: None },
+                    Some(revision) => EnterResult { revision, predecessors: None },
                     None => continue,
                 }
             };
@@ -162,7 +162,7 @@ impl QueueEntry {
     /// Another client wrote a key with our name that is not under our lease. The name is not reused until the session
     /// ends.
     fn reserve_another_key(&mut self, request: AcquireRequest<'_>) {
-        if let Some((session, name)) = &mut self.held {
+        if let Some((session, name)) = &mut self.session_and_reservation {
             let another = session.reserve_key(&request.mode.key_prefix(&self.queue));
             std::mem::replace(name, another).keep_reserved();
             self.key = name.key();

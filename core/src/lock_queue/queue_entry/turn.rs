@@ -29,13 +29,13 @@ impl QueueEntry {
     /// Waits until this contender holds the lock or leads.
     pub(crate) async fn wait_for_turn(&self, request: AcquireRequest<'_>, entered: EnterResult) -> Result<()> {
         let kv_client = self.contenders.kv_client.clone().with_op(request.op).with_deadline(request.deadline);
-        let EnterResult { revision: own_revision, mut before } = entered;
+        let EnterResult { revision: own_revision, mut predecessors } = entered;
         let mut backoff = Backoff::new(MIN_PAUSE, MAX_PAUSE);
         let mut position = None;
         let mut someone_left = false;
         let mut watches = BlockerWatches::new(&self.contenders.watches, &self.queue, own_revision);
         loop {
-            match self.blockers(&kv_client, request, own_revision, before.take(), someone_left).await {
+            match self.blockers(&kv_client, request, own_revision, predecessors.take(), someone_left).await {
                 Ok((blockers, _)) if blockers.is_empty() => return Ok(()),
                 Ok((blockers, read_revision)) => {
                     backoff.reset();
@@ -109,7 +109,7 @@ impl QueueEntry {
         request: AcquireRequest<'_>,
         entered: EnterResult,
     ) -> Result<bool> {
-        let found = self.blockers(kv_client, request, entered.revision, entered.before, false).await;
+        let found = self.blockers(kv_client, request, entered.revision, entered.predecessors, false).await;
         found.map(|(blockers, _)| blockers.is_empty()).map_err(|error| error.with_key_if_missing(request.key))
     }
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use super::{Task, address_of};
 use crate::error::{ErrorKind, Result};
-use crate::kv_client::{Cmp, Compare, FIRST_WRITE_TIMEOUT, KeyValue, KvClient, Op, OpResult, Txn};
+use crate::kv_client::{Cmp, Compare, WRITE_RESPONSE_TIMEOUT, KeyValue, KvClient, Op, OpResult, Txn};
 use crate::lease_client::{LEASE_NOT_FOUND, Lease, LeasePurpose};
 use crate::publisher::ownership::{KeyState, Precondition};
 use crate::publisher::status::{LOG, RegistrationState};
@@ -64,7 +64,7 @@ impl Task {
             let lease = self.held_lease().await?;
             let (Some(value), version) = self.shared.status().desired() else { continue };
             let timeout = self.shared.kv_client.request_timeout();
-            let timeout = if self.ownership.is_uncertain() { timeout } else { timeout.min(FIRST_WRITE_TIMEOUT) };
+            let timeout = if self.ownership.is_uncertain() { timeout } else { timeout.min(WRITE_RESPONSE_TIMEOUT) };
             let kv_client = self.kv_client(timeout);
             let txn = self.write_txn(&value, lease.id());
             let written = kv_client.commit_tracking_sent(txn, CallKind::Write, &self.shared.was_sent).await;
@@ -134,7 +134,7 @@ impl Task {
     }
 
     fn end_earlier_leases(&mut self) {
-        for lease in self.earlier.drain(..) {
+        for lease in self.earlier_leases.drain(..) {
             self.leases.end_in_background(lease, "the instance has another lease");
         }
     }
@@ -158,7 +158,7 @@ impl Task {
             if lease.why_lost() == Some(LEASE_NOT_FOUND) {
                 self.ownership.record_lease_gone();
             }
-            self.earlier.push(lease);
+            self.earlier_leases.push(lease);
             self.shared.change(|status| status.set_gone(RegistrationState::Recovering));
         }
         if let Some(lease) = &self.lease {

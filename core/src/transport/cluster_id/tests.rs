@@ -17,7 +17,7 @@ proptest! {
         let header =
             header.map(|(cluster_id, member_id)| PbResponseHeader { cluster_id, member_id, ..Default::default() });
         let response = PbRangeResponse { header, count: 1, ..Default::default() };
-        prop_assert_eq!(of_response(&response.encode_to_vec()), expected);
+        prop_assert_eq!(from_encoded_response(&response.encode_to_vec()), expected);
         let mut reader = ClusterIdReader::default();
         let ids: Vec<_> =
             encode_frame(&response).unwrap().chunks(part_len).filter_map(|part| reader.read(part)).collect();
@@ -28,6 +28,6 @@ proptest! {
     fn any_bytes_are_read_in_bounded_memory(parts in prop::collection::vec(prop::collection::vec(any::<u8>(), 0..30), 0..5)) {
         let mut reader = ClusterIdReader::default();
         prop_assert!(parts.iter().filter_map(|part| reader.read(part)).count() <= 1);
-        prop_assert!(reader.bytes.len() <= MAX_START);
+        prop_assert!(reader.bytes.len() <= MAX_BYTES_TO_READ);
     }
 }

@@ -28,7 +28,7 @@ fn healthy() -> Health {
 fn a_new_endpoint_is_probed_at_once_and_not_preferred() {
     let health = Health::new();
     assert_eq!(health.state(), HealthState::Suspect);
-    assert!(health.due().is_some_and(|due| due <= START));
+    assert!(health.next_probe_at().is_some_and(|due| due <= START));
 }
 
 #[test]
@@ -38,7 +38,7 @@ fn an_interrupted_probe_is_ignored_and_the_next_has_a_longer_timeout() {
     let (state, timeout) = (health.state(), health.timeout());
     health.extend_timeout();
     assert_eq!(health.state(), state);
-    assert!(health.timeout() > timeout && health.due().is_some_and(|due| due <= at(1)));
+    assert!(health.timeout() > timeout && health.next_probe_at().is_some_and(|due| due <= at(1)));
 }
 
 #[test]
@@ -58,7 +58,7 @@ fn a_refused_connection_marks_the_endpoint_down_but_keeps_its_streams() {
     let mut health = healthy();
     assert_eq!(health.report(HealthSignal::Unreachable, at(0)), Change::MarkedDown);
     assert_eq!(health.state(), HealthState::Down);
-    assert_eq!(health.due(), Some(at(0).plus(MIN_PAUSE)));
+    assert_eq!(health.next_probe_at(), Some(at(0).plus(MIN_PAUSE)));
     assert_eq!(health.report(HealthSignal::Unreachable, at(1)), Change::None, "it is marked down only once");
 }
 
@@ -69,7 +69,7 @@ fn a_silent_endpoint_loses_its_connections_each_time() {
     assert_eq!(health.apply_verdict(Verdict::Silent, at(1000), NO_JITTER, HAS_ALTERNATIVE), Change::Disconnect);
     assert_eq!(health.apply_verdict(Verdict::Silent, at(2000), NO_JITTER, HAS_ALTERNATIVE), Change::DisconnectAgain);
     assert_eq!(health.apply_verdict(Verdict::Alive, at(3000), NO_JITTER, HAS_ALTERNATIVE), Change::Recovered);
-    assert_eq!((health.state(), health.due()), (HealthState::Healthy, None));
+    assert_eq!((health.state(), health.next_probe_at()), (HealthState::Healthy, None));
 }
 
 #[test]
@@ -100,7 +100,7 @@ fn a_response_from_an_endpoint_that_is_down_triggers_a_probe() {
     let mut health = healthy();
     health.apply_verdict(Verdict::Silent, at(0), NO_JITTER, HAS_ALTERNATIVE);
     health.report(HealthSignal::Answered, at(5));
-    assert_eq!(health.due(), Some(at(5)));
+    assert_eq!(health.next_probe_at(), Some(at(5)));
     assert_eq!(health.state(), HealthState::Down, "only the probe says that it is back");
 }
 
@@ -111,7 +111,7 @@ fn dropped_requests_cause_few_probes_and_no_avoidance() {
     for milli in 0..1000 {
         health.report(HealthSignal::ProbeRequested, at(milli));
         assert_eq!(health.state(), HealthState::Healthy);
-        if health.due().is_some() {
+        if health.next_probe_at().is_some() {
             probes += 1;
             health.apply_verdict(Verdict::Alive, at(milli), NO_JITTER, HAS_ALTERNATIVE);
         }
@@ -154,7 +154,7 @@ proptest! {
             let after = health.state();
             // An endpoint that is not healthy is probed again within the maximum pause.
             let latest = now.plus(MAX_PAUSE.mul_f64(1.25));
-            prop_assert!(after == HealthState::Healthy || health.due().is_some_and(|due| due <= latest));
+            prop_assert!(after == HealthState::Healthy || health.next_probe_at().is_some_and(|due| due <= latest));
             // Only a probe improves the state of an endpoint.
             if after < before {
                 prop_assert!(matches!(event, Event::Verdict(Verdict::Alive)));

@@ -80,10 +80,10 @@ impl Connection {
         let (mut requests, liveness) = self.ready().await?;
         self.0.target.add_origin_and_user_agent(&mut head);
         let in_flight = liveness.begin_request();
-        let (response, stream) = requests.send_request(head, false).map_err(|error| in_flight.explain(error))?;
+        let (response, stream) = requests.send_request(head, false).map_err(|error| in_flight.failure_cause(error))?;
         let is_within_stream_limit = in_flight.is_within_stream_limit(requests.current_max_send_streams());
         let upload_task = self.upload(message, stream, is_within_stream_limit).await?;
-        let mut response = response.await.map_err(|error| in_flight.explain(error))?;
+        let mut response = response.await.map_err(|error| in_flight.failure_cause(error))?;
         in_flight.mark_received();
         remove_status_details(response.headers_mut());
         Ok(response.map(|stream| Incoming::new(stream, in_flight, upload_task)))

@@ -128,7 +128,7 @@ impl InFlightRequest {
     }
 
     /// Why the request failed. h2 does not know that this side closed the connection after a ping without a response.
-    pub(in crate::transport) fn explain(&self, error: h2::Error) -> BoxError {
+    pub(in crate::transport) fn failure_cause(&self, error: h2::Error) -> BoxError {
         if self.0.is_unresponsive.load(Ordering::Relaxed) { Box::new(PingTimeout) } else { Box::new(error) }
     }
 }

@@ -145,7 +145,7 @@ impl HttpBody for Incoming {
         let part = ready!(self.poll_data_or_trailers(cx));
         let Some(in_flight) = &self.in_flight else { return Poll::Ready(None) };
         in_flight.mark_received();
-        let part = part.map(|part| part.map_err(|error| failure::unavailable(in_flight.explain(error))));
+        let part = part.map(|part| part.map_err(|error| failure::unavailable(in_flight.failure_cause(error))));
         if !matches!(&part, Some(Ok(frame)) if frame.is_data()) {
             self.in_flight = None;
         }

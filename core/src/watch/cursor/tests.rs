@@ -76,15 +76,15 @@ fn a_progress_notification_moves_the_place_to_resume_from_but_a_creation_does_no
 fn a_watch_from_the_current_revision_reports_missed_changes_and_resumes_without_a_gap() {
     let started_at = |revision| Message { cluster: 1, revision, created: true, ..Message::default() };
     let mut cursor = Cursor::at_current_revision(100);
-    assert_eq!(cursor.start(), None);
+    assert_eq!(cursor.start_revision(), None);
     assert_eq!(cursor.step(Message { canceled: true, ..Message::default() }), Step::Resume);
-    assert_eq!(cursor.start(), None, "it has not begun");
+    assert_eq!(cursor.start_revision(), None, "it has not begun");
     assert_eq!(cursor.step(started_at(100)), Step::Deliver(vec![]));
-    assert_eq!(cursor.start(), Some(100));
+    assert_eq!(cursor.start_revision(), Some(100));
 
     let mut cursor = Cursor::at_current_revision(100);
-    assert_eq!(cursor.step(started_at(105)), Step::Gap);
-    assert_eq!(cursor.start(), Some(105));
+    assert_eq!(cursor.step(started_at(105)), Step::ChangedBeforeStart);
+    assert_eq!(cursor.start_revision(), Some(105));
     assert_eq!(cursor.step(events(&[107])), Step::Deliver(vec![change_at("a", 107)]));
     assert_eq!(cursor.step(started_at(107)), Step::Deliver(vec![]), "resumed, not begun");
 }
@@ -92,10 +92,10 @@ fn a_watch_from_the_current_revision_reports_missed_changes_and_resumes_without_
 #[test]
 fn a_watch_resumes_at_the_last_revision_it_has_seen_which_etcd_refuses_if_the_next_was_compacted() {
     let mut cursor = Cursor::new(1);
-    assert_eq!(cursor.start(), Some(1));
+    assert_eq!(cursor.start_revision(), Some(1));
     for (revision, start) in [(1, 1), (9, 9)] {
         cursor.step(events(&[revision]));
-        assert_eq!(cursor.start(), Some(start));
+        assert_eq!(cursor.start_revision(), Some(start));
     }
     assert_eq!(cursor.step(events(&[9, 10])), Step::Deliver(vec![change_at("a", 10)]));
 }
@@ -140,7 +140,7 @@ fn a_start_that_the_store_has_yet_to_reach_is_waited_for_also_after_a_lost_conne
     for revision in [50, 60, 55] {
         assert_eq!(cursor.step(started_at(revision)), Step::Deliver(vec![]));
         assert_eq!(cursor.step(Message { cluster: 1, revision, ..Message::default() }), Step::Deliver(vec![]));
-        assert_eq!(cursor.start(), Some(99));
+        assert_eq!(cursor.start_revision(), Some(99));
     }
     assert_eq!(cursor.step(events(&[100])), Step::Deliver(vec![change_at("a", 100)]));
     assert_eq!(cursor.step(started_at(99)), Step::Invalidated(ResyncCause::StoreBehind), "behind what was seen");

@@ -39,7 +39,7 @@ pub(super) struct Server {
     /// Whether it is known not to be the gRPC proxy.
     pub(super) is_etcd: bool,
     pub(super) has_watches: bool,
-    pub(super) is_creating: bool,
+    pub(super) is_creating_watch: bool,
 }
 
 #[derive(Debug, PartialEq, Eq)]
@@ -101,7 +101,7 @@ impl Heartbeat {
 
     /// Records a response. Returns true if it is the refusal of an empty watch, which concerns no other watch. etcd
     /// answers creations in order, and none was in flight when the empty one was sent.
-    pub(super) fn answered(&mut self, revision: i64, is_refusal: bool, now: SuspendAwareInstant) -> bool {
+    pub(super) fn record_response(&mut self, revision: i64, is_refusal: bool, now: SuspendAwareInstant) -> bool {
         self.record_activity(now);
         self.revision = self.revision.max(revision);
         let is_check_refusal = is_refusal && self.pending_refusals > 0;
@@ -123,7 +123,7 @@ impl Heartbeat {
         }
         let check_kind = match server {
             Server { is_etcd: false, .. } => CheckKind::Probe,
-            Server { is_creating: true, .. } => CheckKind::PendingCreation,
+            Server { is_creating_watch: true, .. } => CheckKind::PendingCreation,
             Server { has_watches: true, .. } if self.highest_start_revision <= self.revision => CheckKind::Progress,
             Server { .. } => CheckKind::EmptyWatch,
         };

@@ -10,7 +10,7 @@ struct Sample {
 
 // SAFETY: all fields are numbers, and the first is the size.
 unsafe impl VersionedStruct for Sample {
-    const FIRST_SIZE: usize = 16;
+    const FIRST_VERSION_SIZE: usize = 16;
 }
 
 fn read(words: &[usize]) -> Result<Option<Sample>> {

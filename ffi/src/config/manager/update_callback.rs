@@ -6,7 +6,7 @@ use std::sync::{Arc, Weak};
 use gocore_etcd_core::{Document, Result};
 use tokio::sync::oneshot;
 
-use super::{Change, Json, draft_of};
+use super::{Change, Json, run_update_callback};
 use crate::common::background::{Background, PendingCallback};
 use crate::common::callback::completion::Callback;
 use crate::common::callback::user_data::UserData;
@@ -33,7 +33,7 @@ impl UpdateCallback {
         let (change, user) = (self.change, self.user.clone());
         background.executor.push(Box::new(move || {
             if let (Some(user), false) = (user.upgrade(), sender.is_closed()) {
-                drop(sender.send(draft_of(change, user.data(), &json)));
+                drop(sender.send(run_update_callback(change, user.data(), &json)));
             }
             drop(pending);
         }));

@@ -4,7 +4,7 @@
 
 use std::ffi::c_void;
 
-use gocore_etcd_core::bridge::{checked_update, start_pause};
+use gocore_etcd_core::bridge::{checked_update, start_set_paused};
 
 use crate::common::args::{handle, parse_timeout};
 use crate::common::callback::completion::ffi_call_async;
@@ -103,7 +103,7 @@ pub extern "C" fn gocore_etcd_registration_pause_async(
 ) -> gocore_etcd_status {
     ffi_call_async("registration.pause_async", callback, (user_data, user_free), err, |op| {
         let (registration, timeout) = (handle(op, "registration", registration)?, parse_timeout(op, timeout_ms)?);
-        let work = start_pause(&registration.held, true);
+        let work = start_set_paused(&registration.held, true);
         Ok(releasable::async_write(op, &registration.client, registration.held.key(), timeout, work))
     })
 }
@@ -127,7 +127,7 @@ pub extern "C" fn gocore_etcd_registration_resume_async(
 ) -> gocore_etcd_status {
     ffi_call_async("registration.resume_async", callback, (user_data, user_free), err, |op| {
         let (registration, timeout) = (handle(op, "registration", registration)?, parse_timeout(op, timeout_ms)?);
-        let work = start_pause(&registration.held, false);
+        let work = start_set_paused(&registration.held, false);
         Ok(releasable::async_write(op, &registration.client, registration.held.key(), timeout, work))
     })
 }

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, Final, Generic, TypeAlias, TypeVar
 from gocore_etcd import _native
 from gocore_etcd._errors import ConflictError, WrongContextError, invalid
 from gocore_etcd._internal.config.settings import SettingsConverter, error_reason, message_has_values
-from gocore_etcd._internal.shared.call import Call, discard_result, keep_result
+from gocore_etcd._internal.shared.call import Call, discard_result, unchanged_result
 from gocore_etcd._internal.shared.handlers import check_predicate_result, is_async
 from gocore_etcd._native import Document
 from gocore_etcd._time import USE_DEFAULT_TIMEOUT, RemainingTimeout, request_timeout_ns
@@ -90,7 +90,7 @@ class ManagerCalls(Generic[T]):
     def _read(self, time_left: RemainingTimeout, *, watches: bool = False, waits: bool = False) -> CallGenerator[None]:
         """Read all sources. ``watches``: then start a watch. ``waits``: also try again after a retryable error."""
         op, native = "config.read", self._native
-        candidate = yield Call(op, lambda: _native.config_read(native, time_left(), watches, waits), keep_result)
+        candidate = yield Call(op, lambda: _native.config_read(native, time_left(), watches, waits), unchanged_result)
         yield from self._accept_or_refuse(candidate, time_left)
 
     def _write_calls(self, settings: T, timeout: Timeout) -> CallGenerator[None]:
@@ -130,7 +130,7 @@ class ManagerCalls(Generic[T]):
             if written.get(path) != snapshot.value.document.get(path):
                 raise invalid(op, "settings", f'the list "{path}" is set by the environment, and is never stored')
         candidate = yield Call(
-            op, lambda: _native.config_write(native, time_left(), written, snapshot, is_strict), keep_result
+            op, lambda: _native.config_write(native, time_left(), written, snapshot, is_strict), unchanged_result
         )
         yield from self._accept_or_refuse(candidate, time_left, _Write(settings, written, snapshot.value.document))
         self._converter.template = settings

@@ -14,9 +14,9 @@ from gocore_etcd._internal.config.settings import error_reason
 from gocore_etcd._internal.config.source import SourceBase
 from gocore_etcd._internal.shared import lifetime
 from gocore_etcd._internal.shared.arguments import check_str
-from gocore_etcd._internal.shared.call import keep_result
+from gocore_etcd._internal.shared.call import unchanged_result
 from gocore_etcd._internal.shared.events import Events
-from gocore_etcd._internal.shared.handlers import IN_THREAD, Subscription
+from gocore_etcd._internal.shared.handlers import THREAD_RUNNER, Subscription
 from gocore_etcd._internal.shared.log import emit
 from gocore_etcd._native import Document
 from gocore_etcd._time import MAX_NANOSECONDS, nanoseconds
@@ -105,7 +105,7 @@ class SourceRunner:
             trigger,
         )
         self._native: _native.ConfigSource | None = native
-        Subscription(Events(None, _OP, lambda: requests, keep_result), self._serve, IN_THREAD).begin()
+        Subscription(Events(None, _OP, lambda: requests, unchanged_result), self._serve, THREAD_RUNNER).begin()
         _source_runners.setdefault(id(source), weakref.WeakSet()).add(self)
         weakref.finalize(self, _forget_source_without_runners, id(source)).atexit = False
 

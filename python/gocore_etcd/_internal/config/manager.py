@@ -18,7 +18,7 @@ from gocore_etcd._internal.config.settings import SettingsConverter
 from gocore_etcd._internal.config.union_variants import UnionVariant, union_variants
 from gocore_etcd._internal.shared import lifetime
 from gocore_etcd._internal.shared.arguments import check_str
-from gocore_etcd._internal.shared.call import keep_result
+from gocore_etcd._internal.shared.call import unchanged_result
 from gocore_etcd._internal.shared.events import Events
 from gocore_etcd._internal.shared.handlers import Subscription, is_async
 from gocore_etcd._internal.shared.threads import RLock
@@ -231,7 +231,7 @@ class ManagerBase(ManagerCalls[T]):
                 # The timeout of the whole call expired, not the timeout of a single request.
                 error.args = (f"{error}: {_STILL_WATCHED}",)
         native = self._native
-        candidates = Events(self, "config.watch", lambda: _native.config_watch_candidates(native), keep_result)
+        candidates = Events(self, "config.watch", lambda: _native.config_watch_candidates(native), unchanged_result)
         watching = Subscription(candidates, self._on_watch_candidate, self._handler_runner())
         self._replace_watch(watching)
         watching.begin()

@@ -9,7 +9,7 @@ from gocore_etcd import _native
 from gocore_etcd._errors import invalid
 from gocore_etcd._internal.shared import lazy, lifetime
 from gocore_etcd._internal.shared.arguments import check_str
-from gocore_etcd._internal.shared.call import Call, discard_result, keep_result
+from gocore_etcd._internal.shared.call import Call, discard_result, unchanged_result
 from gocore_etcd._internal.shared.events import Events
 from gocore_etcd._time import Timeout, request_timeout_ns
 
@@ -36,7 +36,7 @@ class SourceBase:
 
     def _load(self, timeout: Timeout) -> Call[_native.Document]:
         op, native, nanos = "config.load", self._native, request_timeout_ns("config.load", timeout)
-        return Call(op, lambda: _native.config_load(native, nanos), keep_result)
+        return Call(op, lambda: _native.config_load(native, nanos), unchanged_result)
 
     def _save(
         self, document: _native.Document | Settings, if_revision: int | None, message: str, timeout: Timeout
@@ -46,7 +46,7 @@ class SourceBase:
             raise invalid(op, "if_revision", "must not be negative")
         wanted = document if isinstance(document, _native.Document) else _native.Document(document)
         message = check_str(op, "message", message)
-        return Call(op, lambda: _native.config_save(native, nanos, wanted, if_revision, message), keep_result)
+        return Call(op, lambda: _native.config_save(native, nanos, wanted, if_revision, message), unchanged_result)
 
     def _history(self, timeout: Timeout) -> Call[list[ConfigVersion]]:
         op, native, nanos = "config.history", self._native, request_timeout_ns("config.history", timeout)
@@ -55,14 +55,14 @@ class SourceBase:
     def _load_version(self, version: int | None, timeout: Timeout) -> Call[_native.Document]:
         op, native = "config.load_version", self._native
         nanos, version = request_timeout_ns(op, timeout), _check_optional_int(op, "version", version)
-        return Call(op, lambda: native.load_version(nanos, version), keep_result)
+        return Call(op, lambda: native.load_version(nanos, version), unchanged_result)
 
     def _rollback(self, version: int | None, if_revision: int | None, message: str, timeout: Timeout) -> Call[int]:
         op, native = "config.rollback", self._native
         nanos, message = request_timeout_ns(op, timeout), check_str(op, "message", message)
         version = _check_optional_int(op, "version", version)
         if_revision = _check_optional_int(op, "if_revision", if_revision)
-        return Call(op, lambda: native.rollback(nanos, version, if_revision, message), keep_result)
+        return Call(op, lambda: native.rollback(nanos, version, if_revision, message), unchanged_result)
 
     def _forget_history(self, timeout: Timeout) -> Call[None]:
         op, native, nanos = "config.forget_history", self._native, request_timeout_ns("config.forget_history", timeout)

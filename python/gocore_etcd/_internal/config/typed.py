@@ -55,7 +55,7 @@ class Annotation:
 
         """
         if hasattr(self.kind, "__supertype__"):
-            return self.of(self.kind.__supertype__)
+            return self.reader_for(self.kind.__supertype__)
         make = _READERS.get(self.origin)
         if make is not None:
             return make(self)
@@ -78,7 +78,7 @@ class Annotation:
         """The arguments of the type."""
         return typing.get_args(self.kind)
 
-    def of(self, kind: Any, name: str = "") -> Read:
+    def reader_for(self, kind: Any, name: str = "") -> Read:
         """Return the reader of a part of this type."""
         return Annotation(kind, join_path(self.path, name), self.known).reader()
 
@@ -146,7 +146,7 @@ def _enum(annotation: Annotation) -> Read:
 
 
 def _path(annotation: Annotation) -> Read:
-    text = annotation.of(str)
+    text = annotation.reader_for(str)
     return lambda value, path: annotation.origin(text(value, path))
 
 
@@ -164,7 +164,7 @@ def _notation(annotation: Annotation) -> Read:
 
 
 def _union(annotation: Annotation) -> Read:
-    readers = [(typing.get_origin(kind) or kind, annotation.of(kind)) for kind in annotation.args]
+    readers = [(typing.get_origin(kind) or kind, annotation.reader_for(kind)) for kind in annotation.args]
     is_optional = type(None) in annotation.args
 
     def read(value: Any, path: str) -> Any:
@@ -187,7 +187,7 @@ def _list(annotation: Annotation) -> Read:
     make = {tuple: tuple, set: set, frozenset: frozenset, collections.abc.Set: frozenset}.get(annotation.origin, list)
     kinds = [kind for kind in annotation.args if kind is not Ellipsis] or [Any]
     is_fixed = make is tuple and Ellipsis not in annotation.args and bool(annotation.args)
-    readers = [annotation.of(kind) for kind in kinds]
+    readers = [annotation.reader_for(kind) for kind in kinds]
 
     def read(value: Any, path: str) -> Any:
         # A key without a value (`hosts:`) means an empty list.
@@ -205,7 +205,7 @@ def _dict(annotation: Annotation) -> Read:
     keys, values = annotation.args or (str, Any)
     if keys not in {str, Any}:
         raise TypeError(f"{annotation.path}: the keys of a configuration are str")
-    each = annotation.of(values)
+    each = annotation.reader_for(values)
     field_names = FieldNames.of([values])
 
     def read(value: Any, path: str) -> Any:
@@ -279,7 +279,7 @@ def _dataclass(annotation: Annotation) -> Read:
         if field.init:
             # Many programs write `name: str = None`.
             hint = hints[field.name] if field.default is not None else Optional[hints[field.name]]  # noqa: UP045
-            fields.add(field, annotation.of(hint, field.name))
+            fields.add(field, annotation.reader_for(hint, field.name))
     return fields
 
 

@@ -9,7 +9,7 @@ from gocore_etcd import _native
 from gocore_etcd._errors import invalid
 from gocore_etcd._internal.shared import lazy
 from gocore_etcd._internal.shared.arguments import check_str, check_str_map
-from gocore_etcd._internal.shared.call import Call, discard_result, keep_result
+from gocore_etcd._internal.shared.call import Call, discard_result, unchanged_result
 from gocore_etcd._internal.shared.events import Events
 from gocore_etcd._internal.shared.handlers import check_predicate_result
 from gocore_etcd._time import Seconds, nanoseconds, request_timeout_ns, wait_timeout_ns
@@ -36,7 +36,7 @@ def services(client: ClientBase, timeout: Timeout) -> Call[list[str]]:
     """List the names of all services."""
     op = "discovery.services"
     native, nanos = client._native_client(op), request_timeout_ns(op, timeout)  # noqa: SLF001
-    return Call(op, lambda: _native.discovery_services(native, nanos), keep_result)
+    return Call(op, lambda: _native.discovery_services(native, nanos), unchanged_result)
 
 
 def watch(client: ClientBase, name: str) -> Events[ServiceEvent]:
@@ -207,4 +207,4 @@ class ServiceViewBase:
 
     def _changes(self) -> Events[list[Descriptor]]:
         native = self._native
-        return Events(self._client, "discovery.view", lambda: _native.view_changes(native), keep_result)
+        return Events(self._client, "discovery.view", lambda: _native.view_changes(native), unchanged_result)

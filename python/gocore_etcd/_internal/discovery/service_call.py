@@ -94,7 +94,7 @@ class ServiceCall:
         try:
             return bool(check_predicate_result(self._rule(error)))
         except Exception:  # noqa: BLE001 - it must not replace the exception of the block
-            emit(logging.ERROR, "failure_if of a call raised", trace=True)
+            emit(logging.ERROR, "failure_if of a call raised", with_traceback=True)
             return False
 
     async def __aenter__(self) -> Descriptor:

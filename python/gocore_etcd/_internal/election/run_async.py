@@ -12,7 +12,7 @@ from gocore_etcd._election import AGAIN, Again
 from gocore_etcd._errors import EtcdError, LostError
 from gocore_etcd._internal.election.run import Backoff, should_retry, was_lost
 from gocore_etcd._internal.shared.handlers import SingleEvent, Subscription
-from gocore_etcd._internal.shared.handlers_async import IN_LOOP
+from gocore_etcd._internal.shared.handlers_async import EVENT_LOOP_RUNNER
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
@@ -77,7 +77,7 @@ async def _while_leading(leadership: Leadership, work: Callable[[Leadership], Aw
                 if lost or leadership._client._closing:  # noqa: SLF001
                     deadline.reschedule(loop.time())
 
-            with Subscription(SingleEvent(leadership._wait_lost(None)), on_end, IN_LOOP).begin():  # noqa: SLF001
+            with Subscription(SingleEvent(leadership._wait_lost(None)), on_end, EVENT_LOOP_RUNNER).begin():  # noqa: SLF001
                 return await work(leadership)
     except TimeoutError as error:
         if deadline.expired() and isinstance(error.__cause__, asyncio.CancelledError):
@@ -93,7 +93,7 @@ async def _release(leadership: Leadership) -> None:
 async def _resign(leadership: Leadership, work_error: BaseException | None = None) -> bool:
     """Resign after the work has returned or raised. Return whether the leadership had been lost before."""
     try:
-        with leadership._block_exit(work_error) as timeout:  # noqa: SLF001
+        with leadership._release_context(work_error) as timeout:  # noqa: SLF001
             await leadership.resign(timeout=timeout)
     except EtcdError as failure:
         return was_lost(failure)

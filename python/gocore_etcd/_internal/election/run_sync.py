@@ -66,7 +66,7 @@ def _release(leadership: Leadership) -> None:
 def _resign(leadership: Leadership, work_error: BaseException | None = None) -> bool:
     """Resign after the work has returned or raised. Return whether the leadership had been lost before."""
     try:
-        with leadership._block_exit(work_error) as timeout:  # noqa: SLF001
+        with leadership._release_context(work_error) as timeout:  # noqa: SLF001
             leadership.resign(timeout=timeout)
     except EtcdError as failure:
         return was_lost(failure)

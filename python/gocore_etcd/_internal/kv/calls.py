@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, TypeVar
 
 from gocore_etcd import _native
 from gocore_etcd._internal.shared.arguments import Key, Value, key_bytes, lease_id, value_bytes
-from gocore_etcd._internal.shared.call import Call, keep_result
+from gocore_etcd._internal.shared.call import Call, unchanged_result
 from gocore_etcd._internal.shared.events import Events
 from gocore_etcd._internal.shared.lock_like import LockLikeBase
 from gocore_etcd._time import Seconds, Timeout, nanoseconds, request_timeout_ns, wait_timeout_ns
@@ -58,7 +58,7 @@ class KvBase:
             return _native.kv_get(native, nanos, wanted, at_revision, serializable)
 
         # Batchable: an event loop may collect such reads and start them together, which is faster.
-        return Call(op, start, keep_result, batchable=at_revision == 0 and not serializable)
+        return Call(op, start, unchanged_result, batchable=at_revision == 0 and not serializable)
 
     def _list(self, range: Range, timeout: Timeout) -> Call[Listing]:  # noqa: A002
         if not isinstance(range, Range):
@@ -70,7 +70,7 @@ class KvBase:
         op, native = "kv.put", self._native
         wanted, content, nanos = key_bytes(op, "key", key), value_bytes("value", value), request_timeout_ns(op, timeout)
         lease_number = lease_id(op, lease)
-        return Call(op, lambda: _native.kv_put(native, nanos, wanted, content, lease_number), keep_result)
+        return Call(op, lambda: _native.kv_put(native, nanos, wanted, content, lease_number), unchanged_result)
 
     def _put_with_prev(self, key: Key, value: Value, lease: LeaseBase | int, timeout: Timeout) -> Call[PutResult]:
         op, native = "kv.put_with_prev", self._native
@@ -84,13 +84,13 @@ class KvBase:
         op, native = "kv.put_if_absent", self._native
         wanted, content, nanos = key_bytes(op, "key", key), value_bytes("value", value), request_timeout_ns(op, timeout)
         return Call(
-            op, partial(_native.kv_put_if_absent, native, nanos, wanted, content, lease_id(op, lease)), keep_result
+            op, partial(_native.kv_put_if_absent, native, nanos, wanted, content, lease_id(op, lease)), unchanged_result
         )
 
     def _wait_for(self, key: Key, timeout: Timeout) -> Call[KeyValue]:
         op = "kv.wait_for"
         start = partial(_native.kv_wait_for, self._native, wait_timeout_ns(op, timeout), key_bytes(op, "key", key))
-        return Call(op, start, keep_result)
+        return Call(op, start, unchanged_result)
 
     def _publish(  # noqa: PLR0917
         self,
@@ -114,7 +114,7 @@ class KvBase:
 
     def _delete(self, key: Key | Range, timeout: Timeout) -> Call[int]:
         native, wanted, nanos = self._native, as_range("kv.delete", key), request_timeout_ns("kv.delete", timeout)
-        return Call("kv.delete", lambda: _native.kv_delete(native, nanos, wanted), keep_result)
+        return Call("kv.delete", lambda: _native.kv_delete(native, nanos, wanted), unchanged_result)
 
     def _txn(
         self,
@@ -136,4 +136,4 @@ class KvBase:
         for name, flag in zip(("prev_kv", "no_put", "no_delete"), flags, strict=True):
             if not isinstance(flag, bool):
                 raise TypeError(f"{name} must be bool, not {type(flag).__name__}")
-        return Events(self._client, op, lambda: _native.kv_watch(native, wanted, start, flags), keep_result)
+        return Events(self._client, op, lambda: _native.kv_watch(native, wanted, start, flags), unchanged_result)

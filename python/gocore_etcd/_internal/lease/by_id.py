@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from gocore_etcd import _native
 from gocore_etcd._errors import invalid
 from gocore_etcd._internal.shared.arguments import lease_id
-from gocore_etcd._internal.shared.call import Call, discard_result, keep_result
+from gocore_etcd._internal.shared.call import Call, discard_result, unchanged_result
 from gocore_etcd._leases import LeaseInfo
 from gocore_etcd._time import Seconds, Timeout, nanoseconds, request_timeout_ns
 
@@ -27,12 +27,12 @@ class LeasesBase:
     def _grant(self, ttl: Seconds, timeout: Timeout) -> Call[int]:
         op, native = "leases.grant", self._native
         nanos, ttl_nanos = request_timeout_ns(op, timeout), nanoseconds(op, "ttl", ttl)
-        return Call(op, lambda: _native.leases_grant(native, nanos, ttl_nanos), keep_result)
+        return Call(op, lambda: _native.leases_grant(native, nanos, ttl_nanos), unchanged_result)
 
     def _renew(self, lease: LeaseBase | int, timeout: Timeout) -> Call[float]:
         op, native = "leases.renew", self._native
         nanos, checked_id = request_timeout_ns(op, timeout), _checked_id(op, lease)
-        return Call(op, lambda: _native.leases_renew(native, nanos, checked_id), keep_result)
+        return Call(op, lambda: _native.leases_renew(native, nanos, checked_id), unchanged_result)
 
     def _time_to_live(self, lease: LeaseBase | int, keys: bool, timeout: Timeout) -> Call[LeaseInfo | None]:
         op, native = "leases.time_to_live", self._native
@@ -44,7 +44,7 @@ class LeasesBase:
     def _list(self, timeout: Timeout) -> Call[list[int]]:
         op, native = "leases.list", self._native
         nanos = request_timeout_ns(op, timeout)
-        return Call(op, lambda: _native.leases_list(native, nanos), keep_result)
+        return Call(op, lambda: _native.leases_list(native, nanos), unchanged_result)
 
     def _revoke(self, lease: LeaseBase | int, timeout: Timeout) -> Call[None]:
         op, native = "leases.revoke", self._native

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Final
 
 from gocore_etcd import _native
 from gocore_etcd._errors import invalid
-from gocore_etcd._internal.shared.call import keep_result
+from gocore_etcd._internal.shared.call import unchanged_result
 from gocore_etcd._internal.shared.events import Events
 from gocore_etcd._internal.shared.handlers import Subscription, check_predicate_result
 from gocore_etcd._time import Seconds, nanoseconds
@@ -52,7 +52,7 @@ class HealthCheck:
             return None
         connected = client._native_client(OP)  # noqa: SLF001
         check, requests = _native.registry_health_check(connected, self._interval, self._timeout, self._failures)
-        events = Events(client, "registration.check", lambda: requests, keep_result)
+        events = Events(client, "registration.check", lambda: requests, unchanged_result)
         # The check must not wait for other handlers: that time would count towards its timeout.
         events.is_urgent = True
         Subscription(events, self._run, runner).begin()

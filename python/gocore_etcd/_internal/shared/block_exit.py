@@ -56,13 +56,13 @@ class BlockExit:
     """
 
     def __init__(self, outage: OutageWaitTime, body_error: BaseException | None) -> None:
-        self._outage = outage
+        self._outage_wait_time = outage
         self._body_error = body_error
         self._started = 0.0
 
     def __enter__(self) -> Timeout:
         error = self._body_error
-        waited = self._outage.waited() if error is None else max(self._outage.waited(), _waited(error))
+        waited = self._outage_wait_time.waited() if error is None else max(self._outage_wait_time.waited(), _waited(error))
         self._started = monotonic()
         return max(TIMEOUT - waited, _MIN_TIMEOUT)
 
@@ -77,7 +77,7 @@ class BlockExit:
         if not isinstance(failure, Exception):
             return False
         if was_unavailable := isinstance(failure, UnavailableError | DeadlineExceededError):
-            self._outage.add(waited)
+            self._outage_wait_time.add(waited)
         if body_error is None:
             if was_unavailable:
                 emit(logging.WARNING, "etcd was unavailable, so not everything could be released: %s", failure)

@@ -48,7 +48,7 @@ class Call(Generic[T]):
         the end of the current loop iteration."""
 
 
-def keep_result(answer: T) -> T:
+def unchanged_result(answer: T) -> T:
     """Return the native answer unchanged."""
     return answer
 

@@ -157,5 +157,5 @@ def _deliver(state: State) -> bool:
                 waiter.complete(answer)
             except Exception:  # noqa: BLE001
                 # The other waiters still wait for their answers.
-                log.emit(logging.ERROR, "an answer could not be passed on", trace=True)
+                log.emit(logging.ERROR, "an answer could not be passed on", with_traceback=True)
     return True

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
 
 from gocore_etcd._errors import ClosedError, DeadlineExceededError, EtcdError, WrongContextError
 from gocore_etcd._internal.shared import dispatch
-from gocore_etcd._internal.shared.call import Call, keep_result
+from gocore_etcd._internal.shared.call import Call, unchanged_result
 from gocore_etcd._internal.shared.threads import RLock
 from gocore_etcd._native import ErrorEvent
 from gocore_etcd._time import NANOS_PER_SECOND
@@ -156,7 +156,7 @@ class Events(EventSource[E]):
             why = "deadline exceeded: no event arrived (retryable)"
             raise DeadlineExceededError(f"{self._op}: {why}", op=self._op, retryable=True)
         stream, nanos = self._stream, None if seconds is None else int(seconds * NANOS_PER_SECOND)
-        return Call(self._op, lambda: stream.ready(nanos), keep_result)
+        return Call(self._op, lambda: stream.ready(nanos), unchanged_result)
 
     def wait_timeout(self, nanos: int) -> bool:
         """Block until there is an event to take, for at most ``nanos``. Return whether there is. Handles no signals."""

@@ -157,7 +157,7 @@ class Subscription:
                 self._handler(event)
             except BaseException:  # noqa: BLE001
                 # SystemExit too: it ends neither the program nor the thread.
-                emit(logging.ERROR, "a handler raised", trace=True)
+                emit(logging.ERROR, "a handler raised", with_traceback=True)
 
     def _take_answer(self, answer: Answer) -> bool:
         """Take the answer to the call that waited for events. Return whether the handler should run."""
@@ -177,7 +177,7 @@ class Subscription:
                 emit(logging.WARNING, "the source reported an error: %s", error)
                 continue
             except Exception:  # noqa: BLE001
-                emit(logging.ERROR, "an event could not be passed to its handler", trace=True)
+                emit(logging.ERROR, "an event could not be passed to its handler", with_traceback=True)
                 continue
             if event is not NO_EVENT:
                 return event
@@ -232,5 +232,5 @@ class _Waiter(dispatch.Waiter):
             pool.current().submit(self._subscription.drain, is_urgent=self._subscription._source.is_urgent)  # noqa: SLF001
 
 
-IN_THREAD: Final = _InThread()
+THREAD_RUNNER: Final = _InThread()
 """Runs handlers on threads of the pool."""

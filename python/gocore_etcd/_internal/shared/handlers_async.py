@@ -33,7 +33,7 @@ class _EventLoopRunner(HandlerRunner):
         return post(call, on_answer)
 
 
-IN_LOOP: Final = _EventLoopRunner()
+EVENT_LOOP_RUNNER: Final = _EventLoopRunner()
 """Runs handlers in the running event loop."""
 
 
@@ -61,6 +61,6 @@ async def _handle(subscription: Subscription, event: object) -> None:
         task = asyncio.current_task()
         if task is not None and task.cancelling():
             raise
-        emit(logging.ERROR, "a handler was cancelled", trace=True)
+        emit(logging.ERROR, "a handler was cancelled", with_traceback=True)
     except Exception:  # noqa: BLE001
-        emit(logging.ERROR, "a handler raised", trace=True)
+        emit(logging.ERROR, "a handler raised", with_traceback=True)

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, ClassVar, TypeVar
 
 from gocore_etcd._errors import DeadlineExceededError, LostError
 from gocore_etcd._internal.shared.arguments import Key, LeaseArgument, Value, key_bytes, lease_id, value_bytes
-from gocore_etcd._internal.shared.call import Call, keep_result
+from gocore_etcd._internal.shared.call import Call, unchanged_result
 from gocore_etcd._internal.shared.handlers import SingleEvent, Subscription
 from gocore_etcd._internal.shared.releasable import ReleasableBase
 from gocore_etcd._loss import LossReason, convert_loss_reason
@@ -60,7 +60,7 @@ class LosableBase(ReleasableBase):
         """Wait until it ends. The result is whether it was lost; if not, it was released."""
         op, native = f"{self._op}.wait_lost", self._native
         nanos = wait_timeout_ns(op, timeout)
-        return Call(op, lambda: native.wait_lost(nanos), keep_result)
+        return Call(op, lambda: native.wait_lost(nanos), unchanged_result)
 
 
 class LockLikeBase(LosableBase):
@@ -102,7 +102,7 @@ class LockLikeBase(LosableBase):
         raw_key, raw_value = key_bytes(op, "key", key), value_bytes("value", value)
         nanos = request_timeout_ns(op, timeout)
         lease_number = lease_id(op, lease)
-        return Call(op, lambda: native.put(nanos, raw_key, raw_value, lease_number), keep_result)
+        return Call(op, lambda: native.put(nanos, raw_key, raw_value, lease_number), unchanged_result)
 
     def _check_held_on_enter(self) -> None:
         if not self._is_held():

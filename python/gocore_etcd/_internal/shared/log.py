@@ -18,14 +18,14 @@ from gocore_etcd._native import Log
 NAME: Final = "gocore_etcd"
 
 
-def emit(level: int, text: str, *args: object, name: str = NAME, trace: bool = False) -> None:
+def emit(level: int, text: str, *args: object, name: str = NAME, with_traceback: bool = False) -> None:
     """Log a message. Errors of the application's filters and handlers are suppressed: they would end the caller."""
     with suppress(Exception):
         logger = logging.getLogger(name)
         if not logger.hasHandlers():
             # If logging is not configured, Python writes warnings to stderr without the logger's name.
             text = f"{NAME}: {text}"
-        logger.log(level, text, *args, exc_info=trace, stacklevel=2)
+        logger.log(level, text, *args, exc_info=with_traceback, stacklevel=2)
 
 
 class Reader:

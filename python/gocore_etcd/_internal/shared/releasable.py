@@ -43,11 +43,11 @@ class ReleasableBase:
     def _enter(self) -> None:
         """Begin a ``with`` block."""
         self._check_held_on_enter()
-        self._client._outage.reset()  # noqa: SLF001
+        self._client._outage_wait_time.reset()  # noqa: SLF001
 
-    def _block_exit(self, error: BaseException | None) -> BlockExit:
+    def _release_context(self, error: BaseException | None) -> BlockExit:
         """Return the context manager for the release at the end of a ``with`` block, whose body raised ``error``."""
-        return BlockExit(self._client._outage, error)  # noqa: SLF001
+        return BlockExit(self._client._outage_wait_time, error)  # noqa: SLF001
 
     def _check_held_on_enter(self) -> None:
         """Raise if it is no longer held, before the body of a ``with`` runs."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Self
 
 from gocore_etcd._internal.shared.call import run_sync
-from gocore_etcd._internal.shared.handlers import IN_THREAD
+from gocore_etcd._internal.shared.handlers import THREAD_RUNNER
 from gocore_etcd._internal.shared.releasable import ReleasableBase
 
 if TYPE_CHECKING:
@@ -18,7 +18,7 @@ class Releasable(ReleasableBase):
     """A context manager that releases the object at the end."""
 
     def _handler_runner(self) -> HandlerRunner:
-        return IN_THREAD
+        return THREAD_RUNNER
 
     def __enter__(self) -> Self:
         self._enter()
@@ -28,5 +28,5 @@ class Releasable(ReleasableBase):
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
         if not self._is_from_parent_process():
-            with self._block_exit(error) as timeout:
+            with self._release_context(error) as timeout:
                 run_sync(self._release_at_block_end(error, timeout))

@@ -164,20 +164,20 @@ fn raw_to_py(py: Python<'_>, value: &RawValue) -> PyResult<Py<PyAny>> {
             let items = items.iter().map(|item| raw_to_py(py, item)).collect::<PyResult<Vec<_>>>()?;
             PyList::new(py, items)?.into_py_any(py)
         }
-        RawValue::Map(map) => raw_map(py, map),
-        RawValue::Variable { text, parsed } => {
+        RawValue::Map(map) => raw_map_to_py(py, map),
+        RawValue::EnvVariable { text, parsed } => {
             class(py, &VARIABLE, "Variable")?.call1((text, raw_to_py(py, parsed)?))?.into_py_any(py)
         }
     }
 }
 
-pub(super) fn raw_map(py: Python<'_>, map: &RawMap) -> PyResult<Py<PyAny>> {
+pub(super) fn raw_map_to_py(py: Python<'_>, map: &RawMap) -> PyResult<Py<PyAny>> {
     static RAW_MAP: PyOnceLock<Py<PyAny>> = PyOnceLock::new();
     let entries = PyDict::new(py);
     for (key, value) in &map.entries {
         entries.set_item(key, raw_to_py(py, value)?)?;
     }
-    class(py, &RAW_MAP, "RawMap")?.call1((entries, map.from_dots, map.is_cleared))?.into_py_any(py)
+    class(py, &RAW_MAP, "RawMap")?.call1((entries, map.is_from_dotted_key, map.is_cleared))?.into_py_any(py)
 }
 
 /// Returns the class `name` of `gocore_etcd._internal.config.raw_value`, cached in `class`.

@@ -34,7 +34,7 @@ impl Cluster {
     }
 
     /// Puts or deletes the key `{prefix}{number}`. Returns the revision.
-    pub(crate) fn change(&self, prefix: &str, number: usize, deletes: bool) -> i64 {
+    pub(crate) fn put_or_delete_key(&self, prefix: &str, number: usize, deletes: bool) -> i64 {
         let key = format!("{prefix}{number}").into_bytes();
         let change = |store: &mut Store, _| {
             let value = store.revision().to_string().into_bytes();

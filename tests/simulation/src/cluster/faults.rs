@@ -63,7 +63,7 @@ impl Cluster {
     }
 
     /// Makes each write take longer, for a while.
-    pub(crate) fn slow(&self, write: Duration, duration: Duration) {
+    pub(crate) fn slow_writes(&self, write: Duration, duration: Duration) {
         trace!("each write takes {write:.1?} for {duration:.1?}");
         *locked(&self.0.write) = write;
         let cluster = self.clone();
@@ -75,7 +75,7 @@ impl Cluster {
     }
 
     /// Refuses writes for a while, because the store is full.
-    pub(crate) fn fill(&self, duration: Duration) {
+    pub(crate) fn fill_store(&self, duration: Duration) {
         trace!("the store is full for {duration:.1?}");
         *locked(&self.0.is_full) = true;
         let cluster = self.clone();
@@ -91,7 +91,7 @@ impl Cluster {
     }
 
     /// Breaks the connections between a client and a member. Requests and responses in transit are lost.
-    pub(crate) fn reset(&self, client: &str, member: usize) {
+    pub(crate) fn reset_connections(&self, client: &str, member: usize) {
         trace!("the connections of {client} to member {member} are reset");
         self.0.members[member].paths.to(client).reset();
     }

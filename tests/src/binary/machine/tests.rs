@@ -7,7 +7,7 @@ use tempfile::TempDir;
 
 use super::Machine;
 use crate::binary::Origin;
-use crate::binary::fetch::NEWEST;
+use crate::binary::fetch::NEWEST_GO_MOD;
 use crate::python::Python;
 
 /// A simulated machine, empty at first. Its programs are scripts, and each run of a script is recorded.
@@ -22,7 +22,7 @@ impl Sandbox {
         let at = |name: &str| dir.path().join(name);
         fs::create_dir(at("bin")).expect("a directory");
         let python = Python::at(&at("bin/python3"));
-        let machine = Machine { etcd_bin: None, path: at("bin").into(), python, store: at("kept") };
+        let machine = Machine { etcd_bin: None, path: at("bin").into(), python, binaries_dir: at("kept") };
         Self { dir, machine }
     }
 
@@ -187,7 +187,7 @@ fn without_an_etcd_the_error_lists_each_attempt_and_each_remedy() {
     assert_mentions("from PyPI: ");
     assert_mentions("install etcd >= 3.4.0");
     assert_mentions("set ETCD_BIN=");
-    assert_mentions(&format!("install Go (it builds etcd {})", NEWEST.version()));
+    assert_mentions(&format!("install Go (it builds etcd {})", NEWEST_GO_MOD.version()));
     assert_mentions("give python3 `venv` or `pip`");
 
     let fails = "echo \"$0 has no network\" >&2; exit 1";

@@ -31,8 +31,8 @@ struct LockResult {
     }
     void wait_until_called_and_destroyed()
     {
-        calls.until(1);
-        destroyed.until(1);
+        calls.wait_until(1);
+        destroyed.wait_until(1);
         CHECK(lock.has_value() != static_cast<bool>(error));
     }
 };
@@ -70,7 +70,7 @@ static void test_each_outcome(etcd::Client &client)
         };
     client.lock_async("async", {}, copied);
     first.lock->unlock();
-    waiter.calls.until(1);
+    waiter.calls.wait_until(1);
     CHECK(waiter.lock->is_held() && waiter.lock->token() > first.lock->token());
     waiter.lock->unlock();
 }
@@ -103,7 +103,7 @@ static void throw_in_handler(etcd::Client &client, const char *what)
         calls.add();
         throw std::runtime_error(what);
     });
-    calls.until(1);
+    calls.wait_until(1);
     etcd::LockOptions options;
     options.timeout = 30s;
     client.lock("async/throws", options).unlock();
@@ -121,15 +121,15 @@ static void test_throws(etcd::Client &client)
                 logged.add();
         });
         throw_in_handler(client, "thrown and logged");
-        logged.until(1);
+        logged.wait_until(1);
         // If a handler of the log throws, it is not called for its own exception.
         const auto throwing = etcd::subscribe_log(etcd::LogLevel::error, [&](const etcd::LogRecord &) {
             thrown.add();
             throw 7;
         });
         throw_in_handler(client, "thrown and logged");
-        logged.until(2);
-        thrown.until(1);
+        logged.wait_until(2);
+        thrown.wait_until(1);
     }
     CHECK(logged.count() == 2 && thrown.count() == 1);
     throw_in_handler(client, "thrown unlogged again");
@@ -140,7 +140,7 @@ struct DispatchLoop {
     etcd::Client &client;
     int ended = 0;
 
-    void until(int count)
+    void wait_until(int count)
     {
         while (ended < count)
             CHECK(client.dispatch(0, 60s) > 0);
@@ -162,7 +162,7 @@ static void test_keys_and_values(etcd::Client &client)
             ++loop.ended;
         });
     });
-    loop.until(1);
+    loop.wait_until(1);
     kv.get_async("/loop/1", {}, [&](std::optional<etcd::Entry> entry, const etcd::Error &error) {
         CHECK(!error && entry->value == "two" && ++loop.ended);
     });
@@ -175,22 +175,22 @@ static void test_keys_and_values(etcd::Client &client)
     kv.list_async(etcd::Range::prefix("/loop/"), 0s, [&](const etcd::Listing &listing, const etcd::Error &error) {
         CHECK(!error && listing.entries.size() == 1 && ++loop.ended);
     });
-    loop.until(5);
+    loop.wait_until(5);
     const auto plan = etcd::Txn().when(etcd::Compare::absent("/loop/2")).then(etcd::Op::put("/loop/2", "two"));
     kv.commit_async(plan, 0s, [&](const etcd::TxnResult &result, const etcd::Error &error) {
         CHECK(!error && result.succeeded && result.results.size() == 1 && ++loop.ended);
     });
-    loop.until(6);
+    loop.wait_until(6);
     kv.remove_async(etcd::Range::prefix("/loop/"), 0s, [&](uint64_t deleted, const etcd::Error &error) {
         CHECK(!error && deleted == 2 && ++loop.ended);
     });
-    loop.until(7);
+    loop.wait_until(7);
     // The handler gets errors of the server. Invalid arguments are refused by the call itself.
     constexpr int64_t unknown_lease = 77;
     kv.put_async("/loop/1", "", {unknown_lease, 0s}, [&](int64_t revision, const etcd::Error &error) {
         CHECK(revision == 0 && error.status() == GOCORE_ETCD_STATUS_NOT_FOUND && ++loop.ended);
     });
-    loop.until(8);
+    loop.wait_until(8);
     const auto never = [](const auto &, const etcd::Error &) { CHECK(false); };
     CHECK(thrown_by([&] { kv.get_async("", {}, never); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
     CHECK(thrown_by([&] { kv.list_async("", 0s, never); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
@@ -211,20 +211,20 @@ static void test_lock_and_leadership(etcd::Client &client)
         lock = std::move(taken);
         lock->unlock_async(0s, ended);
     });
-    loop.until(1);
+    loop.wait_until(1);
     CHECK(!lock->is_held());
     std::optional<etcd::Leadership> leadership;
     client.campaign_async("loop", "me", {}, [&](std::optional<etcd::Leadership> taken, const etcd::Error &) {
         leadership = std::move(taken);
         leadership->resign_async(0s, ended);
     });
-    loop.until(2);
+    loop.wait_until(2);
     CHECK(!leadership->is_leader());
     auto candidacy = client.candidacy("loop", "me", {}, [](const etcd::CandidacyState &, const etcd::Error &) {});
     candidacy.resign_async(0s, ended);
-    loop.until(3);
+    loop.wait_until(3);
     client.close_async(0s, ended);
-    loop.until(4);
+    loop.wait_until(4);
     CHECK(thrown_by([&] { client.kv().get("k"); }) == GOCORE_ETCD_STATUS_CLOSED);
 }
 

@@ -21,7 +21,7 @@
  * come without an error. */
 #define EXPECT(expected, call)                                                                                         \
     do {                                                                                                               \
-        gocore_etcd_error *err = (gocore_etcd_error *)&err_garbage;                                                    \
+        gocore_etcd_error *err = (gocore_etcd_error *)&output_sentinel;                                                    \
         gocore_etcd_status status = call;                                                                              \
         if (status != GOCORE_ETCD_STATUS_##expected) {                                                                 \
             fprintf(stderr, "%s:%d: %s: %s: %s\n", __FILE__, __LINE__, #call, gocore_etcd_status_text(status),         \
@@ -36,7 +36,7 @@
 /* Checks a status that is neither OK nor an error, such as NOT_ACQUIRED. */
 #define NO_ERROR(expected, call)                                                                                       \
     do {                                                                                                               \
-        gocore_etcd_error *err = (gocore_etcd_error *)&err_garbage;                                                    \
+        gocore_etcd_error *err = (gocore_etcd_error *)&output_sentinel;                                                    \
         CHECK(call == GOCORE_ETCD_STATUS_##expected);                                                                  \
         CHECK(err == NULL);                                                                                            \
     } while (0)
@@ -44,7 +44,7 @@
 /* Checks that a call is refused, with a message that names the argument. */
 #define REFUSED(argument, call)                                                                                        \
     do {                                                                                                               \
-        gocore_etcd_error *err = (gocore_etcd_error *)&err_garbage;                                                    \
+        gocore_etcd_error *err = (gocore_etcd_error *)&output_sentinel;                                                    \
         gocore_etcd_status status = call;                                                                              \
         CHECK(status == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);                                                          \
         CHECK(err != NULL);                                                                                            \
@@ -57,7 +57,7 @@
     } while (0)
 
 /* Outputs point to this before a call, which must replace them. */
-static int err_garbage;
+static int output_sentinel;
 
 /* Connects a client to the endpoint in the program's first argument. `callbacks` says where its callbacks run. */
 static inline gocore_etcd_client *connect_with(char **argv, int32_t callbacks)

@@ -48,7 +48,7 @@ public:
         const std::lock_guard<std::mutex> held(mutex_);
         return count_;
     }
-    void until(int count)
+    void wait_until(int count)
     {
         std::unique_lock<std::mutex> held(mutex_);
         CHECK(changed_.wait_for(held, 60s, [&] { return count_ >= count; }));
@@ -78,7 +78,7 @@ public:
         return all_[number];
     }
     /// Waits until the last value is as wanted, and returns it. Earlier ones may be skipped.
-    template <typename Wanted> T until(Wanted wanted)
+    template <typename Wanted> T wait_until(Wanted wanted)
     {
         std::unique_lock<std::mutex> held(mutex_);
         CHECK(changed_.wait_for(held, 60s, [&] { return !all_.empty() && wanted(all_.back()); }));

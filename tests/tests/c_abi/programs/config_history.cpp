@@ -69,7 +69,7 @@ int main(int argc, char **argv)
         const auto changes =
             manager.on_change([&](std::string_view, std::string_view json) { applied.add(std::string(json)); });
         CHECK(source.rollback(1) > first && zip() == "01234");
-        applied.until([](const std::string &json) { return json == R"({"zip":"01234"})"; });
+        applied.wait_until([](const std::string &json) { return json == R"({"zip":"01234"})"; });
     }
 
     const auto previous = etcd::ConfigVersion::previous;

@@ -97,12 +97,12 @@ static void test_watch(etcd::Client &client)
     const auto errors = manager.on_error([&](const etcd::Error &error) { error_messages.add(error.what()); });
     manager.start_watch();
     directory.write("port: 81\n");
-    new_configs.until(contains(R"({"host":"a","port":81})"));
-    old_configs.until(contains(R"({"host":"a","port":80})"));
+    new_configs.wait_until(contains(R"({"host":"a","port":81})"));
+    old_configs.wait_until(contains(R"({"host":"a","port":80})"));
     overlay.save(R"({"host": "c"})");
-    new_configs.until(contains(R"({"host":"c","port":81})"));
+    new_configs.wait_until(contains(R"({"host":"c","port":81})"));
     overlay.save(R"({"port": 1})");
-    error_messages.until(contains("port 1 is taken"));
+    error_messages.wait_until(contains("port 1 is taken"));
     CHECK(manager.last_error() && manager.get() == R"({"host":"c","port":81})");
     manager.stop_watch();
     manager.reset();
@@ -199,14 +199,14 @@ static void test_async_calls()
     };
     auto manager = etcd::ConfigManager::create(settings_of(directory));
     manager.read_async(0s, succeeds);
-    done.until(1);
+    done.wait_until(1);
     manager.write_async(R"({"host": "b", "port": 81})", 0s, succeeds);
-    done.until(2);
+    done.wait_until(2);
     CHECK(manager.get() == R"({"host":"b","port":81})");
     manager.start_watch_async(0s, succeeds);
-    done.until(3);
+    done.wait_until(3);
     manager.update_async([](std::string_view) { return R"({"host": "c", "port": 82})"; }, 0s, succeeds);
-    done.until(4);
+    done.wait_until(4);
     CHECK(manager.get() == R"({"host":"c","port":82})");
     etcd::Error error;
     CHECK(!manager.write_async("{", 0s, [](const etcd::Error &) { std::abort(); }, error) && error);
@@ -230,7 +230,7 @@ static void destroyed_while_it_validates()
         auto manager = etcd::ConfigManager::create(settings);
         manager.start_watch();
         directory.write("port: 81\n");
-        validations.until(2);
+        validations.wait_until(2);
     }
     CHECK(returned.count() == 1);
 }

@@ -20,8 +20,8 @@ static void test_load_and_save(gocore_etcd_client *client)
         "\"text\":\"a\\u0000\xc3\xa9 \\\"q\\\"\"}";
     gocore_etcd_config_source_options nested = GOCORE_ETCD_CONFIG_SOURCE_OPTIONS_INIT;
     gocore_etcd_config_save_options options = GOCORE_ETCD_CONFIG_SAVE_OPTIONS_INIT;
-    gocore_etcd_config_source *source = (gocore_etcd_config_source *)&err_garbage;
-    char *json = (char *)&err_garbage;
+    gocore_etcd_config_source *source = (gocore_etcd_config_source *)&output_sentinel;
+    char *json = (char *)&output_sentinel;
     int64_t first = 7, second = 7;
 
     REFUSED("name", gocore_etcd_config_source_open(client, "a/b", NULL, &source, &err));

@@ -23,9 +23,9 @@ struct WatchRecorder {
                 problems.add(problem.what());
         };
     }
-    etcd::ConfigChange until(std::optional<std::string_view> json)
+    etcd::ConfigChange wait_until(std::optional<std::string_view> json)
     {
-        return changes.until([&](const etcd::ConfigChange &change) { return change.json() == json; });
+        return changes.wait_until([&](const etcd::ConfigChange &change) { return change.json() == json; });
     }
 };
 
@@ -63,15 +63,15 @@ static void test_watch(etcd::Client &client)
     auto source = client.config_source("cpp-watched");
     source.save(R"({"a": {"b": 1, "c": 2}})");
     const auto subscription = source.watch(seen.handler());
-    const auto first = seen.until(R"({"a":{"b":1,"c":2}})");
+    const auto first = seen.wait_until(R"({"a":{"b":1,"c":2}})");
     CHECK(first.size() == 2 && first.path(0) == "a.b" && first.path(1) == "a.c" && first.path(2).empty());
     const auto revision = source.save(R"({"a": {"b": 3, "c": 2}})");
-    const auto second = seen.until(R"({"a":{"b":3,"c":2}})");
+    const auto second = seen.wait_until(R"({"a":{"b":3,"c":2}})");
     CHECK(second.revision() == revision && second.size() == 1 && second.path(0) == "a.b");
     client.kv().put(client.key({"config", "cpp-watched", "a.b"}), "[");
     CHECK(seen.problems.nth(0).find("a.b") != std::string::npos);
     client.kv().remove(etcd::Range::prefix(client.key({"config", "cpp-watched"}) + "/"));
-    CHECK(seen.until(std::nullopt).size() == 2);
+    CHECK(seen.wait_until(std::nullopt).size() == 2);
     // The kept change is still the same.
     CHECK(first.json() == R"({"a":{"b":1,"c":2}})");
 }
@@ -84,17 +84,17 @@ static void test_async_calls(etcd::Client &client)
         CHECK(revision > 0 && !error);
         reported.add();
     });
-    reported.until(1);
+    reported.wait_until(1);
     source.load_async(0s, [&](etcd::ConfigDocument document, const etcd::Error &error) {
         CHECK(document.json == R"({"a":1})" && document.revision > 0 && !error);
         reported.add();
     });
-    reported.until(2);
+    reported.wait_until(2);
     client.config_source("cpp-absent").load_async(0s, [&](const etcd::ConfigDocument &document, const etcd::Error &error) {
         CHECK(document.json.empty() && error.status() == GOCORE_ETCD_STATUS_NOT_FOUND);
         reported.add();
     });
-    reported.until(3);
+    reported.wait_until(3);
     CHECK(thrown_by([&] { source.save_async("[", {}, [](int64_t, const etcd::Error &) { std::abort(); }); }) ==
           GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
 }
@@ -107,9 +107,9 @@ static void test_file_source()
     CHECK(source.save(R"({"port": 80})") == 0);
     {
         const auto subscription = source.watch(seen.handler());
-        seen.until(R"({"port":80})");
+        seen.wait_until(R"({"port":80})");
         std::ofstream(directory / "app.yaml") << "port: 81\n";
-        CHECK(seen.until(R"({"port":81})").revision() == 0);
+        CHECK(seen.wait_until(R"({"port":81})").revision() == 0);
     }
     CHECK(source.load().json == R"({"port":81})");
     // A source stays at its file if the program changes its directory.

@@ -7,7 +7,7 @@ int main(int argc, char **argv)
 {
     gocore_etcd_client_config config = GOCORE_ETCD_CLIENT_CONFIG_INIT, base_config = GOCORE_ETCD_CLIENT_CONFIG_INIT;
     gocore_etcd_tls_config tls = GOCORE_ETCD_TLS_CONFIG_INIT;
-    gocore_etcd_client *client = (gocore_etcd_client *)&err_garbage;
+    gocore_etcd_client *client = (gocore_etcd_client *)&output_sentinel;
     const char *endpoint = argv[1];
 
     CHECK(argc > 1);

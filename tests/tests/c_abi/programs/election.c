@@ -40,7 +40,7 @@ static void test_observe(gocore_etcd_client *client)
     const char *foreign_key = CONTENDER_PREFIX("c/seen") "foreign";
     gocore_etcd_subscription *subscription;
     gocore_etcd_leadership *leadership;
-    gocore_etcd_leader *leader = (gocore_etcd_leader *)&err_garbage;
+    gocore_etcd_leader *leader = (gocore_etcd_leader *)&output_sentinel;
     int64_t token;
     char *identity;
 
@@ -115,7 +115,7 @@ static void on_lost(void *user_data)
 
 static void test_lead_and_lose(gocore_etcd_client *client)
 {
-    gocore_etcd_leadership *leadership, *second = (gocore_etcd_leadership *)&err_garbage;
+    gocore_etcd_leadership *leadership, *second = (gocore_etcd_leadership *)&output_sentinel;
     gocore_etcd_cancel_token *token = gocore_etcd_cancel_token_new();
     gocore_etcd_txn txn = GOCORE_ETCD_TXN_INIT;
     gocore_etcd_txn_result *result;

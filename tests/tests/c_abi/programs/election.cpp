@@ -104,7 +104,7 @@ static void test_loss(etcd::Client &client)
     const auto subscription = leadership.on_lost([&] { lost.add(); });
     delete_leader_key(client, leadership.key());
     CHECK(leadership.wait_lost(20s));
-    lost.until(1);
+    lost.wait_until(1);
     Counter called;
     etcd::ElectionOptions options;
     client.campaign_async("cpp/lose", "async", options, [&](std::optional<etcd::Leadership> won, etcd::Error why) {
@@ -112,13 +112,13 @@ static void test_loss(etcd::Client &client)
         leadership = std::move(*won);
         called.add();
     });
-    called.until(1);
+    called.wait_until(1);
     options.timeout = 100ms;
     client.campaign_async("cpp/lose", "late", options, [&](std::optional<etcd::Leadership> won, etcd::Error why) {
         CHECK(!won && why.status() == GOCORE_ETCD_STATUS_DEADLINE_EXCEEDED);
         called.add();
     });
-    called.until(2);
+    called.wait_until(2);
 }
 
 static void test_candidacy(etcd::Client &client)
@@ -130,13 +130,13 @@ static void test_candidacy(etcd::Client &client)
         (state.standing == Standing::leading ? leading : not_leading).add();
     };
     auto candidacy = client.candidacy("cpp/cand", "stands", {}, handler);
-    leading.until(1);
+    leading.wait_until(1);
     // standing() is the older name of state(). place() is the number of candidates ahead.
     CHECK(candidacy.is_leader() && candidacy.standing() == Standing::leading && candidacy.place() == 0);
     auto leadership = candidacy.leadership();
     CHECK(leadership && leadership->token() == candidacy.token() && leadership->key() == candidacy.key());
     delete_leader_key(client, candidacy.key());
-    leading.until(2);
+    leading.wait_until(2);
     CHECK(!leadership->is_leader());
     candidacy.resign();
     CHECK(candidacy.state() == Standing::resigned && !candidacy.leadership());
@@ -153,7 +153,7 @@ static void test_candidacy(etcd::Client &client)
             std::this_thread::sleep_for(300ms);
             ended = true;
         });
-        began.until(1);
+        began.wait_until(1);
         kept = slow.leadership();
     }
     CHECK(ended && kept->is_leader());
@@ -179,7 +179,7 @@ static void test_candidacy(etcd::Client &client)
             }
         });
     }
-    own->done.until(1);
+    own->done.wait_until(1);
 }
 
 static void test_run_as_leader(etcd::Client &client)
@@ -205,9 +205,9 @@ static void test_run_as_leader(etcd::Client &client)
             stopped_token = token;
             stopped.add();
         });
-        started.until(1);
+        started.wait_until(1);
         delete_leader_key(client, "/go-core/elections/cpp/work");
-        started.until(2);
+        started.wait_until(2);
     }
     CHECK(stopped.count() == 2 && running_works == 0 && captured.use_count() == 1);
 
@@ -221,7 +221,7 @@ static void test_run_as_leader(etcd::Client &client)
             return once.count() < 2 ? etcd::Run::again : etcd::Run::done;
         },
         [](int64_t) {});
-    work_destroyed.until(1);
+    work_destroyed.wait_until(1);
     CHECK(once.count() == 2 && !client.leader("cpp/work"));
 }
 
@@ -241,14 +241,14 @@ static void destroying_within_work(etcd::Client &client)
                 std::this_thread::sleep_for(300ms);
                 ended = true;
             });
-            began.until(1);
+            began.wait_until(1);
         }
         CHECK(ended);
         worked.add();
         return etcd::Run::done;
     };
     const auto run = client.run_as_leader("cpp/without", "works", {}, start, [](int64_t) {});
-    worked.until(1);
+    worked.wait_until(1);
 }
 
 int main(int, char **argv)

@@ -94,7 +94,7 @@ static void ends_inside_of_a_handler(char **argv)
     client->lock_async("finish/inside", {}, [&](std::optional<etcd::Lock>, const etcd::Error &) { late.add(); });
     client->kv().get_async("/finish", {}, [&](std::optional<etcd::Entry>, const etcd::Error &) { client.reset(); });
     CHECK(client->dispatch(1, 60s) == 1 && client == nullptr);
-    late.until(1);
+    late.wait_until(1);
 }
 
 template <typename End> long long milliseconds(End &&end)

@@ -43,7 +43,7 @@ static void in_the_child(void)
 {
     const int freed_before = freed, updates_before = updates;
     gocore_etcd_kv_entry *entry;
-    gocore_etcd_lock *other = (gocore_etcd_lock *)&err_garbage;
+    gocore_etcd_lock *other = (gocore_etcd_lock *)&output_sentinel;
     gocore_etcd_client *child_client;
     gocore_etcd_subscription *child_watch;
     char *json;

@@ -48,7 +48,7 @@ static void check_value_and_free(gocore_etcd_kv_entry *entry, const char *expect
 
 static void test_get_and_put(gocore_etcd_client *client)
 {
-    gocore_etcd_kv_entry *entry = (gocore_etcd_kv_entry *)&err_garbage;
+    gocore_etcd_kv_entry *entry = (gocore_etcd_kv_entry *)&output_sentinel;
     gocore_etcd_get_options past = GOCORE_ETCD_GET_OPTIONS_INIT;
     gocore_etcd_put_options leased = GOCORE_ETCD_PUT_OPTIONS_INIT;
     struct call put_call;

@@ -136,17 +136,17 @@ static void test_prev_kv(etcd::Client &client)
         CHECK(!error && !result.prev_kv && result.revision > deleted.revision);
         reported.add();
     });
-    reported.until(1);
+    reported.wait_until(1);
     kv.remove_with_prev_async("/v", {}, [&](const etcd::Listing &gone, const etcd::Error &error) {
         CHECK(!error && gone.entries.size() == 1);
         reported.add();
     });
-    reported.until(2);
+    reported.wait_until(2);
     kv.put_with_prev_async("/v", "", {77, {}}, [&](const etcd::PutResult &result, const etcd::Error &error) {
         CHECK(error.status() == GOCORE_ETCD_STATUS_NOT_FOUND && result.revision == 0);
         reported.add();
     });
-    reported.until(3);
+    reported.wait_until(3);
 }
 
 static void branches(etcd::Kv kv)

@@ -15,7 +15,7 @@ static void test_loss_is_reported(etcd::Client &client)
         lost.add();
     });
     client.leases().revoke(lease.id());
-    lost.until(1);
+    lost.wait_until(1);
 }
 
 /// Leases that the program knows by their id, and renews itself.
@@ -40,22 +40,22 @@ static void test_leases_by_id(etcd::Client &client)
         granted = number;
         reported.add();
     });
-    reported.until(1);
+    reported.wait_until(1);
     leases.renew_async(granted, {}, [&](etcd::Milliseconds ttl, const etcd::Error &error) {
         CHECK(!error && ttl == 60s);
         reported.add();
     });
-    reported.until(2);
+    reported.wait_until(2);
     leases.time_to_live_async(granted, true, {}, [&](const std::optional<etcd::LeaseInfo> &found, const etcd::Error &) {
         CHECK(found && found->keys.empty());
         reported.add();
     });
-    reported.until(3);
+    reported.wait_until(3);
     leases.revoke_async(granted, {}, [&](const etcd::Error &error) {
         CHECK(!error);
         reported.add();
     });
-    reported.until(4);
+    reported.wait_until(4);
     CHECK(!leases.time_to_live(granted));
 }
 
@@ -77,7 +77,7 @@ int main(int, char **argv)
         CHECK(!error);
         released.add();
     });
-    released.until(1);
+    released.wait_until(1);
     lease.release();
     CHECK(lease.wait_lost() && !lease.is_alive() && !key_exists(client, "/cpp/lease"));
 
@@ -98,7 +98,7 @@ int main(int, char **argv)
         lease = std::move(*given);
         granted.add();
     });
-    granted.until(1);
+    granted.wait_until(1);
     client.close();
     CHECK(lease.loss_reason() == etcd::LossReason::closed && lost.count() == 0);
     return 0;

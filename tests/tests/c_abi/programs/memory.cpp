@@ -103,12 +103,12 @@ static void test_handlers(etcd::Client &client)
               subscription = lock.on_lost([&] { calls.add(); }, error);
           }) == 1);
     force_loss(client, lock);
-    calls.until(1);
+    calls.wait_until(1);
     CHECK(fail_each_alloc([&](etcd::Error &error) {
               const etcd::LockOptions options;
               client.lock_async("m", options, [&](std::optional<etcd::Lock>, etcd::Error) { calls.add(); }, error);
           }) == 1);
-    calls.until(2);
+    calls.wait_until(2);
 }
 
 static void test_election(etcd::Client &client)
@@ -131,7 +131,7 @@ static void test_election(etcd::Client &client)
                   },
                   [](int64_t) {}, error);
           }) == 1);
-    worked.until(1);
+    worked.wait_until(1);
     const auto leadership = client.campaign("memory/4", long_text);
     CHECK(fail_each_alloc([&](etcd::Error &error) { leadership.identity(error); }) == 1);
 }
@@ -156,12 +156,12 @@ static void test_registry(etcd::Client &client)
     Counter done;
     const auto count = [&](const etcd::Error &) { done.add(); };
     CHECK(fail_each_alloc([&](etcd::Error &error) { registration->update_async(update, 0s, count, error); }) >= 2);
-    done.until(1);
+    done.wait_until(1);
     CHECK(fail_each_alloc([&](etcd::Error &error) {
               const auto keep = [&](std::optional<etcd::Registration>, const etcd::Error &) { done.add(); };
               client.register_service_async(billing, {}, keep, error);
           }) >= 2);
-    done.until(2);
+    done.wait_until(2);
 }
 
 /// The instances that are found are copied.

@@ -21,7 +21,7 @@ static void lose_lock(etcd::Client &client, const Handler &handler, Counter &cal
     CHECK(!error);
     force_loss(client, *lock);
     // Destroying a subscription waits for a running handler, but prevents one that has not started.
-    calls.until(1);
+    calls.wait_until(1);
     CHECK(gocore_etcd_client_prefix(client.get()) != nullptr);
 }
 

@@ -21,9 +21,9 @@ int main(int, char **argv)
             updates.add();
     }, error);
     CHECK(!error);
-    updates.until(1);
+    updates.wait_until(1);
     CHECK(kv.put("/plain", "w", {}, error) > 0);
-    updates.until(2);
+    updates.wait_until(2);
 
     auto lock = client->lock("plain", {}, error);
     CHECK(lock && lock->is_held());
@@ -31,14 +31,14 @@ int main(int, char **argv)
     Counter lost, taken;
     const auto subscription = lock->on_lost([&] { lost.add(); }, error);
     force_loss(*client, *lock);
-    lost.until(1);
+    lost.wait_until(1);
     CHECK(client->lock_async(
         "plain", {}, [&](std::optional<etcd::Lock> next, etcd::Error why) {
             CHECK(next && !why);
             taken.add();
         },
         error));
-    taken.until(1);
+    taken.wait_until(1);
     CHECK(!lock->unlock({}, error) && error.status() == GOCORE_ETCD_STATUS_LOST);
 
     const auto leadership = client->campaign("plain", "plain", {}, error);
@@ -53,7 +53,7 @@ int main(int, char **argv)
             return etcd::Run::done;
         },
         [](int64_t) {}, error);
-    worked.until(1);
+    worked.wait_until(1);
     CHECK(leadership->resign({}, error) && !error);
 
     auto registration = client->register_service({"plain", "one", "here"}, {}, error);

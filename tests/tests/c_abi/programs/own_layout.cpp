@@ -17,7 +17,7 @@ static void test_publish(const etcd::Client &client)
     kv.remove(key);
     CHECK(kv.wait_for(key, 60s).value == "busy");
     worker.pause();
-    states.until([](State state) { return state == State::paused; });
+    states.wait_until([](State state) { return state == State::paused; });
     CHECK(!kv.get(key));
     worker.resume();
     worker.unpublish();
@@ -33,14 +33,14 @@ static void test_publish(const etcd::Client &client)
         publication = std::move(made);
         count(error);
     });
-    done.until(1);
+    done.wait_until(1);
     publication->pause_async({}, count);
     publication->update_async("b", {}, count);
     publication->resume_async({}, count);
-    done.until(4);
+    done.wait_until(4);
     CHECK(kv.get(key)->value == "b");
     publication->unpublish_async({}, count);
-    done.until(5);
+    done.wait_until(5);
     CHECK(!kv.get(key));
 }
 

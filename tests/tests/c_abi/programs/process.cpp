@@ -24,7 +24,7 @@ static void a_burst_is_handled_by_few_threads(const etcd::Client &client)
             usleep(1000);
             done.add();
         });
-    done.until(500);
+    done.wait_until(500);
     CHECK(max_threads < 200);
 }
 
@@ -34,10 +34,10 @@ static void blocked_callbacks_do_not_keep_others_from_running(const etcd::Client
     for (int n = 0; n < 100; ++n)
         client.kv().get_async("/burst", {}, [](const auto &, const auto &) {
             started.add();
-            started.until(100);
+            started.wait_until(100);
             done.add();
         });
-    done.until(100);
+    done.wait_until(100);
 }
 
 static void a_lock_loss_is_reported_ahead_of_a_burst_of_callbacks(etcd::Client &client)
@@ -61,7 +61,7 @@ static void a_lock_loss_is_reported_ahead_of_a_burst_of_callbacks(etcd::Client &
     client.kv().get("/burst", last);
     force_loss(client, lock);
     CHECK(done_before_loss.nth(0) < 1500);
-    done.until(2000);
+    done.wait_until(2000);
 }
 
 static void every_callback_wakes_an_edge_triggered_epoll(char **argv)
@@ -110,7 +110,7 @@ static void requests_go_on_while_a_signal_handler_interrupts_a_wait(const etcd::
             usleep(1000);
         static Counter answered;
         client.kv().get_async("/signals", {}, [](const auto &, const auto &) { answered.add(); });
-        answered.until(1);
+        answered.wait_until(1);
         may_return = true;
         lock.unlock();
     });
@@ -205,10 +205,10 @@ static void a_forked_child_destroys_a_manager_whose_validator_was_running(const 
     const auto source = client.config_source("forked");
     etcd::ConfigManagerSettings settings;
     settings.source = &source;
-    settings.validate = [](std::string_view) { return validating.add(), forked.until(1), ""; };
+    settings.validate = [](std::string_view) { return validating.add(), forked.wait_until(1), ""; };
     auto manager = etcd::ConfigManager::create(settings);
     std::thread reader([&] { manager.read(); });
-    validating.until(1);
+    validating.wait_until(1);
     const pid_t child = fork();
     if (child == 0) {
         alarm(60);

@@ -85,7 +85,7 @@ static void locks(etcd::Client &client)
     CHECK(moved.loss_reason() == etcd::LossReason::none);
     force_loss(client, moved);
     CHECK(moved.loss_reason() == etcd::LossReason::deleted);
-    calls.until(2);
+    calls.wait_until(2);
     CHECK(thrown_by([&] { moved.put("/cpp/guarded", "v"); }) == GOCORE_ETCD_STATUS_LOST);
 }
 
@@ -102,7 +102,7 @@ static void test_subscription_destructor_waits(etcd::Client &client)
             ended = true;
         });
         force_loss(client, lock);
-        began.until(1);
+        began.wait_until(1);
     }
     CHECK(ended && captured.use_count() == 1);
 
@@ -115,7 +115,7 @@ static void test_subscription_destructor_waits(etcd::Client &client)
         done.add();
     });
     force_loss(client, lock);
-    done.until(1);
+    done.wait_until(1);
 }
 
 /// If a handler of the log throws, it still gets the next record.
@@ -129,9 +129,9 @@ static void test_log_handler_that_throws(char **argv)
         throw 7;
     });
     etcd::Client::connect(config_of(argv)).close();
-    received.until(1);
+    received.wait_until(1);
     etcd::Client::connect(config_of(argv)).close();
-    received.until(2);
+    received.wait_until(2);
 }
 
 static void test_cancel(etcd::Client &client)

@@ -32,7 +32,7 @@ static gocore_etcd_kv_listing *list(gocore_etcd_client *client, const char *key,
 static void parts_of_entries(gocore_etcd_client *client)
 {
     gocore_etcd_range_options options = prefix_options(2);
-    gocore_etcd_kv_listing *listing, *none = (gocore_etcd_kv_listing *)&err_garbage;
+    gocore_etcd_kv_listing *listing, *none = (gocore_etcd_kv_listing *)&output_sentinel;
     size_t len = 7;
     options.order = GOCORE_ETCD_ORDER_OLDEST_CREATED;
     options.content = GOCORE_ETCD_CONTENT_KEYS;

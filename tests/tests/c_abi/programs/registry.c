@@ -96,7 +96,7 @@ static void test_every_state(char **argv, gocore_etcd_client *client)
     gocore_etcd_register_options options = GOCORE_ETCD_REGISTER_OPTIONS_INIT;
     gocore_etcd_descriptor_update update = GOCORE_ETCD_DESCRIPTOR_UPDATE_INIT;
     gocore_etcd_descriptor descriptor = descriptor_of("same");
-    gocore_etcd_registration *first, *second = (gocore_etcd_registration *)&err_garbage;
+    gocore_etcd_registration *first, *second = (gocore_etcd_registration *)&output_sentinel;
     gocore_etcd_subscription *subscription;
 
     /* In the background, it returns at once. An update waits until the instance is registered. */

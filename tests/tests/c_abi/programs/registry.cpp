@@ -51,7 +51,7 @@ static void test_conflict(char **argv, etcd::Client &client)
     etcd::RegisterOptions exclusive;
     exclusive.exclusive = true;
     Recorder<etcd::RegistrationState> seen;
-    const auto until = [&](etcd::RegistrationState wanted) { seen.until([&](auto state) { return state == wanted; }); };
+    const auto until = [&](etcd::RegistrationState wanted) { seen.wait_until([&](auto state) { return state == wanted; }); };
     auto first = client.register_service(billing, exclusive);
     const auto subscription = first.on_state([&](etcd::RegistrationState state) { seen.add(state); });
     until(etcd::RegistrationState::registered);
@@ -77,24 +77,24 @@ static void test_async_calls(etcd::Client &client)
         registration = std::move(result);
     };
     client.register_service_async({"cpp/billing", "async", "10.0.0.5:80"}, {}, counted(registered));
-    freed.until(1);
+    freed.wait_until(1);
     etcd::DescriptorUpdate update;
     update.address = "10.0.0.6:80";
     registration->update_async(update, 0s, counted([](const etcd::Error &error) { CHECK(!error); }));
-    freed.until(2);
+    freed.wait_until(2);
     CHECK(registration->info().address == "10.0.0.6:80");
     registration->pause_async(0s, counted([](const etcd::Error &error) { CHECK(!error); }));
-    freed.until(3);
+    freed.wait_until(3);
     CHECK(registration->state() == etcd::RegistrationState::paused && stored_value(client, *registration).empty());
     registration->resume_async(0s, counted([](const etcd::Error &error) { CHECK(!error); }));
-    freed.until(4);
+    freed.wait_until(4);
     registration->pause();
     CHECK(stored_value(client, *registration).empty());
     registration->resume();
     CHECK(!stored_value(client, *registration).empty());
     registration->deregister_async(0s, counted([](const etcd::Error &error) { CHECK(!error); }));
-    freed.until(5);
-    done.until(5);
+    freed.wait_until(5);
+    done.wait_until(5);
 
     // An invalid argument is refused by the call itself, and the handler is not called.
     const std::string nul("a\0b", 3);
@@ -104,8 +104,8 @@ static void test_async_calls(etcd::Client &client)
     CHECK(std::string(error.what()).find("id: ") != std::string::npos);
     update.metadata = {{"key", nul}};
     CHECK(!registration->update_async(update, 0s, counted([](const etcd::Error &) {}), error) && error);
-    freed.until(7);
-    done.until(5);
+    freed.wait_until(7);
+    done.wait_until(5);
 }
 
 static void test_health_check(etcd::Client &client)
@@ -130,7 +130,7 @@ static void test_health_check(etcd::Client &client)
         Recorder<etcd::RegistrationState> seen;
         const auto states = registration.on_state([&](etcd::RegistrationState state) { seen.add(state); });
         is_up = true;
-        seen.until([](auto state) { return state == etcd::RegistrationState::registered; });
+        seen.wait_until([](auto state) { return state == etcd::RegistrationState::registered; });
     }
     CHECK(closure_lifetime.expired());
 

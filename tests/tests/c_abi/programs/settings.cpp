@@ -115,7 +115,7 @@ static void a_custom_source_is_followed_through_an_outage_and_destroyed()
         store->set(R"({"debug": true})"), source.notify();
         CHECK(contains(reported.nth(1), "true") && !manager.last_error());
     }
-    destroyed.until(1);
+    destroyed.wait_until(1);
 }
 
 static void only_load_is_required()

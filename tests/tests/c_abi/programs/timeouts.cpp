@@ -49,7 +49,7 @@ static void test_past_deadline(etcd::Client &client, const etcd::Timeout &timeou
         CHECK(error.status() == GOCORE_ETCD_STATUS_DEADLINE_EXCEEDED && error.retryable());
         reported.add();
     });
-    reported.until(1);
+    reported.wait_until(1);
     CHECK(!held.wait_lost(timeout) && !leadership.wait_lost(timeout));
     // Requests are still sent and have the time that they need.
     CHECK(client.kv().put("/limits", "v", {0, timeout}) > 0 && client.kv().get("/limits", {0, timeout})->value == "v");
@@ -90,7 +90,7 @@ static void test_no_timeout(etcd::Client &client)
         std::this_thread::sleep_for(100ms);
         CHECK(taken.count() == 0);
         held.unlock();
-        taken.until(1);
+        taken.wait_until(1);
     }
 }
 

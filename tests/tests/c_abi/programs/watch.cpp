@@ -109,7 +109,7 @@ template <typename Start, typename Change> void check_self_cancel(Start start, C
             CHECK(etcd::Subscription::cancel_current() && etcd::Subscription::cancel_current());
             ended.add();
         });
-        ended.until(1);
+        ended.wait_until(1);
         std::atomic<int> seen{0};
         const etcd::Subscription other = start([&](const auto &...) { ++seen; });
         while (seen == 0)

@@ -9,7 +9,7 @@ use anyhow::{Context, Result};
 
 /// The processor time that all threads of a process have used so far.
 #[cfg(target_os = "linux")]
-pub(super) fn cpu(id: u32) -> Result<Duration> {
+pub(super) fn cpu_time(id: u32) -> Result<Duration> {
     let (mut clock, mut time) = (0, libc::timespec { tv_sec: 0, tv_nsec: 0 });
     // SAFETY: both calls write only to the variables that they are given.
     let read = unsafe {
@@ -24,7 +24,7 @@ pub(super) fn cpu(id: u32) -> Result<Duration> {
 }
 
 #[cfg(not(target_os = "linux"))]
-pub(super) fn cpu(id: u32) -> Result<Duration> {
+pub(super) fn cpu_time(id: u32) -> Result<Duration> {
     anyhow::bail!("the processor time of {id}: measured on Linux only")
 }
 

@@ -5,7 +5,7 @@ pub(super) struct Row {
     /// The command for the worker processes that run the benchmark, and the name for `--rows`.
     pub(super) operation: &'static str,
     /// A command for the workers that runs once before the measurement.
-    pub(super) before: Option<&'static str>,
+    pub(super) setup_command: Option<&'static str>,
     /// How many times it runs in each round.
     pub(super) count: usize,
     pub(super) kind: Kind,
@@ -54,7 +54,7 @@ pub(super) const ROWS: &[Row] = &[
     timed_row("discover", 5, &[with_target("discover 10,000", 0.4)]),
     Row {
         operation: "events",
-        before: Some("watch"),
+        setup_command: Some("watch"),
         count: 2000,
         kind: Kind::Events,
         lines: &[
@@ -66,11 +66,11 @@ pub(super) const ROWS: &[Row] = &[
     timed_row("save_recorded", 100, &[with_target("save 100 values with history (Go: without)", 1.0)]),
     timed_row("save_10", 100, &[with_target("save 10 values", 0.7)]),
     timed_row("save_one", 100, &[with_target("save 1 changed of 100", 0.33)]),
-    Row { before: Some("save_100"), ..timed_row("load_100", 150, &[with_target("load 100 values", 0.6)]) },
-    Row { before: Some("save_10"), ..timed_row("load_10", 300, &[with_target("load 10 values", 0.85)]) },
+    Row { setup_command: Some("save_100"), ..timed_row("load_100", 150, &[with_target("load 100 values", 0.6)]) },
+    Row { setup_command: Some("save_10"), ..timed_row("load_10", 300, &[with_target("load 10 values", 0.85)]) },
     Row {
         operation: "registrations",
-        before: None,
+        setup_command: None,
         count: 1,
         kind: Kind::Registrations,
         lines: &[
@@ -88,7 +88,7 @@ pub(super) fn registration_rounds(rounds: usize) -> usize {
 }
 
 const fn timed_row(operation: &'static str, count: usize, lines: &'static [Metric]) -> Row {
-    Row { operation, before: None, count, kind: Kind::Times, lines }
+    Row { operation, setup_command: None, count, kind: Kind::Times, lines }
 }
 
 const fn with_target(name: &'static str, median_ratio: f64) -> Metric {

@@ -54,7 +54,7 @@ impl Binutils {
     ///
     /// # Errors
     /// If rustc does not print their location.
-    pub fn of_rust(zig: &Zig) -> Result<Self> {
+    pub fn from_rustup_and_zig(zig: &Zig) -> Result<Self> {
         let mut rustc = Command::new(env::var_os("RUSTC").unwrap_or_else(|| "rustc".into()));
         let output =
             output_of(rustc.current_dir(workspace()).args(["--print", "sysroot", "--print", "target-libdir"]))?;

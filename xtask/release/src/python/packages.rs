@@ -91,7 +91,7 @@ fn write_licences(source: &Path, target: &str) -> Result<()> {
         // Other processes may be building too. They must not read half a file.
         let mut file = tempfile::NamedTempFile::new_in(source)?;
         file.write_all(text.as_bytes())?;
-        file.persist(source.join(licences::THIRD_PARTY)).map_err(|error| error.error).map(drop)
+        file.persist(source.join(licences::THIRD_PARTY_FILE_NAME)).map_err(|error| error.error).map(drop)
     };
     write().with_context(|| source.display().to_string())
 }

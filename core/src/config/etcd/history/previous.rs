@@ -1,7 +1,7 @@
 //! Finds the state of a configuration before its last change.
 
 use super::log::Log;
-use super::{Target, copy};
+use super::{RollbackTarget, copy};
 use crate::config::etcd::leaves::StoredState;
 use crate::config::etcd::{EtcdSource, read};
 use crate::error::{ErrorKind, Result};
@@ -13,7 +13,7 @@ const MAX_SKIPPED_SAVES: usize = 100;
 const MAX_SEARCHED_REVISIONS: usize = 32;
 
 impl EtcdSource {
-    pub(super) async fn state_before_last_change(&self, kv: &KvClient, current: &StoredState) -> Result<Target> {
+    pub(super) async fn state_before_last_change(&self, kv: &KvClient, current: &StoredState) -> Result<RollbackTarget> {
         let log = match self.read_log(kv).await {
             // etcd's own revisions need no further permission.
             Err(error) if error.kind() == ErrorKind::PermissionDenied => Log::default(),
@@ -117,8 +117,8 @@ impl EtcdSource {
 }
 
 /// The result of a search in etcd's revisions. Reaching a compacted one counts as finding nothing.
-fn to_target(searched: Result<Option<StoredState>>) -> Result<Option<Target>> {
-    let target = |stored: StoredState| Target {
+fn to_target(searched: Result<Option<StoredState>>) -> Result<Option<RollbackTarget>> {
+    let target = |stored: StoredState| RollbackTarget {
         leaves: (*stored.leaves).clone(),
         name: format!("revision {}", stored.revision),
     };

@@ -20,19 +20,19 @@ async fn the_cache_is_up_to_date_only_if_it_matches_etcd() {
     let cache = Cache::new(&config, &[], &Tasks::new()).range(PREFIX);
 
     let known = KnownState::new(PREFIX.into(), cache.clone(), false);
-    assert!(!known.is_kept(), "nothing is known");
+    assert!(!known.is_cached(), "nothing is known");
     for (revision, value, is_cached) in [(2, "80", true), (3, "[", false), (4, "81", true)] {
         known.record(&stored(revision, value), SuspendAwareInstant::ZERO);
-        assert_eq!(known.is_kept(), is_cached, "{value}");
+        assert_eq!(known.is_cached(), is_cached, "{value}");
     }
 
     let managed = KnownState::new(PREFIX.into(), cache.managed(), true);
     managed.record(&stored(5, "82"), SuspendAwareInstant::ZERO);
-    assert!(!managed.is_kept(), "the manager has not accepted it yet");
+    assert!(!managed.is_cached(), "the manager has not accepted it yet");
     managed.approve(5);
-    assert!(managed.is_kept());
+    assert!(managed.is_cached());
     managed.record(&stored(6, "0"), SuspendAwareInstant::ZERO);
-    assert!(!managed.is_kept(), "the manager has refused it");
+    assert!(!managed.is_cached(), "the manager has refused it");
 }
 
 #[test]

@@ -45,7 +45,7 @@ async fn a_file_counts_as_deleted_only_if_it_stays_missing() {
     let mut watch = watch();
     assert!(watch.evaluate(with_port(1)).is_some());
     assert!(watch.evaluate(failed(ErrorKind::NotFound)).is_none());
-    assert!(watch.due <= Instant::now() + DELETION_DELAY, "it is read again soon");
+    assert!(watch.next_read_at <= Instant::now() + DELETION_DELAY, "it is read again soon");
     tokio::time::advance(DELETION_DELAY / 2).await;
     assert!(watch.evaluate(with_port(1)).is_none(), "it was being replaced");
     assert!(watch.evaluate(failed(ErrorKind::NotFound)).is_none());

@@ -36,7 +36,7 @@ fn a_variable_is_parsed_as_the_type_of_its_default() {
 fn a_variable_without_a_default_is_reported_as_unknown() {
     let set =
         ["MY_APP_SERVER_PORT", "MY_APP_MAXCONNECTIONS", "MY_APP_TLS_CERT", "MY_APPS", "HOME", "MY_APP_PORT_80_TCP"];
-    let unknown = unknown("my-app", &map(DEFAULTS), set.into_iter().map(str::to_owned));
+    let unknown = unknown_variables("my-app", &map(DEFAULTS), set.into_iter().map(str::to_owned));
     assert_eq!(unknown, ["MY_APP_TLS_CERT"]);
 }
 
@@ -102,7 +102,7 @@ fn a_prefix_may_end_with_an_underscore_or_be_empty() {
         let look_up = |asked: &str| (asked == name).then(|| "1".into());
         assert_eq!(read(prefix, &map("{port: 0}"), &look_up).unwrap(), map("{port: 1}"));
     }
-    assert_eq!(unknown("", &map("{port: 0}"), ["HOME".to_owned()].into_iter()), [""; 0]);
+    assert_eq!(unknown_variables("", &map("{port: 0}"), ["HOME".to_owned()].into_iter()), [""; 0]);
 }
 
 #[test]

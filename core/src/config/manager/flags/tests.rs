@@ -4,7 +4,7 @@ use crate::config::Document;
 fn flags(options: &FlagOptions) -> Result<Vec<Flag>> {
     let json = r#"{"debug": false, "hosts": ["a"], "server": {"maxConns": 5, "name": "x"}, "pin": "1234",
         "db": {"password": "hunter2", "url": "postgres://me:hunter2@db"}, "api_key": "hunter2"}"#;
-    all(Document::from_json(json).expect("JSON").nested(), &[], options)
+    flags_of_fields(Document::from_json(json).expect("JSON").nested(), &[], options)
 }
 
 type FlagValues = Vec<(String, Value)>;

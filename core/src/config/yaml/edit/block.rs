@@ -28,7 +28,7 @@ impl Editor<'_> {
                         EntryEdit::Insert(..) => return None,
                     };
                     // The next entry moves up, unless there is a comment above it.
-                    let end = self.next_line(slot.end);
+                    let end = self.next_line_start(slot.end);
                     let next_moves_up = self.text.get(end..next)?.trim().is_empty();
                     self.replace_range(slot.start..if next_moves_up { next } else { self.line_end(slot.end) }, "");
                     (above, is_after_dash) = (Some(*slot), next_moves_up);
@@ -46,7 +46,7 @@ impl Editor<'_> {
                     };
                     match above {
                         Some(above) => {
-                            let at = self.next_line(above.end);
+                            let at = self.next_line_start(above.end);
                             self.replace_range(at..at, lines);
                         }
                         None => {

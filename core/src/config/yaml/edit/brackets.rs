@@ -57,7 +57,7 @@ impl Editor<'_> {
                     let after = previous.map(|previous| self.comma(previous).map_or(previous.end, |comma| comma + 1));
                     match after {
                         Some(after) if multiline => {
-                            let line = self.next_line(after);
+                            let line = self.next_line_start(after);
                             self.replace_range(line..line, format!("{indent}{entry}{comma}\n"));
                         }
                         None if multiline && self.begins_line(first.start) => {
@@ -107,7 +107,7 @@ impl Editor<'_> {
         let end = self.comma(slot).map_or(slot.end, |comma| comma + 1);
         let rest = self.text[end..closing].trim_start_matches(BLANK);
         if self.begins_line(slot.start) && rest.starts_with(['\r', '\n', '#']) {
-            self.replace_range(self.line_start(slot.start)..self.next_line(end), "");
+            self.replace_range(self.line_start(slot.start)..self.next_line_start(end), "");
         } else if is_first {
             self.replace_range(slot.start..closing - rest.len(), "");
         } else {

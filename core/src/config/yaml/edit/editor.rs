@@ -110,7 +110,7 @@ impl<'a> Editor<'a> {
     pub(super) fn edit_root(&mut self, root: &Node, old: &Map, new: &Map) -> Option<()> {
         if new.is_empty() && !root.is_flow {
             let slots = slots(self.tree, root, root.start)?;
-            self.replace_range(self.next_line(slots.last()?.end)..self.next_line(slots.last()?.end), "{}\n");
+            self.replace_range(self.next_line_start(slots.last()?.end)..self.next_line_start(slots.last()?.end), "{}\n");
             slots.iter().for_each(|slot| self.remove_lines(slot));
             return Some(());
         }
@@ -194,13 +194,13 @@ impl<'a> Editor<'a> {
         };
         if changed.is_none() {
             self.changes.truncate(before);
-            self.replace(slot, old, new, column, in_brackets);
+            self.replace_value(slot, old, new, column, in_brackets);
         }
         Some(())
     }
 
     pub(super) fn remove_lines(&mut self, slot: &Slot<'_>) {
-        self.replace_range(self.line_start(slot.start)..self.next_line(slot.end), "");
+        self.replace_range(self.line_start(slot.start)..self.next_line_start(slot.end), "");
     }
 
     /// The start of the line that contains a position.
@@ -208,13 +208,13 @@ impl<'a> Editor<'a> {
         self.text[..at].rfind('\n').map_or(0, |newline| newline + 1)
     }
 
-    pub(super) fn next_line(&self, at: usize) -> usize {
+    pub(super) fn next_line_start(&self, at: usize) -> usize {
         self.text[at..].find('\n').map_or(self.text.len(), |newline| at + newline + 1)
     }
 
     /// The end of the line that contains a position, before its line break.
     pub(super) fn line_end(&self, at: usize) -> usize {
-        self.text[..self.next_line(at)].trim_end_matches(['\r', '\n']).len()
+        self.text[..self.next_line_start(at)].trim_end_matches(['\r', '\n']).len()
     }
 
     pub(super) fn column(&self, at: usize) -> usize {

@@ -10,7 +10,7 @@ const BLANK: [char; 2] = [' ', '\t'];
 
 impl Editor<'_> {
     /// `column` is that of the key or the `-` before the value.
-    pub(super) fn replace(&mut self, slot: &Slot<'_>, old: &Value, new: &Value, column: usize, in_brackets: bool) {
+    pub(super) fn replace_value(&mut self, slot: &Slot<'_>, old: &Value, new: &Value, column: usize, in_brackets: bool) {
         let start = if self.keeps_properties(slot, old, new) { slot.content_start } else { slot.value_start };
         let is_written = slot.end > start;
         if in_brackets {
@@ -56,7 +56,7 @@ impl Editor<'_> {
                 // If the header specifies an indent, it is that of the layout.
                 let has_indent_indicator = lines.header.contains(|c: char| c.is_ascii_digit());
                 let old_column = self.text_column(slot).filter(|_| !has_indent_indicator);
-                return lines.format_with_header(old_column.unwrap_or(column + self.layout.step));
+                return lines.format_with_header(old_column.unwrap_or(column + self.layout.indent_width));
             }
             let is_block = written.starts_with(['|', '>']);
             let has_lines = text.trim_end_matches('\n').contains('\n');
@@ -78,12 +78,12 @@ impl Editor<'_> {
     /// position, including its anchor and tag if they are replaced too. A value below its key stays there if the new
     /// one `fits_in_place`.
     fn extent(&self, slot: &Slot<'_>, start: usize, fits_in_place: bool) -> (Range<usize>, Range<usize>) {
-        let below = self.next_line(slot.end);
+        let below = self.next_line_start(slot.end);
         let written = &self.text[slot.content_start..slot.end];
         let is_below = self.text[slot.after_indicator..slot.node.start.max(slot.after_indicator)].contains('\n');
         if written.starts_with(['|', '>']) {
             let header = slot.content_start + written.find(char::is_whitespace).unwrap_or(written.len());
-            let lines = self.next_line(header);
+            let lines = self.next_line_start(header);
             (start..header, lines..below.max(lines))
         } else if is_below && (is_block(slot.node) || !fits_in_place) {
             let properties = self.text[slot.value_start..slot.content_start].trim_end();

@@ -19,9 +19,9 @@ fn the_current_state_is_reported_first_and_then_only_changes() {
     let mut status = Status::new();
     assert_eq!(next_state(&mut consumer, &status), Some(CandidacyState::Waiting { place: None }));
     assert_eq!(next_state(&mut consumer, &status), None);
-    status.queued(2);
+    status.set_queue_position(2);
     assert_eq!(next_state(&mut consumer, &status), Some(CandidacyState::Waiting { place: Some(2) }));
-    status.queued(2);
+    status.set_queue_position(2);
     assert_eq!(next_state(&mut consumer, &status), None);
     status.resigned();
     assert_eq!(next_state(&mut consumer, &status), Some(CandidacyState::Resigned));
@@ -42,7 +42,7 @@ fn a_loss_is_reported_only_after_entering_the_queue() {
     let mut status = Status::new();
     status.failed(failure(ErrorKind::Unavailable));
     assert_eq!(status.state(), CandidacyState::Waiting { place: None });
-    status.queued(3);
+    status.set_queue_position(3);
     status.failed(failure(ErrorKind::Unavailable));
     assert_eq!(status.state(), CandidacyState::Lost);
     let mut status = Status::new();
@@ -65,7 +65,7 @@ fn a_permanent_failure_is_reported_once_until_it_changes() {
     status.failed(failure(ErrorKind::ResourceExhausted));
     assert!(consumer.next(&status).expect("a change").is_err());
     // After a success, the same failure is reported again.
-    status.queued(1);
+    status.set_queue_position(1);
     status.failed(failure(ErrorKind::ResourceExhausted));
     assert!(consumer.next(&status).expect("a change").is_err());
     assert_eq!(next_state(&mut consumer, &status), Some(CandidacyState::Lost));

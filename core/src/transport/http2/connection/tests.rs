@@ -51,7 +51,7 @@ async fn requests_that_find_no_connection_wait_for_the_same_new_one() {
             let stream = peer.next(HEADERS).await.stream;
             peer.respond(stream).await;
         }
-        assert!(timeout(SHORT, listener.accept()).await.is_err(), "one connection for all");
+        assert!(timeout(SHORT_TIMEOUT, listener.accept()).await.is_err(), "one connection for all");
     };
     let (.., a, b, c) = tokio::join!(peer, send(&connection), send(&connection), send(&connection));
     assert!(a.is_ok() && b.is_ok() && c.is_ok());
@@ -78,7 +78,7 @@ async fn a_closed_connection_is_reestablished_without_failing_a_request() {
                 tokio::task::yield_now().await
             }
         };
-        timeout(LONG, ended).await.unwrap();
+        timeout(LONG_TIMEOUT, ended).await.unwrap();
     }
 }
 
@@ -104,7 +104,7 @@ async fn a_server_that_ends_a_connection_for_its_pings_gets_no_more_of_them() {
             tokio::task::yield_now().await;
         }
     };
-    timeout(LONG, noticed).await.unwrap();
+    timeout(LONG_TIMEOUT, noticed).await.unwrap();
 }
 
 #[tokio::test]
@@ -143,14 +143,14 @@ async fn an_unanswered_handshake_is_shared_by_all_requests_and_times_out() {
         assert!(is_connect_error(&*error), "{error}");
         assert!(failure::root_cause(&*error).contains("the TLS handshake was not answered"));
     }
-    let _one = timeout(LONG, listener.accept()).await.unwrap().unwrap();
-    assert!(timeout(SHORT, listener.accept()).await.is_err(), "one attempt for all");
+    let _one = timeout(LONG_TIMEOUT, listener.accept()).await.unwrap().unwrap();
+    assert!(timeout(SHORT_TIMEOUT, listener.accept()).await.is_err(), "one attempt for all");
 }
 
 #[tokio::test]
 async fn a_connection_is_closed_after_a_ping_timeout() {
     let (listener, address) = listener().await;
-    let config = ClientConfig::new([address.to_string()]).keep_alive(SHORT, SHORT);
+    let config = ClientConfig::new([address.to_string()]).keep_alive(SHORT_TIMEOUT, SHORT_TIMEOUT);
     let target = ConnectionSettings::new(&config, None).target(&address).unwrap();
     let connection = Connection::new(&target);
     let peer = async {
@@ -167,7 +167,7 @@ async fn a_connection_is_closed_after_a_ping_timeout() {
 #[tokio::test]
 async fn a_response_that_is_complete_and_kept_causes_no_pings() {
     let (listener, address) = listener().await;
-    let config = ClientConfig::new([address.to_string()]).keep_alive(LONG / 2, LONG);
+    let config = ClientConfig::new([address.to_string()]).keep_alive(LONG_TIMEOUT / 2, LONG_TIMEOUT);
     let connection = Connection::new(&ConnectionSettings::new(&config, None).target(&address).unwrap());
     let peer = async {
         let mut peer = Peer::accept(&listener).await;
@@ -179,7 +179,7 @@ async fn a_response_that_is_complete_and_kept_causes_no_pings() {
     let mut kept = response.unwrap().into_body();
     while kept.frame().await.is_some() {}
     tokio::time::pause();
-    let pinged = timeout(LONG * 3 / 4, peer.next(PING)).await;
+    let pinged = timeout(LONG_TIMEOUT * 3 / 4, peer.next(PING)).await;
     assert!(pinged.is_err(), "etcd counts it against the client");
 }
 

@@ -133,7 +133,7 @@ async fn a_ping_timeout_closes_the_connection_and_its_requests_report_that() {
     connection.next_ping().await;
     connection.stopped.await.unwrap();
     assert!(began.elapsed() >= INTERVAL + TIMEOUT && began.elapsed() < INTERVAL + 2 * TIMEOUT);
-    assert!(in_flight.explain(h2::Reason::CANCEL.into()).to_string().contains("no answer to a ping"));
+    assert!(in_flight.failure_cause(h2::Reason::CANCEL.into()).to_string().contains("no answer to a ping"));
 }
 
 #[tokio::test(start_paused = true)]

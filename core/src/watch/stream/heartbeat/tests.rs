@@ -1,6 +1,6 @@
 use super::*;
 
-const ETCD: Server = Server { is_etcd: true, has_watches: true, is_creating: false };
+const ETCD: Server = Server { is_etcd: true, has_watches: true, is_creating_watch: false };
 
 fn at_ms(millis: u64) -> SuspendAwareInstant {
     SuspendAwareInstant::ZERO.plus(Duration::from_millis(millis))
@@ -20,9 +20,9 @@ fn next_action(heartbeat: &mut Heartbeat, server: Server) -> (Action, SuspendAwa
 #[test]
 fn a_stream_is_checked_after_three_seconds_of_silence_and_abandoned_within_six() {
     let mut heartbeat = Heartbeat::new(at_ms(0));
-    heartbeat.answered(5, false, at_ms(1000));
+    heartbeat.record_response(5, false, at_ms(1000));
     assert_eq!(next_action(&mut heartbeat, ETCD), (Action::Check(CheckKind::Progress), at_ms(4000)));
-    heartbeat.answered(5, false, at_ms(4001));
+    heartbeat.record_response(5, false, at_ms(4001));
     assert_eq!(next_action(&mut heartbeat, ETCD), (Action::Check(CheckKind::Progress), at_ms(7001)));
     assert_eq!(next_action(&mut heartbeat, ETCD), (Action::Unanswered(CheckKind::Progress, at_ms(7001)), at_ms(9501)));
 }
@@ -31,12 +31,12 @@ fn a_stream_is_checked_after_three_seconds_of_silence_and_abandoned_within_six()
 fn no_progress_is_requested_that_etcd_would_not_report() {
     let mut heartbeat = Heartbeat::new(at_ms(0));
     heartbeat.creation_sent(6);
-    assert!(!heartbeat.answered(5, true, at_ms(0)), "the refusal of a real watch");
+    assert!(!heartbeat.record_response(5, true, at_ms(0)), "the refusal of a real watch");
     assert_eq!(next_action(&mut heartbeat, ETCD).0, Action::Check(CheckKind::EmptyWatch));
-    assert!(heartbeat.answered(6, true, at_ms(3001)));
+    assert!(heartbeat.record_response(6, true, at_ms(3001)));
     for (server, check_kind) in [
         (ETCD, CheckKind::Progress),
-        (Server { is_creating: true, ..ETCD }, CheckKind::PendingCreation),
+        (Server { is_creating_watch: true, ..ETCD }, CheckKind::PendingCreation),
         (Server { has_watches: false, ..ETCD }, CheckKind::EmptyWatch),
         (Server { is_etcd: false, ..ETCD }, CheckKind::Probe),
     ] {

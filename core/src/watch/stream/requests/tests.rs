@@ -27,7 +27,7 @@ async fn a_creation_is_not_overdue_while_etcd_answers_earlier_ones() {
         tokio::time::advance(OPEN_TIMEOUT.saturating_sub(Duration::from_secs(1))).await;
         assert!(!requests.next_creation_deadline(&watches).has_passed(), "before response {id}");
         let created = WatchResponse { created: true, ..WatchResponse::default() };
-        watches.get_mut(&id).expect("a watch").answered(created);
+        watches.get_mut(&id).expect("a watch").handle_response(created);
         assert_eq!(requests.next_creation_deadline(&watches), Deadline::after(OPEN_TIMEOUT));
     }
     tokio::time::advance(OPEN_TIMEOUT).await;

@@ -17,7 +17,7 @@ async fn a_message_can_be_withdrawn_while_there_is_no_connection() {
     drop(listener);
     let connection = connection(&address, |config| config);
     let message = message("put");
-    let error = connection.send(head(), &message).await.err().unwrap();
+    let error = connection.send(request_head(), &message).await.err().unwrap();
     assert!(is_connect_error(&*error), "{error}");
     assert!(message.take().is_some(), "it was never sent");
 }
@@ -39,7 +39,7 @@ async fn a_withdrawn_message_is_not_sent() {
         }
     };
     let requests = async {
-        assert!(connection.send(head(), &withdrawn).await.is_err());
+        assert!(connection.send(request_head(), &withdrawn).await.is_err());
         send(&connection).await.unwrap();
     };
     tokio::join!(peer, requests);
@@ -51,7 +51,7 @@ async fn a_request_that_is_dropped_ends_its_stream() {
     let connection = connection(&address, |config| config);
     let (sender, receiver) = tokio::sync::mpsc::channel(1);
     let message = messages(receiver);
-    let mut request = Box::pin(connection.send(head(), &message));
+    let mut request = Box::pin(connection.send(request_head(), &message));
     let mut peer = tokio::select! {
         _ = &mut request => panic!("the server has not responded"),
         peer = async {
@@ -62,7 +62,7 @@ async fn a_request_that_is_dropped_ends_its_stream() {
     };
     // The stream ends even though the sender of its messages still exists.
     drop(request);
-    assert_eq!(peer.next(RESET).await.stream, 1);
+    assert_eq!(peer.next(RST_STREAM).await.stream, 1);
     drop(sender);
 }
 
@@ -72,7 +72,7 @@ async fn at_most_two_messages_are_buffered_under_backpressure() {
     let connection = connection(&address, |config| config);
     let (sender, receiver) = tokio::sync::mpsc::channel(1);
     let message = messages(receiver);
-    let mut request = Box::pin(connection.send(head(), &message));
+    let mut request = Box::pin(connection.send(request_head(), &message));
     let large = Bytes::from(vec![7; 65_535]);
     let mut peer = tokio::select! {
         _ = &mut request => panic!("the server has not responded"),
@@ -80,7 +80,7 @@ async fn at_most_two_messages_are_buffered_under_backpressure() {
             let mut peer = Peer::accept(&listener).await;
             // The first message fills the window, the second is buffered, and a third waits in the channel.
             for _ in 0..3 {
-                timeout(LONG, sender.send(large.clone())).await.unwrap().unwrap();
+                timeout(LONG_TIMEOUT, sender.send(large.clone())).await.unwrap().unwrap();
             }
             let mut seen = 0;
             while seen < large.len() {
@@ -89,13 +89,13 @@ async fn at_most_two_messages_are_buffered_under_backpressure() {
             peer
         } => peer,
     };
-    let more = timeout(SHORT, sender.send(large.clone())).await;
+    let more = timeout(SHORT_TIMEOUT, sender.send(large.clone())).await;
     assert!(more.is_err(), "the sender is held up");
     let window_increment = (4 * 65_535_u32).to_be_bytes();
     for stream in [0, 1] {
-        peer.send(WINDOW, 0, stream, &window_increment).await;
+        peer.send(WINDOW_UPDATE, 0, stream, &window_increment).await;
     }
-    timeout(LONG, sender.send(large.clone())).await.unwrap().unwrap();
+    timeout(LONG_TIMEOUT, sender.send(large.clone())).await.unwrap().unwrap();
     let mut seen = 0;
     while seen < 3 * large.len() {
         seen += peer.next(DATA).await.bytes.len();
@@ -113,7 +113,7 @@ async fn a_reset_stream_may_have_been_executed_whatever_the_error_code() {
         let mut peer = Peer::accept(&listener).await;
         for reason in [REFUSED_STREAM, INTERNAL_ERROR] {
             let stream = peer.next(HEADERS).await.stream;
-            peer.send(RESET, 0, stream, &[0, 0, 0, reason]).await;
+            peer.send(RST_STREAM, 0, stream, &[0, 0, 0, reason]).await;
         }
         peer
     };
@@ -141,7 +141,7 @@ async fn requests_beyond_the_stream_limit_can_be_withdrawn() {
     let (mut peer, response) = tokio::join!(first, send(&connection));
     drop(response.unwrap());
     let messages: [_; 5] = std::array::from_fn(|_| message("put"));
-    let mut requests = futures_util::future::join_all(messages.iter().map(|message| connection.send(head(), message)));
+    let mut requests = futures_util::future::join_all(messages.iter().map(|message| connection.send(request_head(), message)));
     tokio::select! {
         _ = &mut requests => panic!("the server has not responded"),
         () = async { while peer.next(DATA).await.stream < 5 {} } => {}
@@ -153,7 +153,7 @@ async fn requests_beyond_the_stream_limit_can_be_withdrawn() {
     let peer = async { while peer.frame().await.is_some() {} };
     let responses = tokio::select! {
         () = peer => panic!("it continues"),
-        responses = timeout(LONG, requests) => responses.unwrap(),
+        responses = timeout(LONG_TIMEOUT, requests) => responses.unwrap(),
     };
     assert_eq!(responses.iter().filter(|response| response.is_ok()).count(), 2);
 }
@@ -164,14 +164,14 @@ async fn late_responses_to_cancelled_requests_affect_no_other_request() {
     const MANY: usize = 1_500;
     let (listener, address) = listener().await;
     // The peer acknowledges no ping, and on a busy machine this test outlasts the default interval.
-    let connection = connection(&address, |config| config.keep_alive(100 * LONG, LONG));
+    let connection = connection(&address, |config| config.keep_alive(100 * LONG_TIMEOUT, LONG_TIMEOUT));
     let was_seen = tokio::sync::Notify::new();
     let peer = async {
         let mut peer = Peer::accept(&listener).await;
         for _ in 0..MANY {
             peer.next(DATA).await;
             was_seen.notify_one();
-            let abandoned = peer.next(RESET).await.stream;
+            let abandoned = peer.next(RST_STREAM).await.stream;
             peer.respond(abandoned).await;
         }
         let last = peer.next(DATA).await.stream;
@@ -205,7 +205,7 @@ async fn a_response_completes_after_the_connection_handle_is_dropped() {
     drop(connection);
     peer.send(DATA, 0, 1, b"an").await;
     peer.send(DATA, END_STREAM, 1, b"swer").await;
-    let body = timeout(LONG, response.unwrap().into_body().collect()).await.unwrap().unwrap();
+    let body = timeout(LONG_TIMEOUT, response.unwrap().into_body().collect()).await.unwrap().unwrap();
     assert_eq!(body.to_bytes(), "answer");
     while peer.frame().await.is_some() {}
 }
@@ -220,12 +220,12 @@ async fn a_sender_learns_that_its_stream_was_reset() {
         let mut peer = Peer::accept(&listener).await;
         peer.next(HEADERS).await;
         peer.send(HEADERS, END_HEADERS, 1, &[HPACK_STATUS_200]).await;
-        peer.send(RESET, 0, 1, &[0, 0, 0, 8]).await;
+        peer.send(RST_STREAM, 0, 1, &[0, 0, 0, 8]).await;
         peer
     };
-    let (_peer, response) = tokio::join!(peer, timeout(LONG, connection.send(head(), &message)));
+    let (_peer, response) = tokio::join!(peer, timeout(LONG_TIMEOUT, connection.send(request_head(), &message)));
     let _response = response.unwrap().unwrap();
-    timeout(LONG, sender.closed()).await.expect("further messages would be lost silently");
+    timeout(LONG_TIMEOUT, sender.closed()).await.expect("further messages would be lost silently");
 }
 
 #[tokio::test]
@@ -235,7 +235,7 @@ async fn the_error_of_a_request_body_is_reported() {
     let failing = futures_util::stream::iter([Err::<http_body::Frame<Bytes>, _>(tonic::Status::out_of_range("large"))]);
     let body = tonic::body::Body::new(http_body_util::StreamBody::new(failing));
     let message = UnsentMessage::new(Outgoing::Stream(body));
-    let error = timeout(LONG, connection.send(head(), &message)).await.unwrap().err().unwrap();
+    let error = timeout(LONG_TIMEOUT, connection.send(request_head(), &message)).await.unwrap().err().unwrap();
     assert_eq!(crate::transport::http2::failure::unavailable(error).code(), tonic::Code::OutOfRange);
     drop(listener);
 }

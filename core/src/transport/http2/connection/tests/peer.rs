@@ -13,16 +13,16 @@ use super::{Connection, Incoming, Outgoing, UnsentMessage};
 use crate::client_config::{Address, ClientConfig};
 use crate::transport::http2::target::ConnectionSettings;
 
-pub(in crate::transport) const LONG: Duration = Duration::from_secs(30);
-pub(in crate::transport) const SHORT: Duration = Duration::from_millis(100);
+pub(in crate::transport) const LONG_TIMEOUT: Duration = Duration::from_secs(30);
+pub(in crate::transport) const SHORT_TIMEOUT: Duration = Duration::from_millis(100);
 
 pub(in crate::transport) const DATA: u8 = 0;
 pub(in crate::transport) const HEADERS: u8 = 1;
-pub(in crate::transport) const RESET: u8 = 3;
+pub(in crate::transport) const RST_STREAM: u8 = 3;
 pub(in crate::transport) const SETTINGS: u8 = 4;
 pub(in crate::transport) const PING: u8 = 6;
 pub(in crate::transport) const GOAWAY: u8 = 7;
-pub(in crate::transport) const WINDOW: u8 = 8;
+pub(in crate::transport) const WINDOW_UPDATE: u8 = 8;
 pub(in crate::transport) const END_STREAM: u8 = 1;
 pub(in crate::transport) const END_HEADERS: u8 = 4;
 
@@ -45,7 +45,7 @@ pub(in crate::transport) struct Peer {
 
 impl Peer {
     pub(in crate::transport) async fn accept(listener: &TcpListener) -> Self {
-        let (io, _) = timeout(LONG, listener.accept()).await.unwrap().unwrap();
+        let (io, _) = timeout(LONG_TIMEOUT, listener.accept()).await.unwrap().unwrap();
         let mut peer = Self { io, read: Vec::with_capacity(1 << 20), has_read_preface: false };
         peer.send(SETTINGS, 0, 0, &[]).await;
         peer
@@ -83,7 +83,7 @@ impl Peer {
                 }
             }
             is_in_same_read = false;
-            let read = timeout(LONG, self.io.read_buf(&mut self.read)).await.expect("a frame or the end");
+            let read = timeout(LONG_TIMEOUT, self.io.read_buf(&mut self.read)).await.expect("a frame or the end");
             if matches!(read, Ok(0) | Err(_)) {
                 return None;
             }
@@ -122,7 +122,7 @@ pub(in crate::transport) fn connection(
     Connection::new(&ConnectionSettings::new(&config, config.resolve().unwrap().tls).target(address).unwrap())
 }
 
-pub(in crate::transport) fn head() -> Request<()> {
+pub(in crate::transport) fn request_head() -> Request<()> {
     Request::post("/etcdserverpb.KV/Put").body(()).unwrap()
 }
 
@@ -141,5 +141,5 @@ pub(in crate::transport) fn message(text: &'static str) -> UnsentMessage {
 }
 
 pub(in crate::transport) async fn send(connection: &Connection) -> Result<Response<Incoming>, BoxError> {
-    timeout(LONG, connection.send(head(), &message("put"))).await.expect("a response or an error")
+    timeout(LONG_TIMEOUT, connection.send(request_head(), &message("put"))).await.expect("a response or an error")
 }
