@@ -24,7 +24,8 @@ inline void stop_and_free(gocore_etcd_subscription *subscription) noexcept
 } // namespace detail
 
 /// Keeps a handler registered. The destructor cancels the subscription and waits for a running handler, except inside a
-/// handler. The work of run_as_leader does not count as a handler, but it does not wait for other work.
+/// handler. The work function passed to run_as_leader does not count as a handler, but inside it the destructor does
+/// not wait for another work function.
 class [[nodiscard]] Subscription {
 public:
     Subscription() noexcept = default;
@@ -102,11 +103,11 @@ Error catch_as_error([[maybe_unused]] gocore_etcd_status status, [[maybe_unused]
 
 /// A C++ handler as the `user_data` of a C callback. `of` returns the handler, and `free` deletes it.
 template <typename Handler> struct UserData {
-    using Own = std::decay_t<Handler>;
+    using Stored = std::decay_t<Handler>;
 
-    static void *make(Handler &&handler) { return new Own(std::forward<Handler>(handler)); }
-    static Own &of(void *data) noexcept { return *static_cast<Own *>(data); }
-    static void free(void *data) noexcept { delete static_cast<Own *>(data); }
+    static void *make(Handler &&handler) { return new Stored(std::forward<Handler>(handler)); }
+    static Stored &of(void *data) noexcept { return *static_cast<Stored *>(data); }
+    static void free(void *data) noexcept { delete static_cast<Stored *>(data); }
     /// A C callback that runs a handler without arguments.
     static void call(void *data) noexcept { run_handler(of(data)); }
 };
@@ -121,7 +122,7 @@ bool start_async(Handler &&handler, Error &error, Callback callback, Start &&sta
     });
 }
 
-/// As start_async. The handler receives the result, whose handle `Plain` becomes a T, and the error.
+/// As start_async. The handler receives the result, whose C handle of type `CType` becomes a T, and the error.
 template <typename T, typename CType, typename Handler, typename Start>
 bool call_async(Handler &&handler, Error &error, Start &&start) noexcept
 {

@@ -23,7 +23,7 @@ pub(crate) fn discovery_discover(
 ) -> PyResult<Operation> {
     let op = "discovery.discover";
     let call = Call::read(op, timeout_ns);
-    catch_errors(py, op, || client.prepare(call, |client| async move { client.discover(&name).await }, instances))
+    catch_errors(py, op, || client.prepare(call, |client| async move { client.discover(&name).await }, instances_to_py))
 }
 
 /// Starts listing the names of all services; the result is a list.
@@ -42,11 +42,11 @@ pub(crate) fn discovery_watch(py: Python<'_>, client: &Client, name: &str) -> Py
     catch_errors(py, op, || {
         let connection = client.connection(op)?;
         let watch = connection.client.watch_service(name)?;
-        Ok(EventStream::new(&connection.runtime, op, stream_until_closed!(watch), event))
+        Ok(EventStream::new(&connection.runtime, op, stream_until_closed!(watch), event_to_py))
     })
 }
 
-fn instances(py: Python<'_>, found: Instances) -> PyResult<Py<PyAny>> {
+fn instances_to_py(py: Python<'_>, found: Instances) -> PyResult<Py<PyAny>> {
     let Instances { instances, revision, problems } = found;
     let problem = |Problem { key, error }| Ok((key, to_py_exception(py, &error)?));
     let problems: Vec<_> = problems.into_iter().map(problem).collect::<PyResult<_>>()?;
@@ -57,7 +57,7 @@ pub(crate) fn descriptors_to_py(py: Python<'_>, instances: Vec<Descriptor>) -> P
     instances.into_iter().map(|each| descriptor_to_py(py, each)).collect()
 }
 
-fn event(py: Python<'_>, event: ServiceEvent) -> PyResult<Py<PyAny>> {
+fn event_to_py(py: Python<'_>, event: ServiceEvent) -> PyResult<Py<PyAny>> {
     let ServiceEvent { kind, info, previous, revision } = event;
     let kind = match kind {
         ServiceEventKind::Added => "added",

@@ -23,7 +23,7 @@ use crate::shared::operation::Operation;
 
 /// Defines the methods that registrations and publications share. `$op` is the prefix of the names of their operations.
 macro_rules! published_methods {
-    ($class:ident, $op:literal, $start_pause:ident, $release:ident, { $($own:tt)* }) => {
+    ($class:ident, $op:literal, $start_pause:ident, $release:ident, { $($class_methods:tt)* }) => {
         #[pymethods]
         impl $class {
             #[getter]
@@ -62,7 +62,7 @@ macro_rules! published_methods {
                 self.0.release(py, call, |held| async move { held.$release().await })
             }
 
-            $($own)*
+            $($class_methods)*
         }
     };
 }
@@ -106,13 +106,13 @@ pub(crate) fn registry_register(
 ) -> PyResult<Operation> {
     let (op, (exclusive, background)) = ("registry.register", flags);
     catch_errors(py, op, || {
-        let owner = client.connection(op)?.clone();
-        // The core applies the timeout itself. If it expires, the error reports what has prevented the registration.
+        let connection = client.connection(op)?.clone();
+        // The core crate applies the timeout itself. If it expires, the error reports what prevented the registration.
         let options = RegisterOptions { exclusive, timeout: timeout_from_ns(timeout_ns).for_request() };
         let (ttl, check) = (Duration::from_nanos(ttl), check.and_then(HealthCheck::take));
-        let work = checked_register(&owner.client, info.into(), ttl, options, background, check)?;
+        let work = checked_register(&connection.client, info.into(), ttl, options, background, check)?;
         let call = Call { op, key: b"", writes: true, timeout: Timeout::Never };
-        client.prepare(call, |_| work, |py, registration| Registration::new(owner, registration).into_py_any(py))
+        client.prepare(call, |_| work, |py, registration| Registration::new(connection, registration).into_py_any(py))
     })
 }
 

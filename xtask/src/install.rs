@@ -30,8 +30,8 @@ pub(crate) fn run(options: &Options) -> Result<()> {
 }
 
 /// The path of the prefix below the staging directory.
-fn destination(prefix: &Path, staged: Option<&Path>) -> Result<PathBuf> {
+fn destination(prefix: &Path, staging_dir: Option<&Path>) -> Result<PathBuf> {
     ensure!(prefix.is_absolute(), "--prefix {}: must be an absolute path", prefix.display());
     let below = prefix.strip_prefix("/").unwrap_or(prefix);
-    Ok(staged.map_or_else(|| prefix.to_owned(), |staged| staged.join(below)))
+    Ok(staging_dir.map_or_else(|| prefix.to_owned(), |staging_dir| staging_dir.join(below)))
 }

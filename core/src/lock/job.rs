@@ -110,8 +110,8 @@ impl Client {
     /// If an earlier run is still in progress, or another client holds the lock, the call logs a warning and returns
     /// None. The period stays unclaimed, so a later call can start it. Missed periods are not run later.
     ///
-    /// 1 request and no proposal if the period was started, else 4 requests and 2 proposals; more for a new TTL, as for
-    /// [`Client::lock`]. The whole call has the client's request timeout.
+    /// 1 request and no Raft proposal if the period was already started, else 4 requests and 2 proposals; more for a
+    /// new TTL, as for [`Client::lock`]. The whole call has the client's request timeout.
     ///
     /// # Errors
     /// - InvalidArgument: `name` or `every` is invalid. Nothing was sent.
@@ -179,13 +179,13 @@ async fn start(store: JobStore, period: Period, ttl: Ttl) -> Result<Option<Run>>
         on_position: None,
     };
     let mut backoff = Backoff::new(MIN_PAUSE, MAX_PAUSE);
-    let mut is_taken = false;
+    let mut is_lock_taken = false;
     let (owner, mut stored) = loop {
         let stored = store.read(OP, deadline).await?;
-        if !is_open(&store, period, stored.record.as_ref())? {
+        if !may_start(&store, period, stored.record.as_ref())? {
             return Ok(None);
         }
-        if is_taken {
+        if is_lock_taken {
             if let Some(last) = stored.record.as_ref().filter(|last| last.end.is_none())
                 && client
                     .contender_queue()
@@ -206,7 +206,7 @@ async fn start(store: JobStore, period: Period, ttl: Ttl) -> Result<Option<Run>>
         }
         match client.contender_queue().try_acquire(request).await? {
             Some(owner) => break (owner, stored),
-            None => is_taken = true,
+            None => is_lock_taken = true,
         }
     };
     // The record was read without the lock, so another run may have started and finished since.
@@ -219,7 +219,7 @@ async fn start(store: JobStore, period: Period, ttl: Ttl) -> Result<Option<Run>>
             ReplaceOutcome::StoredAt(revision) => return Ok(Some(Run::new(store, owner, claim, revision))),
             ReplaceOutcome::Changed(current) => stored = current,
         }
-        if !is_open(&store, period, stored.record.as_ref())? {
+        if !may_start(&store, period, stored.record.as_ref())? {
             // Dropping the owner releases the lock in the background.
             return Ok(None);
         }
@@ -227,7 +227,7 @@ async fn start(store: JobStore, period: Period, ttl: Ttl) -> Result<Option<Run>>
 }
 
 /// Whether the period may be started after the run `last`, once that no longer holds the lock.
-fn is_open(store: &JobStore, period: Period, last: Option<&Record>) -> Result<bool> {
+fn may_start(store: &JobStore, period: Period, last: Option<&Record>) -> Result<bool> {
     let Some(last) = last else { return Ok(true) };
     match period.verdict_after(last) {
         Verdict::Open => Ok(true),

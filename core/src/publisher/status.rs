@@ -13,7 +13,7 @@ use crate::lease_client::{Lease, Ttl};
 use crate::monitoring::StatusSource;
 use crate::sync::locked;
 
-/// Users configure their logs by this name.
+/// The `tracing` target. Users configure their logs by this name.
 pub(super) const LOG: &str = "gocore_etcd_core::registry";
 
 /// What to publish, and how.
@@ -56,7 +56,7 @@ impl KeyKind {
 pub enum RegistrationState {
     /// The instance is in etcd, and its lease is renewed.
     Registered = 1,
-    /// A renewal is overdue, so etcd may be unavailable. Others still see the instance.
+    /// A renewal is overdue, so etcd may be unavailable. Other clients still see the instance.
     Suspect = 2,
     /// The instance is not in etcd, or may not be. It is registered again as soon as etcd answers.
     Recovering = 3,
@@ -100,14 +100,14 @@ impl StatusSource for PublisherState {
 }
 
 impl PublisherState {
-    pub(super) fn new(plan: &PublishSpec, kv_client: KvClient) -> Self {
+    pub(super) fn new(spec: &PublishSpec, kv_client: KvClient) -> Self {
         let status = Status {
-            value: plan.value.as_slice().into(),
+            value: spec.value.as_slice().into(),
             is_paused: false,
-            is_healthy: (!plan.has_health_check).then_some(true),
+            is_healthy: (!spec.has_health_check).then_some(true),
             version: 1,
             is_ended: false,
-            awaited: u64::from(!plan.background),
+            awaited: u64::from(!spec.background),
             lease: None,
             exists: false,
             state: RegistrationState::Recovering,
@@ -115,7 +115,7 @@ impl PublisherState {
             failure: None,
             removed: None,
         };
-        let (key_kind, key, status) = (plan.key_kind, plan.key.as_slice().into(), Mutex::new(status));
+        let (key_kind, key, status) = (spec.key_kind, spec.key.as_slice().into(), Mutex::new(status));
         Self { key_kind, key, kv_client, was_sent: AtomicBool::new(false), status, changed: Notify::new() }
     }
 
@@ -136,17 +136,17 @@ impl PublisherState {
         changed
     }
 
-    /// Checks the lease against the clock, and publishes the state if it has changed.
+    /// Checks the lease against the clock, and reports the state to the waiters if it has changed.
     pub(super) fn refresh_state(&self) {
-        let (published, state) = {
+        let (reported, state) = {
             let status = self.status();
             (status.state, status.state())
         };
-        if state == published {
+        if state == reported {
             return;
         }
         self.change(|status| status.state = state);
-        match (published, state) {
+        match (reported, state) {
             (_, RegistrationState::Recovering) => {
                 let (key, what) =
                     (self.printable_key(), self.key_kind.instance_or_key("an instance", "a published key"));
@@ -157,7 +157,7 @@ impl PublisherState {
         }
     }
 
-    /// Logs that others see the instance again.
+    /// Logs that other clients see the instance again.
     pub(super) fn log_restored(&self) {
         self.kv_client.transport().monitor().metrics().record_reregistration();
         let what = self.key_kind.instance_or_key("an instance is registered", "a key is published");
@@ -218,7 +218,7 @@ pub(super) struct Status {
     pub(super) lease: Option<Lease>,
     /// Whether the key was written under this lease and has not been deleted since, as far as is known.
     exists: bool,
-    /// The state that was published last.
+    /// The state that was last reported to the waiters.
     state: RegistrationState,
     /// The newest version that was stored.
     stored: u64,
@@ -358,7 +358,7 @@ impl Status {
             }
             _ if self.stored >= version => Some(Ok(())),
             // It is still tried again, but only the owner can fix the cause.
-            (_, Some((of, error))) if *of >= version && !error.is_retryable() => Some(Err(error.clone())),
+            (_, Some((failed, error))) if *failed >= version && !error.is_retryable() => Some(Err(error.clone())),
             _ => None,
         }
     }

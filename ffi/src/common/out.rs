@@ -13,18 +13,18 @@ pub(crate) struct Out<T>(*mut *mut T);
 
 impl<T> Out<T> {
     /// NULL is refused.
-    pub(crate) fn new(op: &'static str, argument: &str, place: *mut *mut T) -> Result<Self> {
-        Self::optional(place).ok_or_else(|| invalid(op, argument, "must not be NULL"))
+    pub(crate) fn new(op: &'static str, argument: &str, output: *mut *mut T) -> Result<Self> {
+        Self::optional(output).ok_or_else(|| invalid(op, argument, "must not be NULL"))
     }
 
     /// NULL means that C does not want the value.
-    pub(crate) fn optional(place: *mut *mut T) -> Option<Self> {
-        if place.is_null() {
+    pub(crate) fn optional(output: *mut *mut T) -> Option<Self> {
+        if output.is_null() {
             return None;
         }
         // SAFETY: by the header's conventions an output that is not NULL points to memory for a pointer.
-        unsafe { place.write(ptr::null_mut()) };
-        Some(Self(place))
+        unsafe { output.write(ptr::null_mut()) };
+        Some(Self(output))
     }
 
     /// Passes ownership of the value to C.
@@ -71,8 +71,8 @@ impl BorrowedString {
 pub(crate) struct OutValue<T>(*mut T);
 
 impl<T: Default> OutValue<T> {
-    pub(crate) fn new(place: *mut T) -> Self {
-        let out = Self(place);
+    pub(crate) fn new(output: *mut T) -> Self {
+        let out = Self(output);
         out.put(T::default());
         out
     }
@@ -104,7 +104,7 @@ pub(crate) fn free<T>(value: *mut T) {
     drop(freed);
 }
 
-/// As [`free`], with signals blocked, for a handle whose content the runtime uses too.
+/// As [`free`], with signals blocked, for a handle whose content the tokio runtime uses too.
 pub(crate) fn free_with_signals_blocked<T>(value: *mut T) {
     let _blocked = (!value.is_null()).then(BlockedSignals::new);
     free(value);

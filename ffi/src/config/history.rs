@@ -2,8 +2,8 @@
 //!
 //! A source in etcd with the option `history` records a version with each save that changes something: the time, the
 //! user, the host, and a copy of the stored bytes, in the same revision. What programs without the option have written
-//! in between is recorded by the next such save, as changed by others. A user who may not write the history saves
-//! without it, and a warning names the missing permission. The functions here work with any source in etcd.
+//! in between is recorded by the next such save, as changed by other programs. A user who may not write the history
+//! saves without it, and a warning names the missing permission. The functions here work with any source in etcd.
 
 use std::ffi::{c_char, c_void};
 use std::sync::Arc;
@@ -51,8 +51,8 @@ impl<T: Send + 'static, W: Future<Output = Result<T>> + Send + 'static> Call<W> 
         work: impl FnOnce(EtcdSource) -> W,
     ) -> Result<Self> {
         let source = handle(op, "source", source)?;
-        let in_etcd = source.etcd_source(op, parse_timeout(op, timeout_ms)?)?;
-        Ok(Self { background: source.background.clone(), key: in_etcd.name().to_owned(), work: work(in_etcd) })
+        let etcd_source = source.etcd_source(op, parse_timeout(op, timeout_ms)?)?;
+        Ok(Self { background: source.background.clone(), key: etcd_source.name().to_owned(), work: work(etcd_source) })
     }
 
     fn wait(self, op: &'static str, writes: bool) -> Result<T> {
@@ -91,7 +91,7 @@ async fn roll_back(source: EtcdSource, version: i64, options: SaveOptions) -> Re
 
 /// Lists the recorded versions. `*history` is the list, the oldest first.
 ///
-/// `timeout_ms`: 0 is the client's request timeout. Cost: one request, which reads no copies.
+/// `timeout_ms`: 0 is the client's request timeout. Cost: one request, which reads no version's content.
 ///
 /// Ownership: the caller frees `*history` and `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT; UNSUPPORTED for a
 /// file; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable; PERMISSION_DENIED; CLOSED. Since 0.3.
@@ -167,7 +167,7 @@ pub extern "C" fn gocore_etcd_config_source_rollback(
     })
 }
 
-/// Deletes all recorded versions and their copies. The configuration stays, and the next version is 1 again. etcd
+/// Deletes all recorded versions and their content. The configuration stays, and the next version is 1 again. etcd
 /// itself keeps deleted values until its next compaction.
 ///
 /// `timeout_ms`: 0 is the client's request timeout. Cost: one request.

@@ -1,4 +1,4 @@
-"""Values survive a round trip through a configuration: names, strings, variants, and what others have written."""
+"""Values survive a round trip through a configuration: names, strings, variants, and what other clients wrote."""
 
 import dataclasses
 import typing
@@ -22,7 +22,7 @@ class LabelsModel(pydantic.BaseModel):
 
 
 @pytest.mark.parametrize("kind", [Labels, LabelsModel, dict])
-def test_names_come_back_from_etcd_also_those_that_older_versions_have_stored(client, kind):
+def test_names_come_back_from_etcd_also_those_that_older_library_versions_have_stored(client, kind):
     def manager():
         return config.Manager("app", kind(labels={}), source=client.config_source("app"))
 
@@ -67,7 +67,7 @@ class AppModels(pydantic.BaseModel):
 
 
 @pytest.mark.parametrize(("kind", "app"), [(Apps, App), (AppModels, AppModel)])
-def test_names_with_dots_that_older_versions_have_stored_are_not_taken_for_parts_without_values(
+def test_dotted_names_that_older_library_versions_have_stored_are_not_split_into_nested_fields(
     client, caplog, kind, app
 ):
     settings = config.Manager("app", kind(), source=client.config_source("app"), save_defaults=False)
@@ -127,7 +127,7 @@ class Service(pydantic.BaseModel):
     names: list[str] = pydantic.Field(default_factory=list)
 
 
-def test_variables_are_found_by_their_words_and_named_in_errors(make_manager, monkeypatch):
+def test_environment_variables_match_camel_case_fields_and_are_named_in_errors(make_manager, monkeypatch):
     settings = make_manager(Service(), environment_prefix="SHOP")
     monkeypatch.setenv("SHOP_DATABASE_MAX_CONNS", "5")
     monkeypatch.setenv("SHOP_DATABASE_HOSTS", "[a, 08]")
@@ -149,7 +149,7 @@ def test_variables_are_found_by_their_words_and_named_in_errors(make_manager, mo
         ("database: {maxConns: 08}", Service(database=Database(maxConns=8))),
     ],
 )
-def test_a_pydantic_model_gets_strings_as_they_are_written_and_null_for_an_optional_part(
+def test_a_pydantic_model_gets_strings_as_they_are_written_and_null_for_an_optional_submodel(
     make_manager, config_dir, text, expected
 ):
     config_dir.write(text)
@@ -193,13 +193,13 @@ def test_defaults_are_saved_without_secrets_or_not_at_all(client):
         return [kv.value for kv in client.kv.list(Range.prefix(client.key("config", "app"))).kvs]
 
     source = client.config_source("app")
-    quiet = config.Manager("app", Service(), source=source, save_defaults=False)
-    quiet.start_watch()
-    quiet.stop_watch()
+    not_saving = config.Manager("app", Service(), source=source, save_defaults=False)
+    not_saving.start_watch()
+    not_saving.stop_watch()
     assert not stored()
-    loud = config.Manager("app", Service(), source=source)
-    assert loud.read() == Service()
+    saving = config.Manager("app", Service(), source=source)
+    assert saving.read() == Service()
     assert stored()
     assert b"hush" not in b"".join(stored())
-    loud.write(Service(database=Database(password="new")))
+    saving.write(Service(database=Database(password="new")))
     assert source.load()["database.password"] == "new"

@@ -8,7 +8,7 @@ pub use table::{ALL, Mutation};
 use crate::scenarios::Scenario;
 use crate::world::Options;
 
-/// How many schedules to try for each mutation. Most are found by one of the first ten.
+/// How many schedules (simulated runs, one per seed) to try for each mutation. Most are found by one of the first ten.
 const MAX_SCHEDULES: u64 = 500;
 
 /// Lists each mutation once, even if it has several entries in the table.

@@ -1,4 +1,4 @@
-//! Elections in which programs of both libraries are candidates.
+//! Elections in which programs of this library and of the Go package go-core/etcd are candidates.
 
 use std::time::Duration;
 
@@ -47,9 +47,9 @@ async fn in_turn(pair: Pair) {
     for program in [pair.first, pair.second, pair.first, pair.second] {
         agents.push(pair.start(program).await);
     }
-    for (before, (agent, identity)) in agents.iter_mut().zip(identities).enumerate() {
+    for (index, (agent, identity)) in agents.iter_mut().zip(identities).enumerate() {
         campaign(agent, identity, LONG_TTL);
-        pair.until_keys("elections/k", before + 1).await;
+        pair.until_keys("elections/k", index + 1).await;
     }
     let mut resigned = Duration::ZERO;
     for (agent, identity) in agents.iter_mut().zip(identities) {
@@ -78,12 +78,12 @@ async fn leader_killed(pair: Pair) {
 }
 
 /// The next candidate leads, and the former leader observes that. A program that uses the Go package go-core/etcd can
-/// observe others only in this way, because it must have led itself.
+/// observe other leaders only in this way, because it must have led itself.
 async fn key_deleted(pair: Pair) {
     let (mut first, mut second) = (pair.start(pair.first).await, pair.start(pair.second).await);
     campaign(&mut first, "first", LONG_TTL);
-    let key = first.expect("leading", WAIT_TIMEOUT).await;
-    assert!(key.body["key"].as_str().expect("a key").starts_with(&format!("{}/elections/k", pair.prefix)));
+    let leading = first.expect("leading", WAIT_TIMEOUT).await;
+    assert!(leading.body["key"].as_str().expect("a key").starts_with(&format!("{}/elections/k", pair.prefix)));
     send(&mut first, json!({"do": "observe", "key": "k"}));
     assert_eq!(next_observed_leader(&mut first).await, "first");
     campaign(&mut second, "second", LONG_TTL);

@@ -1,4 +1,4 @@
-//! The fifth part, starting without etcd: four programs use a service and a configuration. etcd is stopped, the
+//! Part 5 of the demo, starting without etcd: four programs use a service and a configuration. etcd is stopped, the
 //! programs are killed and start again, and serve with the cached state. When etcd is back, they get updates again.
 
 use std::time::Duration;
@@ -15,9 +15,9 @@ use super::workers::{Workers, number, text, time};
 const NAME: &str = "shop";
 const INSTANCE: &str = "shop-1 at 10.0.0.1:8080";
 
-/// Registers the service and saves the configuration.
+/// The index of the worker (a demo program) that registers the service and saves the configuration.
 const SERVER: usize = 0;
-/// The programs that are killed.
+/// The indices of the workers that call the service and are killed.
 const CALLERS: std::ops::Range<usize> = 1..5;
 
 /// Runs this part of the demo. Fails if it could not finish.
@@ -55,7 +55,7 @@ impl Restart<'_> {
             self.workers.start_with_cache(prefix, &[proxy.endpoint()], cache.path());
         }
         for worker in CALLERS {
-            self.serves(worker, 9090).await?;
+            self.is_serving(worker, 9090).await?;
         }
         self.environment.until_cached(2).await
     }
@@ -71,7 +71,7 @@ impl Restart<'_> {
             self.output.now(Actor::Worker(worker)).print("killed by SIGKILL, and started again");
             self.workers.worker(worker).expect_event("connected").await?;
             let connected = boottime();
-            all_serve &= self.serves(worker, 9090).await?;
+            all_serve &= self.is_serving(worker, 9090).await?;
             slowest = slowest.max(boottime().saturating_sub(connected));
         }
         let seen = format!("with the last configuration and instances, after {:.2} s at most", slowest.as_secs_f64());
@@ -106,7 +106,7 @@ impl Restart<'_> {
     }
 
     /// Whether a program that has just started has the configuration and an instance to call.
-    async fn serves(&mut self, worker: usize, port: u16) -> Result<bool> {
+    async fn is_serving(&mut self, worker: usize, port: u16) -> Result<bool> {
         let path = self.environment.cache.path().join("files");
         self.workers.worker(worker).send(json!({"do": "configure", "name": NAME, "path": path}))?;
         let configured = self.workers.worker(worker).expect_event("configured").await?;

@@ -42,8 +42,8 @@ impl Library {
 const PACKAGE_ARGS: [&str; 4] = ["--locked", "--package", "gocore-etcd-ffi", "--lib"];
 /// Without the rlib, which only the tests need, cargo can optimize across all crates.
 const CRATE_TYPES: [&str; 2] = ["--crate-type", "cdylib,staticlib"];
-const SHARED: &str = if cfg!(target_os = "macos") { "libgocore_etcd.dylib" } else { "libgocore_etcd.so" };
-const NAMES: [&str; 2] = [SHARED, "libgocore_etcd.a"];
+const SHARED_FILE: &str = if cfg!(target_os = "macos") { "libgocore_etcd.dylib" } else { "libgocore_etcd.so" };
+const FILE_NAMES: [&str; 2] = [SHARED_FILE, "libgocore_etcd.a"];
 
 /// Builds the library for this machine, with one of cargo's profiles.
 ///
@@ -56,7 +56,7 @@ pub fn build(profile: &str) -> Result<Library> {
         "dev" => cargo.arg("build").args(PACKAGE_ARGS),
         _ => cargo.arg("rustc").args(PACKAGE_ARGS).args(CRATE_TYPES),
     };
-    finish(cargo, profile, host()?)
+    run_build(cargo, profile, host()?)
 }
 
 /// Builds the library for every Linux of this platform: with glibc 2.28 or newer, or with musl.
@@ -67,12 +67,12 @@ pub fn build_for(platform: Platform, profile: &str) -> Result<Library> {
     let zig = Zig::get()?;
     let mut cargo = zig.rustc(platform)?;
     cargo.args(PACKAGE_ARGS).args(CRATE_TYPES);
-    finish(cargo, profile, platform.triple())?.stripped(&Binutils::of_rust(&zig)?)
+    run_build(cargo, profile, platform.triple())?.stripped(&Binutils::of_rust(&zig)?)
 }
 
-fn finish(mut cargo: Command, profile: &str, target: String) -> Result<Library> {
+fn run_build(mut cargo: Command, profile: &str, target: String) -> Result<Library> {
     cargo.current_dir(workspace()).args(["--profile", profile]);
     remove_package_env(&mut cargo);
-    let [shared, archive] = build_files(cargo, NAMES)?;
+    let [shared, archive] = build_files(cargo, FILE_NAMES)?;
     Ok(Library { shared, archive, target })
 }

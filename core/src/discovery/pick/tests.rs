@@ -88,19 +88,19 @@ fn each_filter_has_its_own_round_robin_position() {
     assert_eq!(alternating.into_values().collect::<Vec<_>>(), [10; 4]);
     let no_match = PickOptions::new().with_metadata("zone", "a").with_metadata("zone", "b");
     assert!(picker.pick_with(&all, &no_match).is_none());
-    // All of the zone are avoided, so they are candidates again. Those of the other zone are not.
+    // All instances of the zone are avoided after a failure, so all are candidates again. Those of zone b are not.
     all[0].health().failed(SuspendAwareInstant::now());
     all[1].health().failed(SuspendAwareInstant::now());
     assert_eq!(shares(10, |_| picker.pick_with(&all, &options[0])).len(), 2);
 }
 
 #[test]
-fn a_thread_that_uses_many_views_goes_through_the_instances_of_each() {
+fn a_thread_that_uses_many_pickers_goes_through_the_instances_of_each() {
     for count in [100, MAX_POSITIONS + 10] {
-        let (all, views) = (instances(["1"; 2]), Vec::from_iter((0..count).map(|_| Picker::new())));
+        let (all, pickers) = (instances(["1"; 2]), Vec::from_iter((0..count).map(|_| Picker::new())));
         let mut shares = vec![[0; 2]; count];
         for _ in 0..10 {
-            for (picker, shares) in views.iter().zip(&mut shares) {
+            for (picker, shares) in pickers.iter().zip(&mut shares) {
                 shares[usize::from(id(picker.pick_next(&all)) == Some("1"))] += 1;
             }
         }
@@ -127,34 +127,34 @@ fn calls_are_proportional_to_weights() {
     for (id, share) in [("0", 3_000), ("1", 1_000), ("3", 500)] {
         assert!(picked[id].abs_diff(share) < 10, "{picked:?}");
     }
-    let nothing = instances(["0", "0"]);
-    assert_eq!(shares(10, |_| picker.pick_with(&nothing, &weighted)).len(), 2);
+    let all_zero = instances(["0", "0"]);
+    assert_eq!(shares(10, |_| picker.pick_with(&all_zero, &weighted)).len(), 2);
 }
 
 #[test]
 fn a_key_stays_at_its_instance_and_few_keys_move() {
     let (all, picker) = (instances(["1", "1", "1", "2"]), Picker::new());
     let keys: Vec<String> = (0..2_000).map(|n| format!("customer-{n}")).collect();
-    let place = |among: &List, weighted| -> Vec<String> {
-        let place = |key| picker.pick_with(among, &PickOptions::new().key(key).weighted(weighted));
-        keys.iter().map(|key| id(place(key)).expect("an instance").to_owned()).collect()
+    let assign_keys = |among: &List, weighted| -> Vec<String> {
+        let pick = |key| picker.pick_with(among, &PickOptions::new().key(key).weighted(weighted));
+        keys.iter().map(|key| id(pick(key)).expect("an instance").to_owned()).collect()
     };
-    let count = |places: &[String], id| places.iter().filter(|place| *place == id).count();
+    let count = |assigned: &[String], id| assigned.iter().filter(|each| *each == id).count();
     for (weighted, shares) in [(false, [500; 4]), (true, [400, 400, 400, 800])] {
-        let before = place(&all, weighted);
+        let before = assign_keys(&all, weighted);
         for (id, share) in ["0", "1", "2", "3"].into_iter().zip(shares) {
             assert!(count(&before, id).abs_diff(share) < 100, "{id}: {}", count(&before, id));
         }
-        for (before, after) in before.iter().zip(place(&all[1..].into(), weighted)) {
+        for (before, after) in before.iter().zip(assign_keys(&all[1..].into(), weighted)) {
             assert!(*before == after || before == "0", "only the keys of the removed instance have moved");
         }
         all[0].health().failed(SuspendAwareInstant::now());
-        assert_eq!(place(&all, weighted), place(&all[1..].into(), weighted), "as if it were gone");
+        assert_eq!(assign_keys(&all, weighted), assign_keys(&all[1..].into(), weighted), "as if it were gone");
         all[0].health().recovered();
-        assert_eq!(place(&all, weighted), before);
+        assert_eq!(assign_keys(&all, weighted), before);
     }
     // Programs of other versions and languages must find the same instances.
-    assert_eq!(place(&all, false)[..8].concat(), "21231330");
+    assert_eq!(assign_keys(&all, false)[..8].concat(), "21231330");
 }
 
 #[test]
@@ -181,7 +181,7 @@ fn when_all_are_avoided_calls_with_a_key_or_weights_find_the_healthy_instance() 
     for options in [weighted.clone(), weighted.key("k"), PickOptions::new().key("k").prefer("zone", "a")] {
         for living in ["0", "1", "2", "3"] {
             let (all, picker) = (instances(["1000000", "1", "1000", "1"]), Picker::new());
-            let mut clock = (1..).map(|nanos| SuspendAwareInstant::now().plus(std::time::Duration::from_micros(nanos)));
+            let mut clock = (1..).map(|step| SuspendAwareInstant::now().plus(std::time::Duration::from_micros(step)));
             all.iter().zip(&mut clock).for_each(|(instance, now)| assert!(instance.health().failed(now)));
             let mut failed = 0;
             for now in clock.take(100) {

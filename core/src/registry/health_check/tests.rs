@@ -10,7 +10,8 @@ fn unhealthy(reason: &str) -> Option<Verdict> {
 
 #[test]
 fn the_first_result_counts_at_once_and_later_failures_from_the_threshold() {
-    let mut verdicts = Verdicts::new(2);
+    let failure_threshold = 2;
+    let mut verdicts = Verdicts::new(failure_threshold);
     assert_eq!(verdicts.record(failed("starting")), unhealthy("starting"));
     assert_eq!(verdicts.record(Ok(())), Some(Verdict::Healthy));
     for outcome in [failed("busy"), Ok(()), failed("busy")] {

@@ -1,5 +1,7 @@
 use super::*;
 
+const NEEDS_SNAPSHOT: bool = true;
+
 fn at(seconds: u64) -> SuspendAwareInstant {
     SuspendAwareInstant::ZERO.plus(Duration::from_secs(seconds))
 }
@@ -9,8 +11,8 @@ fn age(state: &State, now: u64) -> u64 {
 }
 
 #[test]
-fn the_age_counts_from_the_first_loss_until_the_watch_is_connected_again() {
-    let mut state = State::new(false, at(1));
+fn the_age_counts_from_the_first_disconnect_until_the_watch_is_connected_again() {
+    let mut state = State::new(!NEEDS_SNAPSHOT, at(1));
     assert_eq!(age(&state, 3), 2, "from the creation");
     state.connected(|| at(3));
     assert_eq!(age(&state, 4), 0);
@@ -25,7 +27,7 @@ fn the_age_counts_from_the_first_loss_until_the_watch_is_connected_again() {
 
 #[test]
 fn a_state_from_the_cache_keeps_its_age_until_a_snapshot_is_applied() {
-    let mut state = State::new(true, at(1));
+    let mut state = State::new(NEEDS_SNAPSHOT, at(1));
     state.start_from_cache(Duration::from_secs(1000), at(2));
     state.connected(|| at(2));
     state.snapshot_applied();

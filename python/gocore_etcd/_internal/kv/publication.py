@@ -1,4 +1,4 @@
-"""Calls for published keys, and what they share with registrations."""
+"""Calls for published keys, which the library keeps in etcd under a lease, and what they share with registrations."""
 
 from __future__ import annotations
 

@@ -49,7 +49,7 @@ class RegistrationBase(PublishedBase):
 
 def register(  # noqa: PLR0917
     client: ClientBase,
-    make: Callable[[ClientBase, _native.Registration], R],
+    wrap_native: Callable[[ClientBase, _native.Registration], R],
     descriptor: Descriptor,
     ttl: Seconds,
     exclusive: bool,
@@ -69,4 +69,4 @@ def register(  # noqa: PLR0917
     def start() -> _native.Operation:
         return _native.registry_register(native, nanos, descriptor, ttl_nanos, (exclusive, background), check())
 
-    return Call(op, start, partial(make, client))
+    return Call(op, start, partial(wrap_native, client))

@@ -19,13 +19,13 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(8);
 pub(super) async fn run(world: World) {
     let clients: Vec<_> = (0..random::number(2..4)).map(|number| format!("client{number}")).collect();
     // Some documents need several pages, or more conditions than a transaction may have.
-    let values = if random::happens(0.03) { 1100 } else { random::millis(1..130).as_millis() as usize };
+    let value_count = if random::happens(0.03) { 1100 } else { random::millis(1..130).as_millis() as usize };
     let fault_duration = random::millis(5_000..40_000);
     let mut running = JoinSet::new();
     for name in &clients {
         let end = Instant::now() + fault_duration;
-        running.spawn(world.process(name).run(save(world.clone(), name.clone(), values, end)));
-        running.spawn(world.process(name).run(read(world.clone(), name.clone(), values, end)));
+        running.spawn(world.process(name).run(save(world.clone(), name.clone(), value_count, end)));
+        running.spawn(world.process(name).run(read(world.clone(), name.clone(), value_count, end)));
     }
     faults::inject(&world, &clients, fault_duration).await;
     running.join_all().await;
@@ -34,29 +34,29 @@ pub(super) async fn run(world: World) {
     leftovers::assert_none_after_ttl(&world).await;
 }
 
-/// A document with `values` entries, each of which is `number`.
-fn document(values: usize, number: i64) -> Document {
-    Document::new((0..values).map(|at| (format!("v{at:04}"), Value::Int(number))).collect::<Map>())
+/// A document with `value_count` entries, each of which is `number`.
+fn document(value_count: usize, number: i64) -> Document {
+    Document::new((0..value_count).map(|at| (format!("v{at:04}"), Value::Int(number))).collect::<Map>())
 }
 
 /// Returns the number in a document, and checks that the document is complete and that all its values are equal.
-fn number_of(name: &str, document: &Document, values: usize) -> i64 {
+fn number_of(name: &str, document: &Document, value_count: usize) -> i64 {
     let found: Vec<_> = document.nested().values().collect();
     let Some(Value::Int(number)) = found.first() else { return 0 };
-    if found.len() != values || found.iter().any(|value| **value != Value::Int(*number)) {
-        report_violation(format!("{name} got {} of {values} values, not all of one document", found.len()));
+    if found.len() != value_count || found.iter().any(|value| **value != Value::Int(*number)) {
+        report_violation(format!("{name} got {} of {value_count} values, not all of one document", found.len()));
     }
     *number
 }
 
 /// Increments the document's number with conditional saves. No save may overwrite a newer document.
-async fn save(world: World, name: String, values: usize, end: Instant) {
+async fn save(world: World, name: String, value_count: usize, end: Instant) {
     let client = world.client(&name).await;
     let source = client.config_source(NAME).expect("the client is open");
     while Instant::now() < end {
         sleep(random::millis(1..2000)).await;
         let (number, revision) = match within(2 * REQUEST_TIMEOUT, "load", source.load()).await {
-            Ok(document) => (number_of(&name, &document, values), document.revision()),
+            Ok(document) => (number_of(&name, &document, value_count), document.revision()),
             Err(error) if error.kind() == ErrorKind::NotFound => (0, 0),
             Err(error) => {
                 trace!("{name}: {error}");
@@ -64,7 +64,8 @@ async fn save(world: World, name: String, values: usize, end: Instant) {
             }
         };
         sleep(random::millis(1..200)).await;
-        match within(2 * REQUEST_TIMEOUT, "save_if", source.save_if(&document(values, number + 1), revision)).await {
+        let next = document(value_count, number + 1);
+        match within(2 * REQUEST_TIMEOUT, "save_if", source.save_if(&next, revision)).await {
             Ok(saved) => {
                 trace!("{name} saves {} at {saved}, after {revision}", number + 1);
                 if world.cluster.changed_between("/go-core/config/", revision, saved) {
@@ -77,14 +78,14 @@ async fn save(world: World, name: String, values: usize, end: Instant) {
     within(Duration::from_secs(6), "close", client.close()).await.ok();
 }
 
-async fn read(world: World, name: String, values: usize, end: Instant) {
+async fn read(world: World, name: String, value_count: usize, end: Instant) {
     let client = world.client(&name).await;
     let mut watch = client.config_source(NAME).expect("the client is open").watch().expect("the client is open");
     let mut newest = 0;
     while let Ok(change) = timeout(end.saturating_duration_since(Instant::now()), watch.next()).await {
         match change {
             Ok(change) => {
-                let number = change.document.map_or(newest, |document| number_of(&name, &document, values));
+                let number = change.document.map_or(newest, |document| number_of(&name, &document, value_count));
                 if number < newest {
                     report_violation(format!("{name} received the document {number} after {newest}"));
                 }

@@ -5,8 +5,8 @@ use anyhow::{Result, anyhow};
 
 use super::{SUMS, into_directory};
 
-fn build(staged: &Path) -> Result<()> {
-    Ok(fs::write(staged.join("gocore_etcd.tar.gz"), "new")?)
+fn build(staging_dir: &Path) -> Result<()> {
+    Ok(fs::write(staging_dir.join("gocore_etcd.tar.gz"), "new")?)
 }
 
 #[test]

@@ -5,7 +5,7 @@ fn read(bytes: &[u8]) -> Result<Value, String> {
     decode(bytes).and_then(|text| text.parse()).map(|parsed| parsed.value.value()).map_err(|error| error.to_string())
 }
 
-fn place_of(value: &str) -> Result<Value, String> {
+fn map_with_place(value: &str) -> Result<Value, String> {
     Ok(Value::Map(Map::from([("place".to_owned(), value.into())])))
 }
 
@@ -16,29 +16,29 @@ fn utf16(text: &str, bytes: fn(u16) -> [u8; 2]) -> Vec<u8> {
 #[test]
 fn a_detectable_encoding_is_read() {
     let text = "place: Köln 東京 🏔\r\n";
-    let with_mark = format!("\u{feff}{text}");
+    let with_bom = format!("\u{feff}{text}");
     for bytes in [
         text.as_bytes().to_vec(),
-        with_mark.as_bytes().to_vec(),
-        utf16(&with_mark, u16::to_le_bytes),
-        utf16(&with_mark, u16::to_be_bytes),
+        with_bom.as_bytes().to_vec(),
+        utf16(&with_bom, u16::to_le_bytes),
+        utf16(&with_bom, u16::to_be_bytes),
         utf16(text, u16::to_le_bytes),
         utf16(text, u16::to_be_bytes),
     ] {
-        assert_eq!(read(&bytes), place_of("Köln 東京 🏔"), "{bytes:?}");
+        assert_eq!(read(&bytes), map_with_place("Köln 東京 🏔"), "{bytes:?}");
     }
 }
 
 #[test]
 fn a_letter_that_all_latin_code_pages_share_is_read_inside_a_word() {
-    assert_eq!(read(b"place: K\xf6ln"), place_of("Köln"));
-    assert_eq!(read(b"place: Gro\xdfstra\xdfe, \xd6sterreich"), place_of("Großstraße, Österreich"));
-    assert_eq!(read(b"place: F\xfc\xdfe"), place_of("Füße"));
+    assert_eq!(read(b"place: K\xf6ln"), map_with_place("Köln"));
+    assert_eq!(read(b"place: Gro\xdfstra\xdfe, \xd6sterreich"), map_with_place("Großstraße, Österreich"));
+    assert_eq!(read(b"place: F\xfc\xdfe"), map_with_place("Füße"));
 }
 
 #[test]
 fn an_ambiguous_code_page_is_refused_with_the_position_and_advice() {
-    for (bytes, place) in [
+    for (bytes, position) in [
         (&b"a: 1\nplace: Espa\xf1a"[..], "line 2, column 12:"),
         // Cyrillic letters in code page 1251, and `5 m³` in code page 850.
         (b"place: \xcc\xee\xf1\xea\xe2\xe0", "line 1, column 8:"),
@@ -49,13 +49,13 @@ fn an_ambiguous_code_page_is_refused_with_the_position_and_advice() {
         (b"- [1, {a: \xf1}]", "line 1, column 11:"),
     ] {
         let error = read(bytes).unwrap_err();
-        assert!(error.starts_with(place) && error.ends_with("save the file as UTF-8"), "{error}");
+        assert!(error.starts_with(position) && error.ends_with("save the file as UTF-8"), "{error}");
     }
 }
 
 #[test]
 fn the_code_page_of_a_comment_does_not_matter() {
-    assert_eq!(read(b"# Espa\xf1a\nplace: Madrid # \xcc\xee\n"), place_of("Madrid"));
+    assert_eq!(read(b"# Espa\xf1a\nplace: Madrid # \xcc\xee\n"), map_with_place("Madrid"));
 }
 
 #[test]
@@ -85,8 +85,8 @@ fn a_changed_file_keeps_its_encoding() {
     ] {
         assert_eq!(edit(before, &changes).as_deref(), Some(after));
     }
-    for mark in ["", "\u{feff}"] {
-        let text = format!("{mark}place: Köln 東京 🏔\r\nport: 1\r\n");
+    for bom in ["", "\u{feff}"] {
+        let text = format!("{bom}place: Köln 東京 🏔\r\nport: 1\r\n");
         let changed = text.replace('1', "2");
         assert_eq!(edit(text.as_bytes(), &changes), Some(changed.clone().into_bytes()));
         assert_eq!(edit(&utf16(&text, u16::to_le_bytes), &changes), Some(utf16(&changed, u16::to_le_bytes)));

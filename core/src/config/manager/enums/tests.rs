@@ -7,14 +7,14 @@ use crate::config::document::Document;
 
 #[derive(Serialize, Deserialize)]
 #[serde(tag = "kind", rename_all = "lowercase")]
-enum Internal {
+enum InternallyTagged {
     Disk { path: String, level: Level },
-    Both { first: Box<Internal> },
+    Both { first: Box<InternallyTagged> },
 }
 
 #[derive(Serialize, Deserialize)]
 #[serde(tag = "t", content = "c")]
-enum Adjacent {
+enum AdjacentlyTagged {
     Name(String),
     Level(Level),
 }
@@ -36,38 +36,38 @@ enum Level {
 struct Flat {
     name: String,
     #[serde(flatten)]
-    store: Internal,
+    store: InternallyTagged,
 }
 
 #[derive(Serialize, Deserialize)]
 struct All {
     level: Level,
-    internal: Option<Internal>,
-    adjacent: BTreeMap<String, Adjacent>,
+    internal: Option<InternallyTagged>,
+    adjacent: BTreeMap<String, AdjacentlyTagged>,
     untagged: Untagged,
     flat: Flat,
-    external: External,
+    external: ExternallyTagged,
 }
 
 #[derive(Serialize, Deserialize)]
-enum External {
-    Store(Internal),
+enum ExternallyTagged {
+    Store(InternallyTagged),
 }
 
 #[test]
 fn serde_shows_which_maps_of_the_defaults_are_enums_and_by_what_their_variants_differ() {
-    let disk = || Internal::Disk { path: "/data".to_owned(), level: Level::Info };
+    let disk = || InternallyTagged::Disk { path: "/data".to_owned(), level: Level::Info };
     let all = All {
         level: Level::Info,
-        internal: Some(Internal::Both { first: Box::new(disk()) }),
+        internal: Some(InternallyTagged::Both { first: Box::new(disk()) }),
         adjacent: [
-            ("a".to_owned(), Adjacent::Name("Level".to_owned())),
-            ("b".to_owned(), Adjacent::Level(Level::Info)),
+            ("a".to_owned(), AdjacentlyTagged::Name("Level".to_owned())),
+            ("b".to_owned(), AdjacentlyTagged::Level(Level::Info)),
         ]
         .into(),
         untagged: Untagged::File { path: vec!["a".to_owned()] },
         flat: Flat { name: "a".to_owned(), store: disk() },
-        external: External::Store(disk()),
+        external: ExternallyTagged::Store(disk()),
     };
     let defaults = (*Document::from_serialize(&all).unwrap().raw()).clone();
     let found = Enums::of::<All>(defaults);
@@ -76,5 +76,6 @@ fn serde_shows_which_maps_of_the_defaults_are_enums_and_by_what_their_variants_d
     let expected = expected.iter().chain(&[("internal.first", "kind")]).map(|(path, key)| ((*path).to_owned(), *key));
     assert_eq!(tagged, expected.collect::<Vec<_>>());
     assert_eq!(found.untagged, [["untagged"]]);
-    assert_eq!(Enums::of::<Internal>((*Document::from_serialize(&disk()).unwrap().raw()).clone()).tagged.len(), 1);
+    let disk_defaults = (*Document::from_serialize(&disk()).unwrap().raw()).clone();
+    assert_eq!(Enums::of::<InternallyTagged>(disk_defaults).tagged.len(), 1);
 }

@@ -18,59 +18,75 @@ fn edited(text: &str, new: &Map) -> Option<String> {
 }
 
 #[track_caller]
-fn edits(text: &str, new: &str, expected: &str) {
+fn assert_edit(text: &str, new: &str, expected: &str) {
     assert_eq!(edited(text, &map(new)).as_deref(), Some(expected), "{text}");
 }
 
 #[test]
 fn only_what_has_changed_is_written() {
     let text = "# The port\nport: 0x50 # as always\n\nhost: 'a'\nlimit:   1.50\ntls: # off\n";
-    edits(text, "{port: 80, host: b, limit: 1.5, tls: true}", &text.replace("'a'", "'b'").replace("tls:", "tls: true"));
-    edits(text, "{port: 81, host: b c, limit: 1.5, tls: null}", &text.replace("0x50", "81").replace("'a'", "'b c'"));
-    edits("text: |\n  a\n  b\n\nport: 1\n", "{text: 'no', port: 1}", "text: |-\n  no\n\nport: 1\n");
-    edits("text: \"a\n  b\"\nport: 1", "{text: c, port: 1}", "text: \"c\"\nport: 1");
+    assert_edit(
+        text,
+        "{port: 80, host: b, limit: 1.5, tls: true}",
+        &text.replace("'a'", "'b'").replace("tls:", "tls: true"),
+    );
+    assert_edit(
+        text,
+        "{port: 81, host: b c, limit: 1.5, tls: null}",
+        &text.replace("0x50", "81").replace("'a'", "'b c'"),
+    );
+    assert_edit("text: |\n  a\n  b\n\nport: 1\n", "{text: 'no', port: 1}", "text: |-\n  no\n\nport: 1\n");
+    assert_edit("text: \"a\n  b\"\nport: 1", "{text: c, port: 1}", "text: \"c\"\nport: 1");
 }
 
 #[test]
 fn entries_are_added_and_removed_with_their_lines() {
     let text = "b:\n  # inside\n  y: 1\n  x: 2 # two\n# above a\na: 1\n";
-    edits(text, "{b: {x: 2, z: {k: 3}}, a: 1}", "b:\n  # inside\n  x: 2 # two\n  z:\n    k: 3\n# above a\na: 1\n");
-    edits(text, "{b: {}, c: 1}", "b: {}\n  # inside\n# above a\nc: 1\n");
-    edits("a: 1\r\nb: {x: 1}", "{a: 1, b: {x: 1, z: 2}, c: 3}", "a: 1\r\nb: {x: 1, z: 2}\r\nc: 3");
-    edits("# a: 1\n", "{a: 2}", "# a: 1\na: 2\n");
-    edits("---\na: 1\n...\n", "{a: 1, b: 2}", "---\na: 1\nb: 2\n...\n");
+    assert_edit(
+        text,
+        "{b: {x: 2, z: {k: 3}}, a: 1}",
+        "b:\n  # inside\n  x: 2 # two\n  z:\n    k: 3\n# above a\na: 1\n",
+    );
+    assert_edit(text, "{b: {}, c: 1}", "b: {}\n  # inside\n# above a\nc: 1\n");
+    assert_edit("a: 1\r\nb: {x: 1}", "{a: 1, b: {x: 1, z: 2}, c: 3}", "a: 1\r\nb: {x: 1, z: 2}\r\nc: 3");
+    assert_edit("# a: 1\n", "{a: 2}", "# a: 1\na: 2\n");
+    assert_edit("---\na: 1\n...\n", "{a: 1, b: 2}", "---\na: 1\nb: 2\n...\n");
 }
 
 #[test]
 fn items_of_a_list_stay_beside_their_comments() {
     let text = "hosts:\n- a # one\n- b # two\n- c # three\nport: 1\n";
-    edits(text, "{hosts: [b, c], port: 1}", "hosts:\n- b # two\n- c # three\nport: 1\n");
-    edits(text, "{hosts: [a, x, c, d], port: 1}", &text.replace("- b", "- x").replace("three\n", "three\n- d\n"));
-    edits(text, "{hosts: [0, a, b, c], port: 1}", &text.replace("- a", "- 0\n- a"));
-    edits(text, "{hosts: [], port: 1}", "hosts: []\nport: 1\n");
+    assert_edit(text, "{hosts: [b, c], port: 1}", "hosts:\n- b # two\n- c # three\nport: 1\n");
+    assert_edit(text, "{hosts: [a, x, c, d], port: 1}", &text.replace("- b", "- x").replace("three\n", "three\n- d\n"));
+    assert_edit(text, "{hosts: [0, a, b, c], port: 1}", &text.replace("- a", "- 0\n- a"));
+    assert_edit(text, "{hosts: [], port: 1}", "hosts: []\nport: 1\n");
     let maps = "hosts:\n  - name: a # one\n    port: 1\n  - name: b\n";
-    edits(maps, "{hosts: [{name: a, port: 2}, {name: b}]}", &maps.replace('1', "2"));
-    edits(
+    assert_edit(maps, "{hosts: [{name: a, port: 2}, {name: b}]}", &maps.replace('1', "2"));
+    assert_edit(
         maps,
         "{hosts: [{name: a, port: 1}, {name: b}, {name: c, port: 3}]}",
         &format!("{maps}  - name: c\n    port: 3\n"),
     );
-    edits(maps, "{hosts: [{name: a}, {name: b, port: 1}]}", "hosts:\n  - name: a # one\n  - name: b\n    port: 1\n");
+    assert_edit(
+        maps,
+        "{hosts: [{name: a}, {name: b, port: 1}]}",
+        "hosts:\n  - name: a # one\n  - name: b\n    port: 1\n",
+    );
 }
 
 #[test]
 fn strings_keep_their_notation() {
     let text = "run: |\n    cd /srv\n    ./start\n\nhow: >-\n  Wrapped by\n  hand, and\n  so it stays.\nport: 1\n";
     let new = r#"{run: "cd /srv\n./start --fast\n", how: "Wrapped by me, and so it stays.", port: 1}"#;
-    edits(text, new, &text.replace("./start", "./start --fast").replace("hand", "me"));
-    edits("a: |\n  x\n", r#"{a: " x\n\n y\n\n"}"#, "a: |2+\n   x\n\n   y\n\n");
-    edits("a: >\n  x y\n", r#"{a: "x y\n\nz\n"}"#, "a: >\n  x y\n\n\n  z\n");
+    assert_edit(text, new, &text.replace("./start", "./start --fast").replace("hand", "me"));
+    assert_edit("a: |\n  x\n", r#"{a: " x\n\n y\n\n"}"#, "a: |2+\n   x\n\n   y\n\n");
+    assert_edit("a: >\n  x y\n", r#"{a: "x y\n\nz\n"}"#, "a: >\n  x y\n\n\n  z\n");
     let text = "a: 'it''s'\nb: \"x\"\nc: nginx:1.25\nd: 10.0.0.1\ne: 5m\nf: {k: v w, l: 'x'}\n";
     let new = "{a: don't, b: 😀, c: 'nginx:1.26', d: 10.0.0.2, e: 1h30m, f: {k: v x, l: 'y'}}";
     let expected = "a: 'don''t'\nb: \"😀\"\nc: nginx:1.26\nd: 10.0.0.2\ne: 1h30m\nf: {k: v x, l: 'y'}\n";
-    edits(text, new, expected);
+    assert_edit(text, new, expected);
     // Without quotes, some programs would read these as numbers or dates.
-    edits(
+    assert_edit(
         "a: x\nb: x\nc: x\n",
         "{a: '9090:90', b: '2024-01-02', c: '1_0'}",
         "a: \"9090:90\"\nb: \"2024-01-02\"\nc: \"1_0\"\n",
@@ -81,44 +97,44 @@ fn strings_keep_their_notation() {
 fn a_list_of_strings_or_maps_changes_in_its_own_lines() {
     let text = "# keep\nscripts:\n- |\n  echo a\n# second\n- |-\n  echo b\n  exit\n\nport: 1\n";
     let new = r#"{scripts: ["echo a\n", "echo b\nexit", "echo c\nexit"], port: 1}"#;
-    edits(text, new, &text.replace("exit\n", "exit\n- |-\n  echo c\n  exit\n"));
-    edits(text, r#"{scripts: ["echo b\nexit"], port: 1}"#, &text.replace("- |\n  echo a\n", ""));
+    assert_edit(text, new, &text.replace("exit\n", "exit\n- |-\n  echo c\n  exit\n"));
+    assert_edit(text, r#"{scripts: ["echo b\nexit"], port: 1}"#, &text.replace("- |\n  echo a\n", ""));
 
     let text = "jobs:\n    - name: a # first\n      x: 1\n    # about b\n    - name: b # second\n      steps:\n          - run: y\n    - name: c # third\n";
     let new = "{jobs: [{name: b, steps: [{run: z}, {run: [1], as: {k: v}}]}, {name: c}]}";
     let expected = "jobs:\n    # about b\n    - name: b # second\n      steps:\n          - run: z\n          - as:\n              k: v\n            run:\n                - 1\n    - name: c # third\n";
-    edits(text, new, expected);
+    assert_edit(text, new, expected);
 }
 
 #[test]
-fn brackets_over_several_lines_keep_them() {
+fn flow_collections_over_several_lines_keep_their_lines() {
     let list = "a: [\n  x, # one\n  y  # two\n]\nb: 1\n";
-    edits(list, "{a: [x, y, z], b: 1}", "a: [\n  x, # one\n  y,  # two\n  z\n]\nb: 1\n");
-    edits(list, "{a: [w, x], b: 1}", "a: [\n  w,\n  x # one\n]\nb: 1\n");
+    assert_edit(list, "{a: [x, y, z], b: 1}", "a: [\n  x, # one\n  y,  # two\n  z\n]\nb: 1\n");
+    assert_edit(list, "{a: [w, x], b: 1}", "a: [\n  w,\n  x # one\n]\nb: 1\n");
     let map = "a: {\r\n  x: 1, # one\r\n  y: 2, # two\r\n}\r\n";
-    edits(map, "{a: {y: 3, z: [1]}}", "a: {\r\n  y: 3, # two\r\n  z: [1],\r\n}\r\n");
-    edits("a: [ x, y, z ]\n", "{a: [y, w]}", "a: [ y, w ]\n");
-    edits("a: {x: 1, y: 2}\n", "{a: {y: 2, z: 3}}", "a: {y: 2, z: 3}\n");
+    assert_edit(map, "{a: {y: 3, z: [1]}}", "a: {\r\n  y: 3, # two\r\n  z: [1],\r\n}\r\n");
+    assert_edit("a: [ x, y, z ]\n", "{a: [y, w]}", "a: [ y, w ]\n");
+    assert_edit("a: {x: 1, y: 2}\n", "{a: {y: 2, z: 3}}", "a: {y: 2, z: 3}\n");
 }
 
 #[test]
 fn json_stays_json() {
     let text = "{\n\t\"a\": \"x\",\n\t\"b\": {\"c\": [1, 2]}\n}\n";
     let expected = "{\n\t\"a\": \"😀\",\n\t\"b\": {\"c\": [1, {\"d\": \"e\"}]},\n\t\"g\": true\n}\n";
-    edits(text, "{a: 😀, b: {c: [1, {d: e}]}, g: true}", expected);
-    edits(text, "{a: x}", "{\n\t\"a\": \"x\"\n}\n");
-    edits("{\"a\":1}", "{b: no}", "{\"b\": false}");
+    assert_edit(text, "{a: 😀, b: {c: [1, {d: e}]}, g: true}", expected);
+    assert_edit(text, "{a: x}", "{\n\t\"a\": \"x\"\n}\n");
+    assert_edit("{\"a\":1}", "{b: no}", "{\"b\": false}");
 }
 
 #[test]
-fn what_other_values_depend_on_is_separated_from_them() {
-    edits("a: &x 1\nb: *x\n", "{a: 2, b: 1}", "a: &x 2\nb: 1\n");
-    edits("a: &x 1\nb: *x\n", "{a: 1, b: 2}", "a: &x 1\nb: 2\n");
-    edits("a: &x [1]\nb: *x\nc: 2 # two\n", "{b: [1], c: 2}", "b: [1]\nc: 2 # two\n");
+fn changing_an_anchored_value_or_an_alias_leaves_the_other_unchanged() {
+    assert_edit("a: &x 1\nb: *x\n", "{a: 2, b: 1}", "a: &x 2\nb: 1\n");
+    assert_edit("a: &x 1\nb: *x\n", "{a: 1, b: 2}", "a: &x 1\nb: 2\n");
+    assert_edit("a: &x [1]\nb: *x\nc: 2 # two\n", "{b: [1], c: 2}", "b: [1]\nc: 2 # two\n");
     let merged = "a: &x {k: 1}\nb:\n  <<: *x # as above\n  j: 1\n";
-    edits(merged, "{a: {k: 1}, b: {k: 2, j: 1}}", &format!("{merged}  k: 2\n"));
-    edits(merged, "{a: {k: 1}, b: {j: 2}}", "a: &x {k: 1}\nb:\n  j: 2\n");
-    edits(merged, "{a: {k: 2}, b: {k: 1, j: 1}}", &format!("{merged}  k: 1\n").replace("{k: 1}", "{k: 2}"));
+    assert_edit(merged, "{a: {k: 1}, b: {k: 2, j: 1}}", &format!("{merged}  k: 2\n"));
+    assert_edit(merged, "{a: {k: 1}, b: {j: 2}}", "a: &x {k: 1}\nb:\n  j: 2\n");
+    assert_edit(merged, "{a: {k: 2}, b: {k: 1, j: 1}}", &format!("{merged}  k: 1\n").replace("{k: 1}", "{k: 2}"));
 }
 
 /// Documents with few different keys, so that two of them overlap.
@@ -134,27 +150,28 @@ fn any_entries() -> impl Strategy<Value = Map> {
 }
 
 /// Writes entries as people do: with comments, in another order, and each value in one of the notations of YAML.
-fn by_hand(entries: &Map, indent: usize, number: &mut usize) -> String {
+fn handwritten_map(entries: &Map, indent: usize, number: &mut usize) -> String {
     let mut out = String::new();
     for (key, value) in entries.iter().rev() {
         *number += 1;
-        out += &format!("{:indent$}# {number}\n{:indent$}{key}:{}", "", "", value_by_hand(value, indent, 0, number));
+        out +=
+            &format!("{:indent$}# {number}\n{:indent$}{key}:{}", "", "", handwritten_value(value, indent, 0, number));
     }
     out
 }
 
-/// `deeper` is how many columns a list must be further to the right.
-fn value_by_hand(value: &Value, indent: usize, deeper: usize, number: &mut usize) -> String {
+/// `list_indent` is how many columns a list must be further to the right.
+fn handwritten_value(value: &Value, indent: usize, list_indent: usize, number: &mut usize) -> String {
     *number += 1;
     let style = *number;
     let comment = if style.is_multiple_of(3) { " # beside" } else { "" };
     match value {
         Value::Map(below) if !below.is_empty() && !style.is_multiple_of(5) => {
-            format!("{comment}\n{}", by_hand(below, indent + 1 + style % 3, number))
+            format!("{comment}\n{}", handwritten_map(below, indent + 1 + style % 3, number))
         }
         Value::List(items) if !items.is_empty() && !style.is_multiple_of(4) => {
-            let indent = indent + deeper + style % 3;
-            let item = |value| format!("{:indent$}-{}", "", value_by_hand(value, indent, 1, number));
+            let indent = indent + list_indent + style % 3;
+            let item = |value| format!("{:indent$}-{}", "", handwritten_value(value, indent, 1, number));
             format!("{comment}\n{}", items.iter().map(item).collect::<String>())
         }
         Value::List(items) if !items.is_empty() && style.is_multiple_of(8) => {
@@ -173,9 +190,9 @@ proptest! {
     fn a_block_scalar_has_the_value_that_was_written(
         value in "[ab \\t\\n\\r#-]{0,16}", before in "[ab \\n]{0,16}", column in 0..4usize, step in 1..5usize
     ) {
-        for like in ["|", ">"] {
+        for indicator in ["|", ">"] {
             let layout = Layout { step, ..Layout::DEFAULT };
-            let Some(lines) = layout.format_block_scalar(&value, &format!("{like}\n{before}")) else {
+            let Some(lines) = layout.format_block_scalar(&value, &format!("{indicator}\n{before}")) else {
                 let is_exception = value.contains('\r') || value.trim_matches('\n').is_empty();
                 prop_assert!(is_exception, "{:?} could be a block", value);
                 continue;
@@ -203,14 +220,14 @@ proptest! {
 
     #[test]
     fn any_change_is_made_and_the_comments_between_the_entries_stay(
-        old in any_entries(), new in any_entries(), is_windows in any::<bool>(), is_ended in any::<bool>()
+        old in any_entries(), new in any_entries(), is_crlf in any::<bool>(), ends_in_newline in any::<bool>()
     ) {
-        let mut text = by_hand(&old, 0, &mut 0);
+        let mut text = handwritten_map(&old, 0, &mut 0);
         prop_assert_eq!(parse(&text), Ok(Value::Map(old.clone())), "{}", text);
-        if is_windows {
+        if is_crlf {
             text = text.replace('\n', "\r\n");
         }
-        if !is_ended {
+        if !ends_in_newline {
             text.truncate(text.trim_end().len());
         }
         let found = edited(&text, &new);
@@ -220,7 +237,7 @@ proptest! {
         for comment in text.lines().filter(|line| line.starts_with('#')) {
             prop_assert!(edited.lines().any(|line| line == comment), "{} is lost in {}", comment, edited);
         }
-        prop_assert_eq!(edited.contains("\r\n"), edited.contains('\n') && is_windows);
+        prop_assert_eq!(edited.contains("\r\n"), edited.contains('\n') && is_crlf);
         prop_assert_eq!(edit_document(&edited, &[]), Some(edited));
     }
 }
