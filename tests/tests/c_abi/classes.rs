@@ -104,7 +104,7 @@ fn a_compiler_warns_of_each_statement_that_discards_what_it_has_acquired() {
         fs::write(&source, &text).expect("written");
         let discarding = 6..6 + DISCARDS.trim().lines().count();
         for (program, standard) in ["c++17", "c++23"].iter().flat_map(|std| [("g++", std), ("clang++", std)]) {
-            if !has_function(program) {
+            if !has_compiler(program) {
                 continue;
             }
             let mut command = compiler(program, standard);
