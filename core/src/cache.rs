@@ -132,7 +132,8 @@ impl Directory {
             });
         }
         let writer = |is_for_config_manager| {
-            let identity = CacheIdentity { cluster: self.cluster.clone(), prefix: prefix.to_owned(), is_for_config_manager };
+            let identity =
+                CacheIdentity { cluster: self.cluster.clone(), prefix: prefix.to_owned(), is_for_config_manager };
             Writer::new(CacheFile::new(&self.path, identity), self.tasks.clone())
         };
         let newest = if forgotten.remove(&checksum(prefix.as_bytes())) {
@@ -140,7 +141,8 @@ impl Directory {
         } else {
             LatestResponse::Nothing
         };
-        let range = RangeState { newest: Mutex::new(newest), response_file: writer(false), accepted_file: writer(true) };
+        let range =
+            RangeState { newest: Mutex::new(newest), response_file: writer(false), accepted_file: writer(true) };
         Arc::clone(by_prefix.entry(prefix.to_owned()).or_insert(Arc::new(range)))
     }
 

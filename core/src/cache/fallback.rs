@@ -135,7 +135,8 @@ fn last_known(handle: &Handle) -> Result<Option<Cached>, String> {
 /// what the manager has accepted. If the manager refuses it, it falls back to [`last_accepted`].
 fn newest_file(handle: &Handle) -> Result<Option<Cached>, String> {
     let own = read(handle.writer());
-    let from_etcd = handle.is_for_config_manager.then(|| read(&handle.range.response_file).unwrap_or_default()).flatten();
+    let from_etcd =
+        handle.is_for_config_manager.then(|| read(&handle.range.response_file).unwrap_or_default()).flatten();
     match (own, from_etcd) {
         (Ok(Some(own)), Some(from_etcd)) if own.age <= from_etcd.age => Ok(Some(own)),
         (_, Some(from_etcd)) => Ok(Some(from_etcd)),

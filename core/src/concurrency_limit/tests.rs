@@ -18,7 +18,9 @@ fn an_outage_reduces_the_limit_to_one_and_successes_restore_it() {
         let started: Vec<u32> = std::iter::from_fn(|| state.begin()).collect();
         assert_eq!(started.len() as u32, state.limit);
         // All of them fail, which counts as one failure.
-        pauses.push(started.iter().filter_map(|reductions| state.record_result(*reductions, true)).max().expect("a pause"));
+        pauses.push(
+            started.iter().filter_map(|reductions| state.record_result(*reductions, true)).max().expect("a pause"),
+        );
         started.iter().for_each(|_| {
             state.release_permit();
         });

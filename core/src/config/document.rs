@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use super::flatten::{Leaves, leaves_unchecked, flatten};
+use super::flatten::{Leaves, flatten, leaves_unchecked};
 use super::letter_case::lower;
 use super::raw_value::{RawMap, RawValue};
 use super::value::{Map, Value};

@@ -86,7 +86,11 @@ fn lost_value(old: &RawMap, new: &RawMap) -> Option<String> {
         Some(_) => value.as_list().is_some_and(|items| !items.is_empty()),
         None => true,
     };
-    leaves_unchecked(&old.values()).into_iter().find(is_lost).map(|(path, _)| path).or_else(|| lost_case_variant(old, new))
+    leaves_unchecked(&old.values())
+        .into_iter()
+        .find(is_lost)
+        .map(|(path, _)| path)
+        .or_else(|| lost_case_variant(old, new))
 }
 
 /// The path of a key that `new` lacks, and that differs only in case from another key of `old`.

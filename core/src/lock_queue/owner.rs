@@ -9,7 +9,7 @@ use tokio_util::sync::CancellationToken;
 use super::queue_entry::QueueEntry;
 use super::{AcquireRequest, ContenderQueue};
 use crate::error::{Error, ErrorKind, Result};
-use crate::kv_client::{Cmp, Compare, WRITE_RESPONSE_TIMEOUT, Guard};
+use crate::kv_client::{Cmp, Compare, Guard, WRITE_RESPONSE_TIMEOUT};
 use crate::lease_client::{CLIENT_CLOSED, Lease};
 use crate::loss_reason::LossReason;
 use crate::monitoring::{StatusGuard, StatusSource};

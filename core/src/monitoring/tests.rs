@@ -28,7 +28,15 @@ fn status_entries_are_listed_in_insertion_order_until_they_are_dropped() {
     let monitor = Monitor::default();
     let listed: Vec<_> =
         ["b", "a", "c"].map(|key| monitor.add_status_entry(HoldingKind::Watch, Arc::new(FakeWatch(key)))).into();
-    let keys = || monitor.0.status_entries.statuses_of_kind(HoldingKind::Watch).into_iter().map(|held| held.key).collect::<Vec<_>>();
+    let keys = || {
+        monitor
+            .0
+            .status_entries
+            .statuses_of_kind(HoldingKind::Watch)
+            .into_iter()
+            .map(|held| held.key)
+            .collect::<Vec<_>>()
+    };
     assert_eq!(keys(), ["b", "a", "c"]);
     drop(listed);
     assert!(keys().is_empty());

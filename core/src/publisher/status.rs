@@ -106,7 +106,7 @@ impl PublisherState {
             is_paused: false,
             is_healthy: (!spec.has_health_check).then_some(true),
             version: 1,
-            is_ended: false,
+            is_ended_by_owner: false,
             awaited: u64::from(!spec.background),
             lease: None,
             exists: false,

@@ -281,7 +281,9 @@ pub extern "C" fn gocore_etcd_config_manager_update(
     ffi_call(op, err, || {
         let manager = handle(op, "manager", manager)?;
         let change = change.ok_or_else(|| invalid(op, "change", "must not be NULL"))?;
-        manager.inner.update(op, parse_timeout(op, timeout_ms)?, |json| run_update_callback(change, user_data, json))?;
+        manager
+            .inner
+            .update(op, parse_timeout(op, timeout_ms)?, |json| run_update_callback(change, user_data, json))?;
         Ok(OK)
     })
 }

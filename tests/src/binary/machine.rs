@@ -32,7 +32,8 @@ impl Machine {
 
     pub(super) fn etcd(&self) -> Result<Etcd, String> {
         if let Some(path) = &self.etcd_bin {
-            return Etcd::from_binary(path, Origin::Environment).map_err(|why| format!("{ETCD_BIN}={}: {why}", path.display()));
+            return Etcd::from_binary(path, Origin::Environment)
+                .map_err(|why| format!("{ETCD_BIN}={}: {why}", path.display()));
         }
         let mut tried = Vec::new();
         let on_path = self.in_path("etcd").ok_or_else(|| "there is none".to_owned());

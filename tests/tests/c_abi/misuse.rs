@@ -369,8 +369,10 @@ fn program() -> (String, usize) {
         program += &format!("static {returns} stub_{c_type}({})\n{{\n", list.join(", "));
         for one in &parameters {
             let text = (one.c_type == "char *").then_some("gocore_etcd_string");
-            let owned =
-                one.points_to().or(text).filter(|c_type| owns && generator.header.has_function(&format!("{c_type}_free")));
+            let owned = one
+                .points_to()
+                .or(text)
+                .filter(|c_type| owns && generator.header.has_function(&format!("{c_type}_free")));
             program += &owned
                 .map_or(format!("    (void){};\n", one.name), |c_type| format!("    {c_type}_free({});\n", one.name));
         }

@@ -2,7 +2,7 @@
 
 use gocore_etcd_core::{Client, ErrorKind, EtcdSource};
 
-use crate::fixtures::{PREFIX, expect_error, document_with_leaves, server_with_source, stored};
+use crate::fixtures::{PREFIX, document_with_leaves, expect_error, server_with_source, stored};
 
 /// A source of the configuration `app` that has not loaded or saved anything yet.
 fn new_source(client: &Client) -> EtcdSource {

@@ -6,7 +6,7 @@ use gocore_etcd_core::{ErrorKind, EtcdSource};
 use gocore_etcd_tests::fixtures::{WAIT_TIMEOUT, client, client_of};
 use gocore_etcd_tests::{Proxy, Server, eventually};
 
-use crate::fixtures::{PREFIX, json, document_with_leaves, server_with_source, stored};
+use crate::fixtures::{PREFIX, document_with_leaves, json, server_with_source, stored};
 use crate::watching::next;
 
 #[tokio::test]

@@ -9,7 +9,7 @@ use gocore_etcd_core::{Client, Document, ErrorKind, EtcdSource, Range};
 use gocore_etcd_tests::fixtures::{WAIT_TIMEOUT, client, client_of, client_of_user};
 use gocore_etcd_tests::{Proxy, Server, ServerOptions, eventually};
 
-use crate::fixtures::{PREFIX, expect_error, json, document_with_leaves, server_with_source, stored};
+use crate::fixtures::{PREFIX, document_with_leaves, expect_error, json, server_with_source, stored};
 use crate::watching::next;
 
 const HISTORY: &str = "/go-core/.gocore-history/app/";

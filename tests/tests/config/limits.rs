@@ -6,7 +6,7 @@ use gocore_etcd_core::{Error, ErrorKind};
 use gocore_etcd_tests::fixtures::{client_of, client_of_user};
 use gocore_etcd_tests::{Etcd, Server, ServerOptions, not_run};
 
-use crate::fixtures::{PREFIX, expect_error, json, document_with_leaves, server_with_source, stored};
+use crate::fixtures::{PREFIX, document_with_leaves, expect_error, json, server_with_source, stored};
 
 /// A document of `count` leaves (values that are not maps), with paths and values of these lengths.
 fn large_document(count: usize, path: usize, value: usize) -> Document {

@@ -4,7 +4,7 @@ use gocore_etcd_core::{ConfigSourceOptions, ErrorKind, Source};
 use gocore_etcd_tests::Server;
 use gocore_etcd_tests::fixtures::client_of;
 
-use crate::fixtures::{PREFIX, expect_error, json, document_with_leaves, server_with_source, stored};
+use crate::fixtures::{PREFIX, document_with_leaves, expect_error, json, server_with_source, stored};
 
 #[tokio::test]
 async fn a_document_is_stored_in_etcd_leaf_by_leaf_as_the_go_package_has_it() {

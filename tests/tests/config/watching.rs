@@ -9,7 +9,7 @@ use gocore_etcd_tests::fixtures::{WAIT_TIMEOUT, client, client_of, poll_repeated
 use gocore_etcd_tests::{Proxy, Server};
 use tokio::time::timeout;
 
-use crate::fixtures::{PREFIX, json, document_with_leaves, server_with_source};
+use crate::fixtures::{PREFIX, document_with_leaves, json, server_with_source};
 
 /// How long the configuration must be absent before the watch reports it.
 const ABSENCE_DELAY: Duration = Duration::from_secs(1);
@@ -157,7 +157,10 @@ async fn a_restart_and_a_compaction_lose_nothing_and_report_nothing_new() {
         proxy.pass();
         if changes {
             let change = next(&mut watch).await;
-            assert_eq!(change.document.expect("a document").flat(), document_with_leaves(3 + round as usize, round).flat());
+            assert_eq!(
+                change.document.expect("a document").flat(),
+                document_with_leaves(3 + round as usize, round).flat()
+            );
         }
         assert_no_change(&mut watch).await;
     }

@@ -8,7 +8,7 @@ use gocore_etcd_release::platform::Platform;
 use gocore_etcd_tests::documents;
 use gocore_etcd_tests::skip::{is_left_to_ci, skips_long_test};
 
-use crate::{UserMachine, example_source, release_files_ending_in, packages_dir, run_checked};
+use crate::{UserMachine, example_source, packages_dir, release_files_ending_in, run_checked};
 
 /// The first program in C++ of README.md: a lock, a service and a configuration.
 fn write_readme_program(user: &UserMachine) -> PathBuf {

@@ -67,7 +67,8 @@ async fn a_program_in_c_runs_with_the_loader_of_musl() {
 
 #[tokio::test]
 async fn a_static_program_in_c_with_musl_needs_no_library_at_all() {
-    if skips_long_test("the static C library with musl") || !can_run(Platform::X86_64Musl, "the static C library with musl")
+    if skips_long_test("the static C library with musl")
+        || !can_run(Platform::X86_64Musl, "the static C library with musl")
     {
         return;
     }

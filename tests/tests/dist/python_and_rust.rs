@@ -7,7 +7,7 @@ use gocore_etcd_release::python::Python;
 use gocore_etcd_tests::documents;
 use gocore_etcd_tests::skip::{is_left_to_ci, skips_long_test};
 
-use crate::{UserMachine, release_files_ending_in, packages_dir, root, run_checked};
+use crate::{UserMachine, packages_dir, release_files_ending_in, root, run_checked};
 
 #[tokio::test]
 async fn pip_installs_the_wheel_without_an_index() {
@@ -35,7 +35,9 @@ fn auditwheel_accepts_every_wheel_for_glibc() {
     }
     let tools = Python::with_tools().expect("the tools");
     // On a machine with glibc, auditwheel cannot read wheels for musl.
-    for wheel in release_files_ending_in(".whl").into_iter().filter(|wheel| wheel.to_string_lossy().contains("manylinux")) {
+    for wheel in
+        release_files_ending_in(".whl").into_iter().filter(|wheel| wheel.to_string_lossy().contains("manylinux"))
+    {
         let wheel = wheel.to_str().expect("text");
         let output = tools.output(["-m", "auditwheel", "show", wheel]).expect("auditwheel");
         let needs_supported_glibc = (17..=28).any(|minor| output.contains(&format!("\"manylinux_2_{minor}_")));

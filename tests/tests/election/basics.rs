@@ -2,7 +2,7 @@
 
 use gocore_etcd_tests::Server;
 
-use crate::fixtures::{TTL, client_of, next_token_and_identity, campaign_result, spawn_campaign, until_candidates};
+use crate::fixtures::{TTL, campaign_result, client_of, next_token_and_identity, spawn_campaign, until_candidates};
 
 #[tokio::test]
 async fn a_leader_is_the_oldest_candidate_and_ignores_elections_of_longer_names() {

@@ -9,7 +9,7 @@ use gocore_etcd_tests::fixtures::{SHORT_WAIT, poll_at_most};
 use gocore_etcd_tests::{Proxy, Server, eventually};
 use tokio::time::timeout;
 
-use crate::fixtures::{TTL, WAIT_TIMEOUT, candidates, client_of, put, next_state, until_candidates, until_leading};
+use crate::fixtures::{TTL, WAIT_TIMEOUT, candidates, client_of, next_state, put, until_candidates, until_leading};
 
 /// `place` is the number of candidates ahead, None until they are counted.
 const WAITING: CandidacyState = CandidacyState::Waiting { place: None };

@@ -10,7 +10,7 @@ use gocore_etcd_tests::{Proxy, Server, eventually};
 use tokio::time::timeout;
 
 use crate::fixtures::{
-    TTL, WAIT_TIMEOUT, client, client_of, next_leader, next_token_and_identity, campaign_result, put, spawn_campaign,
+    TTL, WAIT_TIMEOUT, campaign_result, client, client_of, next_leader, next_token_and_identity, put, spawn_campaign,
     until_candidates,
 };
 

@@ -10,7 +10,7 @@ use gocore_etcd_tests::{Proxy, Server, eventually};
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 
-use crate::fixtures::{TTL, WAIT_TIMEOUT, candidates, client_of, campaign_result, spawn_campaign, until_candidates};
+use crate::fixtures::{TTL, WAIT_TIMEOUT, campaign_result, candidates, client_of, spawn_campaign, until_candidates};
 
 /// Counts running work until it is dropped.
 struct RunningWork(Arc<AtomicU32>);

@@ -49,7 +49,7 @@ async fn in_turn(pair: Pair) {
     }
     for (index, (agent, identity)) in agents.iter_mut().zip(identities).enumerate() {
         campaign(agent, identity, LONG_TTL);
-        pair.until_keys("elections/k", index + 1).await;
+        pair.wait_for_key_count("elections/k", index + 1).await;
     }
     let mut resigned = Duration::ZERO;
     for (agent, identity) in agents.iter_mut().zip(identities) {

@@ -2,7 +2,7 @@
 
 use gocore_etcd_core::{ErrorKind, KeyValue, Range};
 
-use crate::fixtures::{expect_error, key_names, server_and_client, put_keys};
+use crate::fixtures::{expect_error, key_names, put_keys, server_and_client};
 
 #[tokio::test]
 async fn a_key_that_does_not_exist_is_none_and_after_a_put_it_is_there_with_its_history() {

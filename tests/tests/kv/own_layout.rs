@@ -8,7 +8,7 @@ use gocore_etcd_core::{ErrorKind, KvView, PublishOptions, Range, RegistrationSta
 use gocore_etcd_tests::fixtures::{client, client_of_user};
 use gocore_etcd_tests::{Proxy, Server, eventually};
 
-use crate::fixtures::{WAIT_TIMEOUT, client_of, expect_error, key_names, server_and_client, put_keys};
+use crate::fixtures::{WAIT_TIMEOUT, client_of, expect_error, key_names, put_keys, server_and_client};
 
 const LONG_TTL: Duration = Duration::from_secs(60);
 

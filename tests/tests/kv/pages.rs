@@ -2,7 +2,7 @@
 
 use gocore_etcd_core::{Client, ErrorKind, Listing, Order, Range};
 
-use crate::fixtures::{expect_error, key_names, server_and_client, put_keys};
+use crate::fixtures::{expect_error, key_names, put_keys, server_and_client};
 
 /// Reads all pages and returns them. After each one, writes a new key below `/p/`.
 async fn pages(client: &Client, range: Range) -> Vec<Listing> {

@@ -2,7 +2,7 @@
 
 use gocore_etcd_core::{ErrorKind, Range};
 
-use crate::fixtures::{WAIT_TIMEOUT, expect_error, key_names, server_and_client, put_keys};
+use crate::fixtures::{WAIT_TIMEOUT, expect_error, key_names, put_keys, server_and_client};
 
 #[tokio::test]
 async fn a_put_returns_the_key_as_it_was_before() {

@@ -2,7 +2,7 @@
 
 use gocore_etcd_core::{ErrorKind, Order, Range};
 
-use crate::fixtures::{expect_error, key_names, server_and_client, put_keys};
+use crate::fixtures::{expect_error, key_names, put_keys, server_and_client};
 
 #[tokio::test]
 async fn a_prefix_lists_what_begins_with_it_in_order_of_keys() {

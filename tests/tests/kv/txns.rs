@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use gocore_etcd_core::{Cmp, Compare, ErrorKind, Kv, Op, OpResult, Range, Txn};
 
-use crate::fixtures::{client_of, expect_error, server_and_client, put_keys};
+use crate::fixtures::{client_of, expect_error, put_keys, server_and_client};
 
 /// Whether a condition holds, according to etcd.
 async fn holds(kv: &Kv, compare: Compare) -> bool {

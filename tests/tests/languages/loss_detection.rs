@@ -12,7 +12,7 @@ use serde_json::json;
 use tokio::task::JoinHandle;
 use tokio::time::{sleep, timeout};
 
-use crate::fixtures::{WAIT_TIMEOUT, agent, is_held, agent_programs, reports_held, send, send_lock};
+use crate::fixtures::{WAIT_TIMEOUT, agent, agent_programs, is_held, reports_held, send, send_lock};
 
 const TTL: Duration = Duration::from_secs(2);
 /// The timeout until the server has deleted the lock's key, on a busy machine.

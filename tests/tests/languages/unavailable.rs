@@ -31,7 +31,8 @@ async fn a_killed_program_in_each_language_starts_from_its_cache_while_etcd_is_u
         agent
     };
     let caches: Vec<_> = agent_programs().iter().map(|_| tempfile::tempdir().expect("a directory")).collect();
-    let started = join_all(agent_programs().iter().zip(&caches).map(|(program, cache)| run(program, cache.path()))).await;
+    let started =
+        join_all(agent_programs().iter().zip(&caches).map(|(program, cache)| run(program, cache.path()))).await;
     for (agent, cache) in started.into_iter().zip(&caches) {
         kill_when_cached(agent, cache.path()).await;
     }

@@ -7,7 +7,7 @@ use gocore_etcd_core::{Error, ErrorKind, LossReason};
 use gocore_etcd_tests::Server;
 
 use crate::fixtures::client_of;
-use crate::lock_or_election::{Ownership, for_lock_and_election, acquisition_result};
+use crate::lock_or_election::{Ownership, acquisition_result, for_lock_and_election};
 
 const TTL: Duration = Duration::from_secs(20);
 

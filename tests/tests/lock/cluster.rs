@@ -7,7 +7,7 @@ use gocore_etcd_core::Client;
 use gocore_etcd_tests::{Cluster, eventually};
 use tokio::time::{Instant, sleep_until};
 
-use crate::fixtures::{WAIT_TIMEOUT, client, assert_still_owns};
+use crate::fixtures::{WAIT_TIMEOUT, assert_still_owns, client};
 use crate::lock_or_election::{KINDS, Kind, acquisition_result};
 
 const TTL: Duration = Duration::from_secs(10);

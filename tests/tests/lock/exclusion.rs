@@ -7,7 +7,7 @@ use gocore_etcd_tests::Server;
 use tokio::time::timeout;
 
 use crate::fixtures::{SHORT_WAIT, client_of};
-use crate::lock_or_election::{for_lock_and_election, acquisition_result};
+use crate::lock_or_election::{acquisition_result, for_lock_and_election};
 
 const TTL: Duration = Duration::from_secs(20);
 

@@ -8,7 +8,7 @@ use gocore_etcd_tests::Server;
 use tokio::time::timeout;
 
 use crate::fixtures::{WAIT_TIMEOUT, client_of, lease_of, put};
-use crate::lock_or_election::{for_lock_and_election, acquisition_result};
+use crate::lock_or_election::{acquisition_result, for_lock_and_election};
 
 const TTL: Duration = Duration::from_secs(30);
 

@@ -9,7 +9,7 @@ use gocore_etcd_tests::{Proxy, Server, eventually};
 use tokio::time::{sleep, timeout};
 
 use crate::fixtures::{WAIT_TIMEOUT, client, client_of, client_with_short_timeout};
-use crate::lock_or_election::{Kind, for_lock_and_election, acquisition_result};
+use crate::lock_or_election::{Kind, acquisition_result, for_lock_and_election};
 
 const TTL: Duration = Duration::from_secs(20);
 /// How long responses are held back: longer than the client waits for the response to a write before it finds out in

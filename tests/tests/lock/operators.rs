@@ -14,7 +14,7 @@ use tokio::time::timeout;
 use tracing::subscriber::set_default;
 
 use crate::fixtures::{WAIT_TIMEOUT, client, client_of, lease_of, wait_for_watch_count};
-use crate::lock_or_election::{KINDS, Kind, Ownership, for_lock_and_election, acquisition_result};
+use crate::lock_or_election::{KINDS, Kind, Ownership, acquisition_result, for_lock_and_election};
 
 /// Much longer than every timeout here, so that no loss is detected by a failed renewal.
 const TTL: Duration = Duration::from_secs(60);

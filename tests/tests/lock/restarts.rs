@@ -5,7 +5,7 @@ use std::time::Duration;
 use gocore_etcd_tests::{Proxy, Server};
 use tokio::time::{sleep, timeout};
 
-use crate::fixtures::{SHORT_WAIT, WAIT_TIMEOUT, client, client_of, compact, assert_still_owns, wait_for_watch_count};
+use crate::fixtures::{SHORT_WAIT, WAIT_TIMEOUT, assert_still_owns, client, client_of, compact, wait_for_watch_count};
 use crate::lock_or_election::{KINDS, acquisition_result};
 
 const TTL: Duration = Duration::from_secs(10);

@@ -29,8 +29,10 @@ async fn in_time<T: std::fmt::Debug>(what: &str, call: impl Future<Output = Resu
 async fn while_etcd_is_unavailable_release_and_close_time_out_and_the_release_completes_later() {
     let server = Server::plain().await;
     let proxy = Proxy::start(server.address());
-    let (ours, closing) =
-        (client_with_short_timeout(&proxy, REQUEST_TIMEOUT).await, client_with_short_timeout(&proxy, REQUEST_TIMEOUT).await);
+    let (ours, closing) = (
+        client_with_short_timeout(&proxy, REQUEST_TIMEOUT).await,
+        client_with_short_timeout(&proxy, REQUEST_TIMEOUT).await,
+    );
     let (other, etcd) = (client_of(&server).await, server.client().await);
     let (mut owned, mut held, mut waiting) = (Vec::new(), Vec::new(), Vec::new());
     for kind in KINDS {

@@ -35,7 +35,8 @@ async fn an_instance_is_stored_as_the_go_package_stores_it_and_is_gone_after_der
 async fn an_update_keeps_the_lease_and_what_is_not_given() {
     let server = Server::plain().await;
     let (ours, etcd) = (client_of(&server).await, server.client().await);
-    let registration = ours.register(billing_descriptor("a:1").with_metadata("zone", "a"), LONG_TTL).await.expect("register");
+    let registration =
+        ours.register(billing_descriptor("a:1").with_metadata("zone", "a"), LONG_TTL).await.expect("register");
     let (_, lease) = stored_value_and_lease(&etcd).await.expect("it is there");
     let address = DescriptorUpdate { address: Some("b:2".into()), ..DescriptorUpdate::default() };
     registration.update(address).await.expect("update");
@@ -43,7 +44,10 @@ async fn an_update_keeps_the_lease_and_what_is_not_given() {
     assert_eq!(stored_value_and_lease(&etcd).await, Some((expected.to_owned(), lease)));
     let metadata = DescriptorUpdate { metadata: Some(BTreeMap::new()), ..DescriptorUpdate::default() };
     registration.update(metadata).await.expect("update");
-    assert_eq!(stored_value_and_lease(&etcd).await, Some((r#"{"id":"b-1","name":"billing","address":"b:2"}"#.to_owned(), lease)));
+    assert_eq!(
+        stored_value_and_lease(&etcd).await,
+        Some((r#"{"id":"b-1","name":"billing","address":"b:2"}"#.to_owned(), lease))
+    );
     assert_eq!(registration.info(), billing_descriptor("b:2"));
 
     let blank = DescriptorUpdate { address: Some(" ".into()), ..DescriptorUpdate::default() };

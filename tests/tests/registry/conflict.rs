@@ -5,8 +5,8 @@ use gocore_etcd_tests::Server;
 use tokio::time::timeout;
 
 use crate::fixtures::{
-    KEY, LONG_TTL, WAIT_TIMEOUT, billing_descriptor, client_of, register_elsewhere, stored_value_and_lease, until_registered_with_other_lease,
-    until_state,
+    KEY, LONG_TTL, WAIT_TIMEOUT, billing_descriptor, client_of, register_elsewhere, stored_value_and_lease,
+    until_registered_with_other_lease, until_state,
 };
 
 #[tokio::test]
@@ -62,7 +62,8 @@ async fn an_exclusive_registration_succeeds_right_after_the_client_has_dropped_i
     };
     futures_util::future::join_all((0..50).map(register_and_drop)).await;
     let kept = client.register_with(billing_descriptor("a:1"), LONG_TTL, exclusive).await.expect("register");
-    let error = client.register_with(billing_descriptor("b:2"), LONG_TTL, exclusive).await.expect_err("that one is still held");
+    let error =
+        client.register_with(billing_descriptor("b:2"), LONG_TTL, exclusive).await.expect_err("that one is still held");
     assert_eq!(error.kind(), ErrorKind::AlreadyExists, "{error}");
     assert_eq!(stored_value_and_lease(&etcd).await.map(|(_, lease)| lease), Some(kept.lease_id()));
 }

@@ -37,7 +37,10 @@ async fn while_etcd_is_unavailable_deregistering_times_out_and_reports_that_the_
     assert!(error.to_string().contains("the lease expires"), "{error}");
     assert_eq!(registration.deregister().await.expect_err("the first result").to_string(), error.to_string());
     let etcd = server.client().await;
-    eventually(WAIT_TIMEOUT, "it has ended by itself", async || stored_value_and_lease(&etcd).await.is_none().then_some(())).await;
+    eventually(WAIT_TIMEOUT, "it has ended by itself", async || {
+        stored_value_and_lease(&etcd).await.is_none().then_some(())
+    })
+    .await;
 }
 
 #[tokio::test]

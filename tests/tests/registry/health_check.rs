@@ -8,8 +8,8 @@ use gocore_etcd_tests::Server;
 use tokio::sync::{mpsc, oneshot};
 
 use crate::fixtures::{
-    LONG_TTL, WAIT_TIMEOUT, billing_descriptor, client_of, register_elsewhere, stored_value_and_lease, until_registered_with_other_lease,
-    until_state,
+    LONG_TTL, WAIT_TIMEOUT, billing_descriptor, client_of, register_elsewhere, stored_value_and_lease,
+    until_registered_with_other_lease, until_state,
 };
 
 const INTERVAL: Duration = Duration::from_millis(1);
@@ -34,7 +34,12 @@ fn constant_check(outcome: std::result::Result<(), &'static str>) -> HealthCheck
 
 async fn register(client: &Client, exclusive: bool, timeout: Duration, check: HealthCheck) -> Result<Registration> {
     client
-        .register_checked(billing_descriptor("a:1"), LONG_TTL, RegisterOptions { exclusive, timeout: Some(timeout) }, check)
+        .register_checked(
+            billing_descriptor("a:1"),
+            LONG_TTL,
+            RegisterOptions { exclusive, timeout: Some(timeout) },
+            check,
+        )
         .await
 }
 

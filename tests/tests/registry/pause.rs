@@ -7,11 +7,13 @@ use gocore_etcd_tests::{Proxy, Server, eventually};
 use tokio::time::timeout;
 
 use crate::fixtures::{
-    KEY, LONG_TTL, WAIT_TIMEOUT, billing_descriptor, client, client_of, register_elsewhere, stored_value_and_lease, until_state,
+    KEY, LONG_TTL, WAIT_TIMEOUT, billing_descriptor, client, client_of, register_elsewhere, stored_value_and_lease,
+    until_state,
 };
 
 async fn until_gone(etcd: &etcd_client::Client) {
-    eventually(WAIT_TIMEOUT, "the key is deleted", async || stored_value_and_lease(etcd).await.is_none().then_some(())).await;
+    eventually(WAIT_TIMEOUT, "the key is deleted", async || stored_value_and_lease(etcd).await.is_none().then_some(()))
+        .await;
 }
 
 #[tokio::test]

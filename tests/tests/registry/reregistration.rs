@@ -8,7 +8,8 @@ use gocore_etcd_tests::{Proxy, Server, eventually};
 use tokio::time::timeout;
 
 use crate::fixtures::{
-    KEY, LONG_TTL, WAIT_TIMEOUT, billing_descriptor, client, client_of, stored_value_and_lease, until_registered_with_other_lease, until_state,
+    KEY, LONG_TTL, WAIT_TIMEOUT, billing_descriptor, client, client_of, stored_value_and_lease,
+    until_registered_with_other_lease, until_state,
 };
 
 #[tokio::test]
@@ -67,7 +68,8 @@ async fn an_instance_that_expired_during_an_outage_is_back_with_its_newest_descr
     let error = updating.await.expect_err("etcd is unavailable");
     assert_eq!(error.kind(), ErrorKind::DeadlineExceeded, "{error}");
     assert_eq!(registration.info().address, "b:2", "kept for later");
-    eventually(WAIT_TIMEOUT, "it has expired", async || stored_value_and_lease(&etcd).await.is_none().then_some(())).await;
+    eventually(WAIT_TIMEOUT, "it has expired", async || stored_value_and_lease(&etcd).await.is_none().then_some(()))
+        .await;
     proxy.pass();
     until_registered_with_other_lease(&etcd, "b:2", lease).await;
     assert_eq!(next().await, Some(RegistrationState::Registered));

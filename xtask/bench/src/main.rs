@@ -130,7 +130,8 @@ async fn measure_core(ours: &Client, other: &Client, plain: &PlainClient, time: 
     let [mine, theirs] = alternate("put", time, [&mut work::put(ours), &mut work::plain_put(plain)]).await?;
     rows.push(Row::new("put", mine, theirs).target(Target::OfPlain(1.05)));
 
-    let [mine, theirs] = alternate("32 gets", time, [&mut work::concurrent_gets(ours), &mut work::plain_concurrent_gets(plain)]).await?;
+    let [mine, theirs] =
+        alternate("32 gets", time, [&mut work::concurrent_gets(ours), &mut work::plain_concurrent_gets(plain)]).await?;
     rows.push(Row::new("32 concurrent gets", mine, theirs));
 
     // `Target::of_go` takes a share of the Go package's time and that time in ms. It is scaled by the duration of our

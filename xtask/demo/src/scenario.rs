@@ -56,7 +56,18 @@ impl<'a> Scenario<'a> {
         let deletions = environment.deletions(&key).await?;
         let result = format!("{}/{}", environment.prefix, contest.result);
         let (arrivals, acquisitions, verdict) = (Vec::new(), Vec::new(), Verdict::default());
-        Ok(Scenario { environment, workers, output, contest, key, result_key: result, deletions, arrivals, acquisitions, verdict })
+        Ok(Scenario {
+            environment,
+            workers,
+            output,
+            contest,
+            key,
+            result_key: result,
+            deletions,
+            arrivals,
+            acquisitions,
+            verdict,
+        })
     }
 
     /// The name of a worker.
@@ -149,7 +160,8 @@ impl<'a> Scenario<'a> {
         let write = self.put_command(&value);
         self.workers.worker(worker).send(write)?;
         let written = self.workers.worker(worker).expect_event("written").await?;
-        let message = format!("writes {} = \"{value}\", guarded by {}", self.result_key, self.contest.phrases.held_thing);
+        let message =
+            format!("writes {} = \"{value}\", guarded by {}", self.result_key, self.contest.phrases.held_thing);
         self.line_at(written.at, worker).revision(number(&written, "revision")).print(message);
         Ok(())
     }

@@ -67,7 +67,7 @@ pub fn build_for(platform: Platform, profile: &str) -> Result<Library> {
     let zig = Zig::get()?;
     let mut cargo = zig.rustc(platform)?;
     cargo.args(PACKAGE_ARGS).args(CRATE_TYPES);
-    run_build(cargo, profile, platform.triple())?.stripped(&Binutils::of_rust(&zig)?)
+    run_build(cargo, profile, platform.triple())?.stripped(&Binutils::from_rustup_and_zig(&zig)?)
 }
 
 fn run_build(mut cargo: Command, profile: &str, target: String) -> Result<Library> {

@@ -50,7 +50,9 @@ impl<'de> MapAccess<'de> for Entries<'de> {
         let Some((mut key, value)) = self.next() else { return Ok(None) };
         // The value is read first, because its type decides how many parts the key has.
         let value = match value {
-            RawValue::Map(map) if map.is_from_dotted_key => seed.deserialize(Branch { map, key: &mut key, entries: self }),
+            RawValue::Map(map) if map.is_from_dotted_key => {
+                seed.deserialize(Branch { map, key: &mut key, entries: self })
+            }
             other => seed.deserialize(Node::from(other)),
         };
         let value = value.map_err(|error| error.prepend_key(&key))?;

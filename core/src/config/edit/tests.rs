@@ -76,7 +76,10 @@ fn a_value_that_both_have_changed_is_a_conflict_and_others_are_not() {
     }
     let both = map("{port: 81, labels: {b: 2}}");
     assert_eq!(edited(&edit, &both).unwrap(), both, "both want the same");
-    assert!(edited(&Edit { same_value_conflicts: true, ..edit }, &both).is_err(), "unless the new value depends on the old one");
+    assert!(
+        edited(&Edit { same_value_conflicts: true, ..edit }, &both).is_err(),
+        "unless the new value depends on the old one"
+    );
 }
 
 #[test]

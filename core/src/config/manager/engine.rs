@@ -264,7 +264,14 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
         let from_other_layers = settings.values_of_other_layers(&snapshot.merged, snapshot.base.as_deref());
         let candidate = Candidate::merge(
             &self.0,
-            Some(Edit { leaves: changed, last_read_document: known, whole_document, overriding_layers: upper, from_other_layers, same_value_conflicts: is_strict }),
+            Some(Edit {
+                leaves: changed,
+                last_read_document: known,
+                whole_document,
+                overriding_layers: upper,
+                from_other_layers,
+                same_value_conflicts: is_strict,
+            }),
         )?;
         // After the checks of lists, whose errors say more.
         secrets_check?;

@@ -51,8 +51,11 @@ pub(super) fn with_key_spelling_of(document: &RawMap, known: &RawMap) -> RawMap 
     let known = tag.as_ref().unwrap_or(known);
     let names = known.entries.keys().rev().map(|key| (normalize_name(key), key.as_str())).collect();
     let level = Level { document, known, names };
-    let mut respelled =
-        RawMap { is_from_dotted_key: document.is_from_dotted_key, variant: document.variant.clone(), ..RawMap::default() };
+    let mut respelled = RawMap {
+        is_from_dotted_key: document.is_from_dotted_key,
+        variant: document.variant.clone(),
+        ..RawMap::default()
+    };
     for (key, value) in &document.entries {
         level.add(key, value, &mut respelled);
     }

@@ -89,8 +89,8 @@ fn each_filter_has_its_own_round_robin_position() {
     let no_match = PickOptions::new().with_metadata("zone", "a").with_metadata("zone", "b");
     assert!(picker.pick_with(&all, &no_match).is_none());
     // All instances of the zone are avoided after a failure, so all are candidates again. Those of zone b are not.
-    all[0].health().failed(SuspendAwareInstant::now());
-    all[1].health().failed(SuspendAwareInstant::now());
+    all[0].health().record_failure(SuspendAwareInstant::now());
+    all[1].health().record_failure(SuspendAwareInstant::now());
     assert_eq!(shares(10, |_| picker.pick_with(&all, &options[0])).len(), 2);
 }
 
@@ -148,9 +148,9 @@ fn a_key_stays_at_its_instance_and_few_keys_move() {
         for (before, after) in before.iter().zip(assign_keys(&all[1..].into(), weighted)) {
             assert!(*before == after || before == "0", "only the keys of the removed instance have moved");
         }
-        all[0].health().failed(SuspendAwareInstant::now());
+        all[0].health().record_failure(SuspendAwareInstant::now());
         assert_eq!(assign_keys(&all, weighted), assign_keys(&all[1..].into(), weighted), "as if it were gone");
-        all[0].health().recovered();
+        all[0].health().record_recovery();
         assert_eq!(assign_keys(&all, weighted), before);
     }
     // Programs of other versions and languages must find the same instances.
@@ -182,7 +182,7 @@ fn when_all_are_avoided_calls_with_a_key_or_weights_find_the_healthy_instance() 
         for living in ["0", "1", "2", "3"] {
             let (all, picker) = (instances(["1000000", "1", "1000", "1"]), Picker::new());
             let mut clock = (1..).map(|step| SuspendAwareInstant::now().plus(std::time::Duration::from_micros(step)));
-            all.iter().zip(&mut clock).for_each(|(instance, now)| assert!(instance.health().failed(now)));
+            all.iter().zip(&mut clock).for_each(|(instance, now)| assert!(instance.health().record_failure(now)));
             let mut failed = 0;
             for now in clock.take(100) {
                 let picked = picker.pick_with(&all, &options).expect("an instance");

@@ -4,7 +4,7 @@ use super::record::Record;
 use crate::client::Client;
 use crate::error::{Error, ErrorKind, Result};
 use crate::keyspace::DEFAULT_PREFIX;
-use crate::kv_client::{Cmp, Compare, WRITE_RESPONSE_TIMEOUT, KeyValue, Op, OpResult, Txn};
+use crate::kv_client::{Cmp, Compare, KeyValue, Op, OpResult, Txn, WRITE_RESPONSE_TIMEOUT};
 use crate::lock_queue::Owner;
 use crate::time::Deadline;
 use crate::transport::CallKind;

@@ -5,7 +5,7 @@
 
 use super::{EnterResult, QueueEntry};
 use crate::error::{Error, ErrorKind, Result};
-use crate::kv_client::{Cmp, Compare, WRITE_RESPONSE_TIMEOUT, KeyValue, Op, OpResult, Txn};
+use crate::kv_client::{Cmp, Compare, KeyValue, Op, OpResult, Txn, WRITE_RESPONSE_TIMEOUT};
 use crate::lease_client::LEASE_NOT_FOUND;
 use crate::lock_queue::AcquireRequest;
 use crate::lock_queue::withdrawal::Presence;

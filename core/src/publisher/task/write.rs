@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use super::{Task, address_of};
 use crate::error::{ErrorKind, Result};
-use crate::kv_client::{Cmp, Compare, WRITE_RESPONSE_TIMEOUT, KeyValue, KvClient, Op, OpResult, Txn};
+use crate::kv_client::{Cmp, Compare, KeyValue, KvClient, Op, OpResult, Txn, WRITE_RESPONSE_TIMEOUT};
 use crate::lease_client::{LEASE_NOT_FOUND, Lease, LeasePurpose};
 use crate::publisher::ownership::{KeyState, Precondition};
 use crate::publisher::status::{LOG, RegistrationState};

@@ -90,7 +90,11 @@ impl WatchIds {
 
     pub(super) fn server(&self) -> Server {
         let is_creating = !self.creating.is_empty();
-        Server { is_etcd: self.server_uses_our_ids, has_watches: !self.created.is_empty(), is_creating_watch: is_creating }
+        Server {
+            is_etcd: self.server_uses_our_ids,
+            has_watches: !self.created.is_empty(),
+            is_creating_watch: is_creating,
+        }
     }
 
     /// The next watch that the server has refused to create, with the reason.

@@ -13,7 +13,11 @@ const MAX_SKIPPED_SAVES: usize = 100;
 const MAX_SEARCHED_REVISIONS: usize = 32;
 
 impl EtcdSource {
-    pub(super) async fn state_before_last_change(&self, kv: &KvClient, current: &StoredState) -> Result<RollbackTarget> {
+    pub(super) async fn state_before_last_change(
+        &self,
+        kv: &KvClient,
+        current: &StoredState,
+    ) -> Result<RollbackTarget> {
         let log = match self.read_log(kv).await {
             // etcd's own revisions need no further permission.
             Err(error) if error.kind() == ErrorKind::PermissionDenied => Log::default(),

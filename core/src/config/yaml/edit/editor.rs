@@ -110,7 +110,10 @@ impl<'a> Editor<'a> {
     pub(super) fn edit_root(&mut self, root: &Node, old: &Map, new: &Map) -> Option<()> {
         if new.is_empty() && !root.is_flow {
             let slots = slots(self.tree, root, root.start)?;
-            self.replace_range(self.next_line_start(slots.last()?.end)..self.next_line_start(slots.last()?.end), "{}\n");
+            self.replace_range(
+                self.next_line_start(slots.last()?.end)..self.next_line_start(slots.last()?.end),
+                "{}\n",
+            );
             slots.iter().for_each(|slot| self.remove_lines(slot));
             return Some(());
         }

@@ -10,7 +10,14 @@ const BLANK: [char; 2] = [' ', '\t'];
 
 impl Editor<'_> {
     /// `column` is that of the key or the `-` before the value.
-    pub(super) fn replace_value(&mut self, slot: &Slot<'_>, old: &Value, new: &Value, column: usize, in_brackets: bool) {
+    pub(super) fn replace_value(
+        &mut self,
+        slot: &Slot<'_>,
+        old: &Value,
+        new: &Value,
+        column: usize,
+        in_brackets: bool,
+    ) {
         let start = if self.keeps_properties(slot, old, new) { slot.content_start } else { slot.value_start };
         let is_written = slot.end > start;
         if in_brackets {

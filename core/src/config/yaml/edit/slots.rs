@@ -97,5 +97,9 @@ pub(super) fn detect_layout(tree: &Tree<'_>) -> Layout {
         }
     }
     // The indentation indicator of a block scalar is a single digit, so the indent width is at most 9.
-    Layout { indent_width: step.filter(|step| (1..=9).contains(step)).unwrap_or(2), list_indent: list, ..Layout::DEFAULT }
+    Layout {
+        indent_width: step.filter(|step| (1..=9).contains(step)).unwrap_or(2),
+        list_indent: list,
+        ..Layout::DEFAULT
+    }
 }

@@ -191,7 +191,7 @@ proptest! {
         value in "[ab \\t\\n\\r#-]{0,16}", before in "[ab \\n]{0,16}", column in 0..4usize, step in 1..5usize
     ) {
         for indicator in ["|", ">"] {
-            let layout = Layout { step, ..Layout::DEFAULT };
+            let layout = Layout { indent_width: step, ..Layout::DEFAULT };
             let Some(lines) = layout.format_block_scalar(&value, &format!("{indicator}\n{before}")) else {
                 let is_exception = value.contains('\r') || value.trim_matches('\n').is_empty();
                 prop_assert!(is_exception, "{:?} could be a block", value);

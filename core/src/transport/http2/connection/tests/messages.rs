@@ -141,7 +141,8 @@ async fn requests_beyond_the_stream_limit_can_be_withdrawn() {
     let (mut peer, response) = tokio::join!(first, send(&connection));
     drop(response.unwrap());
     let messages: [_; 5] = std::array::from_fn(|_| message("put"));
-    let mut requests = futures_util::future::join_all(messages.iter().map(|message| connection.send(request_head(), message)));
+    let mut requests =
+        futures_util::future::join_all(messages.iter().map(|message| connection.send(request_head(), message)));
     tokio::select! {
         _ = &mut requests => panic!("the server has not responded"),
         () = async { while peer.next(DATA).await.stream < 5 {} } => {}
