@@ -149,7 +149,8 @@ typedef struct gocore_etcd_config_change gocore_etcd_config_change;
 /* The document that a gocore_etcd_config_update_callback or a gocore_etcd_config_custom_load_callback returns. */
 typedef struct gocore_etcd_config_draft gocore_etcd_config_draft;
 
-/* The recorded versions of a configuration, the oldest first.
+/* The recorded versions of a configuration, the oldest first. "Changes by others" are those of programs that record
+ * no history.
  *
  * Ownership: freed with gocore_etcd_config_history_free. Threads: any number may read it at once.
  */
@@ -491,8 +492,8 @@ const char *gocore_etcd_status_text(int32_t status);
  * Timeouts and cancelling
  *
  * Every call that blocks has a timeout in milliseconds. For gocore_etcd_client_connect it is `dial_timeout_ms` in the
- * configuration. Calls that wait for others also take a cancel token. Any thread may cancel it: then every call that
- * it was passed to ends with GOCORE_ETCD_STATUS_CANCELLED and cleans up in the background.
+ * configuration. Calls that wait for other clients also take a cancel token. Any thread may cancel it: then every call
+ * that it was passed to ends with GOCORE_ETCD_STATUS_CANCELLED and cleans up in the background.
  */
 
 /* No timeout. (A timeout of 0 is the call's default.) */
@@ -709,7 +710,7 @@ gocore_etcd_status gocore_etcd_client_metrics(const gocore_etcd_client *client,
 
 /* Replaces the user's password, or the file with it. Sends no request. The client uses it as soon as etcd refuses its
  * token. Call this before the password changes in etcd, or within half of the shortest TTL after that. Then locks,
- * leaderships and instances stay.
+ * leaderships and registered service instances stay.
  *
  * Ownership: `password` is copied; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT;
  * UNAUTHENTICATED if the client has no user; CLOSED. Since 0.3.
@@ -729,8 +730,8 @@ gocore_etcd_status gocore_etcd_client_set_password(const gocore_etcd_client *cli
  *
  * Ownership: borrows `client`, which must still be freed; the caller frees `*err`. Threads: any; blocks. Errors:
  * INVALID_ARGUMENT; DEADLINE_EXCEEDED if not everything could be released in time, or if a callback still runs. In the
- * first case this has still waited for the callbacks, releasing continues in the background, and the rest ends with
- * its TTL. Since 0.1.
+ * first case this has still waited for the callbacks, releasing continues in the background, and what is not
+ * released ends with its TTL. Since 0.1.
  */
 gocore_etcd_status gocore_etcd_client_close(gocore_etcd_client *client,
                                             int64_t timeout_ms,
@@ -788,8 +789,8 @@ void gocore_etcd_subscription_cancel(gocore_etcd_subscription *subscription);
 /* Ends the subscription whose callback calls this, as gocore_etcd_subscription_cancel does. For a callback that may
  * run before the application has stored the subscription, whose handle must still be freed.
  *
- * Returns true if this thread runs the callback of a subscription, the work of gocore_etcd_election_run or the
- * callback of a candidacy. Of a candidacy, only the callbacks end.
+ * Returns true if this thread runs the callback of a subscription, the work function of gocore_etcd_election_run or
+ * the callback of gocore_etcd_election_candidacy. Of a candidacy, only the callbacks end.
  *
  * Threads: any; never waits. Errors: none; false in a forked child. Since 0.2.
  */
@@ -803,8 +804,8 @@ bool gocore_etcd_subscription_cancel_current(void);
  * Ownership: borrows `subscription`, which must still be freed; the caller frees `*err`. Threads: any, but not inside
  * a callback or a `user_free`; blocks. Errors: INVALID_ARGUMENT; WRONG_CONTEXT inside a callback or a `user_free`,
  * where it does nothing (use gocore_etcd_subscription_cancel); DEADLINE_EXCEEDED if a callback still runs, but the
- * subscription is cancelled. The work of gocore_etcd_election_run does not count as a callback here: it may wait for
- * subscriptions, but not for a run, which is WRONG_CONTEXT. Since 0.1.
+ * subscription is cancelled. The work function of gocore_etcd_election_run does not count as a callback here: it may
+ * wait for subscriptions, but not for one that gocore_etcd_election_run returned, which is WRONG_CONTEXT. Since 0.1.
  */
 gocore_etcd_status gocore_etcd_subscription_cancel_wait(gocore_etcd_subscription *subscription,
                                                         int64_t timeout_ms,
@@ -925,9 +926,9 @@ typedef void (*gocore_etcd_log_callback)(void *user_data, const gocore_etcd_log_
  * number. A callback that calls the library may receive records about its own calls.
  *
  * Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is freed by `user_free`.
- * Threads: any; never waits. The callback runs on a thread of the library, also if the clients dispatch their
- * callbacks. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread. After an error the
- * callback never runs. Since 0.1.
+ * Threads: any; never waits. The callback runs on a thread of the library, also if the application runs its clients'
+ * callbacks in its own event loop. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no thread.
+ * After an error the callback never runs. Since 0.1.
  */
 gocore_etcd_status gocore_etcd_log_subscribe(int32_t level,
                                              gocore_etcd_log_callback callback,
@@ -1272,8 +1273,9 @@ gocore_etcd_status gocore_etcd_kv_delete(gocore_etcd_client *client,
 /* Compares the value with `value`. */
 #define GOCORE_ETCD_TARGET_VALUE 4
 
-/* A guard, as `guard` and `leadership` of a transaction, of which it may have any number. `key` is the result of
- * gocore_etcd_lock_guard_key or gocore_etcd_leadership_guard_key, and `number` is the fencing token.
+/* The condition that a lock or leadership is still held, like the fields `guard` and `leadership` of a transaction.
+ * A transaction may have any number of these. `key` is the result of gocore_etcd_lock_guard_key or
+ * gocore_etcd_leadership_guard_key, and `number` is the fencing token.
  */
 #define GOCORE_ETCD_TARGET_GUARD 5
 
@@ -2783,13 +2785,13 @@ typedef void (*gocore_etcd_raw_call_callback)(void *user_data,
                                               gocore_etcd_raw_response *response,
                                               gocore_etcd_error *err);
 
-/* Sends a unary call of etcd's API with the client's connections, TLS and token. `request` and `*response` are
+/* Sends a unary call of etcd's API with the client's connections, TLS and auth token. `request` and `*response` are
  * protobuf bytes, as etcd's rpc.proto, v3lock.proto and v3election.proto define them.
  *
  * `method` is the gRPC name, such as "/etcdserverpb.Maintenance/Alarm". The call goes to any healthy member. It is
  * treated as a write: once it may have been applied (gocore_etcd_error_maybe_applied), it is never sent again.
  *
- * `timeout_ms`: 0 is the client's request timeout. Cost: one request; the proposals depend on the method.
+ * `timeout_ms`: 0 is the client's request timeout. Cost: one request; the Raft proposals depend on the method.
  *
  * Ownership: the caller frees `*response` and `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT if `method` is
  * not a unary method of etcd, or etcd cannot decode `request`; the error of the server; UNAVAILABLE, DEADLINE_EXCEEDED
@@ -3171,13 +3173,13 @@ bool gocore_etcd_contender_is_candidate(const gocore_etcd_contender *contender);
  */
 bool gocore_etcd_contender_holds(const gocore_etcd_contender *contender);
 
-/* Whether it shares the lock with others: a reader, or a contender with a limit above 1.
+/* Whether it shares the lock with other holders: a reader, or a contender whose limit of holders is above 1.
  *
  * Ownership: borrows `contender`; returns false if it is NULL. Threads: any. Errors: none. Since 0.3.
  */
 bool gocore_etcd_contender_shared(const gocore_etcd_contender *contender);
 
-/* The limit that it has asked for, if that is above 1. Otherwise 0.
+/* The limit of simultaneous holders that it has asked for, if that is above 1. Otherwise 0.
  *
  * Ownership: borrows `contender`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
  */
@@ -3203,8 +3205,8 @@ int64_t gocore_etcd_contender_token(const gocore_etcd_contender *contender);
  */
 int64_t gocore_etcd_contender_lease(const gocore_etcd_contender *contender);
 
-/* The host name of its process. Empty if it is unknown, as for programs that use the Go package. `*len` (which may be
- * NULL) is its length.
+/* The host name of its process. Empty if it is unknown, as for programs that use the Go package go-core/etcd. `*len`
+ * (which may be NULL) is its length.
  *
  * Ownership: a UTF-8 string that lives as long as the listing of `contender`; NULL and 0 if `contender` is NULL.
  * Threads: any. Errors: none. Since 0.3.
@@ -3275,9 +3277,10 @@ typedef void (*gocore_etcd_once_callback)(void *user_data,
 
 /* Starts the job `name` if no host has started it in this period. `*run` is the run.
  *
- * Returns GOCORE_ETCD_STATUS_NOT_ACQUIRED if the period was started. This is not an error: `*err` and `*run` stay
- * NULL. It is also the result, with a warning in the log, while an earlier run or another client holds the lock
- * `name`. The period then stays unclaimed. `timeout_ms`: 0 is the client's request timeout, which is also the maximum.
+ * Returns GOCORE_ETCD_STATUS_NOT_ACQUIRED if the job was already started in this period. This is not an error: `*err`
+ * and `*run` stay NULL. It is also the result, with a warning in the log, while an earlier run or another client holds
+ * the lock `name`. The job can then still be started in this period. `timeout_ms`: 0 is the client's request timeout,
+ * which is also the maximum.
  *
  * Ownership: the caller frees `*run` and `*err`. Threads: any; blocks for a few requests. Errors: INVALID_ARGUMENT;
  * MALFORMED if the job's record cannot be read or is due more than 5 minutes in the future; UNAVAILABLE,
@@ -3321,7 +3324,7 @@ int64_t gocore_etcd_run_due_ms(const gocore_etcd_run *run);
  */
 int64_t gocore_etcd_run_attempt(const gocore_etcd_run *run);
 
-/* A handle of the run's lock, for its token, guarded writes and its loss.
+/* A handle of the run's lock, for its fencing token, guarded writes and its loss.
  *
  * Ownership: the caller frees the result with gocore_etcd_lock_free. A run that was not finished holds the lock until
  * both handles are freed. NULL if `run` is NULL. Threads: any. Errors: none; NULL in a forked child. Since 0.3.
@@ -3639,8 +3642,8 @@ typedef bool (*gocore_etcd_health_check)(void *user_data, char *why, size_t why_
 typedef struct gocore_etcd_register_options {
     /* Set by GOCORE_ETCD_REGISTER_OPTIONS_INIT. */
     size_t struct_size;
-    /* How long after this process dies or loses its network others still see the instance. 0 is the default of 15 s;
-       anything else is rounded up to whole seconds, and what the server grants counts. */
+    /* How long after this process dies or loses its network other clients still see the instance. 0 is the default of
+       15 s; anything else is rounded up to whole seconds, and what the server grants counts. */
     int64_t ttl_ms;
     /* 1: refuse an id that is already registered, with ALREADY_EXISTS. 0: take it over. */
     int32_t exclusive;
@@ -3735,7 +3738,7 @@ gocore_etcd_status gocore_etcd_registry_register_async(gocore_etcd_client *clien
 /* The instance is in etcd, and its lease is renewed. */
 #define GOCORE_ETCD_REGISTRATION_REGISTERED 1
 
-/* A renewal is overdue, so etcd may be unavailable. Others still see the instance. */
+/* A renewal is overdue, so etcd may be unavailable. Other clients still see the instance. */
 #define GOCORE_ETCD_REGISTRATION_SUSPECT 2
 
 /* The instance is not in etcd, or may not be. It is registered again as soon as etcd answers. */
@@ -3774,8 +3777,8 @@ typedef struct gocore_etcd_descriptor_update {
  */
 const char *gocore_etcd_registration_key(const gocore_etcd_registration *registration);
 
-/* The newest descriptor of the instance, even if it is not in etcd yet. The result does not change when the
- * registration is updated later.
+/* The newest descriptor of the instance (its name, id, address and metadata), even if it is not in etcd yet. The
+ * result does not change when the registration is updated later.
  *
  * Ownership: the caller frees the result with gocore_etcd_instance_free; it outlives `registration`; NULL if
  * `registration` is NULL. Threads: any; never waits. Errors: none; NULL in a forked child. Since 0.2.
@@ -3812,9 +3815,9 @@ gocore_etcd_status gocore_etcd_registration_update(gocore_etcd_registration *reg
                                                    int64_t timeout_ms,
                                                    gocore_etcd_error **err);
 
-/* Takes the instance out of the lists of others, and keeps the registration: for draining before a shutdown, or while
- * the program cannot serve. gocore_etcd_registration_resume puts it back. An update meanwhile is kept for later.
- * Deregistering and closing work as always.
+/* Takes the instance out of etcd, so that discovery no longer lists it, and keeps the registration: for draining
+ * before a shutdown, or while the program cannot serve. gocore_etcd_registration_resume puts it back. An update
+ * meanwhile is kept for later. Deregistering and closing work as always.
  *
  * `timeout_ms`: 0 is the client's request timeout, which is also the maximum. Cost: one request; none if it is paused
  * already.
@@ -4635,7 +4638,8 @@ void gocore_etcd_service_view_free(gocore_etcd_service_view *view);
 /* =================================================================================================================
  * Discovery: picking an instance
  *
- * Which instance of a view the next call uses. Nothing here sends a request or waits.
+ * Which instance of a view (the live list of a service's instances) the application calls next. An instance is
+ * "avoided" after a call of it was reported as failed. Nothing here sends a request or waits.
  */
 
 /* Decides whether an instance may be picked. `instance` is borrowed for the call. It runs on the calling thread,
@@ -4716,7 +4720,7 @@ const gocore_etcd_instance *gocore_etcd_service_call_instance(const gocore_etcd_
 void gocore_etcd_service_call_succeeded(const gocore_etcd_service_call *call);
 
 /* Reports that the call has failed, as gocore_etcd_service_view_report_failure does.
- * Has no effect if the instance was registered again or resumed after the call began.
+ * Has no effect if the instance was registered again, or its paused registration resumed, after the call began.
  *
  * Ownership: borrows `call`; does nothing if it is NULL. Threads: any; never waits. Errors: none; in a forked child it
  * does nothing. Since 0.3.
@@ -4797,8 +4801,8 @@ typedef struct gocore_etcd_config_source_options {
     /* How many versions are kept, from 2 to 1,000. 0: the limit that the newest version was recorded with, or else
        100. */
     int64_t history_max_versions;
-    /* How many bytes all copies may have together; the newest two versions always stay. 0: the limit that the newest
-       version was recorded with, or else 8 MiB. */
+    /* How many bytes the contents of all versions may have together; the newest two versions always stay. 0: the limit
+       that the newest version was recorded with, or else 8 MiB. */
     int64_t history_max_bytes;
 } gocore_etcd_config_source_options;
 
@@ -4996,10 +5000,10 @@ typedef void (*gocore_etcd_config_watch_callback)(void *user_data,
  * change. `*subscription` is the subscription.
  *
  * If the callback was slow or etcd was unavailable, documents may be skipped, but not the newest one. A deletion is
- * reported after nothing was stored for 1 s, because the Go package deletes the old document before it writes the new
- * one. While etcd is unavailable, the watch waits. Any other problem is reported once; the last document remains
- * valid, and the watch continues: MALFORMED for each value that cannot be parsed, with its key, line and column;
- * PERMISSION_DENIED and similar errors.
+ * reported after nothing was stored for 1 s, because the Go package go-core/etcd deletes the old document before it
+ * writes the new one. While etcd is unavailable, the watch waits. Any other problem is reported once; the last
+ * document remains valid, and the watch continues: MALFORMED for each value that cannot be parsed, with its key, line
+ * and column; PERMISSION_DENIED and similar errors.
  *
  * The watch continues after gocore_etcd_config_source_free, until the subscription is cancelled or freed.
  * gocore_etcd_client_close ends it, and no callback begins after that. `user_free` runs when the watch has ended.
@@ -5113,7 +5117,7 @@ int64_t gocore_etcd_config_history_revision(const gocore_etcd_config_history *hi
 int64_t gocore_etcd_config_history_time(const gocore_etcd_config_history *history,
                                         size_t index);
 
-/* The size of the copy at `index`, in bytes. 0 for a deletion.
+/* The size of the stored content of the version at `index`, in bytes. 0 for a deletion.
  *
  * Ownership: borrows `history`; returns 0 if it is NULL or `index` is beyond the last. Threads: any. Errors: none.
  * Since 0.3.
@@ -5121,7 +5125,7 @@ int64_t gocore_etcd_config_history_time(const gocore_etcd_config_history *histor
 uint64_t gocore_etcd_config_history_size(const gocore_etcd_config_history *history,
                                          size_t index);
 
-/* Whether programs without a history wrote the version at `index`, with one or several changes.
+/* Whether programs that record no history wrote the version at `index`, with one or several changes.
  *
  * Ownership: borrows `history`; returns 0 if it is NULL or `index` is beyond the last. Threads: any. Errors: none.
  * Since 0.3.
@@ -5173,8 +5177,8 @@ void gocore_etcd_config_history_free(gocore_etcd_config_history *history);
  *
  * A source in etcd with the option `history` records a version with each save that changes something: the time, the
  * user, the host, and a copy of the stored bytes, in the same revision. What programs without the option have written
- * in between is recorded by the next such save, as changed by others. A user who may not write the history saves
- * without it, and a warning names the missing permission. The functions here work with any source in etcd.
+ * in between is recorded by the next such save, as changed by other programs. A user who may not write the history
+ * saves without it, and a warning names the missing permission. The functions here work with any source in etcd.
  */
 
 /* In place of a version: the document before the last change, also if that change was not recorded. */
@@ -5190,7 +5194,7 @@ typedef void (*gocore_etcd_config_history_callback)(void *user_data,
 
 /* Lists the recorded versions. `*history` is the list, the oldest first.
  *
- * `timeout_ms`: 0 is the client's request timeout. Cost: one request, which reads no copies.
+ * `timeout_ms`: 0 is the client's request timeout. Cost: one request, which reads no version's content.
  *
  * Ownership: the caller frees `*history` and `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT; UNSUPPORTED for a
  * file; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable; PERMISSION_DENIED; CLOSED. Since 0.3.
@@ -5235,7 +5239,7 @@ gocore_etcd_status gocore_etcd_config_source_rollback(gocore_etcd_config_source 
                                                       int64_t *revision,
                                                       gocore_etcd_error **err);
 
-/* Deletes all recorded versions and their copies. The configuration stays, and the next version is 1 again. etcd
+/* Deletes all recorded versions and their content. The configuration stays, and the next version is 1 again. etcd
  * itself keeps deleted values until its next compaction.
  *
  * `timeout_ms`: 0 is the client's request timeout. Cost: one request.
@@ -5701,7 +5705,8 @@ typedef struct gocore_etcd_config_flag {
 } gocore_etcd_config_flag;
 
 /* Takes the flags of the configuration out of the arguments of `main`. From the next read on, the flags that were
- * given take precedence over environment variables, overlays, the base and the defaults. They are never written.
+ * given take precedence over environment variables, overlays, the base source and the defaults. They are never
+ * written.
  *
  * `*argc` and `argv` are changed: the name of the program and all other arguments remain, in their order, followed by
  * NULL. Among them are --help and unknown flags. Nothing after "--" is a flag. After an error nothing has changed.
@@ -5836,7 +5841,7 @@ void gocore_etcd_config_snapshot_free(gocore_etcd_config_snapshot *snapshot);
  * Its callbacks run one at a time on a thread of the library, and may block. To fail, they return a status and write
  * the reason to `why`: a string that ends with NUL, at most `why_len` bytes in total, without secrets. Return
  * UNAVAILABLE if the store cannot be reached: a manager then continues without the overlay, or with its last known
- * values.
+ * values. NOT_FOUND counts as UNAVAILABLE: it does not mean that nothing is stored.
  */
 
 /* Loads the document: passes it to gocore_etcd_config_draft_set and returns GOCORE_ETCD_STATUS_OK. If it passes none,
@@ -5899,7 +5904,7 @@ void gocore_etcd_config_source_notify(const gocore_etcd_config_source *source);
  * observe who leads.
  *
  * A leadership is reported as lost before the server can elect the next leader, under the conditions that the section
- * Lock names for a lock. Tokens protect beyond them too, and increase from leader to leader.
+ * Lock names for a lock. Fencing tokens protect beyond these conditions too, and increase from leader to leader.
  *
  * Programs that use the Go package go-core/etcd are candidates and observers of the same elections. Do not campaign
  * for a shorter key ("jobs") while leading a longer one ("jobs/1"): a Go program may wait on "jobs" for every key
@@ -5921,7 +5926,7 @@ typedef struct gocore_etcd_election_options {
        anything else is rounded up to whole seconds, and what the server grants counts. */
     int64_t ttl_ms;
     /* 1: try only once. If another client leads or campaigns, the call fails with DEADLINE_EXCEEDED at once. 0: wait
-       for the leadership. Candidacies and runs ignore this field. */
+       for the leadership. gocore_etcd_election_candidacy and gocore_etcd_election_run ignore this field. */
     int32_t once;
     /* Must be zero. */
     int32_t reserved;
@@ -5955,9 +5960,9 @@ gocore_etcd_status gocore_etcd_election_campaign(gocore_etcd_client *client,
 
 /* Takes the leadership of `key` if it has no leader and no candidate. Never delays a candidate.
  *
- * Returns GOCORE_ETCD_STATUS_NOT_ACQUIRED if another client does. This is not an error: `*err` and `*leadership` stay
- * NULL. `key`, `identity` and `options` are those of gocore_etcd_election_campaign. `timeout_ms`: 0 is the client's
- * request timeout for each request.
+ * Returns GOCORE_ETCD_STATUS_NOT_ACQUIRED if another client leads or campaigns. This is not an error: `*err` and
+ * `*leadership` stay NULL. `key`, `identity` and `options` are those of gocore_etcd_election_campaign. `timeout_ms`: 0
+ * is the client's request timeout for each request.
  *
  * Ownership: the caller frees `*leadership` and `*err`. Threads: any; blocks for a few requests, but does not wait for
  * other leaders. Errors: INVALID_ARGUMENT; UNAVAILABLE, DEADLINE_EXCEEDED if etcd is unavailable; CLOSED. Since 0.1.
@@ -6030,7 +6035,8 @@ void gocore_etcd_leader_free(gocore_etcd_leader *leader);
 /* =================================================================================================================
  * Election: a leadership
  *
- * What a leader can do: check whether it still leads, proclaim an identity, write with a guard, and resign.
+ * What a leader can do: check whether it still leads, proclaim an identity, write only while it leads, and
+ * resign.
  */
 
 /* The full key of the election in etcd, without the candidate's part, for reading and watching keys. The functions for

@@ -10,7 +10,7 @@ GOCORE_ETCD_BEGIN
 /// The base class of a source of your own. Only `load` must be implemented. Its functions run one at a time on a thread
 /// of the library, and may block. They fail by setting `failure` or by throwing. An exception that is not an Error
 /// counts as UNAVAILABLE: a ConfigManager that uses the source as an overlay then continues without it, or with its
-/// last known values.
+/// last known values. So does NOT_FOUND, which does not mean that nothing is stored.
 class CustomSource {
 public:
     virtual ~CustomSource() = default;

@@ -257,7 +257,8 @@ public:
                                                         options.timeout.for_request(),
                                                         args..., detail::ErrorOut(error));
         };
-        return document != nullptr && detail::call_async_with_number<int64_t>(std::forward<Handler>(handler), error, start);
+        return document != nullptr &&
+               detail::call_async_with_number<int64_t>(std::forward<Handler>(handler), error, start);
     }
     /// Loads the document of `other` and saves it here. Unlike JSON, this keeps how the values were written: 1.10 stays
     /// 1.10.
@@ -276,7 +277,9 @@ public:
                          Error &error) const noexcept
     {
         const auto c_value = detail::to_c(options, error);
-        return c_value && detail::call_async_with_number<int64_t>(std::forward<Handler>(handler), error, [&](auto... args) {
+        if (!c_value)
+            return false;
+        return detail::call_async_with_number<int64_t>(std::forward<Handler>(handler), error, [&](auto... args) {
             return gocore_etcd_config_source_save_from_async(handle_.get(), other.handle_.get(), &*c_value,
                                                              options.timeout.for_request(), args...,
                                                              detail::ErrorOut(error));
@@ -342,7 +345,9 @@ public:
                         Error &error) const noexcept
     {
         const auto c_value = detail::to_c(options, error);
-        return c_value && detail::call_async_with_number<int64_t>(std::forward<Handler>(handler), error, [&](auto... args) {
+        if (!c_value)
+            return false;
+        return detail::call_async_with_number<int64_t>(std::forward<Handler>(handler), error, [&](auto... args) {
             return gocore_etcd_config_source_rollback_async(handle_.get(), version, &*c_value,
                                                             options.timeout.for_request(), args...,
                                                             detail::ErrorOut(error));

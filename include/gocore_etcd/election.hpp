@@ -91,7 +91,8 @@ public:
             return {};
         gocore_etcd_leadership *leadership = nullptr;
         gocore_etcd_election_campaign(client(), candidate.key, candidate.identity, &c_options,
-                                      detail::acquire_timeout_ms(c_options, options.timeout), detail::handle_of(options.cancel),
+                                      detail::acquire_timeout_ms(c_options, options.timeout),
+                                      detail::handle_of(options.cancel),
                                       &leadership, detail::ErrorOut(error));
         return detail::adopt<Leadership>(leadership);
     }
@@ -120,7 +121,8 @@ public:
             return false;
         const auto start = [&](auto... callback) {
             return gocore_etcd_election_campaign_async(
-                client(), candidate.key, candidate.identity, &c_options, detail::acquire_timeout_ms(c_options, options.timeout),
+                client(), candidate.key, candidate.identity, &c_options,
+                detail::acquire_timeout_ms(c_options, options.timeout),
                 detail::handle_of(options.cancel), callback..., detail::ErrorOut(error));
         };
         return detail::call_async<Leadership, gocore_etcd_leadership>(std::forward<Handler>(handler), error, start);

@@ -192,8 +192,8 @@ template <typename T, typename CType> std::optional<T> adopt(CType *handle) noex
     return handle == nullptr ? std::nullopt : std::optional<T>(std::in_place, handle);
 }
 
-/// The error output for a C call. It clears the Error at first, and sets it to the call's result when that has returned,
-/// because a function that the call runs may use the same Error.
+/// The error output for a C call. It clears the Error at first, and sets it to the call's result when that has
+/// returned, because a function that the call runs may use the same Error.
 class ErrorOut {
 public:
     explicit ErrorOut(Error &error) noexcept : error_(error) { error_ = Error(); }

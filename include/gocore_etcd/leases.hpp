@@ -123,8 +123,9 @@ public:
             return gocore_etcd_leases_time_to_live_async(client_, id, &options, timeout.for_request(), callback...,
                                                          detail::ErrorOut(error));
         };
-        return detail::call_async_copying_result<std::optional<LeaseInfo>, gocore_etcd_lease_info, gocore_etcd_lease_info_free,
-                                 detail::copy_lease>(std::forward<Handler>(handler), error, start);
+        return detail::call_async_copying_result<std::optional<LeaseInfo>, gocore_etcd_lease_info,
+                                                 gocore_etcd_lease_info_free, detail::copy_lease>(
+            std::forward<Handler>(handler), error, start);
     }
     /// Revokes a lease, which deletes its keys. False on an error. It is not an error if the lease does not exist (any
     /// more).
@@ -159,8 +160,9 @@ public:
         const auto start = [&](auto... callback) {
             return gocore_etcd_leases_list_async(client_, timeout.for_request(), callback..., detail::ErrorOut(error));
         };
-        return detail::call_async_copying_result<std::vector<int64_t>, gocore_etcd_lease_listing, gocore_etcd_lease_listing_free,
-                                 detail::copy_ids>(std::forward<Handler>(handler), error, start);
+        return detail::call_async_copying_result<std::vector<int64_t>, gocore_etcd_lease_listing,
+                                                 gocore_etcd_lease_listing_free, detail::copy_ids>(
+            std::forward<Handler>(handler), error, start);
     }
 
     // The same calls with default arguments.

@@ -39,7 +39,8 @@ public:
     /// The run's lock, for its fencing token, for writes that apply only while it is held, and to learn of its loss.
     const Lock &lock() const noexcept { return lock_; }
 
-    /// Records that the run has succeeded, and releases the lock. False on an error.
+    /// Records that the run has succeeded, and releases the lock. False on an error. Of several calls of finish and
+    /// fail, the first one counts.
     bool finish(Timeout timeout, Error &error) const noexcept { return end(nullptr, timeout, error); }
     /// Records that the run has failed, and releases the lock. False on an error.
     bool fail(const std::string &reason, Timeout timeout, Error &error) const noexcept

@@ -202,7 +202,9 @@ pub(crate) async fn run(client: &Client, arguments: Arguments, output: Output) -
         }
         Command::Export { name, file } => file::write(&load(&open(&name)?).await?, &file)?,
         Command::Import { name, file, recursive, dry_run: true, .. } => {
-            diff(&open(&name)?, &name, &file::read(&file)?, "", &file, recursive).await?;
+            let document = file::read(&file)?;
+            Editor::check(&document)?;
+            diff(&open(&name)?, &name, &document, "", &file, recursive).await?;
         }
         Command::Import { name, file, recursive, history_flags, .. } => {
             history_flags

@@ -38,6 +38,8 @@ fn has_no_value(value: &RawValue) -> bool {
 pub(super) fn format_value(value: &RawValue) -> String {
     match value {
         RawValue::Scalar { value: Value::Text(text), .. } => text.clone(),
+        // `tls:` changes nothing, while `tls: null` disables a section.
+        RawValue::Scalar { text: Some(text), .. } if text.is_empty() => String::new(),
         RawValue::Map(map) if !map.entries.is_empty() => {
             Document::from_raw(map.clone()).to_yaml().trim_end().to_owned()
         }

@@ -96,6 +96,13 @@ async fn an_empty_file_does_not_replace_a_configuration() {
     assert_eq!(shell.run(&["config", "edit", "app"]).await.code, 70);
     assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 1, "no text was written, so none is kept");
     assert_eq!(shell.run(&["config", "get", "app"]).await.out, "port: 1\n");
+    fs::write(&file, "Port: 1\nport: 2\n").unwrap();
+    assert_eq!(shell.run(&[&import[..], &["--dry-run"]].concat()).await.code, 64, "as the import itself");
+    fs::write(&file, "tls:\nproxy: null\n").unwrap();
+    assert_success(&shell.run(&import).await);
+    for (path, printed) in [("tls", "\n"), ("proxy", "null\n")] {
+        assert_eq!(shell.run(&["config", "get", "app", path]).await.out, printed);
+    }
     fs::write(&file, "{} # nothing\n").unwrap();
     assert_success(&shell.run(&import).await);
     assert_eq!(shell.run(&["config", "get", "app"]).await.out, "{}\n");

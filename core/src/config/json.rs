@@ -6,7 +6,33 @@ use super::value::{Map, Value};
 const FLOAT_KEY: &str = "$float";
 
 pub(crate) fn parse(json: &str) -> Result<Value, serde_json::Error> {
-    serde_json::from_str(json).map(decode_value)
+    let value = serde_json::from_str(json)?;
+    if count_entries(&value) < count_keys(json) {
+        tracing::warn!("a JSON object has a repeated key; only its last value is used");
+    }
+    Ok(decode_value(value))
+}
+
+fn count_entries(value: &Value) -> usize {
+    match value {
+        Value::List(items) => items.iter().map(count_entries).sum(),
+        Value::Map(entries) => entries.len() + entries.values().map(count_entries).sum::<usize>(),
+        _ => 0,
+    }
+}
+
+/// The number of keys in valid JSON: each is followed by a colon that is outside all strings.
+fn count_keys(json: &str) -> usize {
+    let (mut bytes, mut is_in_string, mut keys) = (json.bytes(), false, 0);
+    while let Some(byte) = bytes.next() {
+        match byte {
+            b'\\' => drop(bytes.next()),
+            b'"' => is_in_string = !is_in_string,
+            b':' if !is_in_string => keys += 1,
+            _ => {}
+        }
+    }
+    keys
 }
 
 /// Whether the text has so many digits in a row that they may be an integer of more than 64 bits.

@@ -6,7 +6,7 @@
 //! Its callbacks run one at a time on a thread of the library, and may block. To fail, they return a status and write
 //! the reason to `why`: a string that ends with NUL, at most `why_len` bytes in total, without secrets. Return
 //! UNAVAILABLE if the store cannot be reached: a manager then continues without the overlay, or with its last known
-//! values.
+//! values. NOT_FOUND counts as UNAVAILABLE: it does not mean that nothing is stored.
 
 use std::ffi::{CStr, CString, c_char, c_void};
 use std::sync::Arc;
@@ -123,7 +123,9 @@ fn run_callback(callback: impl FnOnce(*mut c_char, usize) -> i32) -> Result<(), 
     if status == OK as i32 {
         return Ok(());
     }
-    let kind = ErrorKind::ALL.into_iter().find(|kind| *kind as i32 == status).unwrap_or(ErrorKind::Unavailable);
+    // For the core, NotFound means that nothing is stored, and a manager would save its defaults.
+    let kind = ErrorKind::ALL.into_iter().find(|kind| *kind as i32 == status && *kind != ErrorKind::NotFound);
+    let kind = kind.unwrap_or(ErrorKind::Unavailable);
     Err((kind, CStr::from_bytes_until_nul(&why).unwrap_or_default().to_string_lossy().into_owned()))
 }
 

@@ -8,6 +8,7 @@
 
 pub mod listing;
 
+use std::borrow::Cow;
 use std::ffi::{c_char, c_void};
 use std::ptr;
 use std::sync::Arc;
@@ -18,7 +19,7 @@ use gocore_etcd_core::{ErrorKind, OnceOptions, Result, Run};
 
 use crate::client::gocore_etcd_client;
 use crate::common::args::{
-    Handle, VersionedStruct, flag, getter, handle, milliseconds, must_be_zero, optional_string, parse_timeout, string,
+    Handle, VersionedStruct, flag, getter, handle, lossy_string, milliseconds, must_be_zero, parse_timeout, string,
     versioned_struct,
 };
 use crate::common::callback::completion::{AsyncCall, Callback, ffi_call_async};
@@ -219,7 +220,9 @@ fn finish(
     run: &Arc<Run>,
     failure: *const c_char,
 ) -> Result<impl Future<Output = Result<()>> + Send + use<>> {
-    let (run, failure) = (run.clone(), optional_string(op, "failure", failure)?.map(str::to_owned));
+    // The reason may be the message of any error. If it were refused, the run would count as interrupted.
+    let failure = (!failure.is_null()).then(|| lossy_string(op, "failure", failure)).transpose()?;
+    let (run, failure) = (run.clone(), failure.map(Cow::into_owned));
     Ok(async move {
         match failure {
             Some(reason) => run.fail(&reason).await,

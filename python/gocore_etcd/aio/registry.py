@@ -82,7 +82,9 @@ class WithRegistry(ClientBase):
         running loop and may be ``async def``; then it is cancelled at ``check_timeout``. It also fails while the loop
         is blocked, and after the loop has ended.
         """
-        start_check = partial(HealthCheck(check, check_interval, check_timeout, check_failures).start, self, EVENT_LOOP_RUNNER)
+        start_check = partial(
+            HealthCheck(check, check_interval, check_timeout, check_failures).start, self, EVENT_LOOP_RUNNER
+        )
 
         async def register() -> Registration:
             call = calls.register(self, Registration, descriptor, ttl, exclusive, background, start_check, timeout)

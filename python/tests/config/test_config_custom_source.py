@@ -206,3 +206,12 @@ def test_an_overlay_whose_first_load_hangs_shows_in_the_age(config_dir, until):
     until(settings.age)  # the seconds for which the configuration may have been out of date
     released.set()
     settings.stop_watch()
+
+
+def test_a_failed_lookup_in_load_does_not_mean_that_nothing_is_stored(client):
+    class WithoutLease:
+        def load(self):
+            client.kv.put(client.key("a"), "b", lease=12345)
+
+    with pytest.raises(UnavailableError, match="lease"):
+        config.Manager("app", {"port": 1}, source=WithoutLease()).read()

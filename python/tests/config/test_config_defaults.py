@@ -98,6 +98,44 @@ def test_what_pydantic_settings_has_read_into_a_section_is_not_saved(make_manage
     assert FileSource(config_dir.path, "app").load().flat() == {"db.host" if is_wrapped else "host": "localhost"}
 
 
+class WithFieldSerializer(BaseSettings, env_prefix="APP_"):
+    password: str = ""
+    dsn: str = ""
+    port: int = 1
+
+    @pydantic.field_serializer("dsn")
+    def with_password(self, dsn: str) -> str:
+        return dsn or f"pg://user:{self.password}@db"
+
+
+class WithModelSerializer(BaseSettings, env_prefix="APP_", extra="ignore"):
+    password: str = ""
+
+    @pydantic.model_serializer(mode="wrap")
+    def with_dsn(self, serialize):
+        return serialize(self) | {"dsn": f"pg://user:{self.password}@db"}
+
+
+@pytest.mark.parametrize("kind", [WithFieldSerializer, WithModelSerializer])
+def test_a_serializer_does_not_copy_the_environment_into_saved_defaults(make_manager, config_dir, monkeypatch, kind):
+    monkeypatch.setenv("APP_PASSWORD", "hush")
+    assert "hush" in repr(make_manager(kind()).read())
+    assert all("hush" not in file.read_text() for file in config_dir.path.iterdir())
+
+
+def test_a_saved_default_that_hides_the_environment_is_logged(make_manager, monkeypatch, caplog):
+    make_manager(Shop()).read()
+    monkeypatch.setenv("SHOP_NODE", "hush")
+    assert make_manager(Shop()).read().node == ""
+    assert caplog.text.count("hides the one from the environment") == 1
+    assert "node: the stored value" in caplog.text
+
+
+def test_an_update_of_a_misspelled_field_is_refused(make_manager):
+    with pytest.raises(InvalidArgumentError, match="no field 'hots'"):
+        make_manager(Database()).update(lambda database: database.model_copy(update={"hots": "db"}))
+
+
 def test_a_section_with_the_default_of_its_settings_class_is_saved(make_manager, config_dir):
     class App(BaseSettings):
         database: Database = Database(host="db")

@@ -14,7 +14,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from support.exit_programs import CLOSING_SCENARIOS, SCENARIO_PRELUDE, SCENARIOS_WITHOUT_STDERR, SCENARIOS
+from support.exit_programs import CLOSING_SCENARIOS, SCENARIO_PRELUDE, SCENARIOS, SCENARIOS_WITHOUT_STDERR
 
 MAX_SECONDS = 30.0
 """How long the interpreter may take after its last non-daemon thread has ended, in seconds."""
@@ -31,7 +31,9 @@ def test_programs_exit_quickly_and_without_a_crash(script):
 
 def _run_scenario(script, name):
     """Return what went wrong, or None."""
-    code, out, err = script.run(textwrap.dedent(SCENARIO_PRELUDE) + textwrap.dedent(SCENARIOS[name]), "-X", "faulthandler")
+    code, out, err = script.run(
+        textwrap.dedent(SCENARIO_PRELUDE) + textwrap.dedent(SCENARIOS[name]), "-X", "faulthandler"
+    )
     ended = time.monotonic()
     done = re.search(r"done ([\d.]+)", out)
     if code != 0 or done is None or (name.startswith("non-daemon") and "worked" not in out):

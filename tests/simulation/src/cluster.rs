@@ -60,10 +60,10 @@ impl Default for Settings {
             id: 1,
             is_learner: false,
             members: 3,
-            second,
+            server_second: second,
             write_duration: Duration::from_micros(300),
             progress_interval,
-            token: None,
+            auth_token_ttl: None,
             permitted_prefix: "",
         }
     }
@@ -125,7 +125,7 @@ impl Cluster {
         let members = (0..settings.members).map(|_| Member {
             paths: Paths::default(),
             applied: watch::Sender::new(1),
-            learned: watch::Sender::new(0),
+            newest_token_number: watch::Sender::new(0),
             state: Mutex::default(),
         });
         let cluster = Self(Arc::new(Inner {
@@ -135,9 +135,9 @@ impl Cluster {
             committed: watch::Sender::new(1),
             leases_changed: watch::Sender::new(()),
             busy_until: Mutex::default(),
-            write_duration: Mutex::new(settings.write),
+            write_duration: Mutex::new(settings.write_duration),
             is_full: Mutex::default(),
-            users: Mutex::new(Users::new(settings.token, settings.permitted_prefix)),
+            users: Mutex::new(Users::new(settings.auth_token_ttl, settings.permitted_prefix)),
             observers: Mutex::default(),
             settings,
         }));
@@ -174,7 +174,7 @@ impl Cluster {
     }
 
     pub(crate) fn clock(&self) -> LeaseClock {
-        LeaseClock { now: Instant::now(), second: self.0.settings.second }
+        LeaseClock { now: Instant::now(), second: self.0.settings.server_second }
     }
 
     /// Reads the store.
@@ -202,7 +202,8 @@ impl Cluster {
         let term = self.leader_for(member, deadline).await?;
         let commit_at = {
             let mut busy_until = locked(&self.0.busy_until);
-            let commit_at = busy_until.unwrap_or_else(Instant::now).max(Instant::now()) + *locked(&self.0.write);
+            let commit_at =
+                busy_until.unwrap_or_else(Instant::now).max(Instant::now()) + *locked(&self.0.write_duration);
             *busy_until = Some(commit_at);
             commit_at
         };
@@ -227,8 +228,8 @@ impl Cluster {
     pub(crate) async fn catch_up(&self, member: usize) -> Result<i64, RpcError> {
         let deadline = Instant::now() + REQUEST_TIMEOUT;
         let term = self.leader_for(member, deadline).await?;
-        let (committed, issued) = (*self.0.committed.borrow(), locked(&self.0.users).issued);
-        let (mut applied, mut learned) = (self.applied(member), self.0.members[member].learned.subscribe());
+        let (committed, issued) = (*self.0.committed.borrow(), locked(&self.0.users).issued_token_count);
+        let (mut applied, mut learned) = (self.applied(member), self.0.members[member].newest_token_number.subscribe());
         if timeout_at(deadline, learned.wait_for(|learned| *learned >= issued)).await.is_err() {
             return Err(rpc_error::TIMED_OUT);
         }
@@ -368,7 +369,7 @@ impl Cluster {
 
     /// Connects `client` to `member`. Returns the client's end and the member's end of the connection.
     pub(crate) async fn connect(&self, client: &str, member: usize) -> io::Result<(End, End)> {
-        let path = self.0.members.get(member).ok_or(io::ErrorKind::AddrNotAvailable)?.paths.to(client);
+        let path = self.0.members.get(member).ok_or(io::ErrorKind::AddrNotAvailable)?.paths.for_client(client);
         if let Some(end) = locked(&self.0.members[member].state).frozen_until {
             path.silence(Direction::ToMember, end);
         }

@@ -51,8 +51,8 @@ async fn inject_one(world: &World, client: &str, kind: usize) {
         1 => cluster.kill(member, duration),
         2 => cluster.isolate(member, duration),
         3 => cluster.lag(member, if random::happens(0.5) { Duration::ZERO } else { random::millis(1..500) }),
-        4 => cluster.slow(random::millis(5..300), duration),
-        5 => cluster.reset(client, member),
+        4 => cluster.slow_writes(random::millis(5..300), duration),
+        5 => cluster.reset_connections(client, member),
         6 | 7 => {
             // The requests are executed, but their responses are lost or late.
             for member in 0..cluster.members() {
@@ -65,7 +65,7 @@ async fn inject_one(world: &World, client: &str, kind: usize) {
         11 => cluster.compact().await,
         12 => cluster.move_leader(),
         // The store is full, so writes are refused.
-        13 => cluster.fill(duration),
+        13 => cluster.fill_store(duration),
         14 => cluster.change_users(),
         15 => {
             trace!("the process of {client} is frozen for {duration:.1?}");

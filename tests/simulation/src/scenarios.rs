@@ -77,10 +77,10 @@ impl Scenario {
         let mut settings = Settings { members: if rng.bool() { 3 } else { 1 }, ..Settings::default() };
         if rng.bool() {
             // etcd's clocks may be a little faster.
-            settings.second = Duration::from_millis(985);
+            settings.server_second = Duration::from_millis(985);
         }
         if rng.bool() {
-            settings.token = Some(Duration::from_secs(rng.u64(2..20)));
+            settings.auth_token_ttl = Some(Duration::from_secs(rng.u64(2..20)));
         }
         (self.run)(options, settings)
     }

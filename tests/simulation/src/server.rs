@@ -196,7 +196,7 @@ impl Member {
         let ended = loop {
             let request = tokio::select! {
                 biased;
-                () = self.cluster.without_leader(self.member) => break Err(rpc_error::NO_LEADER),
+                () = self.cluster.wait_until_leaderless_timeout(self.member) => break Err(rpc_error::NO_LEADER),
                 request = requests.next::<PbLeaseKeepAliveRequest>() => request,
             };
             let id = match request {

@@ -62,7 +62,7 @@ impl Store {
         if revision < self.compacted {
             return Err(rpc_error::COMPACTED);
         }
-        let mut kvs: Vec<_> = self.within(&request.key, &request.range_end, revision).collect();
+        let mut kvs: Vec<_> = self.keys_in_range(&request.key, &request.range_end, revision).collect();
         let count = kvs.len() as i64;
         let at_most = |limit: i64, value: i64| limit == 0 || value <= limit;
         kvs.retain(|kv| {
@@ -129,7 +129,7 @@ impl Store {
     }
 
     fn put_at(&mut self, request: &PbPutRequest, revision: i64) -> PbPutResponse {
-        let before = self.at(&request.key, revision).cloned();
+        let before = self.key_at(&request.key, revision).cloned();
         let kv = PbKeyValue {
             key: request.key.clone(),
             value: request.value.clone(),
@@ -143,7 +143,7 @@ impl Store {
     }
 
     fn delete_at(&mut self, request: &PbDeleteRequest, revision: i64) -> PbDeleteResponse {
-        let deleted: Vec<_> = self.within(&request.key, &request.range_end, revision).cloned().collect();
+        let deleted: Vec<_> = self.keys_in_range(&request.key, &request.range_end, revision).cloned().collect();
         for kv in &deleted {
             let gone = PbKeyValue { key: kv.key.clone(), mod_revision: revision, ..Default::default() };
             self.record_event(revision, DELETE, gone, Some(kv.clone()));

@@ -63,7 +63,7 @@ pub(crate) struct Users {
 
 impl Users {
     pub(crate) fn new(ttl: Option<Duration>, prefix: &'static str) -> Self {
-        Self { ttl, prefix, version: 1, issued: 0 }
+        Self { ttl, prefix, version: 1, issued_token_count: 0 }
     }
 
     pub(crate) fn ttl(&self) -> Result<Duration, RpcError> {

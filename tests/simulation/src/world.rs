@@ -115,9 +115,9 @@ pub fn run<F: Future<Output = ()> + Send + 'static>(
     let options = options.clone();
     // A new thread, because the standard library's hash maps get their random numbers once per thread.
     let run = thread::Builder::new().name("simulation".to_owned()).spawn(move || {
-        machine::replace(options.seed);
+        machine::replace_clock_and_random(options.seed);
         fastrand::seed(options.seed);
-        random::replace(!options.seed);
+        random::reseed(!options.seed);
         log::start(options.detail);
         simulation::set_mutation(options.mutation);
         run_on_this_thread(options.seed, settings, scenario)

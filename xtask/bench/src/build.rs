@@ -44,7 +44,8 @@ pub(crate) fn python() -> Result<Python> {
     Python::of_machine().install(&wheel("release", &out)?, &directory().join("package"))
 }
 
-/// A Python environment with one of the other packages for etcd ([`OTHER_PYTHON_CLIENTS`]). It is created once and then reused.
+/// A Python environment with one of the other packages for etcd ([`OTHER_PYTHON_CLIENTS`]). It is created once and then
+/// reused.
 pub(crate) fn peer(name: &str, requirements: &[&str]) -> Result<Python> {
     let venv = directory().join(name);
     let (python, stamp) = (Python::at(&venv.join("bin/python")), venv.join("installed"));

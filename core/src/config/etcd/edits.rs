@@ -113,6 +113,14 @@ impl Editor<'_> {
         self.0.recorder.last_result()
     }
 
+    /// Checks a document as a save does, without a request.
+    ///
+    /// # Errors
+    /// InvalidArgument if it could not be read back unchanged.
+    pub fn check(document: &Document) -> Result<()> {
+        document.leaves("config.save").map(drop)
+    }
+
     /// Sets one value in the newest document. All other values stay as they are stored.
     ///
     /// # Errors

@@ -40,3 +40,10 @@ fn types_are_kept() {
     assert_eq!(root["c"], Value::Uint(u64::MAX));
     assert_eq!(write(&root), json);
 }
+
+#[test]
+fn a_repeated_key_is_noticed() {
+    for (json, repeated) in [(r#"{"a": "\":", "b": [{"a": "\\"}], "c:": 1}"#, 0), (r#"{"a": [{"b": 1, "b": 2}]}"#, 1)] {
+        assert_eq!(count_keys(json) - count_entries(&serde_json::from_str(json).unwrap()), repeated, "{json}");
+    }
+}

@@ -150,6 +150,7 @@ class ManagerCalls(Generic[T]):
         else:
             self._converter.warn_of_aliases(merged, accepted.settings)
             document = accepted.document
+            self._converter.warn_of_placeholders(document)
             yield Call(
                 "config.write",
                 lambda: _native.config_accept(candidate, time_left(), document, accepted),

@@ -117,8 +117,8 @@ def _from_own_sources(cls: Any, required: list[Field]) -> Any:
     optional: dict[str, Any] = {}
     for field in required:
         alias = cls.model_fields[field.name].validation_alias
-        annotation = Optional[field.annotation]  # noqa: UP045
-        optional[field.name] = annotation, pydantic.Field(default=None, validation_alias=alias)
+        default = pydantic.Field(default=None, validation_alias=alias)
+        optional[field.name] = Optional[field.annotation], default  # noqa: UP045
     # Its validators may need the missing values. A wrong value is reported when the settings are read.
     with suppress(ValueError, TypeError, AttributeError):
         return pydantic.create_model(cls.__name__, __base__=cls, **optional)()

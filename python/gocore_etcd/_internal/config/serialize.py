@@ -60,7 +60,8 @@ def without_secrets_and_env(value: Any) -> Any:
     if dataclasses.is_dataclass(value) and not isinstance(value, type):
         return _without_secrets(to_document_value(value, ""))
     if hasattr(type(value), "model_dump"):
-        return dump_model(value, secrets=False, exclude=_environment_fields(value) or None)
+        excluded = _environment_fields(value)
+        return {} if excluded is True else dump_model(value, secrets=False, exclude=excluded or None)
     return _without_secrets(value) if isinstance(value, Mapping) else value
 
 
@@ -84,6 +85,11 @@ def _environment_fields(value: Any, *, is_in_settings: bool = False) -> Any:
     if has_sources and value.model_fields_set:
         # The model does not remember which source has set a field, and validators may compute other fields from it.
         excluded |= {name: True for name, entry in fields.items() if not _has_class_default(value, name, entry)}
+    if hasattr(kind, "model_fields") and (excluded or any(map(_is_secret, fields.values()))):
+        # A serializer that is a method can write the values that are left out, for example as a connection string.
+        decorators = kind.__pydantic_decorators__
+        names = {name for each in decorators.field_serializers.values() for name in each.info.fields}
+        return bool(decorators.model_serializers) or "*" in names or excluded | dict.fromkeys(names, True)
     return excluded
 
 

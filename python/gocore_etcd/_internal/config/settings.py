@@ -62,6 +62,7 @@ class SettingsConverter(Generic[T]):
         # Secrets and values from the class's own sources: the defaults that are never saved or shown.
         self._private = {path: value for path, value in self.defaults.flat().items() if path not in shown}
         self._logged_shadowed: set[ShadowedValue] = set()
+        self._placeholders = self._class_defaults_of_private_values()
         if not required and (problem := self._problem_of_defaults()):
             raise invalid(op, "defaults", problem)
 
@@ -88,7 +89,11 @@ class SettingsConverter(Generic[T]):
         return [path for path, items in local if converted.get(path) == items != document.get(path)]
 
     def check_written(self, settings: T, current: T, before: Document, after: Document) -> None:
-        """Raise ValueError if a write would store what a new object of pydantic-settings has read from its sources."""
+        """Raise ValueError if a write sets an unknown field, or would store what pydantic-settings has read itself."""
+        for model in (part for part in walk_values(settings) if hasattr(type(part), "model_fields")):
+            # `model_copy` accepts any name.
+            if unknown := model.model_fields_set - type(model).model_fields.keys() - set(model.model_extra or ()):
+                raise ValueError(f"{type(model).__name__} has no field {min(unknown)!r}")
         for kind in {type(part) for part in walk_values(settings) if hasattr(type(part), "settings_customise_sources")}:
             if kind is type(settings):
                 keys = self._replaced_by_environment(settings, current, before, after)
@@ -124,6 +129,24 @@ class SettingsConverter(Generic[T]):
         for path, alias in found - self._logged_shadowed:
             emit(logging.WARNING, "%s is ignored, because the field is also set as %r", dotted_path(path), alias)
         self._logged_shadowed = found
+
+    def warn_of_placeholders(self, settings: Document) -> None:
+        """Log once where a stored default of the class hides the value that pydantic-settings has read itself."""
+        for path, value in list(self._placeholders.items()):
+            if settings.get(path) == value:
+                self._placeholders.pop(path, None)
+                text = "%s: the stored value is the default of the class, and hides the one from the environment"
+                emit(logging.WARNING, text, path)
+
+    def _class_defaults_of_private_values(self) -> dict[str, Any]:
+        kind: Any = self._settings_type
+        if not self._private or not hasattr(kind, "settings_customise_sources"):
+            return {}
+        # The serializers and default factories of the class may need its required values.
+        with suppress(Exception):
+            declared = Document(kind.model_construct()).flat().items()
+            return {path: value for path, value in declared if self._private.get(path, value) != value}
+        return {}
 
     def warn_of_serializers(self, settings: T, reread: T) -> None:
         """Log the values that are not stored as they are."""

@@ -101,7 +101,7 @@ class KvBase:
         flags: tuple[bool, bool],
         timeout: Timeout,
     ) -> Call[P]:
-        """``flags`` is ``(exclusive, background)``."""
+        """Publish a key. ``flags`` is ``(exclusive, background)``."""
         op, native = "kv.publish", self._native
         wanted, content, nanos = key_bytes(op, "key", key), value_bytes("value", value), request_timeout_ns(op, timeout)
         start = partial(_native.kv_publish, native, nanos, wanted, content, nanoseconds(op, "ttl", ttl), flags)

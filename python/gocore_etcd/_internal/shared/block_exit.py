@@ -62,7 +62,9 @@ class BlockExit:
 
     def __enter__(self) -> Timeout:
         error = self._body_error
-        waited = self._outage_wait_time.waited() if error is None else max(self._outage_wait_time.waited(), _waited(error))
+        waited = (
+            self._outage_wait_time.waited() if error is None else max(self._outage_wait_time.waited(), _waited(error))
+        )
         self._started = monotonic()
         return max(TIMEOUT - waited, _MIN_TIMEOUT)
 

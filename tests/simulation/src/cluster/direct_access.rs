@@ -21,7 +21,7 @@ impl Cluster {
 
     /// Replaces the value of a key, which keeps its lease. Does nothing if there is no such key.
     pub(crate) fn overwrite(&self, key: &str, value: &str) {
-        let Some(lease) = self.store(|store| store.at(key.as_bytes(), store.revision()).map(|kv| kv.lease)) else {
+        let Some(lease) = self.store(|store| store.key_at(key.as_bytes(), store.revision()).map(|kv| kv.lease)) else {
             return;
         };
         let put = PbPutRequest { key: key.into(), value: value.into(), lease, ..Default::default() };
@@ -50,7 +50,7 @@ impl Cluster {
 
     /// How often a key was written. 0 if it does not exist.
     pub(crate) fn version(&self, key: &str) -> i64 {
-        self.store(|store| store.at(key.as_bytes(), store.revision()).map_or(0, |kv| kv.version))
+        self.store(|store| store.key_at(key.as_bytes(), store.revision()).map_or(0, |kv| kv.version))
     }
 
     /// The number of keys below `prefix`.

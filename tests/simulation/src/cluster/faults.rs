@@ -65,11 +65,11 @@ impl Cluster {
     /// Makes each write take longer, for a while.
     pub(crate) fn slow_writes(&self, write: Duration, duration: Duration) {
         trace!("each write takes {write:.1?} for {duration:.1?}");
-        *locked(&self.0.write) = write;
+        *locked(&self.0.write_duration) = write;
         let cluster = self.clone();
         tokio::spawn(async move {
             sleep(duration).await;
-            *locked(&cluster.0.write) = cluster.0.settings.write;
+            *locked(&cluster.0.write_duration) = cluster.0.settings.write_duration;
             trace!("writes are fast again");
         });
     }
@@ -93,7 +93,7 @@ impl Cluster {
     /// Breaks the connections between a client and a member. Requests and responses in transit are lost.
     pub(crate) fn reset_connections(&self, client: &str, member: usize) {
         trace!("the connections of {client} to member {member} are reset");
-        self.0.members[member].paths.to(client).reset();
+        self.0.members[member].paths.for_client(client).reset();
     }
 
     /// Holds back all traffic in one direction for `duration`, and then delivers it. With `breaks`, the connections are
@@ -102,7 +102,7 @@ impl Cluster {
         let receiver = if direction == Direction::ToMember { "the member" } else { "the client" };
         let end = if breaks { "; then the connections break" } else { "" };
         trace!("between {client} and member {member}, nothing arrives at {receiver} for {duration:.1?}{end}");
-        let path = self.0.members[member].paths.to(client);
+        let path = self.0.members[member].paths.for_client(client);
         path.silence(direction, Instant::now() + duration);
         if breaks {
             tokio::spawn(async move {
@@ -116,7 +116,7 @@ impl Cluster {
     pub(crate) fn cut_off(&self, client: &str, duration: Duration) {
         trace!("{client} reaches no member for {duration:.1?}");
         for member in &self.0.members {
-            let (path, end) = (member.paths.to(client), Instant::now() + duration);
+            let (path, end) = (member.paths.for_client(client), Instant::now() + duration);
             path.silence(Direction::ToMember, end);
             path.silence(Direction::ToClient, end);
         }
@@ -125,11 +125,11 @@ impl Cluster {
     /// Makes all messages between a client and a member take longer, for a while.
     pub(crate) fn delay(&self, client: &str, member: usize, delay: Duration, duration: Duration) {
         trace!("messages between {client} and member {member} take {delay:.1?} for {duration:.1?}");
-        let path = self.0.members[member].paths.to(client);
-        path.slow(delay);
+        let path = self.0.members[member].paths.for_client(client);
+        path.set_delay(delay);
         tokio::spawn(async move {
             sleep(duration).await;
-            path.slow(Duration::ZERO);
+            path.set_delay(Duration::ZERO);
         });
     }
 

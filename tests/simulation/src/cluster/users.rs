@@ -14,7 +14,7 @@ const PASSWORD_CHECK_TIME: Duration = Duration::from_millis(10);
 
 impl Cluster {
     pub(crate) fn has_users(&self) -> bool {
-        self.0.settings.token.is_some()
+        self.0.settings.auth_token_ttl.is_some()
     }
 
     /// Checks the password and issues a token. The revision is that of the response's header.
@@ -28,10 +28,11 @@ impl Cluster {
         locked(&self.0.users).check_password(request)?;
         let issue = |_: &mut _, _| {
             let users = &mut locked(&self.0.users);
-            users.issued += 1;
-            (0..self.members())
-                .for_each(|member| drop(tokio::spawn(self.clone().replicate_token(member, users.issued, ttl))));
-            users.issued
+            users.issued_token_count += 1;
+            (0..self.members()).for_each(|member| {
+                drop(tokio::spawn(self.clone().replicate_token(member, users.issued_token_count, ttl)))
+            });
+            users.issued_token_count
         };
         let (revision, number) = self.propose(member, issue).await?;
         // The member responds only after it has stored the new token itself.
@@ -50,7 +51,7 @@ impl Cluster {
     }
 
     fn store_token(&self, member: usize, token: u64, ttl: Duration) {
-        let Member { state, learned, .. } = &self.0.members[member];
+        let Member { state, newest_token_number: learned, .. } = &self.0.members[member];
         locked(state).tokens.learn(token, Instant::now() + ttl);
         learned.send_modify(|newest| *newest = token.max(*newest));
     }
@@ -69,7 +70,7 @@ impl Cluster {
     /// An operator changes the permissions of users. This invalidates their tokens, and requests in flight are refused.
     pub(crate) fn change_users(&self) {
         trace!("an operator changes the permissions of the users, which invalidates their tokens");
-        locked(&self.0.users).change();
+        locked(&self.0.users).record_permission_change();
         for member in &self.0.members {
             locked(&member.state).tokens.forget();
         }

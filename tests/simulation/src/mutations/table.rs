@@ -74,7 +74,7 @@ pub const ALL: &[Mutation] = &[
         scenario: "discovery",
         file: "publisher/ownership.rs",
         old: "let Some(kv) = key else {",
-        new: "let Some(kv) = key else { if MUTATED { return KeyState::Ours(self.seen); }",
+        new: "let Some(kv) = key else { if MUTATED { return KeyState::Ours(self.seen_revision); }",
     },
     Mutation {
         name: "document-saved-over-a-newer-one",
@@ -146,7 +146,7 @@ pub const ALL: &[Mutation] = &[
         old: "found = self.until_changed().await;",
         new: "found = self.until_changed().await; \
               if MUTATED && found == KeyState::Outdated && !self.tasks.is_closing() { \
-                  self.shared.until(|status| status.is_ended.then_some(())).await; \
+                  self.shared.until(|status| status.is_ended_by_owner.then_some(())).await; \
               }",
     },
     Mutation {

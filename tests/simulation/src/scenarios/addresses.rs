@@ -29,14 +29,20 @@ pub(super) async fn run(world: World) {
         |members: &[usize]| members.iter().map(|member| (world.cluster.clone(), *member)).collect::<Vec<Backend>>();
     let settings = Settings { members: 1, ..world.cluster.settings().clone() };
     let learner = Cluster::start(Settings { is_learner: true, ..settings.clone() });
-    let stray = Cluster::start(Settings { id: 2, token: settings.token.filter(|_| random::happens(0.5)), ..settings });
-    while stray.change("news/", 0, false) < STRAY_REVISIONS {}
+    let stray = Cluster::start(Settings {
+        id: 2,
+        auth_token_ttl: settings.auth_token_ttl.filter(|_| random::happens(0.5)),
+        ..settings
+    });
+    while stray.put_or_delete_key("news/", 0, false) < STRAY_REVISIONS {}
     let backends_with = |bad: &Cluster, good: &[usize]| [ours(good), vec![(bad.clone(), 0)]].concat();
 
     // A client with a single address cannot detect a stray member when it starts, so the balancer has none yet. A
     // client with one address per member follows the majority.
-    world.balancers.set("lb", if random::happens(0.5) { with_bad(&learner, &[0, 1, 2]) } else { ours(&[0, 1, 2]) });
-    world.balancers.set("m0", if random::happens(0.5) { with_bad(&stray, &[]) } else { ours(&[0]) });
+    world
+        .balancers
+        .set("lb", if random::happens(0.5) { backends_with(&learner, &[0, 1, 2]) } else { ours(&[0, 1, 2]) });
+    world.balancers.set("m0", if random::happens(0.5) { backends_with(&stray, &[]) } else { ours(&[0]) });
     let configs = [world.with_user(ClientConfig::new(["lb.balanced:2379"])), world.config("named")];
     let (mut held, mut running) = (Vec::new(), JoinSet::new());
     for (name, config) in CLIENTS.into_iter().zip(configs) {
@@ -63,8 +69,8 @@ pub(super) async fn run(world: World) {
             kind => {
                 let bad = if kind == 3 { &learner } else { &stray };
                 trace!("{} takes the place of member 0 for {duration:.1?}", bad.describe(0));
-                world.balancers.set("lb", with_bad(bad, &[1, 2]));
-                world.balancers.set("m0", with_bad(bad, &[]));
+                world.balancers.set("lb", backends_with(bad, &[1, 2]));
+                world.balancers.set("m0", backends_with(bad, &[]));
                 reset_client_connections(&world.cluster, 0);
             }
         }
@@ -92,7 +98,7 @@ pub(super) async fn run(world: World) {
 }
 
 fn reset_client_connections(cluster: &Cluster, member: usize) {
-    CLIENTS.iter().for_each(|client| cluster.reset(client, member));
+    CLIENTS.iter().for_each(|client| cluster.reset_connections(client, member));
 }
 
 /// Reads and writes at random intervals. Calls may fail, but no response may come from the stray cluster.
@@ -114,7 +120,7 @@ async fn change_and_watch(world: World, client: Client, name: &'static str) {
     let mut watch = client.kv().watch(Range::prefix("news/")).expect("the client is open");
     loop {
         sleep(random::millis(2000..10_000)).await;
-        let revision = world.cluster.change("news/", 0, false);
+        let revision = world.cluster.put_or_delete_key("news/", 0, false);
         let reported = async {
             loop {
                 if let Ok(WatchUpdate::Changes { revision: at, .. } | WatchUpdate::Snapshot { revision: at, .. }) =

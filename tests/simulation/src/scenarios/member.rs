@@ -113,7 +113,7 @@ async fn check_watch(world: World, client: Client, name: &'static str, max_delay
     let mut watch = client.kv().watch(Range::prefix(prefix.as_str())).expect("the client is open");
     loop {
         sleep(random::millis(1..5000)).await;
-        let (revision, since) = (world.cluster.change(&prefix, 0, false), Instant::now());
+        let (revision, since) = (world.cluster.put_or_delete_key(&prefix, 0, false), Instant::now());
         let reported = async {
             loop {
                 match watch.next().await {

@@ -18,7 +18,7 @@ pub(super) async fn run(world: World) {
     let history = History::new(&world);
     let keys = random::number(1001..1200);
     for number in 0..keys {
-        world.cluster.change(PREFIX, number, false);
+        world.cluster.put_or_delete_key(PREFIX, number, false);
     }
     let client = world.client("reader").await;
     let changing = async {
@@ -26,7 +26,7 @@ pub(super) async fn run(world: World) {
             sleep(Duration::from_millis(1)).await;
             // Keys are sorted as strings, so key 0 is on the first page and key 999 on a later one.
             for number in [0, 999, random::number(0..keys)] {
-                world.cluster.change(PREFIX, number, random::happens(0.2));
+                world.cluster.put_or_delete_key(PREFIX, number, random::happens(0.2));
             }
             if random::happens(0.05) {
                 world.cluster.compact().await;

@@ -50,7 +50,7 @@ pub(super) async fn run(world: World) {
         }
     }
     sleep(outage).await;
-    world.cluster.slow(random::millis(1..20), Duration::from_secs(30));
+    world.cluster.slow_writes(random::millis(1..20), Duration::from_secs(30));
     let (before, since) = (log::requests(), Instant::now());
     // This allows for the election of a new leader, the client's longest backoff, and the writes themselves.
     let max_delay = Duration::from_secs(20) + Duration::from_millis(20) * 4 * instances as u32;
@@ -88,7 +88,7 @@ pub(super) async fn run(world: World) {
 
 /// Takes many locks at once while etcd is slow, as after an outage.
 async fn take_locks(world: &World, client: &Client, count: usize) {
-    world.cluster.slow(random::millis(1..20), Duration::from_secs(30));
+    world.cluster.slow_writes(random::millis(1..20), Duration::from_secs(30));
     let before = log::requests();
     let mut locking = JoinSet::new();
     for number in 0..count {

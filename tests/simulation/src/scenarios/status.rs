@@ -44,7 +44,7 @@ pub(super) async fn run(world: World) {
             let (duration, since) = (random::millis(2000..40_000), Instant::now());
             let all_silent = silence(&world, duration);
             sleep(random::millis(1..2000)).await;
-            world.cluster.change(PREFIX, random::number(0..3), false);
+            world.cluster.put_or_delete_key(PREFIX, random::number(0..3), false);
             if all_silent && duration > MAX_DISCONNECT_DELAY {
                 sleep(MAX_DISCONNECT_DELAY - since.elapsed()).await;
                 if idle.status().connected || watcher.status().connected {

@@ -34,7 +34,7 @@ pub(super) async fn run(world: World) {
         while Instant::now() < until {
             sleep(random::millis(1..3000)).await;
             for _ in 0..random::number(1..5) {
-                writer.cluster.change(PREFIX, random::number(0..6), random::happens(0.3));
+                writer.cluster.put_or_delete_key(PREFIX, random::number(0..6), random::happens(0.3));
             }
         }
     };

@@ -35,7 +35,7 @@ pub(super) async fn serve(
     if member.cluster.has_lost_leader(member.member) {
         return responses.finish(Err(rpc_error::NO_LEADER));
     }
-    let mut without_leader = pin!(member.cluster.without_leader(member.member));
+    let mut without_leader = pin!(member.cluster.wait_until_leaderless_timeout(member.member));
     let mut applied = member.cluster.applied(member.member);
     let mut watches: BTreeMap<i64, Watch> = BTreeMap::new();
     let ended = loop {

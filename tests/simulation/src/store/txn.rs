@@ -79,7 +79,7 @@ impl Store {
     /// Whether a condition holds for each key of its range. An absent key has 0 as its version, revisions and lease,
     /// and fails every comparison of values.
     fn holds(&self, compare: &PbCompare, revision: i64) -> bool {
-        let kvs: Vec<_> = self.within(&compare.key, &compare.range_end, revision).collect();
+        let kvs: Vec<_> = self.keys_in_range(&compare.key, &compare.range_end, revision).collect();
         match kvs.is_empty() {
             true => {
                 !matches!(compare.target_union, Some(PbTargetUnion::Value(_)))

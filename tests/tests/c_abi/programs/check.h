@@ -21,7 +21,7 @@
  * come without an error. */
 #define EXPECT(expected, call)                                                                                         \
     do {                                                                                                               \
-        gocore_etcd_error *err = (gocore_etcd_error *)&output_sentinel;                                                    \
+        gocore_etcd_error *err = (gocore_etcd_error *)&output_sentinel;                                                \
         gocore_etcd_status status = call;                                                                              \
         if (status != GOCORE_ETCD_STATUS_##expected) {                                                                 \
             fprintf(stderr, "%s:%d: %s: %s: %s\n", __FILE__, __LINE__, #call, gocore_etcd_status_text(status),         \
@@ -36,7 +36,7 @@
 /* Checks a status that is neither OK nor an error, such as NOT_ACQUIRED. */
 #define NO_ERROR(expected, call)                                                                                       \
     do {                                                                                                               \
-        gocore_etcd_error *err = (gocore_etcd_error *)&output_sentinel;                                                    \
+        gocore_etcd_error *err = (gocore_etcd_error *)&output_sentinel;                                                \
         CHECK(call == GOCORE_ETCD_STATUS_##expected);                                                                  \
         CHECK(err == NULL);                                                                                            \
     } while (0)
@@ -44,7 +44,7 @@
 /* Checks that a call is refused, with a message that names the argument. */
 #define REFUSED(argument, call)                                                                                        \
     do {                                                                                                               \
-        gocore_etcd_error *err = (gocore_etcd_error *)&output_sentinel;                                                    \
+        gocore_etcd_error *err = (gocore_etcd_error *)&output_sentinel;                                                \
         gocore_etcd_status status = call;                                                                              \
         CHECK(status == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);                                                          \
         CHECK(err != NULL);                                                                                            \

@@ -15,7 +15,7 @@
 /* Fails if the call returns INTERNAL or refuses an argument. If `any` is set, it may refuse arguments. */
 #define ACCEPTED(any, call)                                                                                            \
     do {                                                                                                               \
-        gocore_etcd_error *err = (gocore_etcd_error *)&output_sentinel;                                                    \
+        gocore_etcd_error *err = (gocore_etcd_error *)&output_sentinel;                                                \
         gocore_etcd_status status = call;                                                                              \
         if (status == GOCORE_ETCD_STATUS_INTERNAL ||                                                                   \
             (!any && (status == GOCORE_ETCD_STATUS_INVALID_ARGUMENT || status == GOCORE_ETCD_STATUS_UNSUPPORTED))) {    \

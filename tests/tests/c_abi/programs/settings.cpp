@@ -128,6 +128,15 @@ static void only_load_is_required()
     CHECK(thrown_by([&] { source.save("{}"); }) == GOCORE_ETCD_STATUS_READ_ONLY);
 }
 
+static void a_failed_lookup_in_load_does_not_mean_that_nothing_is_stored()
+{
+    struct WithoutToken : etcd::CustomSource {
+        std::string load(etcd::Error &) override { return etcd::ConfigSnapshot::parse("{}").get<std::string>("token"); }
+    };
+    const auto manager = manager_of(etcd::ConfigSource::custom(std::make_shared<WithoutToken>()));
+    CHECK(thrown_by([&] { manager.read(); }) == GOCORE_ETCD_STATUS_UNAVAILABLE);
+}
+
 static void an_exception_in_a_change_handler_is_an_error()
 {
     const auto manager = manager_of(etcd::ConfigSource::custom(std::make_shared<Store>(R"({"debug": true})")));
@@ -146,6 +155,7 @@ int main(int, char **argv)
     flags_override_and_are_not_stored();
     a_custom_source_is_followed_through_an_outage_and_destroyed();
     only_load_is_required();
+    a_failed_lookup_in_load_does_not_mean_that_nothing_is_stored();
     an_exception_in_a_change_handler_is_an_error();
     const auto client = etcd::Client::connect(config_of(argv));
     CHECK(client.is_connected());
