@@ -122,7 +122,7 @@ pub fn checked_publication_update(
     publication.start_update(value)
 }
 
-/// [`Publication::pause`] or [`Publication::resume`], as [`start_pause`].
+/// [`Publication::pause`] or [`Publication::resume`], as [`start_set_paused`].
 pub fn start_publication_pause(
     publication: &Publication,
     is_paused: bool,

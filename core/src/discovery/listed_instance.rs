@@ -91,8 +91,8 @@ impl Health {
         self.failures.load(Ordering::SeqCst)
     }
 
-    /// [`Health::recovered`] for a call that began after this many failures. It has no effect if there was another
-    /// failure since: the call may have had its response before that.
+    /// [`Health::record_recovery`] for a call that began after this many failures. It has no effect if there was
+    /// another failure since: the call may have had its response before that.
     pub(super) fn succeeded(&self, failures: u64) -> bool {
         let retry_at = self.retry_at.load(Ordering::SeqCst);
         retry_at != 0

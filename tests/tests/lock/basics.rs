@@ -1,4 +1,5 @@
-//! Locks and elections while nothing fails. `for_both` runs a test for each `Kind`: a lock and an election.
+//! Locks and elections while nothing fails. `for_lock_and_election` runs a test for each `Kind`: a lock and an
+//! election.
 
 use std::time::{Duration, Instant};
 

@@ -121,8 +121,8 @@ impl FileWatch {
 }
 
 impl SourceWatch for FileWatch {
-    /// If the future is dropped while it reads the file, the next call waits for the same result, because `due` has
-    /// already passed.
+    /// If the future is dropped while it reads the file, the next call waits for the same result, because
+    /// `next_read_at` has already passed.
     fn next(&mut self) -> BoxFuture<'_, Result<ConfigChange>> {
         async {
             loop {

@@ -19,7 +19,7 @@ fn the_model_responds_like_etcd() {
 #[test]
 fn the_model_responds_like_etcd_with_authentication() {
     let settings =
-        Settings { token: Some(Duration::from_secs(1)), permitted_prefix: "/go-core/", ..Settings::default() };
+        Settings { auth_token_ttl: Some(Duration::from_secs(1)), permitted_prefix: "/go-core/", ..Settings::default() };
     let responses = collect_responses(settings, |world| async move {
         let worker = world.client("alice").await;
         let anonymous = Client::connect(world.config_without_user("nobody").lazy(true)).await.expect("it is lazy");
