@@ -36,7 +36,7 @@ class SingleEvent(EventSource[E]):
 
     def __init__(self, call: Call[E]) -> None:
         self._op = call.op
-        self._finish = call.finish
+        self._convert_result = call.finish
         # Not kept after the start: it refers to a lock, for example, which is released when nothing refers to it.
         self._call: Call[E] | None = call
         self._answer: Answer | None = None
@@ -46,7 +46,7 @@ class SingleEvent(EventSource[E]):
         answer, self._answer = self._answer, None
         if answer is None:
             raise self._closed_error()
-        return convert_answer(self._finish, answer)
+        return convert_answer(self._convert_result, answer)
 
     def fill(self, most: int = BATCH_SIZE) -> bool:  # noqa: ARG002
         """Return False: there are no further events to fetch."""

@@ -23,13 +23,13 @@ impl Store {
         })
     }
 
-    /// Runs a transaction. One that only reads sees the store at the revision `now`.
-    pub(crate) fn txn(&mut self, request: &PbTxnRequest, now: i64) -> Result<PbTxnResponse, RpcError> {
+    /// Runs a transaction. One that only reads sees the store at `read_revision`.
+    pub(crate) fn txn(&mut self, request: &PbTxnRequest, read_revision: i64) -> Result<PbTxnResponse, RpcError> {
         check_size(request, MAX_OPERATIONS)?;
         check_keys(&request.success)?;
         check_keys(&request.failure)?;
         if !Self::writes(request) {
-            return self.run(request, now);
+            return self.run(request, read_revision);
         }
         self.check_chosen_branches(request)?;
         self.commit(|store, revision| store.run(request, revision))

@@ -1,7 +1,7 @@
 /* The configuration manager over the C interface: its settings, the validator, and the callbacks for changes. */
 #include "configuring.h"
 
-/* The calls of the validator, of callbacks for changes and for errors, and of those with results. */
+/* The calls of the validator, of callbacks for changes and for errors, and of the completion callbacks of _async calls. */
 static struct record validated, changed, failed, done;
 
 /* Refuses port 0. */
@@ -268,17 +268,17 @@ static void test_free_inside_a_callback(void)
     remove_directory(directory, "app");
 }
 
-static int changing;
+static int slow_update_is_running;
 
 /* Ends a little later than the update, which has a timeout. */
 static void slow_update(void *user_data, const char *json, gocore_etcd_config_draft *draft)
 {
     (void)json;
     (void)draft;
-    __atomic_store_n(&changing, 1, __ATOMIC_SEQ_CST);
+    __atomic_store_n(&slow_update_is_running, 1, __ATOMIC_SEQ_CST);
     wait_for_calls(user_data, 1);
     usleep(100000);
-    __atomic_store_n(&changing, 0, __ATOMIC_SEQ_CST);
+    __atomic_store_n(&slow_update_is_running, 0, __ATOMIC_SEQ_CST);
 }
 
 /* Closing the client of a manager's source ends its subscriptions. It also waits for a function that changes the
@@ -298,9 +298,9 @@ static void test_close(char **argv)
     subscription = subscribe_to_changes(manager);
     EXPECT(OK, gocore_etcd_config_manager_update_async(manager, slow_update, 300, on_done, &done, on_free, &err));
     wait_for_calls(&done, 1);
-    CHECK(__atomic_load_n(&changing, __ATOMIC_SEQ_CST));
+    CHECK(__atomic_load_n(&slow_update_is_running, __ATOMIC_SEQ_CST));
     EXPECT(OK, gocore_etcd_client_close(client, 0, &err));
-    CHECK(!__atomic_load_n(&changing, __ATOMIC_SEQ_CST) && changed.freed == 1);
+    CHECK(!__atomic_load_n(&slow_update_is_running, __ATOMIC_SEQ_CST) && changed.freed == 1);
     wait_for_result(&done, GOCORE_ETCD_STATUS_DEADLINE_EXCEEDED);
     EXPECT(CLOSED, gocore_etcd_config_manager_read(manager, 0, &err));
     gocore_etcd_subscription_free(subscription);

@@ -46,6 +46,7 @@ static void test_campaign(etcd::Client &client)
 {
     LeaderRecorder seen;
     const auto observing = client.observe("cpp/lead", seen.handler());
+    // is_current(): the observer is connected and receives changes as they happen.
     CHECK(!seen.nth(0) && !client.leader("cpp/lead") && observing.is_current());
     auto one = client.campaign("cpp/lead", "one");
     CHECK(one.is_leader() && one.token() > 0 && one.key() == "/go-core/elections/cpp/lead" && one.identity() == "one");
@@ -189,7 +190,7 @@ static void test_run_as_leader(etcd::Client &client)
     std::atomic<int64_t> last_token{0}, stopped_token{0};
     const auto captured = std::make_shared<int>(7);
     {
-        const auto start = [&, captured](const etcd::Leadership &leadership) {
+        const auto work = [&, captured](const etcd::Leadership &leadership) {
             CHECK(running_works++ == 0 && leadership.token() > last_token && leadership.is_leader());
             last_token = leadership.token();
             leadership.put("/cpp/worked", "v");
@@ -201,7 +202,7 @@ static void test_run_as_leader(etcd::Client &client)
             throw std::runtime_error("stopped");
             return etcd::Run::done;
         };
-        const auto run = client.run_as_leader("cpp/work", "works", {}, start, [&](int64_t token) {
+        const auto run = client.run_as_leader("cpp/work", "works", {}, work, [&](int64_t token) {
             stopped_token = token;
             stopped.add();
         });
@@ -230,7 +231,7 @@ static void test_run_as_leader(etcd::Client &client)
 static void destroying_within_work(etcd::Client &client)
 {
     Counter worked;
-    const auto start = [&](const etcd::Leadership &) {
+    const auto work = [&](const etcd::Leadership &) {
         Counter began;
         std::atomic<bool> ended{false};
         {
@@ -247,7 +248,7 @@ static void destroying_within_work(etcd::Client &client)
         worked.add();
         return etcd::Run::done;
     };
-    const auto run = client.run_as_leader("cpp/without", "works", {}, start, [](int64_t) {});
+    const auto run = client.run_as_leader("cpp/without", "works", {}, work, [](int64_t) {});
     worked.wait_until(1);
 }
 

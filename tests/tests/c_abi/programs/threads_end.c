@@ -64,6 +64,7 @@ static void test_close_ends_threads(char **argv, int32_t callbacks)
     EXPECT(OK, gocore_etcd_kv_put(client, "/ends", 5, "", 0, NULL, 0, NULL, &err));
     EXPECT(OK, gocore_etcd_client_close(other, 0, &err));
     CHECK(thread_count() > 1);
+    /* finish closes the client and, in dispatch mode, runs its remaining callbacks. */
     EXPECT(OK, gocore_etcd_client_finish(client, 0, &err));
     CHECK(only_main_thread_left());
     /* Calls still answer, and closing again leaves no thread either. */
