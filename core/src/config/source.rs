@@ -98,11 +98,11 @@ pub trait Source: Send + Sync {
         let _ = revision;
     }
 
-    /// The document that was approved last, also before a restart, with its age. None once the store has answered,
-    /// unless `after_an_answer` allows it.
+    /// The document that was approved last, also before a restart, with its age. None once the store (such as etcd) has
+    /// answered a request, unless `even_if_store_answered` is set.
     #[doc(hidden)]
-    fn last_accepted(&self, after_an_answer: bool) -> BoxFuture<'_, Option<Document>> {
-        let _ = after_an_answer;
+    fn last_accepted(&self, even_if_store_answered: bool) -> BoxFuture<'_, Option<Document>> {
+        let _ = even_if_store_answered;
         async { None }.boxed()
     }
 

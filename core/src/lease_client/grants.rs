@@ -178,8 +178,8 @@ impl LeaseClient {
         self.0.tasks.spawn_cleanup(async move { leases.end(&lease, why).await });
     }
 
-    /// Retries for as long as etcd is unavailable: after a change of its leader, it extends all leases by their TTL. If
-    /// etcd refuses the request, this retries for one TTL. The lease is not renewed, so it has expired by then.
+    /// Retries for as long as etcd is unavailable: after a change of its leader, etcd extends all leases by their TTL.
+    /// If etcd refuses the request, this retries for one TTL. The lease is not renewed, so it has expired by then.
     /// `awaited` says whether a caller waits for the result.
     async fn revoke(&self, id: i64, ttl: Duration, awaited: bool) {
         let kv_client = self.0.kv_client.clone().with_op("lease.revoke").for_cleanup();

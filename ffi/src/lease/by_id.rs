@@ -366,6 +366,7 @@ pub extern "C" fn gocore_etcd_lease_info_key(
     index: usize,
     len: *mut usize,
 ) -> *const u8 {
+    // Sets `*len` to 0, for the case that there is no such key.
     OutValue::new(len);
     getter(info, ptr::null(), |info| info.0.keys.get(index).map_or(ptr::null(), |key| borrowed_bytes(key, len)))
 }

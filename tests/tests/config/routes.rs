@@ -28,9 +28,9 @@ async fn read(source: impl Source + 'static) -> AppConfig {
     let optional = Some([("a".to_owned(), "default".to_owned())].into());
     let (one, list, map, items, any, sites) = Default::default();
     let manager = Manager::new("app", AppConfig { one, list, map, items, optional, any, sites }).source(source);
-    let program = manager.read().await.expect("the program reads it");
+    let config = manager.read().await.expect("the program reads it");
     drop(manager);
-    std::sync::Arc::into_inner(program).expect("the only one")
+    std::sync::Arc::into_inner(config).expect("the only one")
 }
 
 fn any_scalar() -> impl Strategy<Value = String> {
@@ -104,7 +104,7 @@ async fn whatever_route_a_file_takes_a_program_reads_the_same_values() {
 }
 
 #[tokio::test]
-async fn a_change_of_the_spelling_alone_is_saved_and_plain_values_keep_the_stored_one() {
+async fn a_change_of_the_spelling_alone_is_saved_and_values_without_yaml_text_keep_the_stored_spelling() {
     let (_server, client, etcd) = server_with_source().await;
     let folder = tempfile::tempdir().unwrap();
     let (file, path) = (FileSource::new(folder.path(), "app").unwrap(), folder.path().join("app.yaml"));

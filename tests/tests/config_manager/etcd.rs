@@ -166,7 +166,7 @@ async fn a_manager_that_starts_while_etcd_is_unavailable_follows_it_later() {
     let reported = HandlerCalls::of(&manager);
     let error = manager.start_watch().await.expect_err("etcd is unavailable");
     assert!(error.is_retryable() && error.to_string().contains("call start_watch again"), "{error}");
-    // `age` is for how long there may have been a newer configuration. None: nothing was read yet.
+    // `age` says for how long the configuration may have been out of date. None: nothing was read yet.
     assert_eq!((manager.age(), manager.get().server.port), (None, 80));
     assert!(manager.last_error().is_some());
     proxy.pass();

@@ -7,7 +7,7 @@ use gocore_etcd_tests::{Server, documents};
 
 use crate::run_checked;
 
-/// The keys that the programs leave in etcd, one for most of them.
+/// The keys that the programs leave in etcd. Most programs write one of these.
 const WRITTEN: [&str; 4] = [
     "/apps/billing/cleanup/last",
     "/go-core/cleanup/last-run",

@@ -19,7 +19,7 @@ use super::worker::Worker;
 /// The measurements of one operation.
 pub(crate) struct Table {
     work: &'static str,
-    /// The name and the samples of each compared implementation.
+    /// The name and the samples of each side, which is one of the compared implementations.
     sides: Vec<(&'static str, Samples)>,
     targets: Vec<Target>,
 }
@@ -68,12 +68,12 @@ fn outside_runtime<T: Send>(work: impl FnOnce() -> T + Send) -> T {
     std::thread::scope(|scope| scope.spawn(work).join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
 }
 
-/// The running processes that perform the operations in other languages. `peers` use the other Python packages.
+/// The running processes that perform the operations in other languages. `other_packages` are other Python clients.
 struct Workers {
     c: Worker,
     python: Worker,
     asyncio: Worker,
-    peers: Vec<Worker>,
+    other_packages: Vec<Worker>,
 }
 
 impl Workers {
@@ -90,13 +90,13 @@ impl Workers {
             c: start("C", build::c()?, &[])?,
             python: start("Python", build::python_worker(&python, "worker.py"), &[])?,
             asyncio: start("asyncio", build::python_worker(&python, "worker_async.py"), &[])?,
-            peers: OTHER_PYTHON_CLIENTS.iter().map(peer).collect::<Result<_, _>>()?,
+            other_packages: OTHER_PYTHON_CLIENTS.iter().map(peer).collect::<Result<_, _>>()?,
         })
     }
 
-    /// The workers of our languages, and those of the other packages in `peers`.
-    fn all(&mut self, peers: &'static [&'static str]) -> impl Iterator<Item = &mut Worker> {
-        let others = self.peers.iter_mut().filter(|peer| peers.contains(&peer.name()));
+    /// The workers of our languages, and those of the other Python packages that are named in `packages`.
+    fn all(&mut self, packages: &'static [&'static str]) -> impl Iterator<Item = &mut Worker> {
+        let others = self.other_packages.iter_mut().filter(|worker| packages.contains(&worker.name()));
         [&mut self.c, &mut self.python, &mut self.asyncio].into_iter().chain(others)
     }
 }
@@ -110,12 +110,12 @@ pub(crate) async fn measure(endpoint: &str, ours: &Client, plain: &PlainClient, 
     let mut workers = Workers::start(endpoint)?;
     let multi_thread = MultiThreadClient::connect(endpoint)?;
     let mut tables = Vec::new();
-    for (what, peers) in OPERATIONS {
+    for (what, packages) in OPERATIONS {
         let mut sides = vec![("Rust", rust_work(what, ours))];
         if what == "get" {
             sides.push((TOKIO_MAIN, Box::new(&multi_thread)));
         }
-        for worker in workers.all(peers) {
+        for worker in workers.all(packages) {
             sides.push((worker.name(), Box::new(worker.work(what))));
         }
         tables.push(Table::of(what, time, sides).await?);
