@@ -1,7 +1,7 @@
 /* The configuration manager over the C interface: its settings, the validator, and the callbacks for changes. */
 #include "configuring.h"
 
-/* The calls of the validator, of callbacks for changes and for errors, and of the completion callbacks of _async calls. */
+/* The calls of the validator, of callbacks for changes and for errors, and of completion callbacks. */
 static struct record validated, changed, failed, done;
 
 /* Refuses port 0. */
