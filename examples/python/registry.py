@@ -32,7 +32,7 @@ def main() -> None:
                     break
                 case _:
                     print(f"not for now: {state}", flush=True)
-        # With the timeout, the program exits in time without etcd: 10 s after SIGTERM, containers are killed.
+        # With the timeout, the program exits in time even if etcd is down: containers are killed 10 s after SIGTERM.
         try:
             client.close(timeout=4)
             print("deregistered")

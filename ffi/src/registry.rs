@@ -124,7 +124,7 @@ impl Options {
             must_be_zero(op, "options.reserved", given.reserved)?;
             must_be_zero(op, "options.reserved_2", given.reserved_2)?;
             must_be_zero(op, "options.reserved_3", given.reserved_3)?;
-            let configure = check_settings(op, &given)?;
+            let configure = read_health_check_settings(op, &given)?;
             if let Some(function) = given.check {
                 let (core_check, requests) = health_check();
                 (check, callback) = (Some(configure(core_check)), Some((function, requests)));
@@ -164,7 +164,7 @@ impl Options {
 }
 
 /// Returns a function that applies the settings that are not 0 to a check.
-fn check_settings(
+fn read_health_check_settings(
     op: &'static str,
     given: &gocore_etcd_register_options,
 ) -> Result<impl FnOnce(HealthCheck) -> HealthCheck + use<>> {

@@ -84,7 +84,7 @@ Error catch_as_error([[maybe_unused]] gocore_etcd_status status, [[maybe_unused]
                      Call &&call) noexcept
 {
 #if GOCORE_ETCD_HAS_EXCEPTIONS
-    Error error = out_of_memory(false);
+    Error error = out_of_memory(/*maybe_applied=*/false);
     const auto describe = [&](const char *what) {
         try_allocating([&] { error = Error(status, std::string(name) + " threw: " + what); });
     };

@@ -267,16 +267,16 @@ impl Cluster {
     /// Drops all traffic between a member and the others. Clients can still connect to it.
     pub fn isolate(&self, i: usize) {
         self.members[i].peer_proxy.black_hole();
-        self.mute(i, true);
+        self.drop_traffic_from(i, true);
     }
 
     /// Ends [`isolate`](Cluster::isolate).
     pub fn heal(&self, i: usize) {
         self.members[i].connect_peers();
-        self.mute(i, false);
+        self.drop_traffic_from(i, false);
     }
 
-    fn mute(&self, source: usize, muted: bool) {
+    fn drop_traffic_from(&self, source: usize, muted: bool) {
         for (_, member) in self.members.iter().enumerate().filter(|(other, _)| *other != source) {
             member.peer_proxy.mute(source, muted);
         }

@@ -55,7 +55,7 @@ struct Progress {
     next: Option<Step>,
     is_running: bool,
     /// Whether this client has written or removed the file, or is about to.
-    is_changed: bool,
+    has_changed_file: bool,
     /// Whether the last write failed, which is logged once.
     has_failed: bool,
 }
@@ -101,7 +101,7 @@ impl Writer {
         let copy = snapshot.clone();
         let state = LazySnapshot::new(copy.kvs.is_empty(), move || copy.clone());
         let mut progress = locked(&self.progress);
-        if !progress.is_changed {
+        if !progress.has_changed_file {
             progress.content =
                 Some(Content { state, stamp: None, age_then: age, known_at: SuspendAwareInstant::now() });
         }
@@ -142,11 +142,11 @@ impl Writer {
 
     /// Blocks on disk I/O.
     pub(super) fn write_if_missing(self: &Arc<Self>) {
-        let is_expected = |progress: &Progress| progress.content.is_some() && progress.next.is_none();
-        let expected = is_expected(&locked(&self.progress));
-        if expected && self.file.is_missing() {
+        let should_exist = |progress: &Progress| progress.content.is_some() && progress.next.is_none();
+        let file_should_exist = should_exist(&locked(&self.progress));
+        if file_should_exist && self.file.is_missing() {
             let mut progress = locked(&self.progress);
-            if is_expected(&progress) {
+            if should_exist(&progress) {
                 // Writes the file if it is still missing then.
                 self.schedule(&mut progress, Step::Touch);
             }
@@ -155,7 +155,7 @@ impl Writer {
 
     fn schedule(self: &Arc<Self>, progress: &mut Progress, step: Step) {
         progress.next = progress.next.max(Some(step));
-        progress.is_changed = true;
+        progress.has_changed_file = true;
         if !std::mem::replace(&mut progress.is_running, true) {
             self.tasks.spawn_cleanup(Arc::clone(self).run());
         }

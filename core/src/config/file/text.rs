@@ -138,9 +138,9 @@ fn from_utf8(bytes: &[u8], has_byte_order_mark: bool) -> Result<FileText, YamlEr
 /// Decodes the first byte of `rest`, if it is a letter in all Latin code pages and a Latin letter follows it. Otherwise
 /// it could be a Cyrillic or Greek letter, or half of a Chinese character.
 fn latin_letter(rest: &[u8]) -> Option<char> {
-    let same = |byte: &u8| COMMON_LETTERS.iter().find(|(known, _)| known == byte).map(|(_, letter)| *letter);
-    let first = same(rest.first()?)?;
-    let after = rest.iter().find(|byte| same(byte).is_none())?;
+    let common_letter = |byte: &u8| COMMON_LETTERS.iter().find(|(known, _)| known == byte).map(|(_, letter)| *letter);
+    let first = common_letter(rest.first()?)?;
+    let after = rest.iter().find(|byte| common_letter(byte).is_none())?;
     after.is_ascii_alphabetic().then_some(first)
 }
 
@@ -169,11 +169,11 @@ impl FileText {
             Encoding::Utf8 | Encoding::CodePage => {
                 let mut bytes = Vec::with_capacity(text.len() + 3);
                 for c in chars {
-                    let same = || COMMON_LETTERS.iter().find(|(_, letter)| *letter == c).map(|(byte, _)| *byte);
+                    let common_byte = || COMMON_LETTERS.iter().find(|(_, letter)| *letter == c).map(|(byte, _)| *byte);
                     match self.unreadable_byte(c) {
                         Some(UnreadableByte { byte, .. }) => bytes.push(*byte),
                         None if c.is_ascii() => bytes.push(c as u8),
-                        None if self.encoding == Encoding::CodePage => bytes.push(same()?),
+                        None if self.encoding == Encoding::CodePage => bytes.push(common_byte()?),
                         None => bytes.extend(c.encode_utf8(&mut [0; 4]).bytes()),
                     }
                 }

@@ -5,6 +5,7 @@ fn document(yaml: &str) -> RawMap {
     (*Document::from_yaml(yaml).unwrap().raw()).clone()
 }
 
+/// A number that keeps its written form, `07`.
 fn raw_07() -> RawValue {
     document("v: 07").entries["v"].clone()
 }

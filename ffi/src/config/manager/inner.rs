@@ -220,7 +220,8 @@ impl ManagerInner {
         }
     }
 
-    /// Stores `document`, which was made from `snapshot`. For `is_strict`, see [`Engine::write_to`].
+    /// Stores `document`, which was made from `snapshot`. With `is_strict`, it is also a conflict if another client has
+    /// stored the same new value; see [`Engine::write_to`].
     fn write_to(
         &self,
         op: &'static str,
@@ -242,7 +243,8 @@ impl ManagerInner {
         self.validate_and_apply(op, left, candidate).map_err(|error| mark_timed_out_write(error, left, &self.name))
     }
 
-    /// Validates a candidate and applies it.
+    /// Validates a candidate and applies it. If it is refused, tries the configuration that the program accepted before
+    /// its restart, if that is available.
     fn validate_and_apply(&self, op: &'static str, timeout: Timeout, candidate: Candidate<Json>) -> Result<()> {
         let merged = Json::from(json(candidate.document()));
         let checked = self.validator.check(&merged);
@@ -261,9 +263,9 @@ impl ManagerInner {
         self.validate_and_apply_async(candidate).await
     }
 
-    /// As [`ManagerInner::read_async`], before a watch. With `waits`, it waits until the base can be reached.
-    async fn read_to_watch_async(self: Arc<Self>, waits: bool) -> Result<()> {
-        let candidate = self.engine.read_to_watch(waits).await?;
+    /// As [`ManagerInner::read_async`], before a watch. With `retries`, it retries until the base can be reached.
+    async fn read_to_watch_async(self: Arc<Self>, retries: bool) -> Result<()> {
+        let candidate = self.engine.read_to_watch(retries).await?;
         self.validate_and_apply_async(candidate).await
     }
 

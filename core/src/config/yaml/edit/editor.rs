@@ -56,8 +56,8 @@ impl<'a> Editor<'a> {
         for (range, new) in &self.changes {
             edited.push_str(self.text.get(at..range.start)?);
             // The last line of the text may have no end.
-            let is_line = range.start == self.text.len() && new.ends_with('\n');
-            if is_line && !edited.is_empty() && !edited.ends_with('\n') {
+            let appends_line = range.start == self.text.len() && new.ends_with('\n');
+            if appends_line && !edited.is_empty() && !edited.ends_with('\n') {
                 edited.push_str(self.newline);
             }
             edited.push_str(&new.replace('\n', self.newline));
