@@ -39,7 +39,7 @@ inline Arguments parse_args(gocore_etcd_config_manager *manager, int argc, const
         std::vector<gocore_etcd_config_flag> c_flags;
         for (const Flag &flag : flags)
             c_flags.push_back({c_string(flag.path, message, error), c_string(flag.description, message, error),
-                               flag.secret, 0});
+                               flag.secret, /*reserved=*/0});
         // C changes the array, but not the strings.
         std::vector<char *> args;
         for (int n = 0; argv != nullptr && n < argc; ++n)

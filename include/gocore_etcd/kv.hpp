@@ -26,6 +26,7 @@ struct GetOptions {
     /// Lets any member answer, as Range::serializable. Set `revision` before calling it.
     GetOptions &serializable() noexcept
     {
+        // The flag is encoded in `revision`, because this struct must keep its size (ABI).
         revision = detail::serializable_marker + detail::c_revision(revision);
         return *this;
     }

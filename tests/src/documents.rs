@@ -62,8 +62,8 @@ pub fn blocks_of(document: &str, language: &str) -> Vec<Block> {
         }
         let mut words = info.split([' ', ',']);
         if words.next() == Some(language) {
-            let in_c = matches!(language, "c" | "cpp");
-            let runs = words.next() != Some("no_run") && (!in_c || code.contains("int main("));
+            let is_c_or_cpp = matches!(language, "c" | "cpp");
+            let runs = words.next() != Some("no_run") && (!is_c_or_cpp || code.contains("int main("));
             blocks.push(Block { path_and_line: place, code, runs });
         }
     }

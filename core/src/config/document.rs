@@ -25,7 +25,7 @@ pub struct Document {
     revision: i64,
     /// How the values were written, for documents from a source; None if `root` has all information.
     raw: Option<Arc<RawMap>>,
-    /// For how long there may have been a newer document when this one was read from a cache. None for any other.
+    /// For how long this document may have been out of date when it was read from a cache. None if it is not from one.
     age: Option<Duration>,
     warnings: Vec<String>,
 }
@@ -171,17 +171,17 @@ impl Document {
     /// Remembers the digits of the integers in `json` that have more than 64 bits, and so have become floats. The
     /// text of other scalars is not kept: a JSON library may have produced it, for values written in another way.
     fn with_long_integers_of(self, json: &str) -> Self {
-        fn forget_other_texts(value: &mut RawValue) {
+        fn keep_only_long_integer_texts(value: &mut RawValue) {
             match value {
                 _ if value.is_long_integer() => {}
                 RawValue::Scalar { text, .. } => *text = None,
-                RawValue::List(items) => items.iter_mut().for_each(forget_other_texts),
-                RawValue::Map(map) => map.entries.values_mut().for_each(forget_other_texts),
+                RawValue::List(items) => items.iter_mut().for_each(keep_only_long_integer_texts),
+                RawValue::Map(map) => map.entries.values_mut().for_each(keep_only_long_integer_texts),
                 RawValue::EnvVariable { .. } => {}
             }
         }
         let mut raw = (*self.with_texts_of_json(json).raw()).clone();
-        raw.entries.values_mut().for_each(forget_other_texts);
+        raw.entries.values_mut().for_each(keep_only_long_integer_texts);
         Self::from_raw(raw)
     }
 

@@ -16,7 +16,8 @@ pub(crate) enum LockMode {
     Exclusive,
     /// A reader. It waits for exclusive predecessors.
     Shared,
-    /// A permit of a semaphore. It waits for exclusive predecessors, and until fewer than this many others are left.
+    /// A permit of a semaphore. It waits for exclusive predecessors, and until fewer than this many predecessors of
+    /// any mode are left.
     Limited(u32),
 }
 

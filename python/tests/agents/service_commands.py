@@ -15,7 +15,7 @@ def emit_service_event(event):
 
 
 class Services:
-    """The commands. They yield their calls, as in ``agent.py``."""
+    """The commands. Each yields what a client call returns, and receives the result; the asyncio agent awaits it."""
 
     registration = None
     watching = None

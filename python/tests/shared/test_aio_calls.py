@@ -71,9 +71,9 @@ class RecordingInbox:
         self._inbox = inbox
         self.postponed = []
 
-    def post(self, operation, number, later):
-        self.postponed.append(later)
-        self._inbox.post(operation, number, later)
+    def post(self, operation, number, postpone):
+        self.postponed.append(postpone)
+        self._inbox.post(operation, number, postpone)
 
     def __getattr__(self, name):
         return getattr(self._inbox, name)

@@ -13,7 +13,7 @@ use tokio::time::timeout;
 
 pub(crate) use gocore_etcd_tests::fixtures::{WAIT_TIMEOUT, client, client_of};
 
-/// The id of the instance that ends a test.
+/// The id of the instance that is added after [`Churn`] has stopped. Its event marks the end of the changes.
 pub(crate) const END: &str = "zz-end";
 
 /// An instance. Its address distinguishes one write from another.

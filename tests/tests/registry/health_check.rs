@@ -13,6 +13,7 @@ use crate::fixtures::{
 };
 
 const INTERVAL: Duration = Duration::from_millis(1);
+const NO_LEASE: i64 = 0;
 
 /// The channel through which the test gives the result of one health check.
 type ResultSender = oneshot::Sender<std::result::Result<(), &'static str>>;
@@ -58,7 +59,7 @@ async fn an_instance_is_listed_from_its_first_passing_check_until_enough_have_fa
     first.send(Err("starting")).expect("in time");
     until_state(&registration, RegistrationState::Paused).await;
     next_check().await.send(Ok(())).expect("in time");
-    until_registered_with_other_lease(&etcd, "a:1", 0).await;
+    until_registered_with_other_lease(&etcd, "a:1", NO_LEASE).await;
 
     next_check().await.send(Err("busy")).expect("in time");
     let second = next_check().await;

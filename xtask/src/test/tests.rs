@@ -1,25 +1,29 @@
 use super::{command, summary};
 
+const TESTS_RAN: bool = true;
+const NO_TEST_RAN: bool = false;
+
 #[test]
 fn the_summary_names_what_was_not_run_once() {
-    assert_eq!(summary(&[], true, ""), "not run: nothing");
-    let text = summary(&[], true, "b: no g++\na: no cmake\nb: no g++\n");
+    assert_eq!(summary(&[], TESTS_RAN, ""), "not run: nothing");
+    let text = summary(&[], TESTS_RAN, "b: no g++\na: no cmake\nb: no g++\n");
     assert_eq!(text, "not run:\n  a (no cmake)\n  b (no g++)");
 }
 
 #[test]
 fn the_summary_is_short_however_much_was_not_run() {
     let skipped: String = (0..100).map(|n| format!("test {n:02}: takes long: run it with `--all`\n")).collect();
-    let text = summary(&[], true, &skipped);
+    let text = summary(&[], TESTS_RAN, &skipped);
     assert_eq!(text, "not run:\n  test 00, test 01, test 02, 97 more (takes long: run it with `--all`)");
 }
 
 #[test]
 fn the_summary_reports_a_partial_run_and_a_failed_build() {
     let args = ["--test", "lock"].map(str::to_owned);
-    assert_eq!(summary(&args, true, ""), "only the selected tests were run (--test lock); of those, not run: nothing");
+    let text = summary(&args, TESTS_RAN, "");
+    assert_eq!(text, "only the selected tests were run (--test lock); of those, not run: nothing");
     for args in [&args[..], &[]] {
-        assert_eq!(summary(args, false, ""), "no test was run");
+        assert_eq!(summary(args, NO_TEST_RAN, ""), "no test was run");
     }
 }
 

@@ -134,14 +134,14 @@ fn warn_of_unused(key: &str, map: &RawMap, names: &[&'static str]) {
 
 /// Whether the keys of a map continue the key of a structure: it has none of the fields, but the maps in it have. A
 /// structure whose fields are all unknown, because a newer program has stored them, is not taken apart.
-fn is_above_structures(map: &RawMap, fields: &[&'static str]) -> bool {
+fn only_wraps_structures(map: &RawMap, fields: &[&'static str]) -> bool {
     let is_set = |value: &&RawValue| match value {
         RawValue::Scalar { value, .. } => !value.is_null(),
         RawValue::Map(map) => !map.entries.is_empty(),
         RawValue::List(_) | RawValue::EnvVariable { .. } => true,
     };
     let is_structure = |value: &RawValue| match value {
-        RawValue::Map(map) => has_one_of(fields, map) || is_above_structures(map, fields),
+        RawValue::Map(map) => has_one_of(fields, map) || only_wraps_structures(map, fields),
         _ => false,
     };
     let mut values = map.entries.values().filter(is_set).peekable();
@@ -188,7 +188,7 @@ impl<'de> Deserializer<'de> for Branch<'_, 'de> {
         visitor: V,
     ) -> Result<V::Value, Mismatch> {
         let Branch { map, key, entries } = self;
-        let value = Branch { map, key: &mut *key, entries }.first_value(|map| is_above_structures(map, fields));
+        let value = Branch { map, key: &mut *key, entries }.first_value(|map| only_wraps_structures(map, fields));
         if let Kind::Map(map) = value.kind {
             warn_of_unused(key, map, fields);
         }

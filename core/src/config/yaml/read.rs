@@ -173,9 +173,9 @@ impl Reader<'_> {
             Event::Anchor(_, name) => {
                 dialect::check_anchor(&name).map_err(|what| error_position.error(what))?;
                 if let Some(node) = self.nodes.last_mut() {
-                    let is_written = node.start < node.end;
+                    let has_text = node.start < node.end;
                     node.end = node.end.max(end);
-                    node.start = if is_written { node.start } else { node.end };
+                    node.start = if has_text { node.start } else { node.end };
                     self.anchor_positions.insert(self.nodes.len() - 1, start);
                 }
             }

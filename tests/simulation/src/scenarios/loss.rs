@@ -17,8 +17,8 @@ pub(super) async fn run(world: World) {
     let exclusion = Exclusion::new(&world);
     let ttl = Duration::from_secs(random::number(2..11) as u64);
     let (alice, bob) = (world.client("alice").await, world.client("bob").await);
-    let owned = Arc::new(alice.lock("x", ttl).await.expect("etcd is healthy"));
-    exclusion.record_owner("alice", &owned);
+    let alices_lock = Arc::new(alice.lock("x", ttl).await.expect("etcd is healthy"));
+    exclusion.record_owner("alice", &alices_lock);
     let bobs_wait = tokio::spawn(async move {
         loop {
             // The call fails if bob was suspended too and has lost his place in the queue.
@@ -51,7 +51,7 @@ pub(super) async fn run(world: World) {
             world.process("alice").freeze(outage).await;
         }
         // No other task has run since the outage, so `is_held` must detect the loss from the clock alone.
-        if owned.is_held() {
+        if alices_lock.is_held() {
             report_violation(
                 "alice did not run for longer than the TTL, and still believes that she owns x".to_owned(),
             );
@@ -61,7 +61,7 @@ pub(super) async fn run(world: World) {
     }
     let (next, bob) = bobs_wait.await.expect("no panic");
     exclusion.record_owner("bob", &Arc::new(next));
-    drop(owned);
+    drop(alices_lock);
     sleep(ttl).await;
     // Errors only say that etcd was unavailable.
     let _ = tokio::join!(alice.close(), bob.close());

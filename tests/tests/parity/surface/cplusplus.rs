@@ -10,6 +10,7 @@ pub(crate) fn functions() -> BTreeSet<String> {
     for file in files(&workspace_path("include/gocore_etcd"), "hpp") {
         found.extend(functions_in(&read(&file)));
     }
+    // `Losable` is the C++ base class of everything that a client holds and can lose.
     let inherited = |function: String| match function.strip_prefix("Losable::") {
         Some(name) => ["Lock", "Leadership", "Lease"].map(|class| format!("{class}::{name}")).to_vec(),
         None => vec![function],
