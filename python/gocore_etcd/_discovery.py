@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class Problem:
-    """An entry below a service that is not a valid instance."""
+    """An entry under a service's key prefix that is not a valid instance."""
 
     key: str
     """Its key in etcd."""

@@ -43,7 +43,7 @@ impl RoundRobin {
             if last.len() > MAX_POSITIONS {
                 last.clear();
             }
-            let next = last.entry(set.wrapping_add(address(self)));
+            let next = last.entry(set.wrapping_add(memory_address(self)));
             *next.and_modify(|position| *position = position.wrapping_add(1)).or_insert_with(begin)
         });
         // The thread-local is unavailable only in a thread that is exiting.
@@ -51,7 +51,7 @@ impl RoundRobin {
     }
 }
 
-fn address<T>(of: &T) -> u64 {
+fn memory_address<T>(of: &T) -> u64 {
     std::ptr::from_ref(of) as u64
 }
 
@@ -59,8 +59,9 @@ fn address<T>(of: &T) -> u64 {
 /// filters could get the same instance of each every time.
 pub(super) fn set_id<'a>(candidates: impl Iterator<Item = &'a ListedInstance>) -> u64 {
     candidates.fold(0, |set: u64, instance| {
+        // An instance is identified by the memory address of its shared health state.
         // Without the shift, two sets whose memory addresses have the same sum would get the same number.
-        let mixed = address(&**instance.health()).wrapping_mul(GOLDEN_RATIO);
+        let mixed = memory_address(&**instance.health()).wrapping_mul(GOLDEN_RATIO);
         set.wrapping_add(mixed ^ (mixed >> 32))
     })
 }

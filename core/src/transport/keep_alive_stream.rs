@@ -31,7 +31,7 @@ use crate::wire::{LeaseKeepAliveRequest, LeaseKeepAliveResponse};
 const OP: &str = "lease.keep_alive";
 
 /// How many requests are queued until the connection takes them. When the queue is full, senders wait.
-const WAITING_REQUESTS: usize = 1024;
+const MAX_QUEUED_REQUESTS: usize = 1024;
 
 /// The remaining TTL of a lease, in seconds. Zero means that the lease no longer exists.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -45,7 +45,7 @@ type Responses = Streaming<LeaseKeepAliveResponse>;
 enum State {
     Opening(Pin<Box<dyn Future<Output = Result<Response<Responses>, Status>> + Send>>),
     Open(Box<Responses>),
-    Over,
+    Ended,
 }
 
 /// One stream. Dropping it ends the stream, even while clones of `requests` exist.
@@ -69,10 +69,10 @@ impl Transport {
     /// # Cancel safety
     /// Dropping the future ends the stream.
     pub(crate) async fn keep_alive(&self, deadline: Deadline) -> Result<KeepAlive> {
-        let (requests, ids) = mpsc::channel(WAITING_REQUESTS);
-        let (on_wire, mut is_on_wire) = oneshot::channel();
+        let (requests, ids) = mpsc::channel(MAX_QUEUED_REQUESTS);
+        let (accepted_tx, mut accepted_rx) = oneshot::channel();
         let end = CancellationToken::new();
-        let body = Ids { ids, on_wire: Some(on_wire), end: Box::pin(end.clone().cancelled_owned()) };
+        let body = Ids { ids, accepted_tx: Some(accepted_tx), end: Box::pin(end.clone().cancelled_owned()) };
         let attempt = Arc::<Attempt>::default();
         let router = self.router();
         let opening = Box::pin(open(Arc::clone(&router), Arc::clone(&attempt), body));
@@ -83,7 +83,7 @@ impl Transport {
             tokio::select! {
                 biased;
                 opened = stream.open() => opened,
-                _ = &mut is_on_wire => Ok(()),
+                _ = &mut accepted_rx => Ok(()),
             }
         };
         let accepted = deadline.limit(accepted).await;
@@ -112,7 +112,7 @@ impl KeepAlive {
                 Ok(Some(KeepAliveResponse { id, ttl }))
             }
             Ok(None) => {
-                self.state = State::Over;
+                self.state = State::Ended;
                 Ok(None)
             }
             Err(status) => Err(self.failed(status)),
@@ -149,7 +149,7 @@ impl KeepAlive {
     }
 
     fn failed(&mut self, status: Status) -> Error {
-        self.state = State::Over;
+        self.state = State::Ended;
         error_class::into_error(OP, &[], &status)
     }
 }
@@ -175,7 +175,7 @@ async fn open(router: Arc<Router>, attempt: Arc<Attempt>, ids: Ids) -> Result<Re
 struct Ids {
     ids: mpsc::Receiver<i64>,
     /// Signalled when the connection first polls this stream, which means that it has accepted the request.
-    on_wire: Option<oneshot::Sender<()>>,
+    accepted_tx: Option<oneshot::Sender<()>>,
     end: Pin<Box<WaitForCancellationFutureOwned>>,
 }
 
@@ -183,9 +183,9 @@ impl Stream for Ids {
     type Item = LeaseKeepAliveRequest;
 
     fn poll_next(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<LeaseKeepAliveRequest>> {
-        if let Some(on_wire) = self.on_wire.take() {
+        if let Some(accepted_tx) = self.accepted_tx.take() {
             // The receiver no longer exists if the stream was dropped meanwhile. The check below then ends the body.
-            let _ = on_wire.send(());
+            let _ = accepted_tx.send(());
         }
         if self.end.as_mut().poll(cx).is_ready() {
             return Poll::Ready(None);

@@ -1,4 +1,4 @@
-/* The C agent's commands for services and configuration. */
+/* The commands for services and configuration of the C agent, a program that tests control with lines of JSON. */
 #ifndef SERVE_H
 #define SERVE_H
 

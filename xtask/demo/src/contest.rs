@@ -2,7 +2,7 @@
 
 /// A lock or an election. One worker at a time owns or leads it.
 pub(crate) struct Contest {
-    /// The key segment after the prefix.
+    /// The segment that follows the client's prefix in the contenders' keys.
     pub(crate) segment: &'static str,
     /// The key that is passed to the agents, the test programs that run as workers.
     pub(crate) key: &'static str,

@@ -24,7 +24,7 @@ struct Watch {
     seen: i64,
     quiet_since: Instant,
     /// When to send the `created` response. None after it has been sent.
-    created_due: Option<Instant>,
+    send_created_at: Option<Instant>,
 }
 
 pub(super) async fn serve(
@@ -44,12 +44,12 @@ pub(super) async fn serve(
         let mut wake_at = now + Duration::from_secs(3600);
         let mut cancelled = Vec::new();
         for (id, watch) in &mut watches {
-            if let Some(due) = watch.created_due {
+            if let Some(due) = watch.send_created_at {
                 if due > now {
                     wake_at = wake_at.min(due);
                     continue;
                 }
-                watch.created_due = None;
+                watch.send_created_at = None;
                 let created = PbWatchResponse { created: true, ..member.response(*id, revision) };
                 responses.send(&created)?;
             }
@@ -113,7 +113,7 @@ pub(super) async fn serve(
                         start_revision: create.start_revision,
                         seen,
                         quiet_since: now,
-                        created_due: Some(Instant::now() + delay),
+                        send_created_at: Some(Instant::now() + delay),
                     };
                     watches.insert(id, watch);
                 }

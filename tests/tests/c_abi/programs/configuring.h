@@ -50,7 +50,7 @@ static inline const char *fresh_directory(char path[200])
     return path;
 }
 
-/* Replaces a file by renaming, as editors do. */
+/* Replaces the file `name`.yaml by renaming, as editors do. */
 static inline void write_file(const char *directory, const char *name, const char *text)
 {
     char path[300], new_path[310];
@@ -62,6 +62,7 @@ static inline void write_file(const char *directory, const char *name, const cha
     CHECK(rename(new_path, path) == 0);
 }
 
+/* Removes the directory and its only file, `name`.yaml. */
 static inline void remove_directory(const char *directory, const char *name)
 {
     char path[300];
