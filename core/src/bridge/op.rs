@@ -106,9 +106,10 @@ impl Operation {
         complete: impl FnOnce(Result<T>) + Send + 'static,
     ) -> (Self, Work) {
         let deadline = timeout.deadline();
-        let abandoned = move |kind| Err(Error::new(kind, op).with_maybe_applied(writes));
+        let error_result = move |kind| Err(Error::new(kind, op).with_maybe_applied(writes));
         let completion = Completion { op, complete: Some(complete), result_type: std::marker::PhantomData };
         let cancel_token = cancel.0.clone();
+        // `scope` only lets the work read the deadline; it does not enforce it.
         // Boxed before it becomes part of another future, which would copy it.
         let work = Box::pin(
             AssertUnwindSafe(deadline.scope(async move {
@@ -121,8 +122,8 @@ impl Operation {
             let result = tokio::select! {
                 biased;
                 result = work => result.unwrap_or_else(|panic| Err(panic_to_error(op, &*panic))),
-                () = cancel_token.cancelled() => abandoned(ErrorKind::Cancelled),
-                () = deadline.wait_until_passed() => abandoned(ErrorKind::DeadlineExceeded),
+                () = cancel_token.cancelled() => error_result(ErrorKind::Cancelled),
+                () = deadline.wait_until_passed() => error_result(ErrorKind::DeadlineExceeded),
             };
             // A panic here is a bug in the C library or the Python package. It is logged, and the thread continues.
             if let Err(panic) = std::panic::catch_unwind(AssertUnwindSafe(|| completion.complete(result))) {

@@ -1,8 +1,8 @@
 //! Deletes a contender's key in the background and retries until the key is gone.
 //!
 //! A contender is a key in the queue of a lock or election. A session is the lease that a client's contenders share.
-//! The fence is the mod revision of the session's record. Raising it makes all earlier transactions of the session fail
-//! (see [`crate::lock_session`]).
+//! The fence is the mod revision of the session's record (a key that describes its process). Raising it makes all
+//! earlier transactions of the session fail (see [`crate::lock_session`]).
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex};

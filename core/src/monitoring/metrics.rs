@@ -256,7 +256,7 @@ impl Metrics {
 /// Counts what is held or watched now. The status also lists what was lost or released, for as long as the program has
 /// its object.
 fn held(status: &ClientStatus) -> Family<KindLabels, Gauge> {
-    // "suspect": a lease renewal is overdue. "current" and "behind" are the states of a watch.
+    // "suspect": a lease renewal is overdue. "current" and "behind" (may be outdated) are states of a watch.
     let is_held =
         |held: &&HoldingStatus| matches!(held.state, "held" | "registered" | "suspect" | "current" | "behind");
     let family = Family::<KindLabels, Gauge>::default();

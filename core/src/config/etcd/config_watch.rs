@@ -28,7 +28,7 @@ pub struct ConfigWatch {
     /// The age of the cached document that the watch started with. None for all later documents.
     age: Option<Duration>,
     /// The pending read that checks whether the configuration is still deleted.
-    is_stored: PendingRead<Option<Result<bool>>>,
+    deletion_check: PendingRead<Option<Result<bool>>>,
 }
 
 impl EtcdSource {
@@ -67,7 +67,7 @@ impl EtcdSource {
             tracker,
             fallback: self.known.cache.fallback(),
             age: None,
-            is_stored: PendingRead::none(),
+            deletion_check: PendingRead::none(),
         })
     }
 }
@@ -104,18 +104,18 @@ impl ConfigWatch {
             }
             // A manager asks for the next change when it has applied the last one.
             self.watch.staleness().snapshot_applied();
-            let is_stored = async {
+            let check_deletion = async {
                 self.tracker.deletion_due().wait_until_passed().await;
                 let source = self.source.clone();
                 let start = || self.source.client.tasks().spawn_with_result(async move { source.is_stored(OP).await });
-                self.is_stored.result(start).await
+                self.deletion_check.result(start).await
             };
             tokio::select! {
                 biased;
                 () = self.source.client.tasks().closing() => return Err(Error::closed(OP)),
                 update = self.watch.try_next() => {
                     // Discard a deletion check that started before this update.
-                    self.is_stored = PendingRead::none();
+                    self.deletion_check = PendingRead::none();
                     let update = update.map_err(|error| {
                         self.confirm_cache_current();
                         self.fallback.cancel();
@@ -143,7 +143,7 @@ impl ConfigWatch {
                         return Ok(self.tracker.confirm_deletion());
                     }
                 }
-                is_stored = is_stored => match is_stored {
+                is_stored = check_deletion => match is_stored {
                     Ok(Some(Ok(false))) => return Ok(self.tracker.confirm_deletion()),
                     Ok(Some(Ok(true))) => self.tracker.postpone_deletion(),
                     failed => {

@@ -79,7 +79,8 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> TypedEngine<T> {
         }
     }
 
-    /// For `is_strict`, see [`Engine::write_to`].
+    /// With `is_strict`, it is also a conflict if another client has stored the same new value; for details, see
+    /// [`Engine::write_to`].
     async fn write_to(&self, snapshot: &Snapshot<Arc<T>>, value: T, is_strict: bool) -> Result<()> {
         let document = Document::from_serialize(&value)?;
         let candidate = self.engine.write_to(snapshot, document, is_strict).await?;

@@ -74,24 +74,24 @@ async fn waiters_are_woken_when_a_renewal_is_overdue_and_when_it_is_confirmed() 
     let mut renewals = Renewals::default();
     let lease = lease(1, 10, start);
     renewals.add(lease.clone());
-    let waiting = |renewal| {
+    let spawn_waiter = |until_renewed| {
         let lease = lease.clone();
         tokio::spawn(async move {
-            if renewal { lease.wait_until_renewed().await } else { lease.wait_until_overdue().await }
+            if until_renewed { lease.wait_until_renewed().await } else { lease.wait_until_overdue().await }
         })
     };
     let woken = async |waiting: tokio::task::JoinHandle<()>| {
         tokio::time::timeout(10 * SECOND, waiting).await.expect("woken").expect("no panic");
     };
-    woken(waiting(false)).await;
-    let renewed = waiting(true);
+    woken(spawn_waiter(false)).await;
+    let renewed = spawn_waiter(true);
     tokio::task::yield_now().await;
     assert!(!renewed.is_finished());
     let now = SuspendAwareInstant::now();
     renewals.next_to_send(now);
     assert_eq!(renewals.handle_response(1, 10, now), RenewalOutcome::Renewed);
     woken(renewed).await;
-    let overdue = waiting(false);
+    let overdue = spawn_waiter(false);
     tokio::task::yield_now().await;
     assert!(!overdue.is_finished());
     lease.0.overdue_at.store(now.as_nanos(), std::sync::atomic::Ordering::Release);
@@ -147,6 +147,7 @@ fn a_lease_that_ends_the_stream_twice_is_renewed_alone() {
     renewals.add(lease(2, 60, start));
     let now = start.plus(Duration::from_secs(15));
     assert_eq!(renewals.next_to_send(now), Some(1));
+    // `true`: the server ended the stream with an error.
     assert!(renewals.stream_ended(true).is_none(), "once may be chance");
     assert_eq!(renewals.next_to_send(now), Some(1), "in flight when the stream ended, so due at once");
     assert!(renewals.stream_ended(false).is_none(), "a broken connection counts against no lease");
