@@ -40,10 +40,10 @@ impl QueueEntry {
     /// Creates an entry in the queue, with a unique name. Sends nothing.
     pub(super) fn new(contenders: ContenderQueue, request: AcquireRequest<'_>, session: Session) -> Self {
         let queue = format!("{}/", request.key);
-        let name = session.reserve_key(&request.mode.key_prefix(&queue));
-        let key = name.key();
-        let (held, gone) = (Some((session, name)), CancellationToken::new());
-        Self { contenders, queue, key, presence: Presence::Absent, session_and_reservation: held, gone }
+        let reservation = session.reserve_key(&request.mode.key_prefix(&queue));
+        let key = reservation.key();
+        let (session_and_reservation, gone) = (Some((session, reservation)), CancellationToken::new());
+        Self { contenders, queue, key, presence: Presence::Absent, session_and_reservation, gone }
     }
 
     /// Cancelled once the entry was left or withdrawn: its key was deleted, or its lease has ended.

@@ -80,6 +80,7 @@ impl Transport {
                 continue;
             }
             if !self.has_user() || renewals == MAX_RENEWALS {
+                // The 0, here and below, is the number of sent attempts that are still in flight.
                 return Err(call.server_error(&status, policy.maybe_applied(0)));
             }
             let renewed = self.renew_token(call.op, stale_version, call.deadline).await;

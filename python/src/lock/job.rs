@@ -1,4 +1,4 @@
-//! Jobs that start once in a period.
+//! Jobs that start once in a period. A run is the execution of a job for one period.
 
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};

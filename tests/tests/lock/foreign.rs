@@ -33,7 +33,7 @@ async fn keys_of_longer_names_and_odd_ones_are_not_waited_for() {
         assert!(kind.try_acquire(&ours, "jobs", TTL).await.expect("try").is_none());
         assert!(longer_name.is_held());
         let waiter = kind.spawn_acquire(&ours, "jobs", TTL);
-        // A newer key of a longer name may come between the waiter and its predecessor.
+        // A newer key of a longer name (`jobs/1` below `jobs`) may come between the waiter and its predecessor.
         put(&etcd, format!("{queue}1/newer"), "", 0).await;
         owned.release().await.expect("release");
         acquisition_result(waiter).await.expect("its turn").release().await.expect("release");

@@ -27,7 +27,7 @@ impl<V: Clone + Send + Sync + 'static> Changes<V> {
         Self { shared: Arc::clone(shared), updates: shared.updates(), last: shared.active() }
     }
 
-    /// Waits for the next change, without a timeout. Returns None after a reset.
+    /// Waits for the next change, without a timeout. Returns None after the manager was reset.
     ///
     /// # Cancel safety
     /// Safe.

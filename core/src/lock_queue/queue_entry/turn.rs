@@ -113,8 +113,8 @@ impl QueueEntry {
         found.map(|(blockers, _)| blockers.is_empty()).map_err(|error| error.with_key_if_missing(request.key))
     }
 
-    /// The contenders that we must wait for, and the revision of the store at which they were read. Uses what was
-    /// `found` when we entered, or reads the queue.
+    /// The contenders that we must wait for, and the revision of the store at which they were read. Uses the
+    /// predecessors that were `found` when we entered the queue, or reads the queue.
     async fn blockers(
         &self,
         kv_client: &KvClient,

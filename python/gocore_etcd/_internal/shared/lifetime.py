@@ -147,7 +147,7 @@ def shut_down() -> None:
         if (thread := state.thread) is not None:
             ending.callback(lambda: thread.join(seconds_left()))
         ending.callback(dispatcher.queue.close)
-        dispatcher.queue.abandon_waiters()
+        dispatcher.queue.abandon_waiters()  # From now on, threads that wait for their answers never return.
         unclosed = _close_all(state, until)
     for client, client_repr in unclosed:
         warn_unclosed(client, client_repr)
@@ -158,7 +158,7 @@ def _close_all(state: _State, until: float) -> list[tuple[Closable, str]]:
 
     Return those that the application has left open, each with its ``repr`` from before.
     """
-    dispatch.process_state().close_mailboxes()
+    dispatch.process_state().close_mailboxes()  # Each delivers answers to one asyncio event loop.
     clients = open_clients()
     unclosed = [(client, repr(client)) for client in clients if not client._closing]  # noqa: SLF001
     for client in clients:

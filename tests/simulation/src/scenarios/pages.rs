@@ -18,7 +18,7 @@ pub(super) async fn run(world: World) {
     let history = History::new(&world);
     let keys = random::number(1001..1200);
     for number in 0..keys {
-        world.cluster.put_or_delete_key(PREFIX, number, false);
+        world.cluster.put_or_delete_key(PREFIX, number, /* deletes */ false);
     }
     let client = world.client("reader").await;
     let changing = async {

@@ -122,7 +122,8 @@ static void fork_once(void)
     expect_child_success(child);
 }
 
-/* 0: the work waits; 1: it may fork; 2: it has forked. */
+/* The work is `on_start`, which gocore_etcd_election_run calls in the leader.
+ * 0: the work waits; 1: it may fork; 2: it has forked. */
 static int work_phase;
 static int stopped;
 
