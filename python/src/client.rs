@@ -33,7 +33,7 @@ impl Client {
         self.0.get(op)
     }
 
-    /// Starts an operation of the client.
+    /// Prepares an operation of the client, which starts when a caller waits for its answer.
     ///
     /// # Errors
     /// WrongContext in a forked child.

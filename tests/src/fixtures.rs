@@ -82,7 +82,7 @@ pub async fn granted_ttl(etcd: &etcd_client::Client, prefix: &str) -> Duration {
     Duration::from_secs(lease.granted_ttl().try_into().expect("not negative"))
 }
 
-/// The time of the first deletion below `prefix`, as a plain client with a direct connection sees it.
+/// The time (by `boottime`) of the first deletion below `prefix`, as a plain client with a direct connection sees it.
 ///
 /// # Panics
 /// If the prefix cannot be watched.

@@ -32,9 +32,9 @@ fn follow_map<'a>(map: &RawMap, path: &'a str) -> Option<(Vec<Step>, &'a str)> {
     let entries = map.entries.iter().filter_map(|(key, value)| {
         let rest = after_key(path.strip_prefix('.')?, key)?;
         // If `a` is a scalar and keys such as `a.b` exist, `a.c` is another such key, not a path into `a`.
-        let has_siblings = || map.entries.keys().any(|other| other.starts_with(&format!("{key}.")));
-        let is_sibling = rest.starts_with('.') && matches!(value, RawValue::Scalar { .. }) && has_siblings();
-        (!is_sibling).then(|| (follow_after_step(Step::Key(key.clone()), value, rest), path[1..].starts_with(key)))
+        let has_dotted_keys = || map.entries.keys().any(|other| other.starts_with(&format!("{key}.")));
+        let is_other_key = rest.starts_with('.') && matches!(value, RawValue::Scalar { .. }) && has_dotted_keys();
+        (!is_other_key).then(|| (follow_after_step(Step::Key(key.clone()), value, rest), path[1..].starts_with(key)))
     });
     // An item of a list may have keys that differ only in case.
     entries.min_by_key(|((_, rest), is_exact)| (rest.len(), !is_exact)).map(|(found, _)| found)
@@ -167,11 +167,11 @@ impl RawMap {
                     }
                     // Beside the key `org.app` with a scalar value, `org.web` is another key with a dot, not a path.
                     let start = lower(first) + ".";
-                    let is_sibling = |(key, value): (&String, &RawValue)| {
+                    let implies_dotted_key = |(key, value): (&String, &RawValue)| {
                         lower(key) == lower(first)
                             || (lower(key).starts_with(&start) && !matches!(value, RawValue::Map(_)))
                     };
-                    match map.entries.iter().any(is_sibling) {
+                    match map.entries.iter().any(implies_dotted_key) {
                         true => drop(map.entries.insert(rest[1..].to_owned(), value)),
                         false => {
                             drop(map.entries.insert(first.to_owned(), wrap_in_maps(&rest[1 + first.len()..], value)))

@@ -68,6 +68,7 @@ class ClientBase:
         """Objects that the client keeps alive until it is closed. A dict serves as a set, because adding to it calls no
         function, after which a signal handler could run."""
         self._outage_wait_time = OutageWaitTime()
+        """How long the exits of ``with`` blocks have recently waited for an unavailable etcd."""
         self._finish_init()
 
     @property

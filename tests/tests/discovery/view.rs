@@ -149,7 +149,7 @@ async fn when_all_instances_lose_etcd_a_view_keeps_them_for_the_configured_time(
 }
 
 #[tokio::test]
-async fn a_reported_instance_is_back_after_a_success_or_at_another_address() {
+async fn an_instance_reported_as_failed_is_picked_again_after_a_success_or_at_another_address() {
     let server = Server::plain().await;
     let client = client_of(&server).await;
     let [one, two, moved] = [("1", "h:1"), ("2", "h:2"), ("1", "h:3")].map(|(id, at)| instance("a", id, at));

@@ -191,6 +191,7 @@ async fn bad_arguments_are_refused_before_anything_is_sent() {
     refused(leadership.proclaim(" ").await.expect_err("identity"), "identity");
 }
 
+/// A session is the lease that a client's locks and leaderships with the same TTL share.
 #[tokio::test]
 async fn an_idle_session_is_kept_for_one_ttl_and_then_revoked() {
     let server = Server::plain().await;

@@ -41,7 +41,7 @@ async fn a_watch_alone_on_a_silent_member_moves_without_the_help_of_pings() {
 }
 
 /// A client behind a load balancer, which passes its next connection, that of the watches, through the returned proxy.
-/// All others reach the server directly.
+/// All other connections reach the server directly.
 async fn behind_a_balancer(server: &Server) -> (Client, Proxy, JoinSet<()>) {
     let (direct, proxy) = (server.address(), Proxy::start(server.address()));
     let next = Arc::new(Mutex::new(None));
@@ -71,26 +71,27 @@ async fn assert_reports_two_changes(mut watch: KvWatch) {
     }
 }
 
-/// Reads are answered and the watch's create request is not, as with the gRPC proxy. But here a new stream is answered.
+/// Reads are answered and the watch's create request is not, as with etcd's gRPC proxy. But here a new stream is
+/// answered.
 #[tokio::test]
 async fn a_watch_whose_new_stream_reaches_a_frozen_member_skips_no_change() {
     let server = Server::plain().await;
-    let (client, member, _balancer) = behind_a_balancer(&server).await;
-    member.hold_responses();
+    let (client, watch_proxy, _balancer) = behind_a_balancer(&server).await;
+    watch_proxy.hold_responses();
     assert_reports_two_changes(watch_of_two_changes(&client).await).await;
-    assert_eq!(member.traffic().accepted, 1);
+    assert_eq!(watch_proxy.traffic().accepted, 1);
 }
 
 /// The watch's create request times out before the liveness check of the stream does.
 #[tokio::test]
 async fn a_watch_that_starts_just_after_its_member_froze_skips_no_change() {
     let server = Server::plain().await;
-    let (client, member, _balancer) = behind_a_balancer(&server).await;
+    let (client, watch_proxy, _balancer) = behind_a_balancer(&server).await;
     let (second, mut first) = (watch_of_two_changes(&client).await, client.kv().watch("/other").expect("watch"));
     while timeout(WAIT_TIMEOUT, first.next()).await.expect("in time").expect("open") != WatchUpdate::Connected(true) {}
-    member.hold_responses();
+    watch_proxy.hold_responses();
     assert_reports_two_changes(second).await;
-    assert_eq!(member.traffic().accepted, 1);
+    assert_eq!(watch_proxy.traffic().accepted, 1);
 }
 
 /// etcd answers no progress request while a watch starts after the store's revision, which is true of every new watch.

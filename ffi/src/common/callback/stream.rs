@@ -76,8 +76,8 @@ pub(crate) fn subscribe<E: Send + 'static>(
         stream.notify_loop(|| subscriber_to_wake.wake()).await;
         Ok(())
     });
-    // The operation fails when the subscription has ended, or when the client abandons the calls in flight. Cancelling
-    // again does nothing.
+    // The operation fails when the subscription has ended, or when closing the client abandons the calls in flight.
+    // Cancelling again does nothing.
     let complete = move |result: Result<()>| {
         if result.is_err() {
             subscriber.cancel();
