@@ -11,7 +11,7 @@ use gocore_etcd_core::{Client, Job, OnceOptions};
 use serde_json::json;
 use tracing_subscriber::EnvFilter;
 
-use super::lock_and_lead::{TimingFlags, lock_lost, token_variable};
+use super::lock_and_lead::{TimingFlags, lock_lost, run_under_lock, token_variable};
 use crate::failure::{self, CliResult, Failure, print_message};
 use crate::output::{self, Output};
 use crate::settings::{ConnectMode, parse_duration};
@@ -72,9 +72,9 @@ impl OnceArguments {
         let Some(run) = supervisor.interruptible(starting).await? else { return Ok(ExitCode::SUCCESS) };
 
         let variables = vec![token_variable(&run), ("GOCORE_ETCD_JOB_DUE".to_owned(), Some(format_utc(run.due())))];
-        let outcome = supervisor.run_under_lock(Program { command, variables, log: None }, &*run).await;
+        let outcome = run_under_lock(supervisor, Program { command, variables, log: None }, &*run).await;
         let recorded = match &outcome {
-            Ok(Outcome::Lost { .. }) => return Err(lock_lost(client, &name, &run)),
+            Ok(Outcome::Terminated { .. }) => return Err(lock_lost(client, &name, &run)),
             Ok(Outcome::Exited(status)) if status.success() => run.finish().await,
             Ok(Outcome::Exited(status)) => run.fail(&format!("exit code {}", failure::exit_code_of(*status))).await,
             Err(failure) => run.fail(&failure.why).await,

@@ -119,8 +119,8 @@ impl LockArguments {
         let lock = supervisor.interruptible(self.acquire(client)).await?;
         let Self { name, command, .. } = self;
         let program = Program { command, variables: vec![token_variable(&lock)], log: None };
-        match supervisor.run_under_lock(program, &lock).await? {
-            Outcome::Lost { .. } => Err(lock_lost(client, &name, &lock)),
+        match run_under_lock(supervisor, program, &lock).await? {
+            Outcome::Terminated { .. } => Err(lock_lost(client, &name, &lock)),
             outcome => Ok(outcome.exit_code()),
         }
     }
@@ -209,8 +209,8 @@ impl LeadArguments {
             };
             let variable = ("GOCORE_ETCD_LEADER_TOKEN".to_owned(), Some(leadership.token().to_string()));
             let program = Program { command: command.clone(), variables: vec![variable], log: None };
-            let outcome = supervisor.run_under_lock(program, &leadership).await?;
-            let Outcome::Lost { is_stopping } = outcome else { return Ok(outcome.exit_code()) };
+            let outcome = run_under_lock(supervisor, program, &leadership).await?;
+            let Outcome::Terminated { is_stopping } = outcome else { return Ok(outcome.exit_code()) };
             let why = format!(
                 "the leadership of {name} was lost, so the command was terminated: {}",
                 describe_loss(client, leadership.loss_reason())
@@ -231,4 +231,13 @@ fn describe_loss(client: &Client, reason: Option<LossReason>) -> &'static str {
         _ if is_refused => "etcd did not confirm its renewals in time, and has refused the user's name or password",
         _ => "etcd did not confirm its renewals in time",
     }
+}
+
+/// Runs a command under a lock or leadership. It is terminated before that expires, and killed as soon as it is lost.
+pub(super) async fn run_under_lock(
+    supervisor: &mut Supervisor,
+    program: Program,
+    owned: &impl LockLike,
+) -> CliResult<Outcome> {
+    supervisor.run_with_deadline(program, || Some(owned.remaining()), owned.loss(), async {}).await
 }

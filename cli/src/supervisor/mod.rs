@@ -1,10 +1,9 @@
-//! Runs a command while something is held: a lock, a leadership, a registration.
+//! Runs a command, passes signals on to it, and terminates it when it may no longer run.
 //!
 //! `state` decides, this file reports the events to it, and the [watchdog](crate::watchdog), a forked helper
 //! process, signals the command's processes.
 
 mod state;
-mod under_lock;
 
 use std::future::pending;
 use std::pin::pin;
@@ -20,9 +19,8 @@ use crate::watchdog::{ForkedWatchdog, Program, Progress, Watchdog};
 
 /// How long withdrawing a registration may delay passing a signal on to the command.
 const WITHDRAW_TIMEOUT: Duration = Duration::from_secs(2);
-/// The watchdog gets the deadline several times between two renewals, so that it never takes a renewed lock for an
-/// overdue one.
-const UPDATES_PER_TTL: u32 = 12;
+/// The watchdog gets the deadline several times before it is due, so that it never acts on one that has been moved.
+const UPDATES_BEFORE_DEADLINE: u32 = 12;
 const MIN_UPDATE_INTERVAL: Duration = Duration::from_millis(10);
 
 /// Runs commands, one at a time, and receives the signals of this program.
@@ -53,31 +51,32 @@ impl Supervisor {
     /// # Cancel safety
     /// The command keeps running until [`Supervisor::finish`].
     pub(crate) async fn run(&mut self, program: Program, withdraw: impl Future<Output = ()>) -> CliResult<Outcome> {
-        self.supervise(program, || None, pending(), withdraw).await
+        self.run_with_deadline(program, || None, pending(), withdraw).await
     }
 
-    /// `remaining`: how long the command may run without a further renewal, or None for no limit.
-    async fn supervise(
+    /// As [`Supervisor::run`]. `remaining` returns how long the command may still run, or None for no deadline. The
+    /// command is killed as soon as `revocation` completes.
+    pub(crate) async fn run_with_deadline(
         &mut self,
         program: Program,
         remaining: impl Fn() -> Option<Duration>,
-        loss: impl Future<Output = bool>,
+        revocation: impl Future<Output = bool>,
         withdraw: impl Future<Output = ()>,
     ) -> CliResult<Outcome> {
         let Self { watchdog, signals } = self;
         set_command_running(true);
         watchdog.start(program, remaining()).await?;
         let mut state = State::default();
-        let mut lost = pin!(loss);
+        let mut revocation = pin!(revocation);
         let mut withdrawal = pin!(async { timeout(WITHDRAW_TIMEOUT, withdraw).await });
         let mut update = pin!(sleep(Duration::ZERO));
-        let (mut is_lost, mut is_withdrawing) = (false, false);
+        let (mut is_revoked, mut is_withdrawing) = (false, false);
         loop {
             let event = tokio::select! {
                 biased;
-                _ = &mut lost, if !is_lost => {
-                    is_lost = true;
-                    Event::Lost
+                _ = &mut revocation, if !is_revoked => {
+                    is_revoked = true;
+                    Event::Revoked
                 }
                 // If etcd is unavailable, the withdrawal continues in the background.
                 _ = &mut withdrawal, if is_withdrawing => {
@@ -89,10 +88,10 @@ impl Supervisor {
                     Progress::Exited => Event::Exited,
                     Progress::Ended(end) => Event::Ended(end),
                 },
-                () = &mut update, if !is_lost && remaining().is_some() => {
+                () = &mut update, if !is_revoked && remaining().is_some() => {
                     let remaining = remaining().unwrap_or_default();
-                    watchdog.set_remaining_hold(remaining).await?;
-                    update.set(sleep((remaining / UPDATES_PER_TTL).max(MIN_UPDATE_INTERVAL)));
+                    watchdog.set_remaining_time(remaining).await?;
+                    update.set(sleep((remaining / UPDATES_BEFORE_DEADLINE).max(MIN_UPDATE_INTERVAL)));
                     continue;
                 }
             };

@@ -9,8 +9,8 @@ use crate::watchdog::CommandEnd;
 pub(super) enum Event {
     /// This program has received a signal.
     Signal(i32),
-    /// The lock or leadership was lost.
-    Lost,
+    /// The command may no longer run.
+    Revoked,
     /// [`Action::Withdraw`] has finished or timed out.
     Withdrawn,
     /// The command has exited. Processes that it started may be left.
@@ -35,8 +35,8 @@ pub(super) enum Action {
 pub(crate) enum Outcome {
     /// The command exited by itself or because of a signal.
     Exited(ExitStatus),
-    /// It was terminated, because its lock or leadership was lost or about to expire.
-    Lost {
+    /// It was terminated, because it could no longer run or its deadline was near.
+    Terminated {
         /// SIGINT or SIGTERM had been received, so the command must not be started again.
         is_stopping: bool,
     },
@@ -47,7 +47,7 @@ impl Outcome {
     pub(crate) fn exit_code(self) -> ExitCode {
         match self {
             Self::Exited(status) => failure::exit_code_of(status).into(),
-            Self::Lost { .. } => failure::LOST.into(),
+            Self::Terminated { .. } => failure::LOST.into(),
         }
     }
 }
@@ -84,12 +84,12 @@ impl State {
                 Withdrawal::Running(waiting) => waiting.into_iter().map(Action::PassOn).collect(),
                 _ => Vec::new(),
             },
-            Event::Lost => vec![Action::Kill],
+            Event::Revoked => vec![Action::Kill],
             Event::Exited => self.withdraw(),
-            // The watchdog, the process that starts and kills the command, knows whether the loss or the exit came
+            // The watchdog, the process that starts and kills the command, knows whether that or the exit came
             // first.
-            Event::Ended(CommandEnd { lost: true, .. }) => {
-                vec![Action::Finish(Outcome::Lost { is_stopping: self.is_stopping })]
+            Event::Ended(CommandEnd { was_terminated: true, .. }) => {
+                vec![Action::Finish(Outcome::Terminated { is_stopping: self.is_stopping })]
             }
             Event::Ended(CommandEnd { status, .. }) => vec![Action::Finish(Outcome::Exited(status))],
         }

@@ -1,4 +1,4 @@
-//! The messages between `gocore-etcd` and the watchdog, the process that terminates a command when its lock is lost:
+//! The messages between `gocore-etcd` and the watchdog, the process that terminates a command at its deadline:
 //! one JSON value a line.
 
 use std::ffi::OsString;
@@ -18,15 +18,15 @@ pub(crate) struct Program {
     pub(crate) log: Option<PathBuf>,
 }
 
-/// A request to the watchdog. Times are those of [`lock_expiry::now`](super::lock_expiry::now).
+/// A request to the watchdog. Times are those of [`kill_schedule::now`](super::kill_schedule::now).
 #[derive(Debug, Deserialize, Serialize)]
 pub(super) enum Request {
     Start {
         program: Program,
-        held_until: Option<u64>,
+        deadline: Option<u64>,
     },
-    /// The lock is held until this time.
-    HeldUntil(u64),
+    /// The command may run until this time.
+    SetDeadline(u64),
     Signal(i32),
     Kill,
 }
@@ -36,9 +36,9 @@ pub(super) enum Request {
 pub(super) enum Report {
     /// The command has exited. `Ended` follows.
     Exited,
-    /// No process is left. The command's status, as `wait` returns it. `lost`: whether the watchdog terminated the
-    /// command because the lock was lost or about to expire.
-    Ended { status: i32, lost: bool },
+    /// No process is left. The command's status, as `wait` returns it. `was_terminated`: whether the watchdog terminated the
+    /// command on request, or because of its deadline.
+    Ended { status: i32, was_terminated: bool },
     /// Why the command could not be started, and the exit code for that.
     NotStarted { code: u8, why: String },
 }

@@ -1,14 +1,14 @@
-//! Runs a command so that all its processes are terminated when its lock is lost, whatever happens to this program.
+//! Runs a command so that all its processes are terminated by its deadline, whatever happens to this program.
 //!
 //! # Processes
 //! ```text
-//! gocore-etcd            holds the lock, sends the watchdog its deadline
+//! gocore-etcd            sends the watchdog the deadline, and keeps moving it
 //! ├─ watchdog            a fork; starts the command, signals and kills its processes
 //! │  └─ the command
 //! │     └─ …
 //! └─ witness             a fork; shows which signals were sent to the whole process group
 //! ```
-//! The watchdog needs no runtime and no network. It knows until when the lock is held, so it kills the processes in
+//! The watchdog needs no runtime and no network. It knows the deadline, so it kills the processes in
 //! time even if `gocore-etcd` was killed, was stopped with Ctrl-Z, or hangs. The other way round, `gocore-etcd` kills
 //! the processes if the watchdog was killed.
 //!
@@ -19,7 +19,7 @@
 //! Ctrl-Z reach it. The watchdog leaves this group. So a signal that reaches the witness and not the watchdog was sent
 //! to the group, and a command that is still in the group must not get it again.
 
-mod lock_expiry;
+mod kill_schedule;
 mod message;
 mod relay;
 mod serve;
@@ -66,8 +66,8 @@ pub(crate) struct ForkedWatchdog {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct CommandEnd {
     pub(crate) status: ExitStatus,
-    /// Whether the watchdog terminated it, because the lock was lost or about to expire.
-    pub(crate) lost: bool,
+    /// Whether the watchdog terminated it, on request or because of its deadline.
+    pub(crate) was_terminated: bool,
 }
 
 /// The progress of a command.
@@ -115,13 +115,13 @@ pub(crate) struct Watchdog {
 
 impl Watchdog {
     /// Starts a command. There must be none that still runs.
-    pub(crate) async fn start(&mut self, program: Program, held_for: Option<Duration>) -> CliResult<()> {
-        self.request(&Request::Start { program, held_until: held_for.map(lock_expiry::now_plus) }).await
+    pub(crate) async fn start(&mut self, program: Program, remaining: Option<Duration>) -> CliResult<()> {
+        self.request(&Request::Start { program, deadline: remaining.map(kill_schedule::now_plus) }).await
     }
 
-    /// Tells the watchdog how long the lock remains held without another renewal.
-    pub(crate) async fn set_remaining_hold(&mut self, remaining: Duration) -> CliResult<()> {
-        self.request(&Request::HeldUntil(lock_expiry::now_plus(remaining))).await
+    /// Tells the watchdog how long the command may still run.
+    pub(crate) async fn set_remaining_time(&mut self, remaining: Duration) -> CliResult<()> {
+        self.request(&Request::SetDeadline(kill_schedule::now_plus(remaining))).await
     }
 
     /// Passes a signal on to the command, unless it has received it already.
@@ -150,8 +150,8 @@ impl Watchdog {
         };
         match report {
             Report::Exited => Ok(Progress::Exited),
-            Report::Ended { status, lost } => {
-                Ok(Progress::Ended(CommandEnd { status: ExitStatus::from_raw(status), lost }))
+            Report::Ended { status, was_terminated } => {
+                Ok(Progress::Ended(CommandEnd { status: ExitStatus::from_raw(status), was_terminated }))
             }
             Report::NotStarted { code, why } => Err(Failure::new(code, why)),
         }

@@ -1,4 +1,4 @@
-//! The watchdog's own process. It starts the command for `gocore-etcd`, and kills it when its lock or leadership ends.
+//! The watchdog's own process. It starts the command for `gocore-etcd`, and kills it at its deadline or on request.
 
 use std::fs;
 use std::io::{self, BufRead, BufReader, Write};
@@ -11,7 +11,7 @@ use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};
 use std::thread;
 use std::time::Duration;
 
-use super::lock_expiry::{self, KillSchedule, Step};
+use super::kill_schedule::{self, KillSchedule, Step};
 use super::message::{Report, Request};
 use super::relay::{Group, Relay, SAME_SIGNAL_WINDOW, Target};
 use super::spawn::Spawner;
@@ -83,7 +83,7 @@ fn receive_signals(events: &Sender<Event>) {
     let mut signal = 0;
     // SAFETY: the pointers are valid.
     while unsafe { libc::sigwait(&signal_set(FORWARDED_SIGNALS), &raw mut signal) } == 0 {
-        let received_at = lock_expiry::now();
+        let received_at = kill_schedule::now();
         let _ = events.send(Event::Signal(signal));
         thread::sleep(SAME_SIGNAL_WINDOW);
         let _ = events.send(Event::SignalSettled(signal, received_at));
@@ -122,9 +122,9 @@ fn handle_requests(
             Err(RecvTimeoutError::Disconnected) => return,
         };
         match (event, running.as_mut()) {
-            (Event::Request(Request::Start { program, held_until }), _) => match spawner.start(&program) {
+            (Event::Request(Request::Start { program, deadline }), _) => match spawner.start(&program) {
                 Ok(pid) => {
-                    let schedule = KillSchedule::new(options.grace, held_until);
+                    let schedule = KillSchedule::new(options.grace, deadline);
                     running = Some(RunningCommand {
                         pid,
                         schedule,
@@ -140,21 +140,21 @@ fn handle_requests(
             (Event::Closed, running) => {
                 is_closed = true;
                 if let Some(running) = running {
-                    running.schedule.kill(lock_expiry::now());
+                    running.schedule.kill(kill_schedule::now());
                 }
             }
             (Event::NoneLeft, Some(ended)) => {
-                report(&Report::Ended { status: ended.status, lost: ended.schedule.lost });
+                report(&Report::Ended { status: ended.status, was_terminated: ended.schedule.was_terminated });
                 running = None;
             }
             (Event::Ended(pid, status), Some(running)) if pid == running.pid => {
                 running.status = status;
                 running.pid = 0;
-                running.schedule.command_exited(lock_expiry::now());
+                running.schedule.command_exited(kill_schedule::now());
                 report(&Report::Exited);
             }
-            (Event::Request(Request::HeldUntil(until)), Some(running)) => running.schedule.hold_until(until),
-            (Event::Request(Request::Kill), Some(running)) => running.schedule.kill(lock_expiry::now()),
+            (Event::Request(Request::SetDeadline(until)), Some(running)) => running.schedule.set_deadline(until),
+            (Event::Request(Request::Kill), Some(running)) => running.schedule.kill(kill_schedule::now()),
             (Event::Request(Request::Signal(signal)), Some(running)) if running.pid != 0 => {
                 pass_on(signal, running.pid, spawner, &mut relay);
             }
@@ -171,7 +171,7 @@ fn handle_requests(
 /// Does what is due, and returns how long to wait for the next step.
 fn run_due_steps(running: &mut RunningCommand) -> Duration {
     loop {
-        match running.schedule.next(lock_expiry::now()) {
+        match running.schedule.next(kill_schedule::now()) {
             Step::Terminate => {
                 tree::signal_all(libc::SIGTERM);
                 // A stopped process cannot handle SIGTERM.
@@ -187,7 +187,7 @@ fn run_due_steps(running: &mut RunningCommand) -> Duration {
                 return running.kill_backoff;
             }
             Step::Wait(until) => {
-                return Duration::from_nanos(until.saturating_sub(lock_expiry::now())).min(MAX_WAIT);
+                return Duration::from_nanos(until.saturating_sub(kill_schedule::now())).min(MAX_WAIT);
             }
         }
     }
@@ -218,7 +218,7 @@ fn pass_on(signal: i32, command: i32, spawner: &Spawner, relay: &mut Relay) {
         group if Some(group) == spawner.group => Group::Inherited,
         _ => Group::Other,
     };
-    let target = match relay.pass_on(signal, spawner.witness.take_signal(signal), group, lock_expiry::now()) {
+    let target = match relay.pass_on(signal, spawner.witness.take_signal(signal), group, kill_schedule::now()) {
         Target::Nobody => return,
         Target::Command => command,
         Target::Group => -command,

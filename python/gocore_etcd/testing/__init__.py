@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-import base64
 import time
 from typing import TYPE_CHECKING, Any, Self, TypeAlias
 
+from ._lock_owner import lease_of_owner, to_base64
 from ._member import START_TIMEOUT, Member, RefusedError, find
 
 if TYPE_CHECKING:
@@ -147,18 +147,13 @@ class Etcd:
         if not isinstance(key, str | bytes):
             raise TypeError(f"lease must be a lease, something that has one, or a key, not {type(holder).__name__}")
         key = key.encode() if isinstance(key, str) else key
-        # Either the key itself has a lease, or the first one in the queue of this lock or election.
-        keys = self._request("/v3/kv/range", key=_base64(key)).get("kvs", [])
-        queue = {"key": _base64(key + b"/"), "range_end": _base64(key + b"0")}
-        queue |= {"sort_target": "CREATE", "sort_order": "ASCEND"}
-        if token is not None:
-            queue |= {"min_create_revision": str(token), "max_create_revision": str(token)}
-        keys += self._request("/v3/kv/range", **queue).get("kvs", [])
-        for found in keys:
-            # Entries with a further slash belong to another lock, whose name begins with this one's.
-            if "lease" in found and b"/" not in base64.b64decode(found["key"])[len(key) + 1 :]:
+        for found in self._request("/v3/kv/range", key=to_base64(key)).get("kvs", []):
+            if "lease" in found:
                 return int(found["lease"])
-        raise LookupError(f"{key.decode(errors='replace')} has no lease in etcd")
+        number = lease_of_owner(self._request, key, token)
+        if number is None:
+            raise LookupError(f"{key.decode(errors='replace')} has no lease in etcd")
+        return number
 
     def reset(self) -> None:
         """Start what does not run, and delete all keys. If etcd refuses that, start a new etcd."""
@@ -205,7 +200,3 @@ class Etcd:
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
         self.close()
-
-
-def _base64(key: bytes) -> str:
-    return base64.b64encode(key).decode()

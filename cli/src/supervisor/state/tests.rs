@@ -1,4 +1,4 @@
-//! Every order of signals, loss of the lock, withdrawal of the registration and exit of the command.
+//! Every order of signals, revocation of the right to run, withdrawal of the registration and exit of the command.
 
 use std::os::unix::process::ExitStatusExt;
 
@@ -6,7 +6,7 @@ use super::*;
 
 const STOP_SIGNALS: [Event; 2] = [Event::Signal(libc::SIGINT), Event::Signal(libc::SIGTERM)];
 const EVENTS: [Event; 6] =
-    [STOP_SIGNALS[0], STOP_SIGNALS[1], Event::Signal(libc::SIGHUP), Event::Lost, Event::Withdrawn, Event::Exited];
+    [STOP_SIGNALS[0], STOP_SIGNALS[1], Event::Signal(libc::SIGHUP), Event::Revoked, Event::Withdrawn, Event::Exited];
 const MAX_EVENTS: usize = 6;
 
 fn replay(events: &[Event]) -> (State, Vec<Action>) {
@@ -40,7 +40,7 @@ fn check(events: &[Event]) {
     let count = |wanted| actions.iter().filter(|action| **action == wanted).count();
     let is_stopping = STOP_SIGNALS.iter().any(|stop| events.contains(stop));
     let shutdown = events.iter().position(|event| STOP_SIGNALS.contains(event) || *event == Event::Exited);
-    assert_eq!(count(Action::Kill), usize::from(events.contains(&Event::Lost)), "a loss kills at once: {events:?}");
+    assert_eq!(count(Action::Kill), usize::from(events.contains(&Event::Revoked)), "a revocation kills at once: {events:?}");
     assert_eq!(count(Action::Withdraw), usize::from(shutdown.is_some()), "a stop or an exit withdraws: {events:?}");
 
     // Each signal is passed on once and in order; those since the start of the shutdown only after the withdrawal.
@@ -52,9 +52,9 @@ fn check(events: &[Event]) {
 
     assert!(!actions.iter().any(|action| matches!(action, Action::Finish(_))), "processes are left: {events:?}");
     let status = ExitStatus::from_raw(3 << 8);
-    for (lost, outcome) in [(false, Outcome::Exited(status)), (true, Outcome::Lost { is_stopping })] {
+    for (was_terminated, outcome) in [(false, Outcome::Exited(status)), (true, Outcome::Terminated { is_stopping })] {
         assert_eq!(
-            replay(events).0.on(Event::Ended(CommandEnd { status, lost })),
+            replay(events).0.on(Event::Ended(CommandEnd { status, was_terminated })),
             [Action::Finish(outcome)],
             "{events:?}"
         );
@@ -62,6 +62,6 @@ fn check(events: &[Event]) {
 }
 
 #[test]
-fn no_order_of_events_loses_a_signal_a_loss_or_a_stop() {
+fn no_order_of_events_loses_a_signal_a_revocation_or_a_stop() {
     assert!(explore(&mut Vec::new()) > 10_000);
 }

@@ -1,4 +1,4 @@
-//! When a command that runs under a lock, and the processes that it has started, get which signal.
+//! When a command with a deadline, and the processes that it has started, get which signal.
 
 use super::*;
 
@@ -10,23 +10,23 @@ fn with_lock_until(second: u64) -> KillSchedule {
 }
 
 #[test]
-fn a_lock_that_is_renewed_in_time_changes_nothing() {
+fn a_deadline_that_is_moved_in_time_changes_nothing() {
     let mut schedule = with_lock_until(30);
     assert_eq!(schedule.next(0), Step::Wait(20 * SECOND));
-    schedule.hold_until(40 * SECOND);
+    schedule.set_deadline(40 * SECOND);
     assert_eq!(schedule.next(20 * SECOND), Step::Wait(30 * SECOND));
-    assert!(!schedule.lost);
+    assert!(!schedule.was_terminated);
 }
 
 #[test]
 fn an_overdue_lock_sends_sigterm_and_then_sigkill() {
     let mut schedule = with_lock_until(30);
     assert_eq!(schedule.next(20 * SECOND), Step::Terminate);
-    // The command has got SIGTERM, so a late renewal changes nothing.
-    schedule.hold_until(100 * SECOND);
+    // The command has got SIGTERM, so a later deadline changes nothing.
+    schedule.set_deadline(100 * SECOND);
     assert_eq!(schedule.next(21 * SECOND), Step::Wait(30 * SECOND));
     assert_eq!(schedule.next(30 * SECOND), Step::Kill);
-    assert!(schedule.lost);
+    assert!(schedule.was_terminated);
 }
 
 #[test]
@@ -43,7 +43,7 @@ fn processes_that_outlive_the_command_get_a_second_then_sigterm_then_sigkill() {
     assert_eq!(schedule.next(6 * SECOND), Step::Terminate);
     assert_eq!(schedule.next(6 * SECOND), Step::Wait(16 * SECOND));
     assert_eq!(schedule.next(16 * SECOND), Step::Kill);
-    assert!(!schedule.lost);
+    assert!(!schedule.was_terminated);
 }
 
 #[test]
@@ -54,13 +54,13 @@ fn the_lock_may_expire_before_the_remaining_processes_exit() {
     assert_eq!(schedule.next(19 * SECOND), Step::Wait(29 * SECOND));
     schedule.kill(20 * SECOND);
     assert_eq!(schedule.next(20 * SECOND), Step::Kill);
-    assert!(!schedule.lost, "the command had done its work");
+    assert!(!schedule.was_terminated, "the command had done its work");
 }
 
 #[test]
-fn a_lost_lock_kills_at_once() {
+fn a_request_to_kill_takes_effect_at_once() {
     let mut schedule = with_lock_until(30);
     schedule.kill(SECOND);
     assert_eq!(schedule.next(SECOND), Step::Kill);
-    assert!(schedule.lost);
+    assert!(schedule.was_terminated);
 }

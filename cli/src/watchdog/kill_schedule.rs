@@ -1,4 +1,4 @@
-//! Decides when the processes of a command get SIGTERM and SIGKILL: before its lock expires, or after it has exited and
+//! Decides when the processes of a command get SIGTERM and SIGKILL: before its deadline, or after it has exited and
 //! left some behind. It does no I/O; the time is a parameter.
 
 use std::mem::MaybeUninit;
@@ -24,37 +24,37 @@ pub(super) enum Step {
 pub(super) struct KillSchedule {
     /// The time between SIGTERM and SIGKILL. All times are in nanoseconds, see [`now`].
     grace: u64,
-    /// When the lock expires. Without a lock, never.
-    held_until: u64,
+    /// When the command must have ended. `u64::MAX` if it has no deadline.
+    deadline: u64,
     terminate_at: u64,
     kill_at: u64,
     is_terminated: bool,
     command_has_exited: bool,
-    /// Whether the command was terminated because of its lock.
-    pub(super) lost: bool,
+    /// Whether the command was terminated before it exited by itself.
+    pub(super) was_terminated: bool,
 }
 
 impl KillSchedule {
-    pub(super) fn new(grace: Duration, held_until: Option<u64>) -> Self {
+    pub(super) fn new(grace: Duration, deadline: Option<u64>) -> Self {
         let mut schedule = Self {
             grace: nanos(grace),
-            held_until: u64::MAX,
+            deadline: u64::MAX,
             terminate_at: u64::MAX,
             kill_at: u64::MAX,
             is_terminated: false,
             command_has_exited: false,
-            lost: false,
+            was_terminated: false,
         };
-        if let Some(until) = held_until {
-            schedule.hold_until(until);
+        if let Some(until) = deadline {
+            schedule.set_deadline(until);
         }
         schedule
     }
 
-    /// The lock was renewed. This has no effect once the processes have got SIGTERM.
-    pub(super) fn hold_until(&mut self, until: u64) {
+    /// Moves the deadline. This has no effect once the processes have got SIGTERM.
+    pub(super) fn set_deadline(&mut self, until: u64) {
         if !self.is_terminated {
-            self.held_until = until;
+            self.deadline = until;
         }
     }
 
@@ -64,25 +64,25 @@ impl KillSchedule {
         self.terminate_at = self.terminate_at.min(now.saturating_add(nanos(ORPHAN_GRACE)));
     }
 
-    /// The lock is lost, or nobody holds it any more.
+    /// The command may no longer run.
     pub(super) fn kill(&mut self, now: u64) {
-        self.lost |= !self.command_has_exited;
+        self.was_terminated |= !self.command_has_exited;
         self.kill_at = self.kill_at.min(now);
     }
 
     pub(super) fn next(&mut self, now: u64) -> Step {
-        // Without a lock, `held_until` is never reached, and no SIGTERM is sent ahead of it.
-        let lock_sigterm_at =
-            if self.held_until == u64::MAX { u64::MAX } else { self.held_until.saturating_sub(self.grace) };
-        self.lost |= now >= lock_sigterm_at && !self.command_has_exited;
-        let kill_at = self.held_until.min(self.kill_at);
+        // Without a deadline, no SIGTERM is sent ahead of it.
+        let deadline_sigterm_at =
+            if self.deadline == u64::MAX { u64::MAX } else { self.deadline.saturating_sub(self.grace) };
+        self.was_terminated |= now >= deadline_sigterm_at && !self.command_has_exited;
+        let kill_at = self.deadline.min(self.kill_at);
         if now >= kill_at {
             return Step::Kill;
         }
         if self.is_terminated {
             return Step::Wait(kill_at);
         }
-        let terminate_at = lock_sigterm_at.min(self.terminate_at);
+        let terminate_at = deadline_sigterm_at.min(self.terminate_at);
         if now >= terminate_at {
             self.is_terminated = true;
             self.kill_at = kill_at.min(now.saturating_add(self.grace));
