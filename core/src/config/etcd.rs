@@ -6,7 +6,7 @@
 //!
 //! `leaves.rs` converts between keys and documents, `name.rs` keeps the names of keys, `plan.rs` builds the transaction
 //! of a save, and `tracker.rs` decides what a watch reports. None of them does any I/O. `known.rs` remembers what is
-//! stored, and passes it to the cache.
+//! stored, and passes it to the cache on disk.
 //! `history.rs` records versions, and `edits.rs` changes single values for the command line.
 
 use std::fmt;
@@ -239,9 +239,9 @@ impl Source for EtcdSource {
         self.known.approve(revision);
     }
 
-    fn last_accepted(&self, after_an_answer: bool) -> BoxFuture<'_, Option<Document>> {
+    fn last_accepted(&self, even_if_store_answered: bool) -> BoxFuture<'_, Option<Document>> {
         async move {
-            let Cached { snapshot, age } = self.known.cache.last_accepted(after_an_answer).await?;
+            let Cached { snapshot, age } = self.known.cache.last_accepted(even_if_store_answered).await?;
             let stored = StoredState::read(&self.prefix, snapshot.revision, &snapshot.kvs);
             Some(stored.document("config.load", &self.prefix).ok()?.unwrap_or_default().with_age(Some(age)))
         }

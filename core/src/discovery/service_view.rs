@@ -153,8 +153,8 @@ impl ServiceView {
 
     /// How long changes may have been missing from the list. It is zero while changes arrive as they happen. While etcd
     /// is unavailable it counts from the loss of the connection; before the first read, from the creation of the view.
-    /// If the list comes from [`cache_dir`](crate::ClientConfig::cache_dir), it counts from when that was last known to
-    /// be the newest.
+    /// If the list comes from [`cache_dir`](crate::ClientConfig::cache_dir), it counts from when the cached list was
+    /// last known to be the newest.
     ///
     /// If etcd stops answering without closing the connection, that is noticed within 6 s, or 25 s behind its gRPC
     /// proxy. The age then counts from the last message received.

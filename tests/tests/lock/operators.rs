@@ -25,7 +25,7 @@ const SHORT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Waits until the lock or leadership is lost, and checks that every call reports the loss. Returns the time since
 /// `since`.
-async fn is_lost_at_once(what: &str, owned: &Ownership, since: Instant) -> Duration {
+async fn expect_loss_at_once(what: &str, owned: &Ownership, since: Instant) -> Duration {
     let lost = timeout(SHORT_TIMEOUT, owned.loss()).await;
     let took = since.elapsed();
     println!("{what}: lost after {took:?}");
@@ -72,7 +72,7 @@ async fn a_deleted_key_loses_one_owner_and_a_revoked_lease_all_of_its_session_wi
                 } else {
                     etcd.lease_client().revoke(lease_of(&key)).await.expect("revoke");
                 }
-                fastest = fastest.min(is_lost_at_once(what, &owned, since).await);
+                fastest = fastest.min(expect_loss_at_once(what, &owned, since).await);
                 if round > 0 && fastest < MAX_DETECTION_TIME {
                     break;
                 }

@@ -26,7 +26,7 @@ pub const STATIC_LIBS: [&str; 6] = ["util", "rt", "pthread", "m", "dl", "c"];
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 /// The file of the shared library, and the names with which the loader and the linker find it.
-fn shared_names() -> [String; 3] {
+fn shared_library_names() -> [String; 3] {
     match cfg!(target_os = "macos") {
         true => [format!(".{VERSION}.dylib"), ".0.dylib".to_owned(), ".dylib".to_owned()],
         false => [format!(".so.{VERSION}"), ".so.0".to_owned(), ".so".to_owned()],
@@ -45,7 +45,7 @@ fn shared_names() -> [String; 3] {
 /// If a step fails; the error names it.
 pub fn install(library: &Library, to: &Path, lib: &str) -> Result<Vec<PathBuf>> {
     let mut target = Target { to: to.to_owned(), lib: lib.to_owned(), installed: Vec::new() };
-    let [file, soname, linker_name] = shared_names();
+    let [file, soname, linker_name] = shared_library_names();
     target.file(&library.shared, &format!("{lib}/{file}"), 0o755)?;
     target.link(&file, &format!("{lib}/{soname}"))?;
     target.link(&soname, &format!("{lib}/{linker_name}"))?;
@@ -56,12 +56,12 @@ pub fn install(library: &Library, to: &Path, lib: &str) -> Result<Vec<PathBuf>> 
         target.file(&workspace.join("include").join(&header), &format!("include/{header}"), 0o644)?;
     }
     for suppressions in ["gocore_etcd.supp", "gocore_etcd.tsan.supp"] {
-        target.template(&workspace, suppressions, "gocore_etcd", "")?;
+        target.install_template(&workspace, suppressions, "gocore_etcd", "")?;
     }
     let flags = STATIC_LIBS.map(|name| format!("-l{name}")).join(" ");
-    target.template(&workspace, "gocore_etcd.pc", "pkgconfig", &flags)?;
+    target.install_template(&workspace, "gocore_etcd.pc", "pkgconfig", &flags)?;
     for part in ["gocore_etcd-config.cmake", "gocore_etcd-config-version.cmake"] {
-        target.template(&workspace, part, "cmake/gocore_etcd", &STATIC_LIBS.join(";"))?;
+        target.install_template(&workspace, part, "cmake/gocore_etcd", &STATIC_LIBS.join(";"))?;
     }
     let documents = "share/doc/gocore_etcd";
     target.licences("gocore-etcd-ffi", &library.target, documents)?;
@@ -121,12 +121,12 @@ impl Target {
 
     /// Installs a file of `ffi/install` in a directory below that of the libraries, with the version, the libraries and
     /// the relative path to the prefix filled in.
-    fn template(&mut self, workspace: &Path, name: &str, dir: &str, libs: &str) -> Result<()> {
+    fn install_template(&mut self, workspace: &Path, name: &str, dir: &str, libs: &str) -> Result<()> {
         let from = workspace.join("ffi/install").join(name);
         let text = fs::read_to_string(&from).with_context(|| from.display().to_string())?;
-        let up = vec![".."; Path::new(&self.lib).components().count()].join("/");
-        let text = text.replace("@VERSION@", VERSION).replace("@STATIC_LIBS@", libs).replace("@PREFIX@", &up);
-        let [file, soname, _] = shared_names();
+        let to_prefix = vec![".."; Path::new(&self.lib).components().count()].join("/");
+        let text = text.replace("@VERSION@", VERSION).replace("@STATIC_LIBS@", libs).replace("@PREFIX@", &to_prefix);
+        let [file, soname, _] = shared_library_names();
         let text = text.replace("@SHARED@", &file).replace("@SONAME@", &soname);
         self.text(&text, &format!("{}/{dir}/{name}", self.lib))
     }

@@ -43,7 +43,7 @@ impl JobState {
 pub struct Job {
     /// The name of the job.
     pub name: String,
-    /// The due time of the run.
+    /// The time for which the run was scheduled: its due time.
     pub due: SystemTime,
     /// Whether it is in progress, and otherwise its result.
     pub state: JobState,

@@ -45,7 +45,8 @@ static void test_panic_in_lock_acquire(gocore_etcd_client *client)
     gocore_etcd_lock_free(wait_for_result(&record, GOCORE_ETCD_STATUS_OK).object);
 }
 
-/* The subscription ends: user_data is freed, and cancel_wait returns. */
+/* The subscription ends: user_data is freed, and cancel_wait returns. wait_until_freed returns the number of
+ * callback calls. */
 static void test_panic_in_subscription(gocore_etcd_client *client)
 {
     gocore_etcd_subscription *subscription, *next;

@@ -103,7 +103,7 @@ impl Store {
     }
 
     /// Checks that readers see this document and that no other key was changed.
-    fn assert_holds(&self, document: &Map) {
+    fn assert_has_document(&self, document: &Map) {
         let stored = self.stored();
         let values = stored.leaves.iter().map(|(key, leaf)| (key.clone(), leaf.value.as_ref().unwrap().value()));
         let document = document.iter().map(|(path, value)| (path.clone().into_bytes(), value.clone()));
@@ -180,7 +180,7 @@ proptest! {
         let mut store = store(&old);
         let plan = SavePlan::replacing_anything(PREFIX, &to_leaves(&new));
         prop_assert!(store.commit(plan.txn));
-        store.assert_holds(&new);
+        store.assert_has_document(&new);
         prop_assert_eq!(plan.saved.committed_at(store.revision), store.stored());
     }
 
@@ -209,7 +209,7 @@ proptest! {
         let plan = SavePlan::replacing(PREFIX, &known, &to_leaves(&new));
         if store.commit(plan.txn) {
             prop_assert!(position.is_none_or(|position| position >= MAX_COMPARED_VALUES), "a change was overlooked");
-            store.assert_holds(&new);
+            store.assert_has_document(&new);
             prop_assert_eq!(plan.saved.committed_at(store.revision), store.stored());
             prop_assert!(store.revision > before.revision, "others would not notice it");
         } else {
@@ -224,7 +224,7 @@ proptest! {
         prop_assert!(!occupied.commit(SavePlan::replacing(PREFIX, &StoredState::default(), &to_leaves(&new)).txn));
         let mut free = store(&Map::new());
         prop_assert!(free.commit(SavePlan::replacing(PREFIX, &StoredState::default(), &to_leaves(&new)).txn));
-        free.assert_holds(&new);
+        free.assert_has_document(&new);
     }
 }
 
