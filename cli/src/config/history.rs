@@ -46,7 +46,7 @@ fn print_that_copies_remain(name: &str) {
     print_message(&format!("copies of old values remain in the history; `config forget {name}` deletes them"));
 }
 
-/// Prints that a deleted configuration still has copies, unless that was printed already or it has none.
+/// Prints that a deleted configuration still has copies in its history, unless that was printed already or it has none.
 pub(super) async fn warn_of_remaining_copies(source: &EtcdSource, name: &str, recorded: RecordResult) {
     let may_have_copies = match recorded {
         RecordResult::Version { is_first, .. } => !is_first,

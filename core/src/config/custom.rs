@@ -108,7 +108,7 @@ impl SourceRequest {
     /// Answers with the loaded document, with any document after a save, or with the kind of the failure and its
     /// reason.
     pub fn reply(self, result: Result<Document, (ErrorKind, String)>) {
-        let op = op_of(self.document.as_ref());
+        let op = operation_name(self.document.as_ref());
         let result = result.map_err(|(kind, why)| {
             // `ErrorKind::Closed` would end the watches.
             let kind = if kind == ErrorKind::Closed { ErrorKind::Unavailable } else { kind };
@@ -147,7 +147,7 @@ fn json_as_written(value: &RawValue, path: &str, changed: &mut Vec<String>) -> S
     }
 }
 
-fn op_of(saved: Option<&Document>) -> &'static str {
+fn operation_name(saved: Option<&Document>) -> &'static str {
     if saved.is_some() { "config.save" } else { "config.load" }
 }
 
@@ -171,7 +171,7 @@ impl CustomSource {
 
     /// Loads, or saves `document`.
     async fn call(&self, document: Option<Document>) -> Result<Document> {
-        let (op, saves) = (op_of(document.as_ref()), document.is_some());
+        let (op, saves) = (operation_name(document.as_ref()), document.is_some());
         let (reply, replied) = oneshot::channel();
         let request = async {
             self.0.requests.send(SourceRequest { document, reply }).await.ok()?;

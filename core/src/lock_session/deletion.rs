@@ -1,11 +1,12 @@
 //! Deletes the keys of a session's contenders, also those that exist again after etcd was restored from a backup.
 //!
 //! A contender is an entry in the queue of a lock or election. The contenders of a session share its lease.
+//! The session's record is a key of its own under that lease.
 //!
 //! A contender that was released after the backup exists again in the restored cluster, under a lease that is still
 //! renewed. It would block others for as long as the session lives. So whenever the session has reconnected, it
-//! compares the keys of its lease with the names that are in use. The store's revision would not always show a restore,
-//! because other clients may have written since.
+//! compares the keys of its lease with the names (the keys) that its contenders use now. The store's revision would not
+//! always show a restore, because other clients may have written since.
 
 use std::convert::Infallible;
 use std::time::Duration;

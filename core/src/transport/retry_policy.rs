@@ -83,9 +83,9 @@ impl RetryPolicy {
         }
     }
 
-    /// Call this when no response came for a while. `withdrawn` is the number of attempts that were removed: writes
-    /// that will never be sent, or dropped attempts of another `CallKind`. `are_unresponsive` says that the endpoints
-    /// of the remaining attempts do not answer health probes either.
+    /// Call this when no response came for a while. `withdrawn` is the number of attempts that were removed: for a
+    /// `Write`, those that will never be sent; for other kinds of call, any that were dropped. `are_unresponsive` says
+    /// that the endpoints of the remaining attempts do not answer health probes either.
     pub(super) fn on_no_response(&mut self, withdrawn: u32, are_unresponsive: bool) -> RetryDecision {
         self.in_flight = self.in_flight.saturating_sub(withdrawn);
         self.uncertain |= self.kind == CallKind::Repeatable && withdrawn > 0;

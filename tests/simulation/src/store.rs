@@ -71,6 +71,7 @@ impl Store {
                 && kv.create_revision >= request.min_create_revision
                 && kv.mod_revision >= request.min_mod_revision
         });
+        // The numbers are those of etcd's `SortTarget` and `SortOrder`.
         match request.sort_target {
             1 => kvs.sort_by_key(|kv| kv.version),
             2 => kvs.sort_by_key(|kv| kv.create_revision),

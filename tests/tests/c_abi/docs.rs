@@ -78,14 +78,14 @@ fn each_function_says_with_which_status_it_fails_and_since_when_it_is_there() {
     let header = Header::new(header());
     for function in &header.functions {
         let errors = required_section(function, "Errors");
-        let fails = function.parameters.last().is_some_and(|last| last.name == "err");
-        assert_eq!(errors.starts_with("none"), !fails, "{}: {errors}", function.name);
+        let can_fail = function.parameters.last().is_some_and(|last| last.name == "err");
+        assert_eq!(errors.starts_with("none"), !can_fail, "{}: {errors}", function.name);
         for status in words(errors).filter(|word| looks_like_a_status(word)) {
             assert!(header.has_status(status), "{}: there is no {status}", function.name);
         }
         // A reference to the errors of another function is enough.
-        let named = errors.contains("INVALID_ARGUMENT") || words(errors).any(|word| header.has_function(word));
-        assert!(named || !fails, "{}: {errors}", function.name);
+        let names_errors = errors.contains("INVALID_ARGUMENT") || words(errors).any(|word| header.has_function(word));
+        assert!(names_errors || !can_fail, "{}: {errors}", function.name);
         let since = function.doc.rsplit_once(" Since ").map(|(_, version)| version.trim_end_matches('.'));
         let numbers = since.map(|version| version.split('.').filter(|part| part.parse::<u32>().is_ok()).count());
         assert_eq!(numbers, Some(2), "{}: since {since:?}", function.name);

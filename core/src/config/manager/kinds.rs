@@ -118,8 +118,8 @@ pub(super) fn paths_without_field(values: &RawMap, fields: &Map) -> Vec<String> 
             (RawValue::Map(below), Some(Value::Map(fields))) => {
                 paths.extend(paths_without_field(below, fields).into_iter().map(|path| format!("{key}.{path}")));
             }
-            (RawValue::List(items), Some(Value::List(converted))) if items.len() == converted.len() => {
-                for (index, pair) in items.iter().zip(converted).enumerate() {
+            (RawValue::List(items), Some(Value::List(item_fields))) if items.len() == item_fields.len() => {
+                for (index, pair) in items.iter().zip(item_fields).enumerate() {
                     if let (RawValue::Map(item), Value::Map(fields)) = pair {
                         let unknown = paths_without_field(&with_key_spelling_of(item, &fields.into()), fields);
                         paths.extend(unknown.into_iter().map(|path| format!("{key}.{index}.{path}")));

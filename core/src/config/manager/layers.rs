@@ -85,20 +85,20 @@ impl Layers {
         self.sources[source].set_watch(alive, watch);
     }
 
-    /// Applies the result of a load that started when the source's state had `version`. Returns false if the source
-    /// must be loaded again.
+    /// Applies the result of a load that started when the source's state had `version` (its count of new documents).
+    /// Returns false if the source must be loaded again.
     pub(super) fn on_load(&mut self, source: usize, version: u64, document: Option<Document>) -> bool {
-        let is_known = self.update(source, |state| state.on_load(version, document));
-        if is_known {
+        let is_up_to_date = self.update(source, |state| state.on_load(version, document));
+        if is_up_to_date {
             self.problems.remove(Problem::Source(source));
         }
-        is_known
+        is_up_to_date
     }
 
     /// Records that a source could not be loaded.
     pub(super) fn on_load_error(&mut self, source: usize, error: &Error) {
         // A watch continues after an outage, but does not report a document that has not changed. So nothing would
-        // solve this problem.
+        // remove the problem again.
         if !self.sources[source].is_watched() || error.kind() == ErrorKind::Closed {
             self.problems.add(Problem::Source(source), error.clone());
         }
