@@ -186,14 +186,14 @@ async fn renew(kv_client: &KvClient, id: i64, sent: &AtomicBool) -> Result<i64> 
     let renewed = deadline.limit(async {
         let mut backoff = Backoff::new(MIN_PAUSE, MAX_PAUSE);
         loop {
-            let token = kv_client.transport().token_version();
+            let token_version = kv_client.transport().token_version();
             let mut error = match renew_once(kv_client, id, deadline, sent).await {
                 Ok(ttl) => return Ok(ttl),
                 Err(error) => error,
             };
             if error.kind() == ErrorKind::Unauthenticated && !has_new_token {
                 has_new_token = true;
-                match kv_client.transport().refresh_token(token, deadline).await {
+                match kv_client.transport().refresh_token(token_version, deadline).await {
                     Ok(()) => error = error.with_retryable(true),
                     Err(refused) => error = refused,
                 }

@@ -46,7 +46,7 @@ pub(super) struct OurCluster {
     id: AtomicU64,
     state: Mutex<State>,
     /// Wakes the connections that wait for the first decision.
-    reported: Notify,
+    vote_updated: Notify,
     /// Cancelled when the first address has answered.
     pub(super) first_response: CancellationToken,
 }
@@ -63,7 +63,7 @@ impl OurCluster {
         Self {
             id: AtomicU64::new(UNKNOWN_CLUSTER),
             state: Mutex::new(State { vote: ClusterVote::new(dial_timeout), epoch, previous_epoch }),
-            reported: Notify::new(),
+            vote_updated: Notify::new(),
             first_response: CancellationToken::new(),
         }
     }
@@ -84,7 +84,7 @@ impl OurCluster {
     /// Applies `report` to the vote, and wakes the connections that wait for a decision.
     pub(super) fn update_vote(&self, report: impl FnOnce(&mut ClusterVote)) {
         report(&mut locked(&self.state).vote);
-        self.reported.notify_waiters();
+        self.vote_updated.notify_waiters();
     }
 
     /// Checks the cluster id of a response.
@@ -105,11 +105,11 @@ impl OurCluster {
         self.update_vote(|vote| vote.record_answer(address_id, found, SuspendAwareInstant::now()));
         self.first_response.cancel();
         loop {
-            let reported = self.reported.notified();
+            let vote_updated = self.vote_updated.notified();
             let (outcome, previous_epoch) = self.count_votes();
             match outcome {
                 Outcome::Wait(end) => tokio::select! {
-                    () = reported => {}
+                    () = vote_updated => {}
                     () = sleep_until(end) => {}
                 },
                 Outcome::NoMajority(ids) => return Err(WrongCluster::NoMajority { found, clusters: ids.len() }),

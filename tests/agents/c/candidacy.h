@@ -1,5 +1,5 @@
-/* A candidacy of the C agent. Whenever it leads, the agent reports from when until when it believed so, like `lead` in
- * tests/src/bin/agent/main.rs. */
+/* A candidacy of the C agent, a test program that takes commands as JSON. Whenever it leads, the agent reports from
+ * when until when it believed so, like `lead` in tests/src/bin/agent/main.rs. */
 #ifndef CANDIDACY_H
 #define CANDIDACY_H
 

@@ -39,9 +39,9 @@ pub(super) async fn forward_both_ways(
     let _ = client.set_nodelay(true).and(target.set_nodelay(true));
     let (from_client, mut to_client) = client.into_split();
     let (from_target, mut to_target) = target.into_split();
-    let pump = |direction, counter| {
+    let pump = |direction, forwarded_bytes| {
         let gate = shared.gate.subscribe();
-        Pump { gate, direction, source, epoch, counter, queue: Queue::default() }
+        Pump { gate, direction, source, epoch, forwarded_bytes, queue: Queue::default() }
     };
     let requests = pump(Direction::Request, &shared.request_bytes).run(&from_client, &mut to_target);
     let responses = pump(Direction::Response, &shared.response_bytes).run(&from_target, &mut to_client);
@@ -61,9 +61,9 @@ struct Pump<'a, 's> {
     direction: Direction,
     /// Who opened the connection. The gate can drop the traffic of single sources.
     source: &'a Source<'s>,
-    /// The gate's epoch for this connection. The proxy increments the gate's to reset all existing connections.
+    /// The gate's epoch for this connection. The proxy starts a new epoch to reset all existing connections.
     epoch: u64,
-    counter: &'a AtomicU64,
+    forwarded_bytes: &'a AtomicU64,
     queue: Queue,
 }
 
@@ -111,7 +111,7 @@ impl Pump<'_, '_> {
         while let Some(chunk) = self.queue.ready() {
             match to.try_write(chunk) {
                 Ok(n) => {
-                    self.counter.fetch_add(n as u64, Relaxed);
+                    self.forwarded_bytes.fetch_add(n as u64, Relaxed);
                     self.queue.written(n);
                 }
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => break,

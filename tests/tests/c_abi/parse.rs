@@ -15,22 +15,22 @@ impl TypedName {
     fn parse(text: &str) -> Option<Self> {
         let text = text.split_whitespace().collect::<Vec<_>>().join(" ").replace("struct ", "");
         let at = text.rfind([' ', '*'])?;
-        let (of, name) = text.split_at(at + 1);
-        Some(Self { c_type: of.trim().to_owned(), name: name.to_owned() })
+        let (c_type, name) = text.split_at(at + 1);
+        Some(Self { c_type: c_type.trim().to_owned(), name: name.to_owned() })
     }
 
     /// `gocore_etcd_x` if this is a pointer to one.
     pub(crate) fn points_to(&self) -> Option<&str> {
-        let of = self.c_type.strip_suffix('*')?.trim();
-        let of = of.strip_prefix("const ").unwrap_or(of);
-        (of.starts_with("gocore_etcd_") && !of.contains('*')).then_some(of)
+        let pointee = self.c_type.strip_suffix('*')?.trim();
+        let pointee = pointee.strip_prefix("const ").unwrap_or(pointee);
+        (pointee.starts_with("gocore_etcd_") && !pointee.contains('*')).then_some(pointee)
     }
 
     /// The type of the value that an output parameter receives: `gocore_etcd_x *`, `char *` or `int64_t`.
     pub(crate) fn output_type(&self) -> Option<&str> {
-        let of = self.c_type.strip_suffix('*')?.trim();
-        let pointer = of.ends_with('*') && !of.contains("const");
-        (pointer || matches!(of, "int64_t" | "uint64_t" | "size_t" | "double" | "bool")).then_some(of)
+        let pointee = self.c_type.strip_suffix('*')?.trim();
+        let pointer = pointee.ends_with('*') && !pointee.contains("const");
+        (pointer || matches!(pointee, "int64_t" | "uint64_t" | "size_t" | "double" | "bool")).then_some(pointee)
     }
 }
 

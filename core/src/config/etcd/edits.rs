@@ -1,6 +1,7 @@
 //! Changes of single values and deleting, for the command line. They also work while values are not valid YAML.
 //!
 //! A nested configuration has a longer name, such as `billing/eu` in `billing`, so its keys share this one's prefix.
+//! A leaf is one value of the document, stored under its own etcd key.
 
 use std::sync::Arc;
 
@@ -13,7 +14,7 @@ use crate::config::letter_case::lower;
 use crate::config::raw_value::{RawMap, RawValue};
 use crate::error::{Error, ErrorKind, Result, printable};
 
-/// What [`Editor::set`] has found.
+/// What was at the path before [`Editor::set`].
 #[derive(Debug)]
 pub enum PreviousValue {
     /// The configuration did not exist.
@@ -76,8 +77,8 @@ impl Editor<'_> {
         self.0.differs_from_history().await
     }
 
-    /// As [`EtcdSource::rollback`]. Also returns to what, such as `version 3`, and a changed or deleted key that may
-    /// belong to a nested configuration.
+    /// As [`EtcdSource::rollback`]. Also returns what was restored, such as `version 3`, and a changed or deleted key
+    /// that may belong to a nested configuration.
     pub async fn rollback(&self, version: Option<i64>) -> Result<(i64, String, Option<String>)> {
         self.0.rollback_with_details(version, None).await
     }
@@ -160,7 +161,7 @@ impl Editor<'_> {
         self.0.modify(&self.0.kv(OP), &format!("unset {path}"), change).await.map(drop)
     }
 
-    /// Deletes the configuration in one revision, and returns that.
+    /// Deletes the configuration in one revision, and returns that revision.
     ///
     /// # Errors
     /// NotFound if nothing is stored. InvalidArgument for [`NestedPolicy::Refuse`].
@@ -241,8 +242,8 @@ fn with_null_for_malformed(stored: &StoredState) -> StoredState {
     let mut replaced = stored.clone();
     for (key, leaf) in stored.leaves.iter().filter(|(_, leaf)| leaf.value.is_err()) {
         let text = String::from_utf8_lossy(&leaf.text);
-        let names = text.rfind(name::COMMENT_START).map_or("", |at| &text[at..]);
-        let named = Leaf::new(key, format!("null{names}").as_bytes(), leaf.mod_revision);
+        let map_keys_comment = text.rfind(name::COMMENT_START).map_or("", |at| &text[at..]);
+        let named = Leaf::new(key, format!("null{map_keys_comment}").as_bytes(), leaf.mod_revision);
         let null = if named.name.is_some() { named } else { Leaf::new(key, b"null", leaf.mod_revision) };
         Arc::make_mut(&mut replaced.leaves).insert(key.clone(), null);
     }

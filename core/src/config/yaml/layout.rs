@@ -34,7 +34,8 @@ impl Layout {
     fn add_entries(&self, out: &mut String, entries: &Map, column: usize) {
         for (name, value) in entries {
             out.extend(std::iter::repeat_n(' ', column));
-            if write_key(out, name) {
+            let is_long_key = write_key(out, name);
+            if is_long_key {
                 out.push('\n');
                 out.extend(std::iter::repeat_n(' ', column));
             }

@@ -44,7 +44,8 @@ pub(super) async fn run(world: World) {
             let (duration, since) = (random::millis(2000..40_000), Instant::now());
             let all_silent = silence(&world, duration);
             sleep(random::millis(1..2000)).await;
-            world.cluster.put_or_delete_key(PREFIX, random::number(0..3), false);
+            let deletes = false;
+            world.cluster.put_or_delete_key(PREFIX, random::number(0..3), deletes);
             if all_silent && duration > MAX_DISCONNECT_DELAY {
                 sleep(MAX_DISCONNECT_DELAY - since.elapsed()).await;
                 if idle.status().connected || watcher.status().connected {
@@ -79,9 +80,10 @@ fn silence(world: &World, duration: Duration) -> bool {
     let silent: Vec<_> = if random::happens(0.5) { (0..members).collect() } else { vec![random::number(0..members)] };
     let direction = if random::happens(0.5) { Direction::ToClient } else { Direction::ToMember };
     for (client, member) in
-        ["watcher", "idle"].into_iter().flat_map(|client| silent.iter().map(move |at| (client, *at)))
+        ["watcher", "idle"].into_iter().flat_map(|client| silent.iter().map(move |member| (client, *member)))
     {
-        world.cluster.silence(client, member, direction, duration, false);
+        let resets_connections = false;
+        world.cluster.silence(client, member, direction, duration, resets_connections);
     }
     silent.len() == members
 }

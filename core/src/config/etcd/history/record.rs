@@ -28,7 +28,7 @@ const MAX_MESSAGE_BYTES: usize = 1024;
 /// How often a save is tried while the history changes and the document does not.
 const MAX_ATTEMPTS: usize = 5;
 
-/// What the last save of a source has recorded.
+/// What the last save of a configuration source has recorded in the version history.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum RecordResult {
     /// Nothing: there is no history, or nothing has changed.
