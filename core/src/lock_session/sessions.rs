@@ -66,7 +66,7 @@ impl Sessions {
     /// TTL.
     pub(crate) async fn join(&self, ttl: Ttl, op: &'static str, deadline: Deadline) -> Result<Session> {
         for attempt in 0..MAX_JOIN_ATTEMPTS {
-            let (number, pending, is_new) = self.current(ttl);
+            let (number, pending, is_new) = self.current_or_begin(ttl);
             let began = tokio::select! {
                 biased;
                 began = deadline.limit(pending) => began,
@@ -98,19 +98,19 @@ impl Sessions {
         Err(Error::new(ErrorKind::Unavailable, op).with_detail("each new session was lost at once"))
     }
 
-    /// The current session with this TTL, and whether this call has started it.
-    fn current(&self, ttl: Ttl) -> (u64, PendingSession, bool) {
+    /// The current session with this TTL: its [`Slot::number`], its future, and whether this call has started it.
+    fn current_or_begin(&self, ttl: Ttl) -> (u64, PendingSession, bool) {
         let mut current = locked(&self.0.current);
         let is_new = !current.contains_key(&ttl);
         let slot = current.entry(ttl).or_insert_with(|| {
             let pending = self.clone().begin(ttl).boxed().shared();
-            let (sessions, driver, number) = (self.clone(), pending.clone(), fastrand::u64(..));
+            let (sessions, polled, number) = (self.clone(), pending.clone(), fastrand::u64(..));
             // Runs also while the client closes, because the future holds a reference to the map that contains it until
             // it has completed. It then completes at once, because its requests return `Closed`.
             self.0.tasks.spawn_cleanup(async move {
                 // This task only drives the future; the callers of `join` get the result. A failed session is removed,
                 // so that the next call starts a new one.
-                if driver.await.is_err() {
+                if polled.await.is_err() {
                     sessions.forget(ttl, number);
                 }
             });
@@ -137,8 +137,8 @@ impl Sessions {
         let record = keyspace.session_key(lease.id());
         let value = serde_json::to_vec(&Process::current()).unwrap_or_default();
         let revision = put_record(&kv_client, &record, value.clone(), lease.id()).await.map_err(|error| {
-            let is_over = error.kind() == ErrorKind::NotFound;
-            if is_over { Error::new(ErrorKind::Lost, "session.begin").with_source(error) } else { error }
+            let is_lease_gone = error.kind() == ErrorKind::NotFound;
+            if is_lease_gone { Error::new(ErrorKind::Lost, "session.begin").with_source(error) } else { error }
         })?;
         revoke_guard.disarm();
         let state = Arc::new(State {

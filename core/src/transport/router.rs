@@ -94,7 +94,7 @@ pub(super) fn route(
 }
 
 /// Sends the message of `attempt` to `method` and returns the one message of the response. The caller handles timeouts
-/// and silence.
+/// and triggers a probe if the endpoint does not respond.
 pub(super) async fn send_unary(router: &Router, method: Method, attempt: Arc<Attempt>) -> Result<BytesMut, Status> {
     let routed = RoutedRequest::new(router, grpc::head(method.path).into_parts().0, &attempt, false);
     let (response, _, endpoint) = routed.run().await.map_err(failure::unavailable)?;

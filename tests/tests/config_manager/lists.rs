@@ -57,6 +57,7 @@ async fn with_strict_defaults_items_keep_the_fields_that_the_default_items_lack(
 #[tokio::test]
 async fn a_list_from_a_higher_layer_does_not_replace_the_stored_one() {
     let directory = Directory::with(STORED);
+    // "hush" stands for a secret value, which no error may show.
     let overrides = Document::from_json(r#"{"Servers": [{"name": "e", "host": "hush"}]}"#).unwrap();
     let manager = Manager::new("app", Pool::default()).path(directory.path()).overrides(overrides);
     for servers in [&[][..], &[("x", "hush")], &[("e", "hush"), ("x", "y")]] {

@@ -58,6 +58,7 @@ async fn a_refused_configuration_leaves_the_old_one_active_and_reports_why() {
     let reported = HandlerCalls::of(&manager);
     manager.start_watch().await.expect("watch");
     assert_eq!(reported.next().await, "80 -> 1");
+    // "hush" stands for a secret value, which no error may show.
     for (content, why) in [
         ("server: {port: 0}", "server.port: must not be 0"),
         ("server: {port: hush}", "server.port: expected"),

@@ -1,4 +1,4 @@
-//! Instances that one program registers and another finds.
+//! Instances that one program registers and another finds. An `Agent` is such a program, controlled by JSON commands.
 
 use std::time::Duration;
 

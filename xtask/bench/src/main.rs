@@ -56,7 +56,7 @@ struct Options {
     compares_with_go: bool,
     #[command(flatten)]
     go: go::Options,
-    /// Run as the process that uses this library in that comparison
+    /// Run as the process that uses this library in the comparison with the Go package
     #[arg(long, hide = true, num_args = 2, value_names = ["PREFIX", "ENDPOINT"])]
     worker: Vec<String>,
 }
@@ -140,9 +140,9 @@ async fn measure_core(ours: &Client, other: &Client, plain: &PlainClient, time: 
     let (mut put, mut two_puts) = (work::put(ours), work::two_puts(plain));
     let mut theirs = work::plain_lock(plain, lease);
     let sides: [&mut dyn Work; 4] = [&mut work::lock(ours), &mut theirs, &mut two_puts, &mut put];
-    let [mine, theirs, lower_bound, scale] = alternate("lock", time, sides).await?;
+    let [mine, theirs, lower_bound, put_times] = alternate("lock", time, sides).await?;
     let row = Row::new("lock + unlock", mine, theirs).lower_bound("2 puts", lower_bound.median());
-    rows.push(row.target(Target::of_go(0.35, 4.1, &scale)));
+    rows.push(row.target(Target::of_go(0.35, 4.1, &put_times)));
 
     let sharing = gocore_etcd_core::LockOptions::new();
     for (name, options) in [("reader + unlock", sharing.shared(true)), ("permit + unlock", sharing.limit(3))] {
@@ -153,30 +153,30 @@ async fn measure_core(ours: &Client, other: &Client, plain: &PlainClient, time: 
 
     let mut theirs = work::plain_campaign(plain, lease);
     let sides: [&mut dyn Work; 4] = [&mut work::campaign(ours), &mut theirs, &mut two_puts, &mut put];
-    let [mine, theirs, lower_bound, scale] = alternate("campaign", time, sides).await?;
+    let [mine, theirs, lower_bound, put_times] = alternate("campaign", time, sides).await?;
     let row = Row::new("campaign + resign", mine, theirs).lower_bound("2 puts", lower_bound.median());
-    rows.push(row.target(Target::of_go(0.35, 4.1, &scale)));
+    rows.push(row.target(Target::of_go(0.35, 4.1, &put_times)));
 
     let held = other.lock(work::HELD, work::TTL).await?;
     let sides: [&mut dyn Work; 3] = [&mut work::try_lock(ours), &mut work::plain_get(plain), &mut put];
-    let [mine, theirs, scale] = alternate("try", time, sides).await?;
+    let [mine, theirs, put_times] = alternate("try", time, sides).await?;
     let get = theirs.median();
     let row = Row::new("contended try_lock", mine, theirs).compared_with("a get").lower_bound("1 get", get);
-    rows.push(row.target(Target::of_go(0.1, 3.8, &scale)));
+    rows.push(row.target(Target::of_go(0.1, 3.8, &put_times)));
     held.unlock().await?;
 
     let leases = hand_over::leases(plain).await?;
     let mut lower_bound = hand_over::lower_bound(plain).await?;
     let mut theirs = hand_over::plain_queued(plain, leases.clone(), lease);
     let sides: [&mut dyn Work; 4] = [&mut hand_over::ours_queued(ours, plain), &mut theirs, &mut lower_bound, &mut put];
-    let [mine, theirs, bound, scale] = alternate("hand-over", time, sides).await?;
+    let [mine, theirs, bound, put_times] = alternate("hand-over", time, sides).await?;
     let row = Row::new("hand-over, 16 waiters", mine, theirs).lower_bound("put + event + get", bound.median());
-    rows.push(row.target(Target::of_go(0.4, 3.2, &scale)));
+    rows.push(row.target(Target::of_go(0.4, 3.2, &put_times)));
 
     let mut theirs = hand_over::plain(plain, leases);
     let sides: [&mut dyn Work; 4] = [&mut hand_over::ours(ours), &mut theirs, &mut lower_bound, &mut put];
-    let [mine, theirs, bound, scale] = alternate("hand-over again", time, sides).await?;
+    let [mine, theirs, bound, put_times] = alternate("hand-over again", time, sides).await?;
     let row = Row::new("…, queueing again", mine, theirs).lower_bound("put + event + get", bound.median());
-    rows.push(row.target(Target::of_go(0.4, 3.2, &scale)));
+    rows.push(row.target(Target::of_go(0.4, 3.2, &put_times)));
     Ok(rows)
 }

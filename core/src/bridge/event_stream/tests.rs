@@ -226,10 +226,10 @@ fn all_tasks_that_wait_are_woken_by_an_event_and_by_the_end() {
 #[test]
 fn ending_drops_the_source_at_once_even_while_a_task_waits() {
     let (sender, events) = events();
-    let waits = spawn_ready_waiter(&events);
+    let waiter = spawn_ready_waiter(&events);
     events.end();
     assert!(sender.send(Ok(1)).is_err(), "the receiver was dropped");
-    waits.join().expect("no panic").expect("woken");
+    waiter.join().expect("no panic").expect("woken");
     assert_eq!(values(events.take(10)), (vec![], true));
 }
 

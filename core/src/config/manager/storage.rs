@@ -63,7 +63,7 @@ impl<V: Clone + Send + Sync + 'static> SharedState<V> {
     /// Loads a source. Repeats that if a newer document may have arrived in the meantime.
     pub(super) async fn load(&self, source: usize, missing_base: MissingBase) -> Result<()> {
         loop {
-            let (epoch, version) = {
+            let (reset_count, version) = {
                 let layers = self.layers();
                 (layers.reset_count(), layers.sources()[source].version())
             };
@@ -73,7 +73,7 @@ impl<V: Clone + Send + Sync + 'static> SharedState<V> {
                 overlay => self.load_stored(overlay, OVERLAY_SAVE_GRACE_PERIOD).await,
             };
             let mut layers = self.layers();
-            if layers.reset_count() != epoch {
+            if layers.reset_count() != reset_count {
                 return Err(Error::new(ErrorKind::Cancelled, READ).with_detail("the manager was reset"));
             }
             let error = match loaded.map(|document| layers.on_load(source, version, document)) {

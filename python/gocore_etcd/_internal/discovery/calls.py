@@ -144,8 +144,8 @@ class ServiceViewBase:
                 raise TypeError(f"where must be a mapping of str to str, or a function, not {type(where).__name__}")
             required = check_str_map(op, "where", where)
         preferred = {} if prefer is None else check_str_map(op, "prefer", prefer)
-        name = None if key is None else check_str(op, "key", key)
-        return self._native.call((required, preferred), function, name, bool(weighted))
+        hash_key = None if key is None else check_str(op, "key", key)
+        return self._native.call((required, preferred), function, hash_key, bool(weighted))
 
     def report_failure(self, instance: Descriptor) -> None:
         """Report that a call of this instance has failed, because it could not be reached or did not answer.

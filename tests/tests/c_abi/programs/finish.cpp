@@ -33,6 +33,7 @@ struct HandlerCounts {
     }
 };
 
+/// Configures a client whose handlers run on the thread that calls `Client::dispatch`.
 static etcd::Config dispatch_config(char **argv)
 {
     auto config = config_of(argv);
@@ -89,12 +90,13 @@ static void destructor_dispatches_pending_handlers(char **argv)
 static void ends_inside_of_a_handler(char **argv)
 {
     auto client = std::make_unique<etcd::Client>(etcd::Client::connect(dispatch_config(argv)));
-    Counter late;
+    Counter remaining_handler_calls;
     const auto held = client->lock("finish/inside");
-    client->lock_async("finish/inside", {}, [&](std::optional<etcd::Lock>, const etcd::Error &) { late.add(); });
+    client->lock_async("finish/inside", {},
+                       [&](std::optional<etcd::Lock>, const etcd::Error &) { remaining_handler_calls.add(); });
     client->kv().get_async("/finish", {}, [&](std::optional<etcd::Entry>, const etcd::Error &) { client.reset(); });
     CHECK(client->dispatch(1, 60s) == 1 && client == nullptr);
-    late.wait_until(1);
+    remaining_handler_calls.wait_until(1);
 }
 
 template <typename End> long long milliseconds(End &&end)
