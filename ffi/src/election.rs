@@ -95,8 +95,8 @@ impl Candidate {
         &self,
         client: &ClientShared,
     ) -> impl Future<Output = Result<Option<Leadership>>> + Send + 'static + use<> {
-        let (caller, candidate) = (client.client.clone(), self.clone());
-        async move { caller.try_campaign(&candidate.key, &candidate.identity, candidate.ttl).await }
+        let (core_client, candidate) = (client.client.clone(), self.clone());
+        async move { core_client.try_campaign(&candidate.key, &candidate.identity, candidate.ttl).await }
     }
 }
 
@@ -189,8 +189,8 @@ pub extern "C" fn gocore_etcd_election_leader(
         let client = handle(op, "client", client)?;
         let key = string(op, "key", key)?.to_owned();
         let timeout: Timeout = parse_timeout(op, timeout_ms)?;
-        let (caller, name) = (client.client.clone(), key.clone());
-        let found = client.wait(op, timeout, async move { caller.leader(&name).await });
+        let (core_client, name) = (client.client.clone(), key.clone());
+        let found = client.wait(op, timeout, async move { core_client.leader(&name).await });
         if let Some(found) = found.map_err(|error| with_key_if_missing(error, key))? {
             out.give(found.into());
         }

@@ -119,19 +119,19 @@ impl Client {
 /// Campaigns and leads, and campaigns again after each loss. Returns when the leadership was released.
 async fn campaign_and_lead(client: &Client, candidate: &Candidate, status: &watch::Sender<Status>) {
     let mut backoff = Backoff::new(MIN_PAUSE, MAX_PAUSE);
-    let queued = |place| status.send_modify(|status| status.set_queue_position(place));
+    let on_queued = |position| status.send_modify(|status| status.set_queue_position(position));
     loop {
-        match candidate.campaign(client, Some(&queued)).await {
+        match candidate.campaign(client, Some(&on_queued)).await {
             Ok(leadership) => {
                 backoff.reset();
-                let loss = leadership.loss();
+                let was_lost = leadership.loss();
                 status.send_modify(|status| status.won(Arc::new(leadership)));
-                if !loss.await {
+                if !was_lost.await {
                     return;
                 }
-                let mut lost = None;
-                status.send_modify(|status| lost = status.lost());
-                drop(lost);
+                let mut lost_leadership = None;
+                status.send_modify(|status| lost_leadership = status.lost());
+                drop(lost_leadership);
             }
             Err(error) if error.kind() == ErrorKind::Closed => return,
             Err(error) => {

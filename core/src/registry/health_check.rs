@@ -96,7 +96,7 @@ impl HealthCheck {
         zero.map_or(Ok(()), |(argument, _)| Err(Error::invalid(op, argument, "must be more than 0")))
     }
 
-    /// Runs the checks until the client ends, or the publisher, which keeps the instance's key in etcd.
+    /// Runs the checks until the client or the publisher ends. The publisher keeps the instance's key in etcd.
     pub(super) fn start(self, tasks: &Tasks, publisher: &Publisher) {
         let (reporter, key, own_tasks) = (publisher.health_reporter(), printable(publisher.key()), tasks.clone());
         tasks.spawn(async move {

@@ -33,6 +33,7 @@ def test_work_gets_the_leadership_and_its_arguments_and_returns_its_result(clien
 
 @each_api
 def test_work_that_returns_again_pauses_and_lets_others_lead(client, other_client, election_queue, until):
+    # Work that returns AGAIN resigns, campaigns again, and runs again when it leads.
     turns, other_tokens = [], []
 
     def run_candidate():
@@ -55,7 +56,7 @@ def test_work_that_returns_again_pauses_and_lets_others_lead(client, other_clien
 
 def test_there_is_no_pause_after_a_long_run():
     backoff = Backoff()
-    pauses = [backoff.pause_after(turn) for turn in [0, 0, 1.9, 0, 0, 0, 0, 0, 2.0, 0]]
+    pauses = [backoff.pause_after(seconds) for seconds in [0, 0, 1.9, 0, 0, 0, 0, 0, 2.0, 0]]
     wanted = [0.05, 0.1, 0.2, 0.4, 0.8, 1.6, 2, 2, 0, 0.05]
     assert pauses == [pytest.approx(pause, rel=0.1) for pause in wanted]
 

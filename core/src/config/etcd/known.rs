@@ -44,14 +44,15 @@ impl KnownState {
             }
             newest.replace((stored.clone(), stamp))
         };
-        warn(&self.prefix, before.as_ref().map(|(stored, _)| stored), stored);
+        log_new_warnings(&self.prefix, before.as_ref().map(|(stored, _)| stored), stored);
         if self.cache.is_enabled() {
             self.cache.record_response(stamp, &self.snapshot(stored));
         }
         if !self.is_for_config_manager {
             self.write_to_cache(stored, stamp);
         } else if stored.leaves.is_empty() {
-            // A running manager keeps its values if its base source is deleted, so it never accepts this response.
+            // A running manager keeps its values if the document of its main source (not an overlay) is deleted, so it
+            // never accepts this response.
             self.cache.unmanaged().persist(stamp, self.snapshot(stored));
         }
     }
@@ -109,7 +110,7 @@ fn is_readable(stored: &StoredState) -> bool {
 }
 
 /// Logs the warnings of the values that have changed.
-fn warn(prefix: &str, before: Option<&StoredState>, now: &StoredState) {
+fn log_new_warnings(prefix: &str, before: Option<&StoredState>, now: &StoredState) {
     for (key, leaf) in now.leaves.iter().filter(|(_, leaf)| !leaf.warnings.is_empty()) {
         let before = before.and_then(|before| before.leaves.get(key));
         if before.is_none_or(|before| before.mod_revision != leaf.mod_revision) {

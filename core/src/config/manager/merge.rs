@@ -18,7 +18,7 @@ pub(super) fn merge<'a>(layers: impl IntoIterator<Item = &'a RawMap>) -> RawMap 
     merged
 }
 
-/// Merges `upper` into `lower`. Both must have the same spelling.
+/// Merges `upper` into `lower`. Both must spell their keys the same way.
 pub(super) fn merge_into(lower: &mut RawMap, upper: RawMap) {
     lower.drop_replaced_variant(&upper);
     lower.is_from_dotted_key &= upper.is_from_dotted_key;
@@ -44,7 +44,8 @@ pub(super) fn merge_into(lower: &mut RawMap, upper: RawMap) {
 /// `{server.port: 1}` and `{server: {port: 1}}` are equivalent, as in the Go package go-core/etcd, and get the form
 /// that `known` has.
 pub(super) fn with_key_spelling_of(document: &RawMap, known: &RawMap) -> RawMap {
-    // If the document selects another enum variant, only the tag keeps the known spelling.
+    // If the document selects another enum variant, only the tag (the key that names the variant) keeps the known
+    // spelling.
     let tag = known.variant.as_ref().filter(|_| known.is_replaced_by(document)).map(|variant| &variant.key);
     let tag = tag.and_then(|key| Some([(key.clone(), known.entries.get(key)?.clone())].into()));
     let tag = tag.map(|entries| RawMap { entries, ..RawMap::default() });
@@ -62,7 +63,7 @@ pub(super) fn with_key_spelling_of(document: &RawMap, known: &RawMap) -> RawMap 
     respelled
 }
 
-/// One level of the two documents.
+/// The maps of `document` and `known` at the same path.
 struct Level<'a> {
     document: &'a RawMap,
     known: &'a RawMap,

@@ -93,8 +93,8 @@ class SourceRunner:
         self.loop: asyncio.AbstractEventLoop | None = None
         """The event loop that runs the source's ``async def`` methods."""
         # A subclass of FileSource is loaded again when its file changes.
-        trigger = source._native if isinstance(source, SourceBase) else None  # noqa: SLF001
-        name = getattr(source, "name", "") or (type(source).__name__ if trigger is None else trigger.location)
+        file_source = source._native if isinstance(source, SourceBase) else None  # noqa: SLF001
+        name = getattr(source, "name", "") or (type(source).__name__ if file_source is None else file_source.location)
         save = getattr(type(source), "save", None)
         lifetime.start_threads(_OP)
         native, requests, self.notifier = _native.config_custom_source(
@@ -102,7 +102,7 @@ class SourceRunner:
             save not in {None, CustomSource.save},
             _nanoseconds_of(source, "request_timeout"),
             _nanoseconds_of(source, "poll_interval"),
-            trigger,
+            file_source,
         )
         self._native: _native.ConfigSource | None = native
         Subscription(Events(None, _OP, lambda: requests, unchanged_result), self._serve, THREAD_RUNNER).begin()

@@ -45,7 +45,7 @@ class CandidacyBase(ReleasableBase):
         states = Events(
             self._client, "election.candidacy", lambda: _native.candidacy_states(native), lazy.election.convert_state
         )
-        states.is_urgent = True
+        states.is_urgent = True  # a handler for a lost leadership must not wait for other handlers
         return states
 
 

@@ -11,6 +11,7 @@ use gocore_etcd_simulation::{Settings, conformance};
 fn the_model_responds_like_etcd() {
     let responses = collect_responses(Settings::default(), |world| async move {
         let client = world.client("alice").await;
+        // `raw()` is an `etcd_client::Client` on the same connections.
         Box::pin(conformance::responses(client.raw())).await
     });
     compare(&responses, include_str!("../../../src/conformance/responses.txt"), "GOCORE_ETCD_ANSWERS");
