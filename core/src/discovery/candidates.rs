@@ -18,7 +18,7 @@ const MAX_DRAWS: usize = 32;
 
 type Instances = [Arc<ListedInstance>];
 
-/// Positions in one list of instances. All methods must get that list.
+/// The accepted instances, as indices into one list of instances. All methods must get that list.
 #[derive(Debug)]
 pub(super) struct Candidates {
     /// The preferred instances, and the others.
@@ -33,7 +33,7 @@ struct Group {
     positions: Vec<usize>,
     /// The sum of the weights up to and including each instance. Empty if the shares are equal.
     weight_sums: Vec<f64>,
-    /// Identifies the group's round-robin position.
+    /// The key under which `RoundRobin` counts this group's turns.
     set_id: u64,
 }
 

@@ -13,8 +13,8 @@ use crate::time::Deadline;
 use crate::wire::AuthenticateRequest;
 
 impl Transport {
-    /// Renews the token after a request with token `seen` was refused. Does nothing if the token was renewed since
-    /// then.
+    /// Renews the token after a request with the token of version `seen` was refused. Does nothing if the token was
+    /// renewed since then.
     ///
     /// # Errors
     /// `Unauthenticated` if the server refuses the user, or if it requires one and none is configured. Otherwise the

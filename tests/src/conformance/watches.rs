@@ -1,4 +1,4 @@
-//! Watches: from the past, from now on, with previous values, and after a compaction.
+//! Records the responses to watches: from a past revision, from now on, with previous values, and after a compaction.
 
 use etcd_client::{Client, Compare, CompareOp, Txn, TxnOp, WatchOptions, WatchResponse, WatchStream};
 

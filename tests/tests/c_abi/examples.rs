@@ -69,7 +69,7 @@ async fn the_examples_of_a_registration_serve_until_sigterm_and_leave_nothing_be
 
 /// Docker kills a container 10 s after SIGTERM.
 #[tokio::test]
-async fn the_examples_of_a_registration_end_well_at_sigterm_while_etcd_is_unavailable() {
+async fn the_examples_of_a_registration_exit_cleanly_at_sigterm_while_etcd_is_unavailable() {
     let server = Server::plain().await;
     for example in examples("registry") {
         let mut program = start(&example, &server);
@@ -225,8 +225,8 @@ async fn calls_over_grpc_continue_in_cplusplus_while_an_instance_is_killed_and_a
     let (replacement, third) = serve().await;
     assert_eq!(line(&mut client).await, Some(third));
     client.terminate();
-    let expected = line(&mut client).await.expect("a summary");
-    assert!(expected.ends_with(" calls of 3 instances, 0 failed"), "{expected}");
+    let summary = line(&mut client).await.expect("a summary");
+    assert!(summary.ends_with(" calls of 3 instances, 0 failed"), "{summary}");
     for mut instance in [survivor, replacement] {
         instance.terminate();
         assert_eq!(line(&mut instance).await.as_deref(), Some("ended"));

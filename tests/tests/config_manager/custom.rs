@@ -1,4 +1,4 @@
-//! Sources that a program in C, C++ or Python implements, while they hang or fail.
+//! Configuration sources that a program in C, C++ or Python implements, while they hang or fail.
 
 use std::sync::Arc;
 use std::time::Duration;

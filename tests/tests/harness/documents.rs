@@ -11,7 +11,7 @@ fn root() -> &'static Path {
 }
 
 /// The text of a document without its code blocks.
-fn text(document: &Path) -> String {
+fn prose(document: &Path) -> String {
     let text = fs::read_to_string(root().join(document));
     let text = text.unwrap_or_else(|error| panic!("{}: {error}", document.display()));
     text.split("\n```").step_by(2).collect()
@@ -51,7 +51,7 @@ fn repeated_headings_have_the_anchors_that_github_gives_them() {
 fn the_anchor_c_leads_to_the_section_about_c() {
     for document in documents() {
         // The anchor of "C++" is also `c`, unless a section about C comes before it.
-        let page = text(&document);
+        let page = prose(&document);
         let first = page.lines().find(|line| matches!(*line, "### C" | "### C++"));
         assert_ne!(first, Some("### C++"), "{}", document.display());
     }
@@ -61,7 +61,7 @@ fn the_anchor_c_leads_to_the_section_about_c() {
 fn every_link_in_the_documents_leads_somewhere() {
     let mut links = 0;
     for document in documents() {
-        let page_text = text(&document);
+        let page_text = prose(&document);
         for link in page_text.split("](").skip(1).filter_map(|rest| rest.split([')', '\n']).next()) {
             if link.starts_with("http") {
                 continue;
@@ -70,7 +70,7 @@ fn every_link_in_the_documents_leads_somewhere() {
             let target = if path.is_empty() { document.clone() } else { document.with_file_name(path) };
             assert!(root().join(&target).exists(), "{}: {link}", document.display());
             if let Some(anchor) = anchor {
-                assert!(anchors(&text(&target)).iter().any(|known| known == anchor), "{}: {link}", document.display());
+                assert!(anchors(&prose(&target)).iter().any(|known| known == anchor), "{}: {link}", document.display());
             }
             links += 1;
         }
@@ -80,7 +80,7 @@ fn every_link_in_the_documents_leads_somewhere() {
 
 #[test]
 fn the_readme_names_every_page_and_the_doctests_include_all_that_have_rust() {
-    let (readme, doctests) = (text(Path::new("README.md")), text(Path::new("core/src/lib.rs")));
+    let (readme, doctests) = (prose(Path::new("README.md")), prose(Path::new("core/src/lib.rs")));
     for page in documents::all() {
         let name = page.to_str().expect("text");
         if name.starts_with("docs/") {
@@ -94,7 +94,7 @@ fn the_readme_names_every_page_and_the_doctests_include_all_that_have_rust() {
 
 #[test]
 fn the_page_on_errors_has_every_kind_once() {
-    let page = text(Path::new("docs/errors.md"));
+    let page = prose(Path::new("docs/errors.md"));
     for kind in ErrorKind::ALL {
         assert_eq!(page.matches(&format!("\n| {kind:?} | ")).count(), 1, "{kind:?}");
     }

@@ -119,8 +119,8 @@ async fn measure(
 ) -> Result<(Vec<Line>, Vec<String>)> {
     let mut lines: Vec<_> = row.lines.iter().map(Line::new).collect();
     let mut remarks = Vec::new();
-    if let Some(before) = row.setup_command {
-        workers.iter_mut().try_for_each(|worker| worker.request(before, 1).map(drop))?;
+    if let Some(setup_command) = row.setup_command {
+        workers.iter_mut().try_for_each(|worker| worker.request(setup_command, 1).map(drop))?;
     }
     let rounds = if row.kind == Kind::Registrations { registration_rounds(rounds) } else { rounds };
     for round in 0..=rounds {

@@ -26,7 +26,7 @@ pub struct Candidate<V> {
     shared: Arc<SharedState<V>>,
     generation: Generation,
     document: Document,
-    /// The merged document without the defaults of untagged enums, if there are any.
+    /// The merged document without the defaults of serde's untagged enums, if there are any.
     without_defaults: Option<RawMap>,
     /// The document of the base that was merged into `document`.
     base: Arc<RawMap>,
@@ -34,7 +34,7 @@ pub struct Candidate<V> {
     revisions: Vec<i64>,
     /// What must be stored when the candidate is accepted.
     edit: Option<Edit>,
-    /// What to offer if it is refused.
+    /// The configuration that was accepted before the restart, which is offered if this candidate is refused.
     fallback: Option<LastAccepted>,
     /// If it is such a fallback: why the newest configuration was refused, and how old this one is.
     fallback_cause: Option<(Error, Duration)>,

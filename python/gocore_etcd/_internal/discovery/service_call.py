@@ -138,12 +138,12 @@ def causes(error: BaseException, earlier: BaseException | None) -> Iterator[Base
     ``earlier``, the exception that was being handled before the ``with`` block, is left out too.
     """
     # httpx raises PoolTimeout if its own connections are all in use.
-    own_errors = (EtcdError, getattr(sys.modules.get("httpx"), "PoolTimeout", EtcdError))
+    caller_side_errors = (EtcdError, getattr(sys.modules.get("httpx"), "PoolTimeout", EtcdError))
     seen: set[int] = set()
     pending: list[BaseException | None] = [error]
     while pending:
         each = pending.pop()
-        if each is None or each is earlier or isinstance(each, own_errors) or id(each) in seen:
+        if each is None or each is earlier or isinstance(each, caller_side_errors) or id(each) in seen:
             continue
         yield each
         seen.add(id(each))

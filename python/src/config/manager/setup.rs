@@ -1,4 +1,4 @@
-//! The arguments of a manager.
+//! The arguments of a configuration manager.
 
 use std::path::PathBuf;
 
@@ -23,7 +23,7 @@ pub(crate) struct SetupArgument<'py> {
     is_typed: bool,
     strict: bool,
     start_with_last_accepted: bool,
-    /// The defaults without the values that are never stored.
+    /// The defaults without the values that are never stored: secrets, and values from the environment.
     public_defaults: Bound<'py, Document>,
     save_defaults: bool,
     required: Vec<Vec<String>>,

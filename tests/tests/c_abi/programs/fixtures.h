@@ -12,13 +12,14 @@
 /* A valid value of each enumeration that is a parameter. */
 #define VALID_LEVEL GOCORE_ETCD_LOG_INFO
 
-/* Fails if the call returns INTERNAL or refuses an argument. If `any` is set, it may refuse arguments. */
-#define ACCEPTED(any, call)                                                                                            \
+/* Fails if the call returns INTERNAL or refuses an argument. If `may_refuse` is set, it may refuse arguments. */
+#define ACCEPTED(may_refuse, call)                                                                                     \
     do {                                                                                                               \
         gocore_etcd_error *err = (gocore_etcd_error *)&output_sentinel;                                                \
         gocore_etcd_status status = call;                                                                              \
         if (status == GOCORE_ETCD_STATUS_INTERNAL ||                                                                   \
-            (!any && (status == GOCORE_ETCD_STATUS_INVALID_ARGUMENT || status == GOCORE_ETCD_STATUS_UNSUPPORTED))) {    \
+            (!may_refuse &&                                                                                            \
+             (status == GOCORE_ETCD_STATUS_INVALID_ARGUMENT || status == GOCORE_ETCD_STATUS_UNSUPPORTED))) {           \
             fprintf(stderr, "%s:%d: %s: %s\n", __FILE__, __LINE__, #call,                                              \
                     err ? gocore_etcd_error_message(err) : "no error");                                                \
             exit(1);                                                                                                   \
@@ -91,7 +92,7 @@ static inline gocore_etcd_run *a_run(gocore_etcd_client *client)
     gocore_etcd_once_options options = GOCORE_ETCD_ONCE_OPTIONS_INIT;
     gocore_etcd_lock *lock = a_lock(client);
     gocore_etcd_run *run;
-    /* A number that is higher each time. */
+    /* The fencing token serves as a due time that is later on each call, so that the job always starts. */
     options.due_ms = gocore_etcd_lock_token(lock);
     gocore_etcd_lock_free(lock);
     EXPECT(OK, gocore_etcd_job_once(client, "misuse/job", &options, 0, &run, &err));

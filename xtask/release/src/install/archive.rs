@@ -121,13 +121,13 @@ pub(crate) fn with_only_our_symbols(archive: &Path, dir: &Path, tools: &Binutils
 /// sections.
 fn rename_section_arguments(map: &str) -> String {
     let sections: BTreeSet<_> = map.split_whitespace().filter(|word| word.starts_with('.')).collect();
-    let common = |section: &str| {
+    let rename_argument = |section: &str| {
         let name = PER_FUNCTION_SECTIONS
             .into_iter()
             .find(|name| section.strip_prefix(name).is_some_and(|rest| rest.starts_with('.')))?;
         Some(format!("--rename-section={section}={name}\n"))
     };
-    sections.into_iter().filter_map(common).collect()
+    sections.into_iter().filter_map(rename_argument).collect()
 }
 
 /// Copies the shared library into `dir`, without the names and line numbers that only a debugger reads.

@@ -1,7 +1,7 @@
 //! The entries of a configuration's history, and what a save adds to them and prunes. No I/O.
 //!
 //! An entry describes a version; the version's stored content is its copy. "Changes by others" are those of programs
-//! that record no history.
+//! that record no history. A leaf is one value of the configuration, stored in its own key.
 
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};

@@ -6,7 +6,7 @@ use crate::tasks::Tasks;
 
 const PREFIX: &str = "/a/";
 
-/// What is stored at a revision that has changed a value.
+/// The stored configuration after its only key, `port`, was set to `value` at `revision`.
 fn stored(revision: i64, value: &str) -> StoredState {
     let (key, value) = (format!("{PREFIX}port").into_bytes(), value.as_bytes().to_vec());
     let kv = KeyValue { key, value, create_revision: 1, mod_revision: revision, version: 1, lease: 0 };
