@@ -19,7 +19,7 @@ const CLOCK_TOLERANCE: Duration = Duration::from_secs(2);
 const STATUS_TIMEOUT: Duration = Duration::from_secs(5);
 /// How often to check whether all addresses of a host name have been probed.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
-/// The parts of the prefix that programs write to.
+/// The directories below the client's prefix that programs write to.
 const WRITTEN_DIRECTORIES: [&str; 5] = ["config", "elections", "locks", "services", ".gocore"];
 
 #[derive(Debug, Default, Serialize)]
@@ -189,8 +189,8 @@ async fn clock_offset(endpoint: &str) -> Option<f64> {
 /// not hold, so nothing is written.
 async fn missing_permissions(client: &Client) -> CliResult<Vec<String>> {
     let mut denied = Vec::new();
-    let everything = client.below([]).limit(1).keys_only();
-    if is_denied(client.kv().list(everything).await)? {
+    let all_keys_below_prefix = client.below([]).limit(1).keys_only();
+    if is_denied(client.kv().list(all_keys_below_prefix).await)? {
         denied.push("may not read everything".to_owned());
     }
     for directory in WRITTEN_DIRECTORIES {

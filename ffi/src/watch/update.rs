@@ -223,6 +223,7 @@ pub extern "C" fn gocore_etcd_kv_update_deleted(
     index: usize,
     len: *mut usize,
 ) -> *const u8 {
+    // Sets `*len` to 0, for the cases that return NULL.
     OutValue::new(len);
     getter(update, ptr::null(), |update| update.deleted_key(index).map_or(ptr::null(), |key| borrowed_bytes(key, len)))
 }

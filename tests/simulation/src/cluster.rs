@@ -229,8 +229,9 @@ impl Cluster {
         let deadline = Instant::now() + REQUEST_TIMEOUT;
         let term = self.leader_for(member, deadline).await?;
         let (committed, issued) = (*self.0.committed.borrow(), locked(&self.0.users).issued_token_count);
-        let (mut applied, mut learned) = (self.applied(member), self.0.members[member].newest_token_number.subscribe());
-        if timeout_at(deadline, learned.wait_for(|learned| *learned >= issued)).await.is_err() {
+        let mut applied = self.applied(member);
+        let mut newest_token = self.0.members[member].newest_token_number.subscribe();
+        if timeout_at(deadline, newest_token.wait_for(|number| *number >= issued)).await.is_err() {
             return Err(rpc_error::TIMED_OUT);
         }
         let revision = timeout_at(deadline, applied.wait_for(|applied| *applied >= committed)).await;

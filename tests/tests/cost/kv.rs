@@ -42,7 +42,7 @@ async fn each_call_is_one_request_and_only_what_writes_is_a_proposal() {
 
     let exists = || Compare::version("/k", Cmp::Greater, 0);
     let read = || Op::get("/k");
-    let inner = |op: Op| Op::Txn(Txn::new().when(exists()).then(op));
+    let nested_txn = |op: Op| Op::Txn(Txn::new().when(exists()).then(op));
     costs(&server, "get", "Range", 0, async || kv.get("/k").await).await;
     costs(&server, "get of nothing", "Range", 0, async || kv.get("/nothing").await).await;
     costs(&server, "list", "Range", 0, async || kv.list(Range::prefix("/")).await).await;
@@ -71,7 +71,7 @@ async fn each_call_is_one_request_and_only_what_writes_is_a_proposal() {
     costs(&server, "txn that writes", "Txn", 1, txn(Txn::new().when(exists()).then(Op::put("/k", "v")))).await;
     let refused = Txn::new().when(Compare::absent("/k")).then(Op::put("/k", "v")).otherwise(read());
     costs(&server, "refused txn with a put", "Txn", 1, txn(refused)).await;
-    costs(&server, "nested txn that writes", "Txn", 1, txn(Txn::new().then(inner(Op::put("/k", "v"))))).await;
+    costs(&server, "nested txn that writes", "Txn", 1, txn(Txn::new().then(nested_txn(Op::put("/k", "v"))))).await;
 }
 
 #[tokio::test]
@@ -81,13 +81,13 @@ async fn each_page_is_one_request_and_no_proposal() {
     for n in 0..7 {
         kv.put(format!("/p/{n}"), "v").await.expect("put");
     }
-    let cost = min_cost(&server, async || {
+    let requests_and_proposals = min_cost(&server, async || {
         let mut next = Some(Range::prefix("/p/").limit(3));
         while let Some(range) = next {
             next = range.next_page(&kv.list(range.clone()).await.expect("list")).expect("a page");
         }
     });
-    assert_eq!(cost.await, (3, 0));
+    assert_eq!(requests_and_proposals.await, (3, 0));
 }
 
 #[tokio::test]
@@ -116,7 +116,7 @@ async fn each_call_for_a_lease_is_one_request_and_only_granting_and_revoking_are
 async fn concurrent_gets_are_batched_32_per_request_with_no_proposal() {
     let server = Server::plain().await;
     let client = client_of(&server).await;
-    let cost = min_cost(&server, async || {
+    let requests_and_proposals = min_cost(&server, async || {
         let gets: JoinSet<_> = (0..1 + 2 * 32)
             .map(|number| {
                 let kv = client.kv();
@@ -127,5 +127,5 @@ async fn concurrent_gets_are_batched_32_per_request_with_no_proposal() {
             assert_eq!(got.expect("get"), None);
         }
     });
-    assert_eq!(cost.await, (3, 0), "the first is alone and goes at once");
+    assert_eq!(requests_and_proposals.await, (3, 0), "the first is alone and goes at once");
 }

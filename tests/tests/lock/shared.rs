@@ -19,6 +19,7 @@ fn reader() -> LockOptions {
     LockOptions::new().shared(true)
 }
 
+/// The options for one permit of a semaphore that has `limit` permits.
 fn permit(limit: u32) -> LockOptions {
     LockOptions::new().limit(limit)
 }

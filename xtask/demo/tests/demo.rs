@@ -162,10 +162,10 @@ fn etcd_below(dir: &Path) -> Vec<PathBuf> {
 #[tokio::test]
 async fn ctrl_c_while_an_etcd_is_built_ends_the_demo() {
     let dir = tempfile::tempdir().expect("a directory");
-    let (builds, downloads) = (dir.path().join("builds"), dir.path().join("downloads"));
+    let (build_marker, download_marker) = (dir.path().join("builds"), dir.path().join("downloads"));
     for (name, text) in [
-        ("go", format!("#!/bin/sh\n: >'{}'\nexec sleep 300\n", builds.display())),
-        ("python3", format!("#!/bin/sh\n: >'{}'\n", downloads.display())),
+        ("go", format!("#!/bin/sh\n: >'{}'\nexec sleep 300\n", build_marker.display())),
+        ("python3", format!("#!/bin/sh\n: >'{}'\n", download_marker.display())),
     ] {
         fs::write(dir.path().join(name), text).expect("written");
         fs::set_permissions(dir.path().join(name), fs::Permissions::from_mode(0o755)).expect("set");
@@ -175,13 +175,13 @@ async fn ctrl_c_while_an_etcd_is_built_ends_the_demo() {
     command.env_remove("ETCD_BIN").env_remove("GOCORE_ETCD_PYTHON").env("CARGO_TARGET_DIR", dir.path().join("target"));
     command.env("PATH", format!("{}:/usr/bin:/bin", dir.path().display()));
     let mut demo = Agent::spawn_command(command);
-    eventually(TIMEOUT, "Go builds", async || builds.exists().then_some(())).await;
+    eventually(TIMEOUT, "Go builds", async || build_marker.exists().then_some(())).await;
     // It leads its process group, as it would be in a terminal.
     // SAFETY: plain system call; the group is our child's, which is not yet waited for.
     let sent = unsafe { libc::killpg(demo.pid().try_into().expect("a pid"), libc::SIGINT) };
     assert_eq!(sent, 0);
     assert_eq!(demo.wait(Duration::from_secs(10)).await.signal(), Some(libc::SIGINT));
-    assert!(!downloads.exists());
+    assert!(!download_marker.exists());
 }
 
 /// Ctrl-C.

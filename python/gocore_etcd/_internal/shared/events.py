@@ -75,11 +75,11 @@ class Events(EventSource[E]):
     A signal loses no event: the event stays here until :meth:`pop` returns it.
     """
 
-    def __init__(self, owner: object, op: str, start: Callable[[], EventStream], read: Callable[[Any], E]) -> None:
+    def __init__(self, owner: object, op: str, start: Callable[[], EventStream], convert: Callable[[Any], E]) -> None:
         # The client or another owner. Keeps it alive.
         self._owner = owner
         self._op = op
-        self._convert = read
+        self._convert = convert
         self._process = dispatch.process_state()
         # Protects the events from concurrent consumers. It is an RLock, because a signal handler may interrupt the
         # thread that holds it and use the events.

@@ -51,9 +51,9 @@ impl Cluster {
     }
 
     fn store_token(&self, member: usize, token: u64, ttl: Duration) {
-        let Member { state, newest_token_number: learned, .. } = &self.0.members[member];
+        let Member { state, newest_token_number, .. } = &self.0.members[member];
         locked(state).tokens.learn(token, Instant::now() + ttl);
-        learned.send_modify(|newest| *newest = token.max(*newest));
+        newest_token_number.send_modify(|newest| *newest = token.max(*newest));
     }
 
     /// Identifies the sender of a request to `member` by its auth token.
