@@ -164,8 +164,8 @@ fn op_result(py: Python<'_>, result: OpResult) -> PyResult<Py<PyAny>> {
     }
 }
 
-/// Starts a request. The timeout is passed to the request, so that a timeout error can report whether the request may
-/// have been applied.
+/// Prepares a request, which starts when a caller waits for its answer. The timeout is passed to the request, so that a
+/// timeout error can report whether the request may have been applied.
 pub(crate) fn prepare<T, F>(
     client: &Client,
     call: Call<'_>,

@@ -8,8 +8,8 @@
 //!
 //! Each creation has a timeout. If etcd answers other requests, but not the creation of a watch, the watch reads a
 //! snapshot and tries again, so that it still reports changes, late. etcd's gRPC proxy drops the response if etcd
-//! refuses a watch, for example because the token that the proxy uses has expired. Elsewhere, a stream that has had no
-//! response in that time is replaced instead, because a load balancer may have passed it to a frozen member.
+//! refuses a watch, for example because the token that the proxy uses has expired. Without that proxy, a stream that
+//! has had no response in that time is replaced instead, because a load balancer may have passed it to a frozen member.
 
 use std::collections::{HashMap, VecDeque};
 use std::pin::pin;

@@ -1,4 +1,4 @@
-"""The asyncio Python agent: the commands of ``agent.py``, with their calls awaited.
+"""The asyncio Python agent (a program that tests control through stdin): ``agent.py``, with its calls awaited.
 
 ``agent_async.py PREFIX ENDPOINT...``
 """
@@ -63,7 +63,7 @@ async def main():
     except EtcdError as error:
         emit_failure("connect", error)
         return
-    agent.managers = config
+    agent.managers = config  # the module whose ``Manager`` the commands use
     emit("connected")
     while not agent.closed and (line := await asyncio.to_thread(sys.stdin.readline)):
         await run_awaiting(agent.execute(line))

@@ -63,7 +63,7 @@ async fn a_full_etcd_keeps_owners_refuses_new_ones_and_works_again_when_it_has_s
         contending.push((kind, owned, kind.spawn_acquire(&other, "k", TTL)));
         kind.until_contenders(&etcd, "k", 2).await;
     }
-    // A client of its own, so that so much data does not delay the renewals of the others.
+    // A client of its own, so that so much data does not delay the lease renewals of the other clients.
     fill(&client_of(&server).await).await;
 
     // Locks with the same TTL share a lease (a session). In an existing session, the server refuses the key; in a new

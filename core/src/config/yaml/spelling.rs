@@ -63,6 +63,7 @@ fn respell(text: &str, wanted: &RawValue, required: &RawValue) -> Option<String>
     let edited = if changes.is_empty() {
         text.to_owned()
     } else {
+        // Restores the Unicode line and paragraph separators, which were replaced by placeholders for parsing.
         tree.separators.unmask(edited + tree.text.get(copied_until..)?)
     };
     let found = decode::read(&edited).ok()?.value;

@@ -1,4 +1,4 @@
-//! Keep-alives determine the preferred endpoint, and watches follow.
+//! Lease keep-alive streams determine the preferred endpoint, and watch streams move there.
 
 use super::*;
 

@@ -19,7 +19,7 @@ pub(super) struct Requests {
     pub(super) cancellations: VecDeque<i64>,
     /// The creations without a response, in the order of their timeouts, which all have the same length.
     pub(super) unanswered: VecDeque<(Deadline, i64)>,
-    /// No creation is overdue before this time. While etcd answers earlier ones, the others only wait for their turn.
+    /// No creation is overdue before this time. While etcd answers earlier creations, later ones wait for their turn.
     pub(super) not_before: Option<Deadline>,
 }
 
