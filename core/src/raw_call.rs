@@ -16,7 +16,7 @@ impl Client {
     /// `method` is the gRPC name, such as `/etcdserverpb.Maintenance/Alarm`. The call goes to any healthy member. It is
     /// treated as a write: once it may have been applied, it is never sent again.
     ///
-    /// 1 request. The proposals depend on the method.
+    /// 1 request. The number of Raft proposals depends on the method.
     ///
     /// # Errors
     /// InvalidArgument if `method` is not a unary method of etcd, or if etcd cannot decode `request`. The error of the

@@ -38,7 +38,7 @@ impl Kv {
     ///
     /// `timeout`: [`Duration::MAX`] means no timeout. Up to 1 ms, the call is a single read.
     ///
-    /// 1 request and a watch; no proposal.
+    /// 1 request and a watch; no Raft proposal.
     ///
     /// # Errors
     /// InvalidArgument for an empty key. DeadlineExceeded. PermissionDenied, Unauthenticated; Closed.

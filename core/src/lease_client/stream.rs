@@ -38,7 +38,7 @@ const PROXY_DELAY: Duration = Duration::from_millis(500);
 const PROXY_PAUSE: Duration = Duration::from_millis(50);
 
 /// How long the first renewal on a stream that replaces a failed one waits before a read shows whether etcd is slow.
-const COMPARISON_DELAY: Duration = Duration::from_millis(300);
+const PROBE_READ_DELAY: Duration = Duration::from_millis(300);
 
 /// A command for the task of a keep-alive stream.
 #[derive(Debug)]
@@ -123,13 +123,13 @@ impl KeepAliveTask {
             let token = self.transport.token_version();
             let transport = self.transport.clone();
             let opening = async move { transport.keep_alive(Deadline::after(OPEN_TIMEOUT)).await };
-            let ended = match self.while_serving(opening).await {
+            let ended = match self.while_tracking_leases(opening).await {
                 Ok(mut stream) => {
                     let ended = self.serve(&mut stream).await;
                     let is_proxy = stream.grpc_proxy().is_detected();
                     drop(stream);
                     if is_proxy {
-                        self.while_serving(tokio::time::sleep(PROXY_PAUSE)).await;
+                        self.while_tracking_leases(tokio::time::sleep(PROXY_PAUSE)).await;
                     }
                     ended
                 }
@@ -218,20 +218,20 @@ impl KeepAliveTask {
             // A stream keeps the token it was opened with. The token is renewed once for the whole client.
             let transport = self.transport.clone();
             let refresh = async move { transport.refresh_token(token, Deadline::after(OPEN_TIMEOUT)).await };
-            if let Err(error) = self.while_serving(refresh).await {
+            if let Err(error) = self.while_tracking_leases(refresh).await {
                 tracing::debug!(target: LOG, %error, "token refresh for keep-alives failed");
                 self.last_failure = Some(error);
             }
         }
         if self.failures > 0 {
             let pause = Duration::from_millis(20) * 2u32.pow(self.failures.min(5));
-            self.while_serving(tokio::time::sleep(jittered(pause))).await;
+            self.while_tracking_leases(tokio::time::sleep(jittered(pause))).await;
         }
         self.failures = self.failures.saturating_add(1);
     }
 
     /// Runs `work`. Meanwhile, leases expire on time and commands are handled.
-    async fn while_serving<F: Future>(&mut self, work: F) -> F::Output {
+    async fn while_tracking_leases<F: Future>(&mut self, work: F) -> F::Output {
         tokio::pin!(work);
         loop {
             self.expire(SuspendAwareInstant::now());
@@ -296,7 +296,7 @@ fn give_up(stream: &KeepAlive) -> Error {
 /// Returns when etcd has answered a read that is sent after a delay. The delay grows with `failures`, in case only
 /// renewals are slow.
 async fn later_read_answered(transport: Transport, failures: u32) {
-    tokio::time::sleep(COMPARISON_DELAY * (1 + failures.min(64) / 4)).await;
+    tokio::time::sleep(PROBE_READ_DELAY * (1 + failures.min(64) / 4)).await;
     loop {
         // A proxy that uses round robin may pass one read to the frozen member too, so several are sent at once. With
         // the same number of requests between two streams, it could pass every stream to the same member.

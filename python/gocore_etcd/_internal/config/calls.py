@@ -42,7 +42,7 @@ class ActiveSettings(Generic[T]):
     is_complete: bool = True
     """False for defaults that lack required values."""
     overriding_lists: Sequence[str] = ()
-    """The paths of the lists that are from the environment, although the sources have others."""
+    """The paths of the lists that are from the environment, although the sources have other lists there."""
     merged: Document | None = None
     """The merged layers (sources, environment, overrides) that the settings were read from. None for the defaults."""
 

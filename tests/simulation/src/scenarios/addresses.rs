@@ -18,7 +18,7 @@ use crate::{random, trace};
 /// "balanced" connects through the load balancer `lb`. "named" has one address per member; `m0` is that of member 0.
 const CLIENTS: [&str; 2] = ["balanced", "named"];
 /// The revision of the stray cluster. Ours never reaches it, so a revision shows which cluster has responded.
-const STRAY_REVISIONS: i64 = 1000;
+const STRAY_REVISION: i64 = 1000;
 /// How soon a watch reports a change. Each connection to a frozen member costs it several seconds.
 const MAX_WATCH_DELAY: Duration = Duration::from_secs(90);
 
@@ -34,7 +34,7 @@ pub(super) async fn run(world: World) {
         auth_token_ttl: settings.auth_token_ttl.filter(|_| random::happens(0.5)),
         ..settings
     });
-    while stray.put_or_delete_key("news/", 0, false) < STRAY_REVISIONS {}
+    while stray.put_or_delete_key("news/", 0, /* deletes */ false) < STRAY_REVISION {}
     let backends_with = |bad: &Cluster, good: &[usize]| [ours(good), vec![(bad.clone(), 0)]].concat();
 
     // A client with a single address cannot detect a stray member when it starts, so the balancer has none yet. A
@@ -82,7 +82,7 @@ pub(super) async fn run(world: World) {
                 ));
             }
         }
-        if stray.store(|store| store.revision() > STRAY_REVISIONS || Store::lease_ids(store).count() > 0) {
+        if stray.store(|store| store.revision() > STRAY_REVISION || Store::lease_ids(store).count() > 0) {
             report_violation("a client has written to the stray cluster".to_owned());
         }
     }
@@ -120,7 +120,7 @@ async fn change_and_watch(world: World, client: Client, name: &'static str) {
     let mut watch = client.kv().watch(Range::prefix("news/")).expect("the client is open");
     loop {
         sleep(random::millis(2000..10_000)).await;
-        let revision = world.cluster.put_or_delete_key("news/", 0, false);
+        let revision = world.cluster.put_or_delete_key("news/", 0, /* deletes */ false);
         let reported = async {
             loop {
                 if let Ok(WatchUpdate::Changes { revision: at, .. } | WatchUpdate::Snapshot { revision: at, .. }) =
@@ -142,7 +142,7 @@ async fn change_and_watch(world: World, client: Client, name: &'static str) {
 }
 
 fn check_revision(name: &str, revision: i64) {
-    if revision >= STRAY_REVISIONS {
+    if revision >= STRAY_REVISION {
         report_violation(format!("the client {name} has returned an answer of the stray cluster"));
     }
 }

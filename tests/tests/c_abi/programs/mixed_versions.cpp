@@ -1,7 +1,7 @@
 // A program that is linked from object files that were compiled with the current header and with that of version 0.1.0.
 // Public structs have the same size in both, and each object file uses its own copies of the functions whose results
-// have grown. This file is compiled to both; OLDER selects the one with the older header, of which it contains what the
-// test needs.
+// have grown. This file is compiled twice, once for each object file. With OLDER, it contains the parts of the older
+// header that the test needs.
 #ifdef OLDER
 #include <gocore_etcd.h>
 
