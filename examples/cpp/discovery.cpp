@@ -39,7 +39,8 @@ try {
     if (const auto instance = view.pick())
         std::cout << "a request would go to " << instance->address << std::endl;
 
-    // The same as events. The first ones are the current instances. The handler runs on a thread of the library.
+    // The same list as a stream of events. The first events are the current instances. The handler runs on a
+    // thread of the library.
     int instances = 0;
     bool is_over = false;
     std::promise<void> none_left;

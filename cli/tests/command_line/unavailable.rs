@@ -56,6 +56,7 @@ async fn a_timeout_that_passes_while_etcd_does_not_answer_exits_as_unavailable()
     let (shell, proxy) = Shell::open().await.behind_proxy();
     let _held = shell.client.lock("a", Duration::from_secs(30)).await.unwrap();
     let mut job = shell.start(&["lock", "a", "--timeout", "3", "--", "echo", "started"]);
+    // `below` is the range of all keys under this path of the client's prefix.
     let queued = async || shell.client.kv().list(shell.client.below(["locks"])).await.unwrap().kvs.get(1).map(drop);
     eventually(WAIT_TIMEOUT, "it waits", queued).await;
     proxy.black_hole();

@@ -18,7 +18,7 @@ from gocore_etcd import (
     config,
 )
 
-# The native module of the next import may belong to another interpreter, whose packages are on the path.
+# pydantic's native module may belong to another interpreter, whose packages are on the path.
 pytest.importorskip("pydantic")
 import pydantic
 

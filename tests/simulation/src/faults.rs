@@ -56,7 +56,8 @@ async fn inject_one(world: &World, client: &str, kind: usize) {
         6 | 7 => {
             // The requests are executed, but their responses are lost or late.
             for member in 0..cluster.members() {
-                cluster.silence(client, member, Direction::ToClient, duration, random::happens(0.5));
+                let resets_at_end = random::happens(0.5);
+                cluster.silence(client, member, Direction::ToClient, duration, resets_at_end);
             }
         }
         8 => cluster.silence(client, member, Direction::ToMember, duration, random::happens(0.5)),

@@ -197,5 +197,6 @@ async fn a_lock_and_an_idle_watch_stay_undisturbed_behind_a_proxy_that_allows_fe
     let reported = timeout(Duration::from_secs(28), watch.next()).await;
     assert!(reported.is_err(), "{reported:?}");
     assert!(lock.is_held());
+    // "suspect" is the health state of an endpoint after a failure.
     assert!(!log.text().contains("suspect"), "{}", log.text());
 }

@@ -27,6 +27,7 @@ fn a_new_reason_is_reported_but_not_without_limit() {
     assert_eq!(verdicts.record(failed("refused")), unhealthy("refused"));
     assert_eq!(verdicts.record(failed("refused")), None);
     assert_eq!(verdicts.record(failed("404")), unhealthy("404"));
+    // At most five different reasons are reported while the instance stays unhealthy.
     assert_eq!((0..100).filter_map(|n| verdicts.record(failed(&format!("try {n}")))).count(), 3);
 }
 

@@ -39,6 +39,7 @@ pub(super) fn read(
         defaults: optional_document("settings.defaults", given.defaults)?,
         source: base.as_ref().map(as_source),
         overlays: overlays.iter().map(as_source).collect(),
+        // Keeps how the numbers are written in the JSON, such as 1.10.
         overrides: optional_document("settings.overrides", given.overrides)?
             .with_texts_of_json(text("settings.overrides", given.overrides)?),
         environment: flag(op, "settings.environment", given.environment)?,

@@ -62,7 +62,7 @@ class SettingsConverter(Generic[T]):
         # Secrets and values from the class's own sources: the defaults that are never saved or shown.
         self._private = {path: value for path, value in self.defaults.flat().items() if path not in shown}
         self._logged_shadowed: set[ShadowedValue] = set()
-        self._placeholders = self._class_defaults_of_private_values()
+        self._class_defaults = self._class_defaults_of_private_values()
         if not required and (problem := self._problem_of_defaults()):
             raise invalid(op, "defaults", problem)
 
@@ -132,9 +132,9 @@ class SettingsConverter(Generic[T]):
 
     def warn_of_placeholders(self, settings: Document) -> None:
         """Log once where a stored default of the class hides the value that pydantic-settings has read itself."""
-        for path, value in list(self._placeholders.items()):
+        for path, value in list(self._class_defaults.items()):
             if settings.get(path) == value:
-                self._placeholders.pop(path, None)
+                self._class_defaults.pop(path, None)
                 text = "%s: the stored value is the default of the class, and hides the one from the environment"
                 emit(logging.WARNING, text, path)
 

@@ -29,7 +29,7 @@ static gocore_etcd_kv_listing *list(gocore_etcd_client *client, const char *key,
     return page;
 }
 
-static void parts_of_entries(gocore_etcd_client *client)
+static void test_keys_only_by_creation(gocore_etcd_client *client)
 {
     gocore_etcd_range_options options = prefix_options(2);
     gocore_etcd_kv_listing *listing, *none = (gocore_etcd_kv_listing *)&output_sentinel;
@@ -49,7 +49,7 @@ static void parts_of_entries(gocore_etcd_client *client)
     gocore_etcd_kv_listing_free(listing);
 }
 
-static void in_pages(gocore_etcd_client *client)
+static void test_pagination(gocore_etcd_client *client)
 {
     int descending;
     for (descending = 0; descending <= 1; descending++) {
@@ -73,7 +73,7 @@ static void on_page(void *user_data, gocore_etcd_status status, gocore_etcd_kv_l
     record_result(user_data, status, 0, page, err);
 }
 
-static void without_blocking(gocore_etcd_client *client)
+static void test_async_pagination(gocore_etcd_client *client)
 {
     gocore_etcd_range_options options = prefix_options(4);
     static struct record done;
@@ -93,7 +93,7 @@ static void without_blocking(gocore_etcd_client *client)
 }
 
 /* A range may begin at any key, and end before another one. */
-static void from_a_key(gocore_etcd_client *client)
+static void test_range_bounds(gocore_etcd_client *client)
 {
     gocore_etcd_range_options options = prefix_options(0);
     gocore_etcd_kv_listing *page;
@@ -160,10 +160,10 @@ int main(int argc, char **argv)
     client = connect_to(argv);
     for (n = KEY_COUNT; n > 0; n--)
         put(client, keys[n - 1], "v");
-    parts_of_entries(client);
-    in_pages(client);
-    without_blocking(client);
-    from_a_key(client);
+    test_keys_only_by_creation(client);
+    test_pagination(client);
+    test_async_pagination(client);
+    test_range_bounds(client);
     test_invalid_options(client);
     close_and_free(client);
     return 0;

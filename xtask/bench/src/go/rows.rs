@@ -6,7 +6,7 @@ pub(super) struct Row {
     pub(super) operation: &'static str,
     /// A command for the workers that runs once before the measurement.
     pub(super) setup_command: Option<&'static str>,
-    /// How many times it runs in each round.
+    /// How many times the operation runs in each round.
     pub(super) count: usize,
     pub(super) kind: Kind,
     pub(super) lines: &'static [Metric],
