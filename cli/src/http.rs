@@ -24,7 +24,7 @@ pub(crate) async fn get(uri: Uri) -> Result<Response<()>, String> {
 /// Connects to the host and port of a URL.
 pub(crate) async fn connect(uri: &Uri) -> Result<TcpStream, String> {
     let port = uri.port_u16().unwrap_or(if uri.scheme_str() == Some("https") { 443 } else { 80 });
-    TcpStream::connect((host(uri), port)).await.map_err(describe)
+    TcpStream::connect((host(uri), port)).await.map_err(error_text)
 }
 
 /// Sends a GET request, and returns the response without its body. A user and password in the URL are sent as basic
@@ -35,8 +35,8 @@ pub(crate) async fn connect(uri: &Uri) -> Result<TcpStream, String> {
 pub(crate) async fn request(uri: &Uri, tls: Option<&TlsConnector>) -> Result<Response<()>, String> {
     let stream = connect(uri).await?;
     let Some(connector) = tls else { return exchange(stream, uri).await };
-    let name = ServerName::try_from(host(uri).to_owned()).map_err(describe)?;
-    let explain = |error| match describe(error) {
+    let name = ServerName::try_from(host(uri).to_owned()).map_err(error_text)?;
+    let explain = |error| match error_text(error) {
         why if why.contains("CaUsedAsEndEntity") => {
             "the certificate is self-signed: give it as --check-cacert".to_owned()
         }
@@ -53,16 +53,16 @@ async fn exchange(stream: impl AsyncRead + AsyncWrite + Unpin, uri: &Uri) -> Res
     if let Some(user) = user {
         request = request.header(AUTHORIZATION, format!("Basic {}", BASE64_STANDARD.encode(percent_decode(user))));
     }
-    let request = request.body(Empty::<&[u8]>::new()).map_err(describe)?;
+    let request = request.body(Empty::<&[u8]>::new()).map_err(error_text)?;
     let (mut sender, connection) =
-        hyper::client::conn::http1::handshake(TokioIo::new(stream)).await.map_err(describe)?;
+        hyper::client::conn::http1::handshake(TokioIo::new(stream)).await.map_err(error_text)?;
     let drive_connection = async {
         // An error of the connection reaches the request too.
         let _ = connection.await;
         std::future::pending().await
     };
     tokio::select! {
-        response = sender.send_request(request) => response.map(|response| response.map(drop)).map_err(describe),
+        response = sender.send_request(request) => response.map(|response| response.map(drop)).map_err(error_text),
         never = drive_connection => never,
     }
 }
@@ -85,6 +85,6 @@ fn percent_decode(text: &str) -> Vec<u8> {
     bytes
 }
 
-fn describe(error: impl ToString) -> String {
+fn error_text(error: impl ToString) -> String {
     error.to_string()
 }

@@ -82,7 +82,7 @@ impl Edit {
         self.leaves.iter().try_for_each(|leaf| self.check_list_from_other_layer(leaf))?;
         let Some(stored) = stored else { return Ok(difference(&Map::new(), &self.whole_document)) };
         let mut wanted = stored.clone();
-        let written = MapsInChanges::of(self.leaves.iter().filter_map(|leaf| leaf.change.value.as_ref()));
+        let changed_maps = MapsInChanges::of(self.leaves.iter().filter_map(|leaf| leaf.change.value.as_ref()));
         for leaf in &self.leaves {
             let LeafEdit { change: Change { path, value }, is_new, .. } = leaf;
             let (stored_path, now) = locate(stored, path, *is_new);
@@ -94,7 +94,7 @@ impl Edit {
                 }
             }
             let was_read = self.last_read_document.is_some() && find(&self.from_other_layers, path).is_none();
-            let value = if was_read { with_unknown_fields(leaf, now, &written) } else { Ok(value.clone()) };
+            let value = if was_read { with_unknown_fields(leaf, now, &changed_maps) } else { Ok(value.clone()) };
             let value = value.map_err(|AmbiguousChange| refused_list(path, AMBIGUOUS))?;
             set(&mut wanted, &stored_path, value.as_ref());
         }
@@ -142,20 +142,20 @@ fn refused_list(path: &[String], why: &str) -> Error {
 fn with_unknown_fields(
     leaf: &LeafEdit,
     stored: Option<&Value>,
-    written: &MapsInChanges,
+    changed_maps: &MapsInChanges,
 ) -> Result<Option<Value>, AmbiguousChange> {
     match (&leaf.change.value, stored) {
         (Some(Value::List(items)), Some(Value::List(stored))) if items != stored => {
-            merged_list(ListChange { items, before: &leaf.items_before, stored }, written).map(Some)
+            merged_list(ListChange { items, before: &leaf.items_before, stored }, changed_maps).map(Some)
         }
         (value, _) => Ok(value.clone()),
     }
 }
 
-fn merged_list(change: ListChange<'_>, written: &MapsInChanges) -> Result<Value, AmbiguousChange> {
-    let Some(origins) = change.origins(written)? else { return Ok(change.items.to_vec().into()) };
+fn merged_list(change: ListChange<'_>, changed_maps: &MapsInChanges) -> Result<Value, AmbiguousChange> {
+    let Some(origins) = change.origins(changed_maps)? else { return Ok(change.items.to_vec().into()) };
     let merged = |(item, origin): (&Value, Option<usize>)| match origin {
-        Some(at) => merged_item(item, &change.before[at], &change.stored[at], written),
+        Some(at) => merged_item(item, &change.before[at], &change.stored[at], changed_maps),
         None => Ok(item.clone()),
     };
     change.items.iter().zip(origins).map(merged).collect::<Result<_, _>>().map(Value::List)
@@ -166,12 +166,12 @@ fn merged_item(
     item: &Value,
     before: &Value,
     stored: &Value,
-    written: &MapsInChanges,
+    changed_maps: &MapsInChanges,
 ) -> Result<Value, AmbiguousChange> {
     match (item, before, stored) {
         _ if item == before => Ok(stored.clone()),
         (Value::List(items), Value::List(before), Value::List(stored)) => {
-            merged_list(ListChange { items, before, stored }, written)
+            merged_list(ListChange { items, before, stored }, changed_maps)
         }
         (Value::Map(item), Value::Map(before), Value::Map(stored)) => {
             let mut merged = stored.clone();
@@ -180,7 +180,7 @@ fn merged_item(
                     return Err(AmbiguousChange);
                 }
                 let (stored_path, now) = locate(stored, &leaf.change.path, leaf.is_new);
-                set(&mut merged, &stored_path, with_unknown_fields(&leaf, now, written)?.as_ref());
+                set(&mut merged, &stored_path, with_unknown_fields(&leaf, now, changed_maps)?.as_ref());
             }
             Ok(merged.into())
         }
@@ -206,26 +206,26 @@ pub(super) fn unconditional_leaf_edits(before: &Map, wanted: &Map, whole_documen
     removed.chain(all).map(existing).collect()
 }
 
-fn add_leaf_edits(above: &mut Vec<String>, before: Option<&Map>, wanted: &Map, found: &mut Vec<LeafEdit>) {
+fn add_leaf_edits(parent_path: &mut Vec<String>, before: Option<&Map>, wanted: &Map, found: &mut Vec<LeafEdit>) {
     for key in before.into_iter().flat_map(Map::keys).filter(|key| !wanted.contains_key(*key)) {
-        let path = [&above[..], std::slice::from_ref(key)].concat();
+        let path = [&parent_path[..], std::slice::from_ref(key)].concat();
         found.push(LeafEdit { change: Change { path, value: None }, is_new: false, items_before: Vec::new() });
     }
     for (key, value) in wanted {
         let before = before.and_then(|before| before.get(key));
-        above.push(key.clone());
+        parent_path.push(key.clone());
         match value {
             value if before == Some(value) => {}
             Value::Map(wanted) if !wanted.is_empty() || before.is_some_and(|before| before.as_map().is_some()) => {
-                add_leaf_edits(above, before.and_then(Value::as_map), wanted, found);
+                add_leaf_edits(parent_path, before.and_then(Value::as_map), wanted, found);
             }
             value => {
-                let change = Change { path: above.clone(), value: Some(value.clone()) };
+                let change = Change { path: parent_path.clone(), value: Some(value.clone()) };
                 let items_before = before.and_then(Value::as_list).unwrap_or_default().to_vec();
                 found.push(LeafEdit { change, is_new: before.is_none(), items_before });
             }
         }
-        above.pop();
+        parent_path.pop();
     }
 }
 
@@ -235,11 +235,11 @@ fn locate<'a>(stored: &'a Map, path: &[String], is_new: bool) -> (Vec<String>, O
     if !is_new && let Some((stored_path, value)) = find(stored, path) {
         return (stored_path, Some(value));
     }
-    let above = (1..path.len()).rev().find_map(|length| {
+    let path_in_stored_parent = (1..path.len()).rev().find_map(|length| {
         let (stored_path, _) = find(stored, &path[..length]).filter(|(_, value)| value.as_map().is_some())?;
         Some([&stored_path[..], &path[length..]].concat())
     });
-    let stored_path = above.unwrap_or_else(|| path.to_vec());
+    let stored_path = path_in_stored_parent.unwrap_or_else(|| path.to_vec());
     let value = value_at(stored, &stored_path);
     (stored_path, value)
 }

@@ -52,7 +52,7 @@ impl CachedInstances {
         self.range.persist(stamp, state);
     }
 
-    /// See [`CachedRange::confirm_current`].
+    /// Records that the cached instances were still current `age` ago. See [`CachedRange::confirm_current`].
     pub(super) fn confirm_current(&self, age: Duration) {
         self.range.confirm_current(age);
     }

@@ -35,7 +35,7 @@ use crate::wire::{MAX_RESPONSE_BYTES, WatchRequest, WatchResponse};
 const OP: &str = "watch";
 
 /// How many requests are queued until the connection takes them. When the queue is full, senders wait.
-const WAITING_REQUESTS: usize = 100;
+const MAX_QUEUED_REQUESTS: usize = 100;
 
 /// One stream. It ends when `responses` is dropped.
 pub(crate) struct WatchStream {
@@ -61,7 +61,7 @@ impl Transport {
     /// # Cancel safety
     /// Dropping the future ends the stream.
     pub(crate) async fn watch(&self, first: WatchRequest) -> Result<WatchStream> {
-        let (requests, mut later) = mpsc::channel(WAITING_REQUESTS);
+        let (requests, mut later) = mpsc::channel(MAX_QUEUED_REQUESTS);
         let mut first = Some(first);
         let body = futures_util::stream::poll_fn(move |cx| match first.take() {
             Some(first) => Poll::Ready(Some(first)),

@@ -28,8 +28,8 @@ logging.basicConfig(stream=sys.stdout)
 class Agent(Elections, Services, Configuration):
     """The commands. Each yields the return value of a call, and receives the result once it was awaited."""
 
-    def __init__(self, client, follow, begin):
-        super().__init__(client, follow, begin)
+    def __init__(self, client, run_candidacy, start_call):
+        super().__init__(client, run_candidacy, start_call)
         self.held_lock = None
         self.closed = False
 
@@ -93,7 +93,7 @@ def run_blocking(steps):
             result = steps.send(result)
 
 
-def follow(candidacy, while_leading):
+def run_candidacy(candidacy, while_leading):
     """Run ``while_leading`` whenever the candidacy leads, on a thread."""
 
     def run_candidate():
@@ -127,7 +127,8 @@ def cache_options():
 def main():
     prefix, *endpoints = sys.argv[1:]
     try:
-        agent = Agent(Client(endpoints, prefix=prefix, dial_timeout=15, **cache_options()), follow, pool.submit)
+        client = Client(endpoints, prefix=prefix, dial_timeout=15, **cache_options())
+        agent = Agent(client, run_candidacy, pool.submit)
     except EtcdError as error:
         emit_failure("connect", error)
         return

@@ -8,7 +8,7 @@ use super::{Mismatch, Node};
 use crate::config::letter_case::normalize_name;
 use crate::config::raw_value::{Entries, RawValue};
 
-/// The variant with this name, or the name itself if there is none.
+/// The variant with this name, ignoring case, `_` and `-`, or the name itself if there is none.
 pub(super) fn matching_name<'a>(name: &'a str, variants: &[&'static str]) -> &'a str {
     if variants.contains(&name) {
         return name;

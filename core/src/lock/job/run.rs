@@ -13,7 +13,7 @@ use crate::lock_queue::Owner;
 use crate::time::SuspendAwareInstant;
 
 /// How many characters of the reason for a failure are stored.
-const MAX_REASON: usize = 200;
+const MAX_REASON_CHARS: usize = 200;
 
 /// A started run of a job. It holds the job's lock, and dereferences to that [`Lock`]: it has a fencing token, guards
 /// writes and can be lost.
@@ -35,7 +35,7 @@ pub struct Run {
 struct ResultState {
     /// The result that the first call of `finish` or `fail` gave. Later calls send the same one, so that they can tell
     /// whether it is already in etcd.
-    end: Option<RunResult>,
+    first_result: Option<RunResult>,
     is_recorded: bool,
 }
 
@@ -94,7 +94,7 @@ impl Run {
     /// # Cancel safety
     /// Same as for [`Run::finish`].
     pub async fn fail(&self, reason: &str) -> Result<()> {
-        Box::pin(self.end("job.fail", Some(reason.chars().take(MAX_REASON).collect()))).await
+        Box::pin(self.end("job.fail", Some(reason.chars().take(MAX_REASON_CHARS).collect()))).await
     }
 
     /// Records the result, a success if `failure` is None, and releases the lock.
@@ -103,7 +103,7 @@ impl Run {
         let mut result_state = self.result_state.lock().await;
         if !result_state.is_recorded {
             let duration = u64::try_from(self.started.elapsed().as_millis()).unwrap_or(u64::MAX);
-            let end = result_state.end.get_or_insert(RunResult { duration, failure }).clone();
+            let end = result_state.first_result.get_or_insert(RunResult { duration, failure }).clone();
             let record = Record { end: Some(end), ..self.start_record.clone() };
             let mut abandon_on_drop = AbandonOnDrop(Some(self));
             if let ReplaceOutcome::Changed(_) = self.store.replace(op, owner, self.revision, &record, deadline).await? {

@@ -1,4 +1,4 @@
-//! The state of a run, which calls the work (the program's `start` callback) each time this candidate leads.
+//! The state of an election run, which calls the work (the program's `start` callback) each time this candidate leads.
 //!
 //! There is at most one call of the work at a time, which other threads can ask to stop.
 
@@ -24,7 +24,7 @@ pub(super) type Stop = extern "C" fn(user_data: *mut c_void, token: i64);
 pub(super) struct RunState {
     stop: Stop,
     /// Weak, because it is dropped together with the work.
-    user: Weak<UserData>,
+    user_data: Weak<UserData>,
     state: Mutex<State>,
     changed: Condvar,
     created_in: ForkGeneration,
@@ -55,11 +55,11 @@ enum Phase {
 
 impl RunState {
     /// Creates the state. Also returns the work, which is the handler of the run's subscription.
-    pub(super) fn new(start: Start, stop: Stop, user: UserData, pending: PendingCallback) -> (Arc<Self>, Work) {
-        let user = Arc::new(user);
+    pub(super) fn new(start: Start, stop: Stop, user_data: UserData, pending: PendingCallback) -> (Arc<Self>, Work) {
+        let user_data = Arc::new(user_data);
         let (state, changed, created_in) = (Mutex::default(), Condvar::new(), ForkGeneration::current());
-        let run = Arc::new(Self { stop, user: Arc::downgrade(&user), state, changed, created_in });
-        (run.clone(), Work { run, start, user, _pending: pending })
+        let run = Arc::new(Self { stop, user_data: Arc::downgrade(&user_data), state, changed, created_in });
+        (run.clone(), Work { run, start, user_data, _pending: pending })
     }
 
     /// Ends a term. If the work has not been called yet, it never will be. If it is running, `stop` is called on
@@ -86,22 +86,22 @@ impl RunState {
 
     fn call_stop(&self, term: u64) {
         let mut state = self.lock();
-        // Call `stop` only while the work is running. The work then holds a reference to `user`, so this thread does
-        // not drop the last one.
+        // Call `stop` only while the work is running. The work then holds a reference to `user_data`, so this thread
+        // does not drop the last one.
         if state.term != term || !state.is_running() {
             return;
         }
-        let Some(user) = self.user.upgrade() else { return };
+        let Some(user_data) = self.user_data.upgrade() else { return };
         state.stopping = true;
         let token = state.token;
         drop(state);
-        (self.stop)(user.data(), token);
+        (self.stop)(user_data.data(), token);
         if !self.created_in.is_current() {
             // `stop` forked, and this is the child: everything here belongs to the parent.
-            return mem::forget(user);
+            return mem::forget(user_data);
         }
         // Dropped before the work can end, because the last reference runs `user_free`.
-        drop(user);
+        drop(user_data);
         self.lock().stopping = false;
         self.changed.notify_all();
     }
@@ -179,15 +179,15 @@ impl Drop for LeadershipTerm {
 pub(super) struct Work {
     run: Arc<RunState>,
     start: Start,
-    user: Arc<UserData>,
-    /// Dropped after `user`, so that closing the client also waits for `user_free`.
+    user_data: Arc<UserData>,
+    /// Dropped after `user_data`, so that closing the client also waits for `user_free`.
     _pending: PendingCallback,
 }
 
 impl Handler for Work {
     fn call(&mut self, _: &CancelToken) -> NextStep {
         let Some((mut leadership, returned)) = self.run.enter() else { return NextStep::Idle };
-        let result = (self.start)(self.user.data(), &mut leadership);
+        let result = (self.start)(self.user_data.data(), &mut leadership);
         if !self.run.created_in.is_current() {
             // The work forked, and this is the child: everything here belongs to the parent.
             mem::forget((leadership, returned));

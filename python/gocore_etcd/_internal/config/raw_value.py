@@ -32,8 +32,8 @@ class RawMap(dict[str, Any]):
 
         Args:
             entries: the entries.
-            from_dots: whether the map comes only from dots in a key of etcd. Where no map belongs, the dots are a part
-                of the name of an entry.
+            from_dots: whether the map comes only from dots in a key of etcd, as in ``a.b``. Where the program's type
+                expects no map, the dots are a part of the name of an entry.
             is_cleared: whether a configuration source of higher precedence has ``null`` in its place. Then it is None,
                 if its field accepts that.
 

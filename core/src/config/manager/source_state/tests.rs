@@ -41,6 +41,7 @@ fn a_late_change_does_not_undo_a_save_unless_the_store_was_restored() {
     assert_eq!(state.document().map(|document| document.values()), Some(map("{a: 0}")));
 }
 
+/// The base is the main source of a configuration. An overlay is a source whose values override those of the base.
 #[test]
 fn a_deleted_base_is_kept_and_a_deleted_overlay_is_dropped() {
     let gone = || ConfigChange { revision: 9, ..ConfigChange::default() };
