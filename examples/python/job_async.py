@@ -12,6 +12,7 @@ from gocore_etcd.aio import Client
 async def main() -> None:
     """Export, unless another host has started this hour's export."""
     async with Client(sys.argv[1:] or ["127.0.0.1:2379"]) as client:
+        # The right to do this hour's run of the job, or None if a client has already started it.
         run = await client.once("export-asyncio", every=3600)
         if run is None:
             print("this hour's export was started before")

@@ -1,4 +1,6 @@
 //! Chooses the instance that the next call uses. No I/O.
+//!
+//! A view is a `ServiceView`, the local list of a service's instances. Candidates are those that the options accept.
 
 use std::cell::LazyCell;
 use std::collections::HashMap;
@@ -139,8 +141,9 @@ impl Picker {
     /// Returns the instances in round-robin order, without those that are avoided after a failed call. If all are
     /// avoided, all are returned.
     pub(super) fn pick_next<'a>(&self, instances: &'a [Arc<ListedInstance>]) -> Option<&'a ListedInstance> {
+        const ALL_INSTANCES_SET: u64 = 0;
         let now = LazyCell::new(SuspendAwareInstant::now);
-        let next = || instances.get(self.round_robin.next_in(0).checked_rem(instances.len())?);
+        let next = || instances.get(self.round_robin.next_in(ALL_INSTANCES_SET).checked_rem(instances.len())?);
         for _ in instances {
             if let Some(instance) = next().filter(|instance| instance.health().admit_call(|| *now)) {
                 return Some(instance);

@@ -1,7 +1,8 @@
 //! Refuses leases that would expire although this client renews them.
 //!
-//! etcd's gRPC proxy passes renewals on without the user's token. etcd refuses those since 3.4.42, 3.5.28 and 3.6.9,
-//! and the proxy does not pass the refusal on. Every lock, leadership and registration would be lost after its TTL.
+//! etcd's gRPC proxy passes renewals on without the user's auth token. etcd refuses those since 3.4.42, 3.5.28 and
+//! 3.6.9, and the proxy does not pass the refusal on. Every lock, leadership and service registration would be lost
+//! after its TTL.
 
 use std::time::Duration;
 

@@ -66,7 +66,7 @@ impl Endpoint {
             vote.add(id.0);
             vote.set_socket(id.0, target.socket());
         });
-        let connector = Connector { target, admission: admission(id, &address, &shared) };
+        let connector = Connector { target, admission: admission_check(id, &address, &shared) };
         Arc::new(Self {
             id,
             connections: ArcSwap::from_pointee(ConnectionSet::new(&connector)),
@@ -100,6 +100,7 @@ impl Endpoint {
     pub(super) fn set_socket(&self, socket: SocketAddr) {
         self.shared.cluster.update_vote(|vote| vote.set_socket(self.id.0, Some(socket)));
         self.target().set_location(Location::At(socket));
+        // No response has arrived, but this signal makes an endpoint that is down be probed at once.
         self.report(HealthSignal::Answered);
     }
 
@@ -230,6 +231,7 @@ impl Endpoint {
             // The connections may still reach the cluster that was replaced.
             self.disconnect();
             self.report(HealthSignal::Failed);
+            // As in `set_socket`: if the endpoint is down, probe it at once.
             self.report(HealthSignal::Answered);
         }
     }
@@ -349,7 +351,7 @@ impl fmt::Display for Endpoint {
 
 /// Returns the check that accepts a new connection only if it reaches our cluster. It warns once about each other
 /// cluster.
-fn admission(id: EndpointId, address: &Address, shared: &Arc<SharedState>) -> AdmissionCheck {
+fn admission_check(id: EndpointId, address: &Address, shared: &Arc<SharedState>) -> AdmissionCheck {
     let context = Arc::new((address.clone(), Arc::clone(shared), AtomicU64::new(0)));
     Arc::new(move |connection| {
         let context = Arc::clone(&context);

@@ -70,7 +70,7 @@ async fn the_examples_of_a_service_find_each_other_until_sigterm_ends_the_instan
     let server = Server::plain().await;
     let finder = tokio::spawn(output_of(command_for(env!("CARGO_BIN_EXE_discovery"), &server)));
     let instance = command_for(env!("CARGO_BIN_EXE_registry"), &server).spawn().expect("it runs");
-    // The watches are those of the instance's key, of the view and of the events.
+    // The instance watches its own key. The finder has one watch for its list of instances and one for their events.
     let watched = async || (server.metrics().await.watchers() == 3).then_some(());
     eventually(WAIT_TIMEOUT, "it is registered, and found", watched).await;
     let pid = instance.id().expect("it runs").try_into().expect("a pid");

@@ -37,7 +37,7 @@ pub(crate) fn entries(kvs: Vec<KeyValue>) -> Vec<gocore_etcd_kv_entry> {
 /// Ownership: bytes that live as long as `entry`; NULL and 0 if `entry` is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_entry_key(entry: *const gocore_etcd_kv_entry, len: *mut usize) -> *const u8 {
-    OutValue::new(len);
+    OutValue::new(len); // sets `*len` to 0
     getter(entry, ptr::null(), |entry| borrowed_bytes(&entry.0.key, len))
 }
 
@@ -46,7 +46,7 @@ pub extern "C" fn gocore_etcd_kv_entry_key(entry: *const gocore_etcd_kv_entry, l
 /// Ownership: bytes that live as long as `entry`; NULL and 0 if `entry` is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_entry_value(entry: *const gocore_etcd_kv_entry, len: *mut usize) -> *const u8 {
-    OutValue::new(len);
+    OutValue::new(len); // sets `*len` to 0
     getter(entry, ptr::null(), |entry| borrowed_bytes(&entry.0.value, len))
 }
 

@@ -91,8 +91,8 @@ pub extern "C" fn gocore_etcd_kv_put_with_prev(
     ffi_call(op, err, || {
         let (out, prev) = (OutValue::new(revision), Out::new(op, "prev_kv", prev_kv)?);
         let client = handle(op, "client", client)?;
-        let written = put(op, &client, Put::read(op, (key, key_len), (value, value_len), options, timeout_ms)?);
-        let written = client.wait(op, Timeout::Never, written)?;
+        let put_request = put(op, &client, Put::read(op, (key, key_len), (value, value_len), options, timeout_ms)?);
+        let written = client.wait(op, Timeout::Never, put_request)?;
         out.put(written.revision);
         if let Some(kv) = written.prev_kv {
             prev.give(kv.into());
@@ -126,8 +126,8 @@ pub extern "C" fn gocore_etcd_kv_put_with_prev_async(
 ) -> gocore_etcd_status {
     ffi_call_async("kv.put_with_prev_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
-        let written = put(op, &client, Put::read(op, (key, key_len), (value, value_len), options, timeout_ms)?);
-        async_call(op, client, written)
+        let put_request = put(op, &client, Put::read(op, (key, key_len), (value, value_len), options, timeout_ms)?);
+        async_call(op, client, put_request)
     })
 }
 
@@ -153,8 +153,8 @@ pub extern "C" fn gocore_etcd_kv_delete_with_prev(
     ffi_call(op, err, || {
         let out = Out::new(op, "deleted", deleted)?;
         let client = handle(op, "client", client)?;
-        let gone = delete(op, &client, (key, key_len), options, timeout_ms)?;
-        out.give(client.wait(op, Timeout::Never, gone)?);
+        let delete_request = delete(op, &client, (key, key_len), options, timeout_ms)?;
+        out.give(client.wait(op, Timeout::Never, delete_request)?);
         Ok(OK)
     })
 }
@@ -182,7 +182,7 @@ pub extern "C" fn gocore_etcd_kv_delete_with_prev_async(
 ) -> gocore_etcd_status {
     ffi_call_async("kv.delete_with_prev_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
-        let gone = delete(op, &client, (key, key_len), options, timeout_ms)?;
-        async_call(op, client, gone)
+        let delete_request = delete(op, &client, (key, key_len), options, timeout_ms)?;
+        async_call(op, client, delete_request)
     })
 }

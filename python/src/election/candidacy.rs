@@ -15,7 +15,7 @@ use crate::shared::error::{to_py_err, unknown_variant};
 use crate::shared::event_stream::EventStream;
 use crate::shared::operation::Operation;
 
-/// A candidacy. When its last reference is dropped, it ends in the background.
+/// A candidate that campaigns in the background. When its last reference is dropped, it ends in the background.
 #[pyclass(frozen, module = "gocore_etcd._native")]
 pub(crate) struct Candidacy(Releasable<gocore_etcd_core::Candidacy>);
 

@@ -107,8 +107,9 @@ impl EventStream {
     }
 
     /// Blocks this thread until there is something to take or nothing will ever follow, for at most `nanos`
-    /// nanoseconds. Returns whether that is so. Signals are not handled meanwhile. If the wait ends after the queue's
-    /// `abandon_waiters`, which runs at program exit, this call never returns.
+    /// nanoseconds. Returns whether that is so. Signals are not handled meanwhile. `queue` is the dispatcher thread's
+    /// queue of results. If the wait ends after its `abandon_waiters`, which runs at program exit, this call never
+    /// returns.
     fn wait_timeout(&self, py: Python<'_>, queue: &Queue, nanos: u64) -> PyResult<bool> {
         let events = catch_errors(py, self.0.get_ignoring_fork().op, || self.inner()?.events())?;
         Ok(without_gil(py, &queue.gate, move || events.wait_timeout(Duration::from_nanos(nanos)), drop))

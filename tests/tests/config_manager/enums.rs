@@ -117,10 +117,10 @@ struct Inner {
 
 #[tokio::test]
 async fn strings_without_quotes_stay_as_they_were_written_inside_flatten_too() {
-    let inner = |pin: &str, port, zones: &[&str]| Outer {
+    let outer = |pin: &str, port, zones: &[&str]| Outer {
         name: "a".to_owned(),
         inner: Inner { pin: pin.to_owned(), port, zones: zones.iter().map(|&zone| zone.to_owned()).collect() },
     };
-    let read = read(inner("0", 1, &["a"]), "at: {name: a, pin: 01234, port: 0x50, zones: [no, 1.10]}").await;
-    assert_eq!(read, inner("01234", 80, &["no", "1.10"]));
+    let read = read(outer("0", 1, &["a"]), "at: {name: a, pin: 01234, port: 0x50, zones: [no, 1.10]}").await;
+    assert_eq!(read, outer("01234", 80, &["no", "1.10"]));
 }

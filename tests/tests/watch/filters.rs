@@ -16,11 +16,11 @@ async fn a_watch_leaves_out_puts_or_deletes_and_revisions_that_have_nothing_else
     kv.put("/w/c", "").await.expect("put");
     for prev_kv in [false, true] {
         let options = WatchOptions::new().start_revision(first).prev_kv(prev_kv);
-        for (options, is_put, revisions) in
+        for (options, is_put, revision_offsets) in
             [(options.no_delete(true), true, &[0, 1, 3][..]), (options.no_put(true), false, &[1, 2])]
         {
             let mut watch = kv.watch_with(Range::prefix("/w/"), options).expect("watch");
-            for wanted in revisions {
+            for wanted in revision_offsets {
                 let WatchUpdate::Changes { revision, changes, .. } = next(&mut watch).await else { panic!("changes") };
                 assert_eq!((revision - first, changes.len()), (*wanted, 1), "{options:?}");
                 assert_eq!(matches!(changes[0], Change::Put(_) | Change::PutWithPrev { .. }), is_put);

@@ -67,7 +67,8 @@ impl ListChange<'_> {
             return self.without_origins();
         }
         let Matching { origins, unmatched } = Matching::of(items, before);
-        // A type that converts scalars may have sorted them too. Then it is unknown which stored one is gone.
+        // If the program's type for the list converts scalars, it may have sorted them too. Then it is unknown which
+        // stored one is gone.
         if unmatched.iter().any(|gone| before[*gone].as_map().is_none() && before[*gone] != stored[*gone]) {
             return self.without_origins();
         }
@@ -213,8 +214,8 @@ fn scalars(item: &Value) -> BTreeMap<String, String> {
     scalars.map(|(path, value)| (path, json::write_value(value))).collect()
 }
 
-/// Removes the fields from `before` that neither the items of `defaults` nor any of `items` have. A program whose
-/// defaults count as its type does not know these.
+/// Removes the fields from `before` that neither the items of `defaults` nor any of `items` have. A program that
+/// uses its defaults as the schema of its configuration does not know these.
 pub(super) fn hide_unknown_fields(before: &mut [Value], defaults: &[Value], items: &[Value]) {
     fn hide(value: &mut Value, default: &Value, path: &str, known: &BTreeSet<String>) {
         match (value, default) {

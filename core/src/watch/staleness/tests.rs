@@ -1,3 +1,5 @@
+//! The age of a watch: for how long its consumer may have missed changes.
+
 use super::*;
 
 const NEEDS_SNAPSHOT: bool = true;

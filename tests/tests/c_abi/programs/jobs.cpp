@@ -6,7 +6,7 @@
 #include <future>
 #include <unistd.h>
 
-static void permits_and_readers(const etcd::Client &client)
+static void test_semaphore_and_readers(const etcd::Client &client)
 {
     etcd::SharedLockOptions limit_two, reader, invalid;
     limit_two.limit = 2;
@@ -30,7 +30,7 @@ static void permits_and_readers(const etcd::Client &client)
     CHECK(candidates.size() == 1 && candidates[0].is_candidate && candidates[0].identity == "me");
 }
 
-static void jobs(const etcd::Client &client)
+static void test_jobs(const etcd::Client &client)
 {
     etcd::OnceOptions options;
     etcd::Error error;
@@ -67,6 +67,6 @@ int main(int argc, char **argv)
     auto config = config_of(argv);
     config.prefix = "/jobs-cpp";
     const auto client = etcd::Client::connect(config);
-    permits_and_readers(client);
-    jobs(client);
+    test_semaphore_and_readers(client);
+    test_jobs(client);
 }

@@ -51,7 +51,7 @@ static void test_strings_with_nul(etcd::Client &client)
     CHECK(std::string(error.what()).find("password_file: is not a file") != std::string::npos);
 }
 
-static void locks(etcd::Client &client)
+static void test_locks(etcd::Client &client)
 {
     {
         const auto reported = client.lock("reported");
@@ -74,8 +74,8 @@ static void locks(etcd::Client &client)
     options.timeout = 20s;
     auto lock = client.lock("cpp", options);
     Counter calls;
-    const auto good = lock.on_lost([&, moves_only = std::make_unique<int>(1)] { calls.add(); });
-    const auto bad = lock.on_lost([&] {
+    const auto counting_subscription = lock.on_lost([&, moves_only = std::make_unique<int>(1)] { calls.add(); });
+    const auto throwing_subscription = lock.on_lost([&] {
         calls.add();
         throw std::runtime_error("what a handler throws goes no further");
     });
@@ -156,7 +156,7 @@ int main(int, char **argv)
     CHECK(etcd::version() == gocore_etcd_version());
     test_strings_with_nul(client);
     test_log_handler_that_throws(argv);
-    locks(client);
+    test_locks(client);
     test_subscription_destructor_waits(client);
     test_cancel(client);
     client = etcd::Client::connect(config_of(argv));

@@ -79,7 +79,7 @@ fn content_start(text: &str, value_start: usize, end: usize) -> usize {
 
 /// The indentation of a file: that of its first map and list below a key.
 pub(super) fn detect_layout(tree: &Tree<'_>) -> Layout {
-    let (mut step, mut list) = (None, None);
+    let (mut map_indent, mut list_indent) = (None, None);
     for node in tree.nodes().iter().take(1000) {
         let Kind::Map(children) = &node.kind else { continue };
         if node.is_flow {
@@ -90,16 +90,16 @@ pub(super) fn detect_layout(tree: &Tree<'_>) -> Layout {
             let extra_indent = (skip_whitespace(&tree.text, line) - line + 1).checked_sub(node.column);
             match &value.kind {
                 _ if value.is_flow => {}
-                Kind::Map(_) => step = step.or(extra_indent),
-                Kind::List(_) => list = list.or(extra_indent),
+                Kind::Map(_) => map_indent = map_indent.or(extra_indent),
+                Kind::List(_) => list_indent = list_indent.or(extra_indent),
                 _ => {}
             }
         }
     }
     // The indentation indicator of a block scalar is a single digit, so the indent width is at most 9.
     Layout {
-        indent_width: step.filter(|step| (1..=9).contains(step)).unwrap_or(2),
-        list_indent: list,
+        indent_width: map_indent.filter(|width| (1..=9).contains(width)).unwrap_or(2),
+        list_indent,
         ..Layout::DEFAULT
     }
 }
