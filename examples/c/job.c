@@ -34,6 +34,7 @@ static void export_once(gocore_etcd_client *client, gocore_etcd_error **err)
         puts("this hour's export was started before");
     if (run == NULL)
         return;
+    /* The second argument of gocore_etcd_run_finish is why the run failed, or NULL if it succeeded. */
     if (export_data(client, err) != GOCORE_ETCD_STATUS_OK)
         gocore_etcd_run_finish(run, "no permit", 0, NULL);
     else if (gocore_etcd_run_finish(run, NULL, 0, err) == GOCORE_ETCD_STATUS_OK)

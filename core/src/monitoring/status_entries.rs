@@ -73,7 +73,7 @@ impl fmt::Debug for Entry {
 
 impl StatusEntries {
     pub(super) fn statuses_of_kind(&self, kind: HoldingKind) -> Vec<HoldingStatus> {
-        // Described after the list was unlocked, because that takes other locks.
+        // The entries are described after the list was unlocked, because reading their state takes other locks.
         let entries: Vec<_> = locked(&self.0).entries.values().filter(|entry| entry.kind == kind).cloned().collect();
         let describe = |Entry { since, holding, .. }: Entry| HoldingStatus {
             key: holding.key(),

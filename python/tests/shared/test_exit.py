@@ -45,6 +45,8 @@ def _run_scenario(script, name):
 
 
 def test_a_daemon_thread_that_starts_to_wait_for_the_dispatcher_at_the_end_never_returns(script):
+    # `going_over` is set when the daemon thread is about to hand its call to the dispatcher, the thread that delivers
+    # the results of calls.
     code, _, err = script.run(
         """
         import logging, threading, time

@@ -88,11 +88,11 @@ def test_a_subscription_is_refused_if_no_thread_can_be_started(client, thread_sh
         assert received.get(timeout=60) is None
 
 
-async def asynchronous(*_):
+async def async_handler(*_):
     """Run in an event loop."""
 
 
-@pytest.mark.parametrize(("handler", "why"), [(5, "callable, not int"), (asynchronous, "a plain function")])
+@pytest.mark.parametrize(("handler", "why"), [(5, "callable, not int"), (async_handler, "a plain function")])
 def test_a_handler_that_cannot_run_is_refused(client, handler, why):
     settings = config.Manager("app", {})
     with client.lock("k") as lock, client.lease(10) as lease:
@@ -136,11 +136,11 @@ def test_an_interrupted_start_leaves_no_subscription(client, call_with_interrupt
 def test_an_event_that_follows_soon_reaches_a_handler_without_the_dispatcher(client, monkeypatch, until):
     pool, received, posted, post = _pool.Pool(), queue.SimpleQueue(), [], dispatch.State.post
 
-    def record_post(process, operation, waiter):
+    def record_post(state, operation, waiter):
         # Slow requests use the dispatcher too.
         if not isinstance(waiter, call.LockWaiter):
             posted.append(waiter)
-        post(process, operation, waiter)
+        post(state, operation, waiter)
 
     monkeypatch.setattr(_pool, "_current", pool)
     monkeypatch.setattr(_pool, "NEXT_EVENT_WAIT_NS", 3600 * 10**9)

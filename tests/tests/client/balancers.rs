@@ -112,9 +112,10 @@ async fn behind_nginx_and_haproxy_one_bad_member_costs_no_lock_and_no_instance()
         }
     }
     let endpoints: Vec<_> = balancers.iter().map(Balancer::endpoint).collect();
-    let shared = Setup::ALL.iter().zip(&endpoints).map(|(setup, endpoint)| (format!("{setup:?}"), endpoint.clone()));
+    let for_all_members =
+        Setup::ALL.iter().zip(&endpoints).map(|(setup, endpoint)| (format!("{setup:?}"), endpoint.clone()));
     let mut holders = Vec::new();
-    for (name, endpoints) in shared.chain([("NginxForEachMember".to_owned(), endpoints[4..].join(","))]) {
+    for (name, endpoints) in for_all_members.chain([("NginxForEachMember".to_owned(), endpoints[4..].join(","))]) {
         for number in 0..6 {
             holders.push(Holder::start(format!("{name}-{number}"), ClientConfig::new([&endpoints])).await);
         }

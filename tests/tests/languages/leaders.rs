@@ -21,8 +21,8 @@ const TTL: Duration = Duration::from_secs(2);
 /// How long it may take until a candidate leads. It allows for a TTL, an election among etcd's members, which restarts
 /// the TTL of every lease, and a busy machine.
 const ELECTION_TIMEOUT: Duration = Duration::from_secs(40);
-/// The timeout until an observer knows everything after its network works again. The maximum pause between two attempts
-/// is 2 s, and the rest is for busy machines.
+/// How long an observer may take to catch up after its network works again. The maximum pause between two attempts to
+/// reconnect is 2 s, and the rest is for busy machines.
 const RECONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 const CANDIDATE_PREFIX: &str = "/go-core/elections/k/";
 /// The key to which each leader writes its fencing token, in a transaction guarded by its leadership.
@@ -31,7 +31,7 @@ const JOURNAL: &str = "/journal";
 /// A fault of a member, of the leading process or of the observer.
 #[derive(Clone, Copy, Debug)]
 enum Fault {
-    FreezeLeadingMember,
+    FreezeRaftLeader,
     IsolateMember,
     FreezeProcess,
     KillProcess,
@@ -40,7 +40,7 @@ enum Fault {
 }
 
 const FAULTS: [Fault; 6] = [
-    Fault::FreezeLeadingMember,
+    Fault::FreezeRaftLeader,
     Fault::IsolateMember,
     Fault::FreezeProcess,
     Fault::KillProcess,
@@ -159,7 +159,7 @@ async fn there_are_never_two_leaders_and_an_observer_sees_each_despite_faults() 
         let (member, duration) = (rng.usize(..3), TTL.mul_f64(0.3 + 1.3 * rng.f64()));
         println!("round {round}: {fault:?} for {duration:?}; {} leads, member {member}", candidates[leader].identity);
         match fault {
-            Fault::FreezeLeadingMember => {
+            Fault::FreezeRaftLeader => {
                 let member = cluster.leader().await;
                 cluster.freeze(member);
                 sleep(duration).await;

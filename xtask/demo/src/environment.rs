@@ -76,7 +76,7 @@ impl Environment {
         Ok(Environment { etcd, endpoints, proxy, prefix, cache, client, private })
     }
 
-    /// The full key of a lock or an election, without the part that identifies the contender.
+    /// The full key of a contest (a lock or an election), without the part that identifies the contender.
     pub(crate) fn key(&self, contest: &Contest) -> String {
         format!("{}/{}/{}", self.prefix, contest.segment, contest.key.trim_matches('/'))
     }

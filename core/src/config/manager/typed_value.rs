@@ -63,9 +63,9 @@ fn deserialize_with_string_fallback<T: DeserializeOwned>(merged: &RawMap, defaul
     T::deserialize(Node::from(merged)).or_else(|error| {
         // Inside `#[serde(flatten)]` and similar types, serde does not report where it expects a string. The defaults
         // do.
-        let mut texts = merged.clone();
-        texts.coerce_to_default_strings(defaults);
-        T::deserialize(Node::from(&texts)).map_err(|_| error)
+        let mut with_strings = merged.clone();
+        with_strings.coerce_to_default_strings(defaults);
+        T::deserialize(Node::from(&with_strings)).map_err(|_| error)
     })
 }
 

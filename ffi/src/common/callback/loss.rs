@@ -34,7 +34,7 @@ pub(crate) fn subscribe(
     subscriber.make_urgent();
     out.give(subscriber.clone().into());
     let cancelled = subscriber.cancelled().clone();
-    // Abandoned: nobody will run callbacks any more.
+    // `background` is abandoned when nobody will run callbacks any more.
     let work = background.unless_abandoned(op, async move { Ok(loss.await) });
     let complete = move |lost: Result<bool>| match lost {
         Ok(true) => subscriber.wake(),

@@ -6,6 +6,7 @@ use crate::config::value::tests::{any_text, any_value};
 use crate::config::yaml::write_leaf;
 
 proptest! {
+    /// A name is the list of map keys that lead to a value, in their original letter case.
     #[test]
     fn names_round_trip_and_the_value_is_unchanged(value in any_value(), name in prop::collection::vec(any_text(), 1..4)) {
         let path = lower(&name.join("."));
