@@ -45,8 +45,8 @@ impl Publishers {
     /// Starts to publish in the background.
     pub(crate) fn start(&self, spec: PublishSpec) -> Publisher {
         let shared = Arc::new(PublisherState::new(&spec, self.kv_client.clone().with_op(spec.key_kind.op())));
-        let parts = (self.leases.clone(), self.watches.clone(), self.tasks.clone());
-        let task = Task::new(shared.clone(), parts, self.removals.clone(), &spec);
+        let services = (self.leases.clone(), self.watches.clone(), self.tasks.clone());
+        let task = Task::new(shared.clone(), services, self.removals.clone(), &spec);
         self.tasks.spawn_self_terminating(Box::new(task).run());
         Publisher { shared, is_background: spec.background, removals: self.removals.clone(), removed: OnceLock::new() }
     }
@@ -79,6 +79,7 @@ impl Publisher {
         if Deadline::after(timeout / 2).limit(checked).await.is_err() {
             shared.change(|status| status.stop_awaiting_health_check());
         }
+        // Version 1 is the initial desired state.
         let Err(error) = until_stored(shared, shared.key_kind.op(), 1, deadline).await else { return Ok(()) };
         // A request in flight is cancelled before the state changes. Then it is known whether it was sent.
         self.end();

@@ -12,7 +12,7 @@ use gocore_etcd_tests::fixtures::WAIT_TIMEOUT;
 use crate::shell::{Job, Shell, children};
 
 /// Starts a daemon that has left the session, prints `ready`, and waits. The daemon keeps standard output open.
-const WITH_DAEMON: &str = "trap 'echo asked; exit 5' TERM; (setsid sleep 1000 &) ; echo ready; sleep 1000 & wait";
+const DAEMON_SCRIPT: &str = "trap 'echo asked; exit 5' TERM; (setsid sleep 1000 &) ; echo ready; sleep 1000 & wait";
 
 async fn lock_key_count(shell: &Shell) -> usize {
     shell.client.kv().list(Range::prefix(shell.client.key(["locks"]))).await.unwrap().kvs.len()
@@ -65,7 +65,7 @@ async fn daemons_end_with_the_command_and_before_the_lock() {
 #[tokio::test]
 async fn all_processes_are_killed_when_the_key_is_deleted() {
     let shell = Shell::open().await;
-    let mut job = shell.start(&["lock", "a", "--", "sh", "-c", WITH_DAEMON]);
+    let mut job = shell.start(&["lock", "a", "--", "sh", "-c", DAEMON_SCRIPT]);
     assert_eq!(job.line().await, "ready");
     shell.client.kv().delete(shell.client.below(["locks"])).await.unwrap();
     assert_eq!(job.remaining_output().await, "", "SIGKILL, not SIGTERM");
@@ -78,7 +78,7 @@ async fn all_processes_are_killed_when_gocore_etcd_or_its_watchdog_is_killed() {
     // The watchdog is the child process of `gocore-etcd` that supervises the command.
     // Two locks, because the first one stays until its TTL expires.
     for (lock, kill_watchdog) in [("a", false), ("b", true)] {
-        let mut job = shell.start(&["lock", lock, "--", "sh", "-c", WITH_DAEMON]);
+        let mut job = shell.start(&["lock", lock, "--", "sh", "-c", DAEMON_SCRIPT]);
         assert_eq!(job.line().await, "ready");
         let pid = job.pid();
         Job::signal(if kill_watchdog { children(pid)[0] } else { pid }, libc::SIGKILL);
@@ -103,7 +103,7 @@ async fn a_stopped_gocore_etcd_does_not_keep_its_command_longer_than_its_lock() 
 #[tokio::test]
 async fn without_renewals_the_command_gets_sigterm_before_the_lock_expires() {
     let (shell, proxy) = Shell::open().await.behind_proxy();
-    let mut job = shell.start(&["lock", "a", "--ttl", "4", "--grace", "2", "--", "sh", "-c", WITH_DAEMON]);
+    let mut job = shell.start(&["lock", "a", "--ttl", "4", "--grace", "2", "--", "sh", "-c", DAEMON_SCRIPT]);
     assert_eq!(job.line().await, "ready");
     proxy.black_hole();
     assert_eq!(job.remaining_output().await, "asked\n");
@@ -153,7 +153,8 @@ async fn waiting_continues_after_an_outage_that_is_longer_than_the_ttl() {
     let owner = shell.client.key(["locks", "a", "1"]);
     shell.client.kv().put(&*owner, "").await.unwrap();
     let mut job = shell.start(&["lock", "a", "--ttl", "2", "--", "echo", "started"]);
-    // The job's key alone would not show that it has received etcd's response. It watches its session and the owner.
+    // The job's key alone would not show that it has received etcd's response. It then watches two keys: the record of
+    // its lease, and the owner's key.
     let is_waiting = async || (shell.server.metrics().await.watchers() >= 2).then_some(());
     eventually(WAIT_TIMEOUT, "it waits", is_waiting).await;
     proxy.cut();

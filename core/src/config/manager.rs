@@ -107,7 +107,7 @@ pub struct Manager<T> {
     validator: Option<Validator<T>>,
     engine: OnceLock<Result<Arc<TypedEngine<T>>>>,
     /// The engine before the last change of the setup, whose flags still apply.
-    earlier: Option<Arc<TypedEngine<T>>>,
+    previous_engine: Option<Arc<TypedEngine<T>>>,
 }
 
 impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
@@ -115,7 +115,7 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
     /// it. An empty name means `config`.
     pub fn new(name: &str, defaults: T) -> Self {
         let setup = Setup { name: name.to_owned(), ..Setup::default() };
-        Self { setup, defaults: Arc::new(defaults), validator: None, engine: OnceLock::new(), earlier: None }
+        Self { setup, defaults: Arc::new(defaults), validator: None, engine: OnceLock::new(), previous_engine: None }
     }
 
     /// Sets the directory of the file `{name}.yaml`. Default: the current directory.
@@ -193,7 +193,7 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
         set(&mut self.setup);
         if let Some(Ok(earlier)) = self.engine.take() {
             earlier.stop_watch();
-            self.earlier = Some(earlier);
+            self.previous_engine = Some(earlier);
         }
         self
     }
@@ -360,7 +360,7 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
             let is_typed = !typed_value::is_generic_map::<T>();
             let setup = Setup { defaults, is_typed, union_variants: variants, untagged, ..self.setup.clone() };
             let engine = Engine::new(setup, Arc::clone(&self.defaults))?;
-            if let Some(earlier) = &self.earlier {
+            if let Some(earlier) = &self.previous_engine {
                 engine.inherit_flags(earlier.untyped());
             }
             Ok(Arc::new(TypedEngine::new(engine, self.validator.clone())))

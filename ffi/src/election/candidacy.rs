@@ -251,8 +251,8 @@ pub extern "C" fn gocore_etcd_candidacy_resign(
     let op = "candidacy.resign";
     ffi_call(op, err, || {
         let candidacy = handle(op, "candidacy", candidacy)?;
-        let resigned = candidacy.clone();
-        let resigned = async move { resigned.candidacy.resign().await };
+        let shared = candidacy.clone();
+        let resigned = async move { shared.candidacy.resign().await };
         releasable::blocking_write(op, &candidacy.client, &candidacy.key, timeout_ms, resigned)
     })
 }
@@ -276,8 +276,8 @@ pub extern "C" fn gocore_etcd_candidacy_resign_async(
 ) -> gocore_etcd_status {
     ffi_call_async("candidacy.resign_async", callback, (user_data, user_free), err, |op| {
         let candidacy = handle(op, "candidacy", candidacy)?;
-        let (resigned, timeout) = (candidacy.clone(), parse_timeout(op, timeout_ms)?);
-        let work = async move { resigned.candidacy.resign().await };
+        let (shared, timeout) = (candidacy.clone(), parse_timeout(op, timeout_ms)?);
+        let work = async move { shared.candidacy.resign().await };
         Ok(releasable::async_write(op, &candidacy.client, &candidacy.key, timeout, work))
     })
 }

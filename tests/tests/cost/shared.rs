@@ -1,4 +1,5 @@
 //! The costs of shared locks and jobs, as (requests, Raft proposals). A permit is a lock that is held with a limit.
+//! A job runs once per period among all clients (`Client::once`).
 
 use std::time::{Duration, UNIX_EPOCH};
 
@@ -39,7 +40,7 @@ async fn passing_on_a_permit_wakes_at_most_the_limit_however_many_wait() {
         holders.push(acquired.recv().await.expect("a holder").expect("lock"));
     }
     holders.sort_by_key(|holder| holder.token());
-    // Each holder's key and the session record are watched too.
+    // Each holder's key and the session record (the key under the client's lease) are watched too.
     let watched = async || (server.metrics().await.watchers() > (WAITERS + 1) * u64::from(LIMIT)).then_some(());
     eventually(WAIT_TIMEOUT, "all waiters watch", watched).await;
     let is_quiet = async || {

@@ -1,4 +1,4 @@
-//! Runs pytest on the installed wheel, with the default interpreter and with others.
+//! Runs pytest on the installed wheel, with the default interpreter and with other Python versions.
 
 use gocore_etcd_tests::python::{self, Python};
 use gocore_etcd_tests::skip::skips_long_test;
@@ -21,13 +21,13 @@ fn the_same_wheel_works_with_the_other_interpreters_of_the_machine() {
     if skips_long_test("the wheel on other Pythons") {
         return;
     }
-    let others = Python::other_versions();
-    if others.is_empty() {
+    let other_pythons = Python::other_versions();
+    if other_pythons.is_empty() {
         return skip_unsupported("the wheel on other Pythons", "this machine has one that it supports");
     }
     let dir = tempfile::tempdir().expect("a directory");
     let wheel = python::wheel("dev", dir.path()).unwrap_or_else(|why| panic!("{why:#}"));
-    for other in others {
+    for other in other_pythons {
         pytest(&other.install(&wheel, &dir.path().join("env")).unwrap_or_else(|why| panic!("{why:#}")));
     }
 }

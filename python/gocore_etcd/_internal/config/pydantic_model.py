@@ -24,11 +24,11 @@ _NEEDS_STRING: Final = ("string_", "literal_", "enum", "path_", "bytes_", "url_"
 _NEEDS_COLLECTION: Final = {"list_type", "tuple_type", "set_type", "frozen_set_type", "dict_type", "model_type"}
 
 
-def validate_model(kind: Any, raw: Any, options: dict[str, Any]) -> Any:
+def validate_model(model_class: Any, raw: Any, options: dict[str, Any]) -> Any:
     """Return the model that a document contains.
 
     Args:
-        kind: the class of the model.
+        model_class: the class of the model.
         raw: the document, in the types of ``raw_value.py``.
         options: further arguments of ``model_validate``.
 
@@ -37,10 +37,10 @@ def validate_model(kind: Any, raw: Any, options: dict[str, Any]) -> Any:
 
     """
     # ``dotted_keys``: the paths whose dots were read as part of a key, each with its error if the model ignores it.
-    values, dotted_keys = match_fields([kind], raw), dict[str, str]()
+    values, dotted_keys = match_fields([model_class], raw), dict[str, str]()
     while True:
         try:
-            model = kind.model_validate(_to_plain_values(values), **options)
+            model = model_class.model_validate(_to_plain_values(values), **options)
         except ValueError as error:
             details: Any = error
             if not hasattr(error, "errors"):
@@ -58,27 +58,27 @@ def validate_model(kind: Any, raw: Any, options: dict[str, Any]) -> Any:
     return model
 
 
-def add_excluded_fields(raw: Any, template: Any) -> None:
-    """Add the values of ``template`` that its models do not write (``exclude=True``), unless the document sets them."""
-    if isinstance(raw, list) and isinstance(template, list | tuple):
-        models = [(dump_model(item), item) for item in template if hasattr(type(item), "model_fields")]
+def add_excluded_fields(raw: Any, source: Any) -> None:
+    """Add the values of ``source`` that its models do not write (``exclude=True``), unless the document sets them."""
+    if isinstance(raw, list) and isinstance(source, list | tuple):
+        models = [(dump_model(item), item) for item in source if hasattr(type(item), "model_fields")]
         for item in raw if models else ():
             values = _to_plain_values(item)
             add_excluded_fields(item, next((model for dumped, model in models if dumped == values), None))
-    elif isinstance(raw, RawMap) and isinstance(template, Mapping):
-        for key, entry in template.items():
+    elif isinstance(raw, RawMap) and isinstance(source, Mapping):
+        for key, entry in source.items():
             add_excluded_fields(raw.get(key), entry)
-    elif dataclasses.is_dataclass(template):
+    elif dataclasses.is_dataclass(source):
         add_excluded_fields(
-            raw, {field.name: getattr(template, field.name, None) for field in dataclasses.fields(template)}
+            raw, {field.name: getattr(source, field.name, None) for field in dataclasses.fields(source)}
         )
     elif isinstance(raw, RawMap):
-        for name, info in getattr(type(template), "model_fields", {}).items():
+        for name, info in getattr(type(source), "model_fields", {}).items():
             key = field_key(name, info)
             if not info.exclude and not getattr(info, "exclude_if", None):
-                add_excluded_fields(raw.get(key), getattr(template, name, None))
+                add_excluded_fields(raw.get(key), getattr(source, name, None))
             elif not {normalize_name(key), normalize_name(name)} & set(map(normalize_name, raw)):
-                raw[key] = getattr(template, name, None)
+                raw[key] = getattr(source, name, None)
 
 
 def _to_plain_values(raw: Any) -> Any:
@@ -110,6 +110,7 @@ def _reinterpret(values: Any, detail: dict[str, Any], dotted_keys: dict[str, str
         parent[key] = duration
         return True
     if isinstance(value, Variable) and problem in _NEEDS_COLLECTION:
+        # The text of an environment variable also parses as a list or a dict.
         parent[key] = value.parsed
         return True
     if isinstance(value, RawScalar) and value.value is not None and problem.startswith(_NEEDS_STRING):

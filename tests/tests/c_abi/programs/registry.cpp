@@ -123,6 +123,7 @@ static void test_health_check(etcd::Client &client)
     health.interval = 10ms;
     health.timeout = 60s;
     {
+        // The options are the TTL (0 for the default) and the timeout.
         const auto registration = client.register_service({"cpp/checked", "one", "10.0.0.5:80"}, {0s, 60s}, health);
         health.check = nullptr;
         CHECK(registration.state() == etcd::RegistrationState::paused && stored_value(client, registration).empty());
