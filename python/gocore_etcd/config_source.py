@@ -113,7 +113,7 @@ class ConfigSource(DocumentSource):
     def load_version(self, version: int | None, *, timeout: Timeout = DEFAULT) -> Document:
         """Read the document of a version.
 
-        With None, read the one before the last change. Its revision is 0.
+        With None, read the document before the last change. The returned document's revision is 0.
 
         Raises:
             NotFoundError: the version is unknown, was pruned, or is a deletion.

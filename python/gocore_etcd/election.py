@@ -28,7 +28,7 @@ class Observation(calls.ObservationBase, Watch["Leader | None"]):
     """An iterator over the leaders of an election: a :class:`Watch` that can tell whether it is up to date."""
 
 
-def _deliver(
+def _iterate_or_subscribe(
     events: Events[Leader | None], handler: Callable[[Leader | None], object] | None
 ) -> Observation | calls.Observer:
     return Observation(events) if handler is None else calls.Observer(events, handler, THREAD_RUNNER).begin()
@@ -45,7 +45,7 @@ class Leadership(calls.LeadershipBase, LockLike):
     """
 
     def proclaim(self, identity: str, *, timeout: Timeout = DEFAULT) -> None:
-        """Change the identity that others see. Leadership and token stay. Concurrent calls are applied in order.
+        """Change the identity that other clients see. Leadership and token stay. Concurrent calls are applied in order.
 
         >>> with client.campaign("scheduler", "10.0.0.7:8080") as leadership:
         ...     leadership.proclaim("10.0.0.7:9090")
@@ -84,7 +84,7 @@ class Leadership(calls.LeadershipBase, LockLike):
     def observe(self, handler: Callable[[Leader | None], object]) -> calls.Observer: ...
     def observe(self, handler: Callable[[Leader | None], object] | None = None) -> Observation | calls.Observer:
         """Observe who leads this key, also after this leadership has ended. See :meth:`Client.observe`."""
-        return _deliver(self._observe(), handler)
+        return _iterate_or_subscribe(self._observe(), handler)
 
 
 class WithElections(ClientBase):
@@ -109,7 +109,7 @@ class WithElections(ClientBase):
 
         Raises:
             InvalidArgumentError: for ``key``, ``identity`` or ``ttl``. Nothing was sent.
-            DeadlineExceededError: others led until the timeout.
+            DeadlineExceededError: other candidates led until the timeout.
             LostError: the session expired while waiting, and with it the place in the queue. Call again.
             UnavailableError: etcd is unavailable.
 
@@ -217,4 +217,4 @@ class WithElections(ClientBase):
         iterator raises that instead; continue to iterate. For a handler it is logged.
 
         """
-        return _deliver(calls.observe(self, key), handler)
+        return _iterate_or_subscribe(calls.observe(self, key), handler)

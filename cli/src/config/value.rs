@@ -4,7 +4,8 @@ use gocore_etcd_core::Document;
 use gocore_etcd_core::config::engine::RawValue;
 use gocore_etcd_core::config::{Map, Value};
 
-/// Takes the argument as a string, without parsing it as YAML.
+/// Takes the argument as a string, without parsing it as YAML. A [`RawValue`] is a value that also keeps how it was
+/// written (its `text`), such as `1.10`.
 pub(super) fn string(given: &str) -> RawValue {
     (&Value::from(given)).into()
 }

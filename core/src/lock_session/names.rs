@@ -23,7 +23,7 @@ impl KeyReservations {
         Arc::new(Self { lease, taken: Mutex::default() })
     }
 
-    /// Returns a name to append to `queue` that no other contender of this session uses.
+    /// Returns a name that no other contender of this session uses. `queue` is the part of the key before the name.
     pub(super) fn reserve(names: &Arc<Self>, queue: &str) -> KeyReservation {
         let mut all = locked(&names.taken);
         let taken = all.entry(queue.to_owned()).or_default();

@@ -1,4 +1,5 @@
-//! The configuration manager: the core's engine, with the conversion and validation of settings done in Python.
+//! The configuration manager: the core's `Engine` (its manager for any settings type), with the conversion and
+//! validation of settings done in Python.
 
 pub(crate) mod candidate;
 mod setup;

@@ -206,8 +206,9 @@ def test_an_unclosed_client_causes_a_warning_and_is_closed(endpoint, prefix, loc
 def test_an_operation_without_references_is_cancelled(client, other_client, lock_queue, until):
     # As if a signal had interrupted the caller before it could store the operation.
     with other_client.lock("k", ttl=30):
-        operation = gocore_etcd._native.lock_acquire(client._handle, None, "k", 30 * 10**9, (False, None))
-        gocore_etcd._internal.shared.dispatch.process_state().queue.post(operation, 10**9)
+        ttl_ns, not_shared, unused_waiter_id = 30 * 10**9, (False, None), 10**9
+        operation = gocore_etcd._native.lock_acquire(client._handle, None, "k", ttl_ns, not_shared)
+        gocore_etcd._internal.shared.dispatch.process_state().queue.post(operation, unused_waiter_id)
         del operation
         until(lambda: len(lock_queue("k")) == 1)
         time.sleep(0.2)

@@ -65,7 +65,7 @@ def test_every_name_is_there_from_the_start():
 
 
 def test_each_name_can_be_the_first_that_is_used():
-    # Each is the first in a child of its own.
+    # Each name is the first one used in a forked child of its own.
     run_python("""
 import os, gocore_etcd
 for name in ["Range", "Descriptor", "TlsConfig", "Leading", "Instances", "ConfigChange", "config"]:

@@ -75,8 +75,8 @@ async fn writes_and_leaders_survive_a_leadership_transfer_and_no_write_is_applie
     for n in 0..4 {
         let (ours, key) = (ours.clone(), format!("run{n}"));
         leader_tasks.spawn(async move {
-            let again = |_: Arc<Leadership>| async { ControlFlow::<()>::Continue(()) };
-            ours.run_as_leader(&key, "me", TTL, again).await
+            let campaign_again = |_: Arc<Leadership>| async { ControlFlow::<()>::Continue(()) };
+            ours.run_as_leader(&key, "me", TTL, campaign_again).await
         });
     }
     let stopped = Arc::new(AtomicBool::new(false));

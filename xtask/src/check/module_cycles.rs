@@ -132,10 +132,10 @@ fn absolute<'a>(
     path: &[&'a str],
     modules: &BTreeMap<ItemPath<'a>, &String>,
 ) -> Option<ItemPath<'a>> {
-    let above = path.iter().take_while(|name| **name == "super").count();
+    let super_count = path.iter().take_while(|name| **name == "super").count();
     let start = match path[0] {
         "crate" => 0,
-        "super" | "self" => module.len().saturating_sub(above),
+        "super" | "self" => module.len().saturating_sub(super_count),
         child => modules.contains_key(&[module, &[child]].concat()).then_some(module.len())?,
     };
     let names = path.iter().copied().filter(|name| !matches!(*name, "crate" | "super" | "self"));
@@ -174,30 +174,30 @@ fn references(text: &str) -> Vec<Reference<'_>> {
     found
 }
 
-/// Reads one path, or several with braces. Returns the rest of the text.
-fn add_paths<'a>(text: &'a str, start: &mut ItemPath<'a>, paths: &mut Vec<ItemPath<'a>>) -> &'a str {
+/// Reads one path, or several with braces, that continue `prefix`. Returns the rest of the text.
+fn add_paths<'a>(text: &'a str, prefix: &mut ItemPath<'a>, paths: &mut Vec<ItemPath<'a>>) -> &'a str {
     if let Some(mut rest) = text.strip_prefix('{') {
         loop {
             rest = rest.trim_start_matches(|c: char| c.is_whitespace() || c == ',');
             match rest.strip_prefix('}') {
                 Some(rest) => return rest,
                 None if rest.is_empty() => return rest,
-                None => rest = add_paths(rest, start, paths),
+                None => rest = add_paths(rest, prefix, paths),
             }
         }
     }
     let end = text.find(|c| !is_part_of_name(c)).unwrap_or(text.len());
     // At least one character, such as the `*` of an import of everything.
     let (name, rest) = text.split_at(end.max(text.chars().next().map_or(0, char::len_utf8)));
-    start.push(name);
+    prefix.push(name);
     let rest = match rest.strip_prefix("::") {
-        Some(rest) => add_paths(rest, start, paths),
+        Some(rest) => add_paths(rest, prefix, paths),
         None => {
-            paths.push(start.clone());
+            paths.push(prefix.clone());
             rest
         }
     };
-    start.pop();
+    prefix.pop();
     rest
 }
 

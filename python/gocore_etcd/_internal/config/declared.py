@@ -104,7 +104,7 @@ def defaults_of(cls: Any) -> tuple[Any, list[list[str]]]:
 
 
 def values_from_own_sources(cls: Any) -> dict[str, Any]:
-    """Return the values that a class of pydantic-settings reads from its sources, by their keys."""
+    """Return the values that a class of pydantic-settings reads from its sources (such as .env), by their keys."""
     from_sources = _from_own_sources(cls, [field for field in fields(cls) if field.is_required])
     values: dict[str, Any] = {} if from_sources is None else dump_model(from_sources, exclude_unset=True)
     return values

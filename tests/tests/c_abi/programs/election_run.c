@@ -12,7 +12,7 @@ struct work {
     /* Set by the test: the work does not return when it is stopped. */
     int ignores_stop;
     /* Called by the work, if it is not NULL. */
-    void (*act)(struct work *, gocore_etcd_leadership *);
+    void (*action)(struct work *, gocore_etcd_leadership *);
     gocore_etcd_client *client;
     gocore_etcd_subscription *subscription, *other_run;
 };
@@ -40,8 +40,8 @@ static int32_t on_start(void *user_data, gocore_etcd_leadership *leadership)
     CHECK(token > GET(work->token));
     SET(work->token, token);
     ADD(work->started, 1);
-    if (work->act != NULL)
-        work->act(work, leadership);
+    if (work->action != NULL)
+        work->action(work, leadership);
     while (!__atomic_exchange_n(&work->unblocked, 0, __ATOMIC_SEQ_CST) &&
            (GET(work->ignores_stop) || GET(work->stopped_token) < token))
         usleep(1000);
@@ -132,7 +132,7 @@ static void works_whenever_it_leads(gocore_etcd_client *client)
 static void test_end_of_run(char **argv, gocore_etcd_client *client)
 {
     static struct work cancelled, waiting, freed, closed;
-    gocore_etcd_client *own = connect_to(argv);
+    gocore_etcd_client *own_client = connect_to(argv);
 
     /* Cancelling a run stops the work and waits for it. If the run still waits for the leadership, its work never
      * starts. */
@@ -158,11 +158,11 @@ static void test_end_of_run(char **argv, gocore_etcd_client *client)
     wait_for_key_count(client, CONTENDER_PREFIX("c/end"), 0);
 
     /* Closing the client stops the work and waits for it. */
-    run(own, "c/end", &closed);
+    run(own_client, "c/end", &closed);
     wait_for_value(&closed.started, 1);
-    EXPECT(OK, gocore_etcd_client_close(own, 0, &err));
+    EXPECT(OK, gocore_etcd_client_close(own_client, 0, &err));
     CHECK(GET(closed.stopped) == 1 && GET(closed.freed) == 1 && count_keys(client, CONTENDER_PREFIX("c/end")) == 0);
-    gocore_etcd_client_free(own);
+    gocore_etcd_client_free(own_client);
     gocore_etcd_subscription_free(closed.subscription);
 }
 
@@ -207,19 +207,19 @@ static void test_calls_from_inside_the_work(char **argv, gocore_etcd_client *cli
 {
     static struct work frees, resigning, closing, other;
 
-    frees.act = frees_its_run;
+    frees.action = frees_its_run;
     run(client, "c/inside", &frees);
     wait_for_value(&frees.freed, 1);
     CHECK(GET(frees.started) == 1 && GET(frees.stopped) == 1);
 
-    resigning.act = resigns;
+    resigning.action = resigns;
     run(client, "c/inside", &resigning);
     wait_for_value(&resigning.freed, 1);
     CHECK(GET(resigning.started) == 1 && GET(resigning.stopped) == 0);
     gocore_etcd_subscription_free(resigning.subscription);
 
     run(client, "c/other", &other);
-    closing.act = closes_its_client;
+    closing.action = closes_its_client;
     closing.client = connect_to(argv);
     closing.other_run = other.subscription;
     run(closing.client, "c/close", &closing);

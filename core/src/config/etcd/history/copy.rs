@@ -8,6 +8,7 @@ use siphasher::sip128::SipHasher13;
 
 use crate::config::etcd::leaves::{Leaf, Leaves};
 
+/// A leaf is the stored value of one key.
 pub(super) fn encode(leaves: &Leaves) -> Vec<u8> {
     let mut bytes = Vec::new();
     for (key, Leaf { text, .. }) in leaves {

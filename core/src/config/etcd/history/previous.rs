@@ -1,4 +1,5 @@
-//! Finds the state of a configuration before its last change.
+//! Finds the state of a configuration before its last change: in the log of its recorded versions, or in etcd's own
+//! revisions. The leaves of a state are its stored keys and values.
 
 use super::log::Log;
 use super::{RollbackTarget, copy};
