@@ -150,7 +150,8 @@ pub extern "C" fn gocore_etcd_lease_release(
     ffi_call(op, err, || {
         let lease = handle(op, "lease", lease)?;
         let released = lease.held.clone();
-        releasable::blocking_write(op, &lease.client, "", timeout_ms, async move { released.release().await })
+        let no_key = "";
+        releasable::blocking_write(op, &lease.client, no_key, timeout_ms, async move { released.release().await })
     })
 }
 

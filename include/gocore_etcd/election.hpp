@@ -18,7 +18,7 @@ struct ElectionOptions {
     const CancelToken *cancel = nullptr;
 };
 
-/// What the work of run_as_leader returns: resign and campaign again, or end the run.
+/// What the `start` function of run_as_leader returns: resign and campaign again, or stop campaigning.
 enum class Run : int32_t {
     again = GOCORE_ETCD_RUN_AGAIN,
     done = GOCORE_ETCD_RUN_DONE,

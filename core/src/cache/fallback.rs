@@ -33,7 +33,7 @@ pub(crate) enum ResponseOrCached<T> {
 #[derive(Debug)]
 pub(crate) struct CacheFallback {
     /// None if there is no cache, and after a response.
-    range: Option<Handle>,
+    handle: Option<Handle>,
     was_read: bool,
     /// The cache is used once both deadlines have passed: that of `FIRST_WAIT` and that of `LATER_WAIT`.
     due: [Deadline; 2],
@@ -42,18 +42,18 @@ pub(crate) struct CacheFallback {
 
 impl CacheFallback {
     /// Only a lazy client, which connects in the background, starts while etcd is unavailable.
-    pub(super) fn new(range: Option<Handle>) -> Self {
-        let range = range.filter(|range| range.directory.is_lazy);
-        let due = range.as_ref().map_or(Deadline::NEVER, |range| {
-            *locked(&range.directory.first_wait_deadline).get_or_insert_with(|| Deadline::after(FIRST_WAIT))
+    pub(super) fn new(handle: Option<Handle>) -> Self {
+        let handle = handle.filter(|handle| handle.directory.is_lazy);
+        let due = handle.as_ref().map_or(Deadline::NEVER, |handle| {
+            *locked(&handle.directory.first_wait_deadline).get_or_insert_with(|| Deadline::after(FIRST_WAIT))
         });
-        Self { range, due: [due, Deadline::after(LATER_WAIT)], reading: PendingRead::none(), was_read: false }
+        Self { handle, due: [due, Deadline::after(LATER_WAIT)], reading: PendingRead::none(), was_read: false }
     }
 
     /// etcd has responded, possibly with an error. So the cache is not used.
     pub(crate) fn cancel(&mut self) {
-        if let Some(range) = self.range.take() {
-            *locked(&range.directory.first_wait_deadline) = None;
+        if let Some(handle) = self.handle.take() {
+            *locked(&handle.directory.first_wait_deadline) = None;
         }
     }
 
@@ -97,9 +97,9 @@ impl CacheFallback {
 
     /// Reads the last known state. Ignores a file that cannot be used, with a warning.
     async fn read(&mut self) -> Option<Cached> {
-        let range = self.range.clone().filter(|_| !self.was_read)?;
-        let file = range.writer().file.path();
-        let read = self.reading.result(|| tokio::task::spawn_blocking(move || last_known(&range))).await;
+        let handle = self.handle.clone().filter(|_| !self.was_read)?;
+        let file = handle.writer().file.path();
+        let read = self.reading.result(|| tokio::task::spawn_blocking(move || last_known(&handle))).await;
         self.was_read = true;
         let file = file.display();
         match read.unwrap_or_else(|error| Err(error.to_string())) {

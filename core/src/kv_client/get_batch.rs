@@ -102,7 +102,7 @@ impl GetBatcher {
         if !batch.is_empty() {
             tasks.spawn(self.clone().send_batch(kv_client.clone(), batch));
         }
-        // The task that sent the request was stopped because the client closed.
+        // The channel fails only if the task that sent the request was stopped because the client closed.
         response.await.unwrap_or_else(|_| GetOutcome::Result(Err(Error::closed(kv_client.op()))))
     }
 

@@ -66,7 +66,8 @@ impl<'a, F> InFlightAttempts<'a, F> {
         self.attempts.iter().any(|attempt| attempt.attempt.take_progress())
     }
 
-    /// Whether, for every attempt, the endpoint has not answered a health probe either, or the connection was replaced.
+    /// Whether, for every attempt, the endpoint has answered neither it nor a health probe, or the connection
+    /// was replaced.
     pub(super) fn are_unresponsive(&self) -> bool {
         self.attempts
             .iter()

@@ -161,15 +161,15 @@ class Script:
     def __init__(self, endpoint, prefix):
         self._args = [endpoint, prefix]
 
-    def start(self, source, *flags):
+    def start(self, source, *python_flags):
         head = "import sys\nENDPOINT, PREFIX = sys.argv[1:3]\n"
-        command = [sys.executable, *flags, "-c", head + textwrap.dedent(source), *self._args]
+        command = [sys.executable, *python_flags, "-c", head + textwrap.dedent(source), *self._args]
         pipe = subprocess.PIPE
         return subprocess.Popen(command, stdin=pipe, stdout=pipe, stderr=pipe, text=True)
 
-    def run(self, source, *flags, within=300):
+    def run(self, source, *python_flags, within=300):
         """Run a program until it ends. Return (exit code, stdout, stderr)."""
-        with self.start(source, *flags) as process:
+        with self.start(source, *python_flags) as process:
             try:
                 out, err = process.communicate(timeout=within)
             except subprocess.TimeoutExpired:

@@ -164,15 +164,15 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
     }
 
     /// As [`Engine::read`], before a watch starts. If the base cannot be reached, tries again until it can, or returns
-    /// a retryable error if `waits` is false. The watch is useful also after that error.
+    /// a retryable error if `retries` is false. The watch is useful also after that error.
     ///
     /// # Errors
     /// See [`Engine::read`].
-    pub async fn read_to_watch(&self, waits: bool) -> Result<Candidate<V>> {
+    pub async fn read_to_watch(&self, retries: bool) -> Result<Candidate<V>> {
         let mut pause = Backoff::new(MIN_PAUSE, MAX_PAUSE);
         loop {
             match self.read_sources(true).await {
-                Err(error) if error.is_retryable() && waits => {
+                Err(error) if error.is_retryable() && retries => {
                     tracing::warn!(%error, name = self.settings().name, "the configuration cannot be read yet; trying again");
                     pause.pause().await;
                 }
@@ -208,7 +208,8 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
     pub async fn write_to(&self, snapshot: &Snapshot<V>, document: Document, is_strict: bool) -> Result<Candidate<V>> {
         check_depth(WRITE, document.nested())?;
         let loaded = if self.0.layers().has_read() {
-            self.0.load(0, MissingBase::Leave).await
+            let base_index = 0;
+            self.0.load(base_index, MissingBase::Leave).await
         } else {
             self.0.load_environment()?;
             self.0.load_all(MissingBase::Leave).await
@@ -244,8 +245,8 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
                 whole_document = without_defaults(&whole_document, settings.defaults.nested())
             }
         }
-        let known = snapshot.base.as_ref().map(|base| Arc::new(base.values()));
-        let mut changed = if known.is_some() {
+        let last_read_document = snapshot.base.as_ref().map(|base| Arc::new(base.values()));
+        let mut changed = if last_read_document.is_some() {
             leaf_edits(&snapshot.document, wanted)
         } else {
             unconditional_leaf_edits(&snapshot.document, wanted, &whole_document)
@@ -266,7 +267,7 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
             &self.0,
             Some(Edit {
                 leaves: changed,
-                last_read_document: known,
+                last_read_document,
                 whole_document,
                 overriding_layers: upper,
                 from_other_layers,

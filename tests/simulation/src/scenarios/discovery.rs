@@ -107,8 +107,9 @@ async fn take_over(world: &World, server: &Client, history: &History) {
     let instance = |address| Descriptor::new(NAME, "shared", address);
     let successor = world.client("successor").await;
     let first = server.register(instance("first"), TTL).await.expect("etcd is healthy");
+    let resets_connections = false;
     for member in 0..world.cluster.members() {
-        world.cluster.silence("server", member, Direction::ToClient, Duration::from_secs(2), false);
+        world.cluster.silence("server", member, Direction::ToClient, Duration::from_secs(2), resets_connections);
     }
     let _second = successor.register(instance("second"), TTL).await.expect("etcd is healthy");
     let moved = first.update(DescriptorUpdate { address: Some("moved".to_owned()), metadata: None }).await;

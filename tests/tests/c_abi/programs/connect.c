@@ -1,4 +1,4 @@
-/* Connecting with settings of which each is valid, but not with the others. A generated program (misuse.rs) tests each
+/* Connecting with settings that are valid alone, but not in combination. A generated program (misuse.rs) tests each
  * argument and field alone. */
 #include "check.h"
 #include "unreachable.h"
