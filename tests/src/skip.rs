@@ -5,7 +5,7 @@ use std::fs::OpenOptions;
 use std::io::Write;
 
 /// The environment variable with the file that collects these reports. `cargo xtask test` prints them at the end.
-pub const NOT_RUN: &str = "GOCORE_ETCD_NOT_RUN";
+pub const REPORT_FILE_VARIABLE: &str = "GOCORE_ETCD_NOT_RUN";
 
 /// If this environment variable is set, tests that are omitted by default run too. `cargo xtask test --all` sets it.
 pub const ALL: &str = "GOCORE_ETCD_ALL";
@@ -56,7 +56,7 @@ pub fn is_ci() -> bool {
 
 fn record(line: &str) {
     eprintln!("not run: {line}");
-    let Some(path) = env::var_os(NOT_RUN) else { return };
+    let Some(path) = env::var_os(REPORT_FILE_VARIABLE) else { return };
     // Several test processes append to this file, so each line is written with a single write.
     let written = OpenOptions::new()
         .create(true)
@@ -64,6 +64,6 @@ fn record(line: &str) {
         .open(&path)
         .and_then(|mut file| file.write_all(format!("{line}\n").as_bytes()));
     if let Err(error) = written {
-        panic!("{NOT_RUN}={}: {error}", path.to_string_lossy());
+        panic!("{REPORT_FILE_VARIABLE}={}: {error}", path.to_string_lossy());
     }
 }

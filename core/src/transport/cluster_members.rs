@@ -32,19 +32,19 @@ impl Transport {
     /// Lists the members every `interval`, until the task is dropped.
     pub(super) async fn follow_members(self, interval: Duration, timeout: Duration) {
         let mut other_clusters = HashSet::new();
-        let mut is_refused = false;
+        let mut has_warned = false;
         loop {
             tokio::time::sleep(jittered(interval)).await;
             match self.list_advertised(Deadline::after(timeout)).await {
                 Ok(advertised) => {
-                    is_refused = false;
+                    has_warned = false;
                     let addresses =
                         self.confirm_cluster(advertised, Deadline::after(timeout), &mut other_clusters).await;
                     self.update_endpoints(addresses);
                 }
                 Err(error) if error.is_retryable() => tracing::debug!(%error, "the members could not be listed"),
                 Err(error) => {
-                    if !std::mem::replace(&mut is_refused, true) {
+                    if !std::mem::replace(&mut has_warned, true) {
                         tracing::warn!(
                             %error,
                             "auto_sync_interval has no effect: etcd does not let this user list its members; 3.4.42, \

@@ -1,4 +1,4 @@
-//! Sources that Python implements: it takes their requests from a stream, and answers them.
+//! Configuration sources that Python implements: it takes their requests from a stream, and answers them.
 
 use std::sync::Mutex;
 use std::sync::PoisonError;
@@ -69,8 +69,8 @@ impl ConfigRequest {
     }
 }
 
-/// Returns the source, its `ConfigRequest`s and its notifier. Times are in nanoseconds. The changes of `trigger` make a
-/// watch load the document again.
+/// Returns the source, its `ConfigRequest`s and its notifier. Times are in nanoseconds. `trigger` is another source,
+/// whose document the program converts. Its changes make a watch load the document again.
 #[pyfunction]
 pub(crate) fn config_custom_source(
     py: Python<'_>,

@@ -1,4 +1,7 @@
-"""Jobs that start once in a period. ``each_api`` runs a test with the blocking API and with the asyncio API."""
+"""Jobs that start once in a period, which is given by its length (``every``) or its scheduled time (``due``).
+
+``each_api`` runs a test with the blocking API and with the asyncio API.
+"""
 
 import os
 from datetime import UTC, datetime, timedelta

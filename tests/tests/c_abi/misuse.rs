@@ -161,12 +161,12 @@ impl Generator {
             for size in ["0", "sizeof(size_t)", "(size_t)-1"] {
                 cases.push(refused(name, format!("{variable}.struct_size = {size};")));
             }
-            let newer = |tail: &str| {
+            let newer = |unknown_field_byte: &str| {
                 format!(
                     "union {{ {c_type} known; unsigned char bytes[sizeof({c_type}) + 16]; }} newer;\n        \
                      memset(&newer, 0, sizeof newer);\n        newer.known = {variable};\n        \
                      newer.known.struct_size = sizeof newer;\n        \
-                     newer.bytes[sizeof({c_type}) + 7] = {tail};\n        \
+                     newer.bytes[sizeof({c_type}) + 7] = {unknown_field_byte};\n        \
                      {pointer} = &newer.known;"
                 )
             };
@@ -267,6 +267,7 @@ impl Generator {
             text += &format!("        {}\n", self.declare_parameter(parameter, function));
         }
         text += &format!("        {}\n", case.change);
+        // `passed` in fixtures.h counts how often the library must call `user_free`.
         for one in inputs.iter().filter(|one| one.c_type == "gocore_etcd_user_free") {
             text += &format!("        passed += p_{} != NULL;\n", one.name);
         }
@@ -293,7 +294,7 @@ impl Generator {
     }
 
     /// Calls a getter with each pointer NULL in turn, and with indices beyond the end.
-    fn getter(&self, function: &Function) -> String {
+    fn getter_calls(&self, function: &Function) -> String {
         let mut text = String::new();
         let null_result = function.result_for_null();
         for (at, wrong) in function.parameters.iter().enumerate() {
@@ -414,7 +415,7 @@ fn program() -> (String, usize) {
                 program += &generator.call(function, &case(Expected::Status("CLOSED"), ""));
             }
         } else {
-            program += &generator.getter(function);
+            program += &generator.getter_calls(function);
             count += function.parameters.len();
         }
         for c_type in &handles {

@@ -1,5 +1,5 @@
-//! Members fail while a client reads and writes. How soon the client uses the others, and how long its calls take
-//! meanwhile, is checked in simulated time (`tests/simulation/src/scenarios/member.rs`).
+//! Members fail while a client reads and writes. How soon the client uses the other members, and how long its calls
+//! take meanwhile, is checked in simulated time (`tests/simulation/src/scenarios/member.rs`).
 
 use std::time::{Duration, Instant};
 

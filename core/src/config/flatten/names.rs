@@ -1,7 +1,8 @@
-//! Builds the nested document from its leaves, with the names that some of them have.
+//! Builds the nested document from its leaves (the values that are stored under one dotted path each), with the names
+//! that some of them have.
 //!
-//! A leaf's name is the list of its exact keys. It has one if its lower-case dotted path loses capitals, or hides that
-//! a key contains a dot.
+//! A leaf's name is the list of its exact keys. A leaf has one if its lower-case dotted path loses capitals, or hides
+//! that a key contains a dot.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,5 @@
-//! A majority chooses the cluster, and a single member of another cluster never takes over.
+//! A majority of the client's addresses chooses the cluster id that the client accepts, and a single member of another
+//! cluster never takes over.
 
 use proptest::prelude::*;
 

@@ -44,7 +44,7 @@ class Annotation:
 
     kind: Any
     path: str
-    known: dict[type, Read] = dataclasses.field(default_factory=dict)
+    dataclass_readers: dict[type, Read] = dataclasses.field(default_factory=dict)
     """The readers of the dataclasses found so far. A dataclass may contain itself."""
 
     def reader(self) -> Read:
@@ -63,7 +63,7 @@ class Annotation:
             if isinstance(self.origin, type) and issubclass(self.origin, base):
                 return make(self)
         if dataclasses.is_dataclass(self.kind):
-            return self.known.get(self.origin) or _dataclass(self)
+            return self.dataclass_readers.get(self.origin) or _dataclass(self)
         if hasattr(self.kind, "model_validate"):
             return lambda value, _: validate_model(self.kind, value, {})
         raise self.unsupported_error()
@@ -80,7 +80,7 @@ class Annotation:
 
     def reader_for(self, kind: Any, name: str = "") -> Read:
         """Return the reader of a part of this type."""
-        return Annotation(kind, join_path(self.path, name), self.known).reader()
+        return Annotation(kind, join_path(self.path, name), self.dataclass_readers).reader()
 
     def unsupported_error(self) -> TypeError:
         """Create the exception for an unsupported type."""
@@ -157,7 +157,8 @@ def _notation(annotation: Annotation) -> Read:
         found = value.text if isinstance(value, RawScalar) else unwrap(value)
         converted = parse_value(annotation.kind, str(found)) if type(found) in {str, int, float} else None
         if converted is None:
-            raise TypeMismatchError(path, NOTATIONS[annotation.kind][1], value)
+            _, format_description = NOTATIONS[annotation.kind]
+            raise TypeMismatchError(path, format_description, value)
         return converted
 
     return read
@@ -270,7 +271,7 @@ class _DataclassReader:
 
 def _dataclass(annotation: Annotation) -> Read:
     kind = annotation.origin
-    fields = annotation.known[kind] = _DataclassReader(kind)
+    reader = annotation.dataclass_readers[kind] = _DataclassReader(kind)
     try:
         hints = typing.get_type_hints(kind)
     except NameError as error:
@@ -279,8 +280,8 @@ def _dataclass(annotation: Annotation) -> Read:
         if field.init:
             # Many programs write `name: str = None`.
             hint = hints[field.name] if field.default is not None else Optional[hints[field.name]]  # noqa: UP045
-            fields.add(field, annotation.reader_for(hint, field.name))
-    return fields
+            reader.add(field, annotation.reader_for(hint, field.name))
+    return reader
 
 
 _READERS: Final[dict[Any, Callable[[Annotation], Read]]] = {

@@ -128,13 +128,13 @@ static void on_free_waiting(void *user_data)
 /* Waiting for callbacks is not allowed inside `user_free` either, on whatever thread that runs. */
 static void test_inside_user_free(gocore_etcd_client *client)
 {
-    int waits;
-    for (waits = 0; waits < 2; waits++) {
+    int uses_cancel_wait;
+    for (uses_cancel_wait = 0; uses_cancel_wait < 2; uses_cancel_wait++) {
         record_init(&one.record);
         one.act = NULL;
         EXPECT(OK, gocore_etcd_kv_watch(client, "/cb", 3, NULL, on_update, &one, on_free_waiting, &one.subscription, &err));
         wait_for_calls(&one.record, 1);
-        if (waits)
+        if (uses_cancel_wait)
             EXPECT(OK, gocore_etcd_subscription_cancel_wait(one.subscription, 0, &err));
         else
             gocore_etcd_subscription_cancel(one.subscription);
@@ -219,6 +219,7 @@ static void on_lock(void *user_data, gocore_etcd_status status, gocore_etcd_lock
     record_result(user_data, status, 0, lock, err);
 }
 
+/* Records the calls of `on_lock`. */
 static struct record answer;
 
 #define ACQUIRE(client, key, timeout_ms, token)                                                                        \

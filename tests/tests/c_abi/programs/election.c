@@ -3,9 +3,10 @@
 #include "electing.h"
 #include "unreachable.h"
 
+/* Records the calls of the callbacks. */
 static struct record record;
 
-/* Records the token and the identity of each leader. */
+/* Records the fencing token and the identity of each leader. */
 static void on_leader(void *user_data, const gocore_etcd_leader *leader, const gocore_etcd_error *problem)
 {
     CHECK(leader == NULL || problem == NULL);

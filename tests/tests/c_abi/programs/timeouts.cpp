@@ -14,6 +14,7 @@ static_assert(!std::is_convertible_v<std::chrono::nanoseconds, etcd::Timeout>, "
 static void test_huge_timeouts()
 {
     static_assert(etcd::Timeout(std::chrono::hours::max()) == std::chrono::milliseconds::max());
+    // `for_wait` is the `timeout_ms` that is passed to C functions that wait, such as for a lock.
     CHECK(etcd::Timeout(Clock::time_point::max()).for_wait() == etcd::wait_forever.count());
     for (const etcd::Timeout timeout : {etcd::Timeout(std::chrono::hours::min()), etcd::Timeout(Clock::time_point::min())})
         CHECK(timeout.is_single_try());
