@@ -70,7 +70,8 @@ pub enum RegistrationState {
 
 /// The status of a registration, shared by its owner, its background task and the tasks that wait for a change.
 ///
-/// A program may keep many thousand registrations, so this is smaller than a channel.
+/// A program may keep many thousand registrations, so this uses a mutex and a `Notify`, which need less memory
+/// than a channel.
 pub(super) struct PublisherState {
     pub(super) key_kind: KeyKind,
     pub(super) key: Box<[u8]>,
@@ -107,11 +108,11 @@ impl PublisherState {
             is_healthy: (!spec.has_health_check).then_some(true),
             version: 1,
             is_ended_by_owner: false,
-            awaited: u64::from(!spec.background),
+            awaited_version: u64::from(!spec.background),
             lease: None,
             exists: false,
             state: RegistrationState::Recovering,
-            stored: 0,
+            stored_version: 0,
             failure: None,
             removed: None,
         };
@@ -210,7 +211,7 @@ pub(super) struct Status {
     /// Counts the changes of the desired state, from 1.
     version: u64,
     /// The newest version for which a caller waits and which was not tried yet. 0 if there is none.
-    awaited: u64,
+    awaited_version: u64,
     /// Whether the owner has ended the registration.
     pub(super) is_ended_by_owner: bool,
 
@@ -221,7 +222,7 @@ pub(super) struct Status {
     /// The state that was last reported to the waiters.
     state: RegistrationState,
     /// The newest version that was stored.
-    stored: u64,
+    stored_version: u64,
     /// The last failure, with the version that it concerns.
     failure: Option<(u64, Error)>,
     /// Whether the removal from etcd was confirmed; None before the end.
@@ -283,7 +284,7 @@ impl Status {
 
     fn begin_version(&mut self) {
         self.version += 1;
-        self.awaited = self.version;
+        self.awaited_version = self.version;
     }
 
     /// The state. It compares clocks itself, so it is correct even if the background task had no time to run.
@@ -305,7 +306,7 @@ impl Status {
 
     /// Whether a caller waits for the next attempt, because it is the first one for the newest version.
     pub(super) fn take_awaited(&mut self) -> bool {
-        std::mem::take(&mut self.awaited) == self.version
+        std::mem::take(&mut self.awaited_version) == self.version
     }
 
     /// Whether the background task has stopped writing the key.
@@ -320,14 +321,14 @@ impl Status {
 
     /// Whether etcd does not have the newest version yet.
     pub(super) fn is_outdated(&self) -> bool {
-        self.version > self.stored
+        self.version > self.stored_version
     }
 
     /// Records that this version is in etcd. Returns whether the instance was missing although it had been registered
     /// before.
     pub(super) fn set_stored(&mut self, version: u64) -> bool {
-        let is_back = self.stored > 0 && self.state == RegistrationState::Recovering;
-        self.stored = self.stored.max(version);
+        let is_back = self.stored_version > 0 && self.state == RegistrationState::Recovering;
+        self.stored_version = self.stored_version.max(version);
         self.failure = None;
         (self.exists, self.state) = (true, RegistrationState::Registered);
         is_back
@@ -335,7 +336,7 @@ impl Status {
 
     /// The key is absent, as desired.
     pub(super) fn set_withdrawn(&mut self, version: u64) {
-        self.stored = self.stored.max(version);
+        self.stored_version = self.stored_version.max(version);
         self.failure = None;
         self.set_gone(RegistrationState::Paused);
     }
@@ -356,7 +357,7 @@ impl Status {
                 let why = key_kind.instance_or_key("it was deregistered", "it was unpublished");
                 Some(Err(Error::new(ErrorKind::Closed, key_kind.op()).with_detail(why)))
             }
-            _ if self.stored >= version => Some(Ok(())),
+            _ if self.stored_version >= version => Some(Ok(())),
             // It is still tried again, but only the owner can fix the cause.
             (_, Some((failed, error))) if *failed >= version && !error.is_retryable() => Some(Err(error.clone())),
             _ => None,

@@ -77,6 +77,7 @@ class Manager(ManagerBase[T]):
         return EVENT_LOOP_RUNNER
 
     async def _on_watch_candidate(self, candidate: ConfigCandidate) -> None:
+        # A candidate is new settings that a watch has read and that are not validated yet.
         # The handlers of `on_error` receive the reason why settings were refused.
         with suppress(EtcdError):
             await self._run(self._accept_or_refuse(candidate))

@@ -28,6 +28,7 @@ pub(crate) struct Scenario<'a> {
     pub(crate) key: String,
     /// The key that the owners write.
     pub(crate) result_key: String,
+    /// A watch that reports when the contenders' keys are deleted.
     pub(crate) deletions: Deletions,
     /// The workers in order of arrival, with the create revision of their keys.
     pub(crate) arrivals: Vec<(usize, i64)>,

@@ -123,6 +123,7 @@ pub(super) fn leaves(document: &flatten::Leaves, known: &Leaves) -> Leaves {
             }
             value.keep_spellings_of(before);
         }
+        // `leaf.name` lists the map keys that lead to the value, if its path is ambiguous. It is stored as a comment.
         let text = write_leaf_as_written(&value) + &leaf.name.as_deref().map(name::comment).unwrap_or_default();
         let leaf = Leaf::new(&key, text.as_bytes(), PUT);
         (key, leaf)

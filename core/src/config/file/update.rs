@@ -51,11 +51,11 @@ impl FileState {
     }
 
     /// Applies changes to the file, and retries if somebody else writes it meanwhile. `changes` gets the stored
-    /// document, or None if there is none. `whole` is the resulting document, if the caller knows how its scalars
+    /// document, or None if there is none. `whole_document` is the result, if the caller knows how its scalars
     /// are written, such as `01234` for a number.
     pub(super) fn update(
         &self,
-        whole: Option<&RawMap>,
+        whole_document: Option<&RawMap>,
         changes: impl Fn(Result<Option<&Map>>) -> Result<Vec<Change>>,
     ) -> Result<Document> {
         for _ in 0..MAX_TRIES {
@@ -65,8 +65,8 @@ impl FileState {
             let root = stored.as_ref().map(|stored| stored.as_ref().map(Document::nested)).map_err(Error::clone);
             let changes = changes(root)?;
             let before = stored.as_ref().ok().and_then(Option::as_ref).map(Document::raw).unwrap_or_default();
-            let mut wanted = whole.unwrap_or(&before).clone();
-            match whole {
+            let mut wanted = whole_document.unwrap_or(&before).clone();
+            match whole_document {
                 Some(_) => wanted.keep_spellings_of(&before),
                 None => wanted.apply(&changes),
             }

@@ -98,11 +98,11 @@ struct Reader<'a> {
 }
 
 impl Reader<'_> {
-    fn map(&mut self, above: &Names, path: &str, defaults: &Map) -> Result<RawMap> {
+    fn map(&mut self, name_prefixes: &Names, path: &str, defaults: &Map) -> Result<RawMap> {
         let mut found = RawMap::default();
         for (key, default) in defaults {
             let parts = [key.replace(['.', '-'], "_"), split_camel_case(key), normalize_name(key).replace('.', "_")];
-            let names: Names = std::array::from_fn(|at| format!("{}{}", above[at], parts[at]));
+            let names: Names = std::array::from_fn(|at| format!("{}{}", name_prefixes[at], parts[at]));
             let path = if path.is_empty() { normalize_name(key) } else { format!("{path}.{}", normalize_name(key)) };
             let mut value = self.value(&names, &path, default)?;
             if let Value::Map(below) = default

@@ -39,12 +39,12 @@ pub(super) async fn run(world: World) {
     let mut clients: Vec<_> = (0..random::number(2..4)).map(|number| format!("client{number}")).collect();
     clients.push(NON_RECORDING.to_owned());
     // Some documents are so large that their copy for the history is written in a separate request before the save.
-    let (values, padding) =
+    let (value_count, padding) =
         if random::happens(0.05) { (2, 140_000) } else { (random::millis(1..120).as_millis() as usize, 0) };
     let fault_duration = random::millis(5_000..if padding > 0 { 12_000 } else { 40_000 });
     let mut running = JoinSet::new();
     for name in &clients {
-        let saving = save(world.clone(), name.clone(), (values, padding), Instant::now() + fault_duration);
+        let saving = save(world.clone(), name.clone(), (value_count, padding), Instant::now() + fault_duration);
         running.spawn(world.process(name).run(saving));
     }
     faults::inject(&world, &clients, fault_duration).await;
@@ -57,7 +57,7 @@ pub(super) async fn run(world: World) {
 }
 
 /// Returns the revisions and messages of the saves that were confirmed. No two saves have the same message or document.
-async fn save(world: World, name: String, (values, padding): (usize, usize), end: Instant) -> Vec<(i64, String)> {
+async fn save(world: World, name: String, (value_count, padding): (usize, usize), end: Instant) -> Vec<(i64, String)> {
     let client = world.client(&name).await;
     let mut source = client.config_source("app").expect("the client is open").with_timeout(TIMEOUT);
     if name != NON_RECORDING {
@@ -71,7 +71,7 @@ async fn save(world: World, name: String, (values, padding): (usize, usize), end
         sleep(random::millis(1..if name == NON_RECORDING { 8000 } else { 2000 })).await;
         let message = format!("{name}-{number}");
         let value = Value::Text(message.clone() + &"_".repeat(padding));
-        let document = Document::new((0..values).map(|at| (format!("v{at:03}"), value.clone())).collect::<Map>());
+        let document = Document::new((0..value_count).map(|at| (format!("v{at:03}"), value.clone())).collect::<Map>());
         let saved = match name == NON_RECORDING {
             true => source.save(&document).await.map(|_| None),
             false => change_with_history(&source.clone().with_message(&message), &document).await,

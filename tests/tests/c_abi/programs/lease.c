@@ -81,7 +81,7 @@ static void check_only_key_and_free(gocore_etcd_lease_info *info, const char *ex
 /* A lease that the program manages by its id does not end with the client that granted it. */
 static void test_lease_by_id(char **argv, gocore_etcd_client *client)
 {
-    gocore_etcd_time_to_live_options keys = GOCORE_ETCD_TIME_TO_LIVE_OPTIONS_INIT;
+    gocore_etcd_time_to_live_options with_keys = GOCORE_ETCD_TIME_TO_LIVE_OPTIONS_INIT;
     gocore_etcd_client *granting = connect_to(argv);
     gocore_etcd_lease_info *info;
     int64_t id, ttl_ms;
@@ -94,8 +94,8 @@ static void test_lease_by_id(char **argv, gocore_etcd_client *client)
     CHECK(gocore_etcd_lease_info_ttl_ms(info) > 0 && gocore_etcd_lease_info_ttl_ms(info) <= 60000);
     CHECK(gocore_etcd_lease_info_granted_ttl_ms(info) == 60000 && gocore_etcd_lease_info_keys_len(info) == 0);
     gocore_etcd_lease_info_free(info);
-    keys.keys = 1;
-    EXPECT(OK, gocore_etcd_leases_time_to_live(client, id, &keys, 0, &info, &err));
+    with_keys.keys = 1;
+    EXPECT(OK, gocore_etcd_leases_time_to_live(client, id, &with_keys, 0, &info, &err));
     check_only_key_and_free(info, "/l/1");
     EXPECT(OK, gocore_etcd_leases_revoke(client, id, 0, &err));
     EXPECT(OK, gocore_etcd_leases_time_to_live(client, id, NULL, 0, &info, &err));
@@ -115,19 +115,19 @@ static void on_info(void *user_data, gocore_etcd_status status, gocore_etcd_leas
 
 static void test_lease_by_id_async(gocore_etcd_client *client)
 {
-    gocore_etcd_time_to_live_options keys = GOCORE_ETCD_TIME_TO_LIVE_OPTIONS_INIT;
+    gocore_etcd_time_to_live_options with_keys = GOCORE_ETCD_TIME_TO_LIVE_OPTIONS_INIT;
     int64_t id;
     EXPECT(OK, gocore_etcd_leases_grant_async(client, 60000, 0, on_number, &done, on_free, &err));
     id = wait_for_result(&done, GOCORE_ETCD_STATUS_OK).number;
     put_with_lease(client, "/l/2", id);
     EXPECT(OK, gocore_etcd_leases_renew_async(client, id, 0, on_number, &done, on_free, &err));
     CHECK(wait_for_result(&done, GOCORE_ETCD_STATUS_OK).number == 60000);
-    keys.keys = 1;
-    EXPECT(OK, gocore_etcd_leases_time_to_live_async(client, id, &keys, 0, on_info, &done, on_free, &err));
+    with_keys.keys = 1;
+    EXPECT(OK, gocore_etcd_leases_time_to_live_async(client, id, &with_keys, 0, on_info, &done, on_free, &err));
     check_only_key_and_free(wait_for_result(&done, GOCORE_ETCD_STATUS_OK).object, "/l/2");
     EXPECT(OK, gocore_etcd_leases_revoke_async(client, id, 0, on_done, &done, on_free, &err));
     wait_for_result(&done, GOCORE_ETCD_STATUS_OK);
-    EXPECT(OK, gocore_etcd_leases_time_to_live_async(client, id, &keys, 0, on_info, &done, on_free, &err));
+    EXPECT(OK, gocore_etcd_leases_time_to_live_async(client, id, &with_keys, 0, on_info, &done, on_free, &err));
     CHECK(wait_for_result(&done, GOCORE_ETCD_STATUS_OK).object == NULL);
 }
 

@@ -14,7 +14,8 @@ impl Editor<'_> {
             return None;
         }
         let mut above: Option<&Slot<'_>> = None;
-        // Whether the lines above, from the `-` of the whole map or list on, were removed.
+        // Whether this entry has moved up behind the `-` of the enclosing list item, because the entries before it were
+        // removed.
         let mut is_after_dash = false;
         for (at, edit) in edits.iter().enumerate() {
             match edit {
