@@ -277,7 +277,7 @@ impl RawMap {
         self.variant = Some(variant);
     }
 
-    /// The text by which variants are recognized, without regard to case, `_` and `-`.
+    /// The text in the entry `key`, by which variants are recognized, without regard to case, `_` and `-`.
     fn tag(&self, key: &str) -> Option<String> {
         let folded = normalize_name(key);
         let similar =

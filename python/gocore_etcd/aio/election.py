@@ -30,7 +30,7 @@ class Observation(calls.ObservationBase, Watch["Leader | None"]):
     """An iterator over the leaders of an election, as :class:`gocore_etcd.Observation`, for ``async for``."""
 
 
-def _deliver(
+def _iterate_or_subscribe(
     events: Events[Leader | None], handler: Callable[[Leader | None], object] | None
 ) -> Observation | calls.Observer:
     return Observation(events) if handler is None else calls.Observer(events, handler, EVENT_LOOP_RUNNER).begin()
@@ -63,7 +63,7 @@ class Leadership(calls.LeadershipBase, LockLike):
     def observe(self, handler: Callable[[Leader | None], object]) -> calls.Observer: ...
     def observe(self, handler: Callable[[Leader | None], object] | None = None) -> Observation | calls.Observer:
         """Observe who leads this key, also after this leadership has ended, as :meth:`Client.observe`."""
-        return _deliver(self._observe(), handler)
+        return _iterate_or_subscribe(self._observe(), handler)
 
 
 class WithElections(ClientBase):
@@ -141,4 +141,4 @@ class WithElections(ClientBase):
         A handler runs in the running loop. If it is ``async def``, it is awaited before the next leader. The
         subscription ends with the loop.
         """
-        return _deliver(calls.observe(self, key), handler)
+        return _iterate_or_subscribe(calls.observe(self, key), handler)

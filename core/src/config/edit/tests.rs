@@ -97,7 +97,7 @@ fn values_from_an_overriding_layer_are_left_out_of_the_whole_document() {
 }
 
 #[test]
-fn a_removed_value_that_has_a_default_is_named() {
+fn a_removed_value_that_has_a_default_is_reported_by_its_path() {
     let before = map("{labels: {a: 1}, tls: {cert: x}, port: 1}");
     let restored_default = |wanted: &str, result: &str, upper: &str| {
         Edit { overriding_layers: map(upper), ..edit(&before, &map(wanted), &before) }.restored_default(&map(result))

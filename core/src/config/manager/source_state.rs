@@ -27,8 +27,8 @@ pub(super) struct SourceState {
     staleness: Option<Staleness>,
     pending_load: Option<PendingLoad>,
     /// When the document was last loaded or saved.
-    current_at: Option<SuspendAwareInstant>,
-    /// The age of the document at `current_at`. None unless it comes from a cache.
+    last_set_at: Option<SuspendAwareInstant>,
+    /// The age of the document at `last_set_at`. None unless it comes from a cache.
     cached_age: Option<Duration>,
 }
 
@@ -64,7 +64,7 @@ impl SourceState {
 
     /// How old the known document may be. None if it was never read.
     pub(super) fn age(&self) -> Option<Duration> {
-        let since_read = self.current_at?.elapsed();
+        let since_read = self.last_set_at?.elapsed();
         if self.is_cached() {
             return Some(since_read + self.cached_age.unwrap_or_default());
         }
@@ -115,7 +115,7 @@ impl SourceState {
     }
 
     fn set(&mut self, document: Option<&Document>, revision: i64) {
-        self.current_at = Some(SuspendAwareInstant::now());
+        self.last_set_at = Some(SuspendAwareInstant::now());
         self.cached_age = document.and_then(Document::age);
         self.document = document.map(Document::raw);
         self.revision = revision;

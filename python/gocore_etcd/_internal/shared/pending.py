@@ -27,10 +27,10 @@ T = TypeVar("T", bound=_AsyncContextManager)
 class Pending(Coroutine[Any, Any, T]):
     """A call that starts when it is awaited, as a task too, or entered with ``async with``. It can start only once."""
 
-    __slots__ = ("_coroutine", "_held", "_started", "_what")
+    __slots__ = ("_call_name", "_coroutine", "_held", "_started")
 
-    def __init__(self, what: str, coroutine: Coroutine[Any, Any, T]) -> None:
-        self._what = what
+    def __init__(self, call_name: str, coroutine: Coroutine[Any, Any, T]) -> None:
+        self._call_name = call_name
         self._coroutine = coroutine
         self._started = False
         self._held: T | None = None
@@ -74,15 +74,15 @@ class Pending(Coroutine[Any, Any, T]):
                 return getattr(self._coroutine, name)
             if name.startswith("__"):
                 raise AttributeError(name)
-            raise AttributeError(f"{self._what} has no {name!r} yet: await it, or enter it with `async with`")
+            raise AttributeError(f"{self._call_name} has no {name!r} yet: await it, or enter it with `async with`")
 
     def __del__(self) -> None:
         if not self._started:
             self._coroutine.close()
-            warnings.warn(f"{self._what} was never awaited or entered", RuntimeWarning, source=self, stacklevel=2)
+            warnings.warn(f"{self._call_name} was never awaited or entered", RuntimeWarning, source=self, stacklevel=2)
 
     def _start_once(self) -> Coroutine[Any, Any, T]:
         if self._started:
-            raise RuntimeError(f"{self._what} was awaited or entered already")
+            raise RuntimeError(f"{self._call_name} was awaited or entered already")
         self._started = True
         return self._coroutine

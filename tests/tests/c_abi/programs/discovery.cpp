@@ -28,14 +28,16 @@ static void test_discover(etcd::Client &client)
     CHECK(std::count(names.begin(), names.end(), "cpp/shop") == 1);
 
     Recorder<etcd::Instances> async_instances;
-    Recorder<std::vector<std::string>> named;
+    Recorder<std::vector<std::string>> async_names;
     client.discover_async("cpp/shop", 0s, [&](etcd::Instances reported, const etcd::Error &error) {
         CHECK(!error);
         async_instances.add(std::move(reported));
     });
     CHECK(async_instances.nth(0).instances == instances.instances && async_instances.nth(0).problems.size() == 1);
-    client.services_async(0s, [&](std::vector<std::string> reported, const etcd::Error &) { named.add(std::move(reported)); });
-    CHECK(named.nth(0) == names);
+    client.services_async(0s, [&](std::vector<std::string> reported, const etcd::Error &) {
+        async_names.add(std::move(reported));
+    });
+    CHECK(async_names.nth(0) == names);
     client.kv().remove("/go-core/services/cpp/shop/broken");
 }
 
@@ -95,7 +97,7 @@ static void test_pick(etcd::Client &client)
     options.filter = nullptr;
     options.weighted = true;
     CHECK(ids(options) == "two two");
-    options.key = "customer-17";
+    options.key = "customer-17"; // the same key picks the same instance
     CHECK(ids(options) == "two two");
     options.key = std::string("a\0b", 3);
     CHECK(thrown_by([&] { view.pick_with(options); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);

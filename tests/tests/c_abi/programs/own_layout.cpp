@@ -10,6 +10,7 @@ static void test_publish(const etcd::Client &client)
     const std::string key("/own/workers/\xff\0", 15);
     const auto worker = kv.publish(key, "idle", {60s, 60s});
     CHECK(worker.key() == key && worker.state() == State::registered && kv.get(key)->lease == worker.lease_id());
+    // The options are the TTL, the timeout and `exclusive`, which refuses a key that exists.
     CHECK(thrown_by([&] { return kv.publish(key, "other", {0s, 60s, true}); }) == GOCORE_ETCD_STATUS_ALREADY_EXISTS);
     Recorder<State> states;
     const auto subscription = worker.on_state([&](State state) { states.add(state); });
@@ -86,6 +87,7 @@ int main(int argc, char **argv)
     test_put_if_absent_and_wait_for(client);
     const auto lock = client.lock("own", {60s});
     const auto leadership = client.campaign("own", "me", {60s});
+    // remaining() is how long it stays held if etcd confirms no further renewal.
     CHECK(lock.remaining() > 0s && lock.remaining() < 60s && leadership.remaining() > 0s);
     client.close();
     CHECK(lock.remaining() == 0s && leadership.remaining() == 0s);
