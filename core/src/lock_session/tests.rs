@@ -8,10 +8,10 @@ use crate::lease_client::Ttl;
 #[test]
 fn a_key_can_be_reserved_only_if_no_contender_uses_it() {
     let lease_id = 0xab;
-    let names = KeyReservations::for_lease(lease_id);
-    let used = [KeyReservations::reserve(&names, "/q/"), KeyReservations::reserve(&names, "/q/")];
+    let reservations = KeyReservations::for_lease(lease_id);
+    let used = [KeyReservations::reserve(&reservations, "/q/"), KeyReservations::reserve(&reservations, "/q/")];
     assert_eq!(used.each_ref().map(KeyReservation::key), ["/q/ab", "/q/ab-1"]);
-    for (key, is_reserved) in [
+    for (key, can_be_reserved) in [
         ("/q/ab", false),
         ("/q/ab-1", false),
         ("/q/ab-2", true),
@@ -24,8 +24,8 @@ fn a_key_can_be_reserved_only_if_no_contender_uses_it() {
         ("/q/cd", false),
         ("ab", false),
     ] {
-        let reserved = KeyReservations::reserve_unused(&names, key);
-        assert_eq!(reserved.map(|name| name.key()), is_reserved.then(|| key.to_owned()), "{key}");
+        let reserved = KeyReservations::reserve_unused(&reservations, key);
+        assert_eq!(reserved.map(|reservation| reservation.key()), can_be_reserved.then(|| key.to_owned()), "{key}");
     }
 }
 

@@ -77,7 +77,7 @@ async fn a_watch_that_has_only_its_first_snapshot_notices_lower_revisions() {
         put(&writing, &format!("/w/seen{n}")).await;
     }
     watching.kv().get("/w/seen0").await.expect("get");
-    // The snapshot uses the connection that exists. The watch needs a new one.
+    // Refuses only new connections. The snapshot uses the connection that exists. The watch needs a new one.
     proxy.refuse();
     let mut watch = watching.kv().watch(Range::prefix("/w/")).expect("watch");
     let mut replica = Replica::default();

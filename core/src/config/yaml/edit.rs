@@ -52,7 +52,8 @@ fn edit(text: &str, new: &Map, may_omit_quotes: bool) -> Option<String> {
             return Some(shorter.filter(is_same).map_or_else(|| edited.clone(), str::to_owned));
         }
         let layout = Layout { may_omit_quotes, ..slots::detect_layout(&tree) };
-        let mut editor = Editor::new(&tree, layout, newline, pass > 1);
+        let expands_merge_keys = pass > 1;
+        let mut editor = Editor::new(&tree, layout, newline, expands_merge_keys);
         match tree.node(0) {
             Some(root) if matches!(root.kind, Kind::Map(_)) && !(root.is_flow && old.is_empty()) => {
                 editor.edit_root(root, &old, new)?;

@@ -29,7 +29,8 @@ fn registered() -> Ownership {
 
 #[test]
 fn the_first_registration_replaces_whatever_is_there_unless_it_is_exclusive() {
-    let mut replacing = Ownership::new(false);
+    let is_exclusive = false;
+    let mut replacing = Ownership::new(is_exclusive);
     replacing.record_lease(OURS);
     assert_eq!(replacing.precondition(), Precondition::Unconditional);
     replacing.record_lost_response();

@@ -156,7 +156,7 @@ static int64_t put_hundred(gocore_etcd_client *client, int first)
 
 /* The library keeps at most 4,096 changes for a slow callback. Then it reports only the newest change of each key, or
  * if these are too many, a snapshot. */
-static void test_slow_callback(gocore_etcd_client *client, int keys)
+static void test_slow_callback(gocore_etcd_client *client, int key_count)
 {
     gocore_etcd_range_options prefix = GOCORE_ETCD_RANGE_OPTIONS_INIT;
     gocore_etcd_subscription *subscription, *quick;
@@ -174,7 +174,7 @@ static void test_slow_callback(gocore_etcd_client *client, int keys)
     while (!__atomic_load_n(&blocked, __ATOMIC_SEQ_CST))
         usleep(1000);
     for (n = 0; n < 60; n++)
-        revision = put_hundred(client, n * 100 % keys);
+        revision = put_hundred(client, n * 100 % key_count);
     /* etcd sends both watches the same changes, so now the slow one has them too. */
     while (__atomic_load_n(&newest_revision, __ATOMIC_SEQ_CST) < revision)
         usleep(1000);
@@ -187,7 +187,7 @@ static void test_slow_callback(gocore_etcd_client *client, int keys)
         coalesced += gocore_etcd_kv_update_coalesced(record.calls[n].object);
         snapshots += record.calls[n].state == GOCORE_ETCD_UPDATE_SNAPSHOT;
     }
-    CHECK(keys == 100 ? coalesced > 0 && snapshots == 1 : snapshots == 2);
+    CHECK(key_count == 100 ? coalesced > 0 && snapshots == 1 : snapshots == 2);
     end_watch(subscription);
 }
 

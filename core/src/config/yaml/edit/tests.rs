@@ -150,28 +150,28 @@ fn any_entries() -> impl Strategy<Value = Map> {
 }
 
 /// Writes entries as people do: with comments, in another order, and each value in one of the notations of YAML.
-fn handwritten_map(entries: &Map, indent: usize, number: &mut usize) -> String {
+fn handwritten_map(entries: &Map, indent: usize, counter: &mut usize) -> String {
     let mut out = String::new();
     for (key, value) in entries.iter().rev() {
-        *number += 1;
+        *counter += 1;
         out +=
-            &format!("{:indent$}# {number}\n{:indent$}{key}:{}", "", "", handwritten_value(value, indent, 0, number));
+            &format!("{:indent$}# {counter}\n{:indent$}{key}:{}", "", "", handwritten_value(value, indent, 0, counter));
     }
     out
 }
 
 /// `list_indent` is how many columns a list must be further to the right.
-fn handwritten_value(value: &Value, indent: usize, list_indent: usize, number: &mut usize) -> String {
-    *number += 1;
-    let style = *number;
+fn handwritten_value(value: &Value, indent: usize, list_indent: usize, counter: &mut usize) -> String {
+    *counter += 1;
+    let style = *counter;
     let comment = if style.is_multiple_of(3) { " # beside" } else { "" };
     match value {
         Value::Map(below) if !below.is_empty() && !style.is_multiple_of(5) => {
-            format!("{comment}\n{}", handwritten_map(below, indent + 1 + style % 3, number))
+            format!("{comment}\n{}", handwritten_map(below, indent + 1 + style % 3, counter))
         }
         Value::List(items) if !items.is_empty() && !style.is_multiple_of(4) => {
             let indent = indent + list_indent + style % 3;
-            let item = |value| format!("{:indent$}-{}", "", handwritten_value(value, indent, 1, number));
+            let item = |value| format!("{:indent$}-{}", "", handwritten_value(value, indent, 1, counter));
             format!("{comment}\n{}", items.iter().map(item).collect::<String>())
         }
         Value::List(items) if !items.is_empty() && style.is_multiple_of(8) => {
