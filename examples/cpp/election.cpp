@@ -26,7 +26,7 @@ public:
             const auto should_stop = [&] { return stopped_token_ >= leadership.token(); };
             if (changed_.wait_for(held, std::chrono::seconds(1), should_stop)) {
                 std::puts("asked to stop");
-                return etcd::Run::again;
+                return etcd::Run::again; // run_as_leader campaigns again
             }
         }
         // etcd refuses this write if another client leads by the time it arrives. Then this throws, and
@@ -36,6 +36,7 @@ public:
         written_.set_value();
         return etcd::Run::done;
     }
+    /// Asks the work that runs under the leadership with this fencing token to stop.
     void stop(int64_t token)
     {
         const std::lock_guard<std::mutex> held(mutex_);

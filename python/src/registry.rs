@@ -104,6 +104,7 @@ pub(crate) fn registry_register(
     flags: (bool, bool),
     check: Option<&HealthCheck>,
 ) -> PyResult<Operation> {
+    // `exclusive` refuses an id that is already registered, instead of taking it over.
     let (op, (exclusive, background)) = ("registry.register", flags);
     catch_errors(py, op, || {
         let connection = client.connection(op)?.clone();

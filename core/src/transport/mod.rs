@@ -1,4 +1,5 @@
-//! Sends requests and streams to etcd: our own, and those of etcd-client (`raw()`), which uses this as its channel.
+//! Sends requests and streams to etcd: our own, and those of the etcd-client crate (`Client::raw()`), which
+//! uses this module as its channel.
 //!
 //! # Layout
 //! A file uses only files that are listed above it.
@@ -16,9 +17,9 @@
 //! - `handle`: [`Transport`], the handle through which a client sends everything
 //! - `retry_policy`, `in_flight`, `retry`: one unary request with its deadline. Sends it again where that is safe.
 //! - `authentication`, `call`: renews the auth token if etcd refuses it, and sends the request again
-//! - `keep_alive_stream`, `watch_stream`: the raw streams
+//! - `keep_alive_stream`, `watch_stream`: the gRPC streams for lease renewals and watches
 //! - `idle_probe`: probes for a client that receives nothing from etcd
-//! - `host_names`: one endpoint for each address of a name
+//! - `host_names`: one endpoint for each address of a host name
 //! - `server_version`, `cluster_members`, `connect`: warnings about old versions, following the cluster's members,
 //!   connecting
 //! - `member_status`: queries each member's status

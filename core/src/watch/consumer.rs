@@ -199,8 +199,8 @@ impl Watch {
 
     /// Whether the next update is a snapshot. It may have been read long ago.
     pub(crate) fn needs_snapshot(&self) -> bool {
-        let is_lost = |feed: &Feed| self.in_gap || feed.buffer.needs_snapshot();
-        self.start.is_none() && self.feed.as_ref().is_none_or(is_lost)
+        let has_missed_changes = |feed: &Feed| self.in_gap || feed.buffer.needs_snapshot();
+        self.start.is_none() && self.feed.as_ref().is_none_or(has_missed_changes)
     }
 
     /// Returns a function that says whether changes arrive without delay. Any thread may call it at any time.
@@ -214,7 +214,7 @@ impl Watch {
     async fn snapshot(&mut self) -> Result<SnapshotRead> {
         let mut pause = Duration::ZERO;
         loop {
-            let start = || {
+            let spawn_read = || {
                 let (watches, target) = (self.watches.clone(), self.target.clone());
                 let connected = self.feed.is_none().then_some(self.connected);
                 // After an outage, many watches may need a snapshot at once.
@@ -237,7 +237,7 @@ impl Watch {
                     Ok((Snapshot { revision: read.revision, kvs }, requested_at, feed))
                 })
             };
-            let error = match self.reading.result(start).await {
+            let error = match self.reading.result(spawn_read).await {
                 Ok(Some(Ok(read))) => {
                     self.backoff.reset();
                     self.returned_errors.clear();

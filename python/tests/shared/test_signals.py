@@ -14,15 +14,15 @@ from gocore_etcd._internal.shared import threads
 from support.helpers import RUN_ALL
 
 INTERRUPT_ROUNDS = 30 if RUN_ALL else 12
-WAIT_TIMEOUT = 10.0
+MAX_CTRL_C_LATENCY = 10.0
 """How soon Ctrl-C must be noticed in the best of three attempts, in seconds. The machine may be busy."""
 
 
-def _sigint_timer(delay, sent):
+def _sigint_timer(delay, signal_times):
     """Create a timer that sends SIGINT to this process from another thread."""
 
     def send():
-        sent.append(time.monotonic())
+        signal_times.append(time.monotonic())
         os.kill(os.getpid(), signal.SIGINT)
 
     return threading.Timer(delay, send)
@@ -43,17 +43,17 @@ def test_a_wait_notices_ctrl_c_and_leaves_nothing_in_etcd(  # noqa: PLR0917
     latencies = []
     with other_client.lock("k", ttl=30), other_client.campaign("k", "other", ttl=30):
         for delay in (0.01, 0.1, 0.1):
-            sent = []
-            timer = _sigint_timer(delay, sent)
+            signal_times = []
+            timer = _sigint_timer(delay, signal_times)
             with pytest.raises(KeyboardInterrupt) as caught:
                 timer.start()
                 wait(client)
-            latencies.append(time.monotonic() - sent[0])
+            latencies.append(time.monotonic() - signal_times[0])
             timer.join()
             # This must happen although `caught` refers to the traceback, and so to the frame that waited.
             until(lambda: len(lock_queue("k")) == len(election_queue("k")) == 1)
             del caught
-    assert min(latencies) < WAIT_TIMEOUT
+    assert min(latencies) < MAX_CTRL_C_LATENCY
     assert client.kv.get("/none") is None
 
 
@@ -146,6 +146,6 @@ def test_a_wait_notices_a_signal_that_another_thread_has_received(client, other_
         with pytest.raises(KeyboardInterrupt):
             sender.start()
             started = time.monotonic()
-            client.lock("k", timeout=3 * WAIT_TIMEOUT)
-        assert time.monotonic() - started < 3 * WAIT_TIMEOUT, "it was noticed only at the timeout"
+            client.lock("k", timeout=3 * MAX_CTRL_C_LATENCY)
+        assert time.monotonic() - started < 3 * MAX_CTRL_C_LATENCY, "it was noticed only at the timeout"
         sender.join()

@@ -40,7 +40,7 @@ pub(crate) async fn until_candidates(etcd: &etcd_client::Client, key: &str, coun
     eventually(WAIT_TIMEOUT, &what, async || (candidates(etcd, key).await.len() == count).then_some(())).await;
 }
 
-/// Puts a key with a plain client, under `lease` unless it is 0.
+/// Puts a key with the etcd-client crate, under `lease` unless it is 0.
 pub(crate) async fn put(etcd: &etcd_client::Client, key: impl Into<Vec<u8>>, value: impl Into<Vec<u8>>, lease: i64) {
     let options = PutOptions::new().with_lease(lease);
     etcd.kv_client().put(key, value, Some(options)).await.expect("a put on the healthy path");

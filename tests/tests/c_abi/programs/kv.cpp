@@ -3,6 +3,8 @@
 
 using etcd::Range;
 
+static constexpr int64_t unknown_lease = 77;
+
 static void keys_and_values(etcd::Client &client)
 {
     auto kv = client.kv();
@@ -10,10 +12,10 @@ static void keys_and_values(etcd::Client &client)
     CHECK(kv.put(bytes, bytes) > 0);
     CHECK(kv.get(bytes)->value == bytes && kv.get(bytes)->key == bytes);
     CHECK(kv.remove(bytes) == 1 && kv.remove(bytes) == 0 && !kv.get(bytes));
-    const auto first = kv.put("/cpp/1", "one");
+    const auto first_revision = kv.put("/cpp/1", "one");
     kv.put("/cpp/1", "newer");
     kv.put("/cpp/2", "two");
-    CHECK(kv.get("/cpp/1", {first, 5s})->value == "one");
+    CHECK(kv.get("/cpp/1", {first_revision, 5s})->value == "one");
     auto range = etcd::Range::prefix("/cpp/");
     range.limit = 1;
     const auto listing = kv.list(range);
@@ -26,7 +28,7 @@ static void keys_and_values(etcd::Client &client)
     CHECK(kv.list(etcd::Range::between("/cpp/1", "/cpp/2")).entries.size() == 1);
     CHECK(client.key({"a/", "", "b"}) == "/go-core/a/b" && client.prefix() == "/go-core");
     CHECK(thrown_by([&] { kv.get(""); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
-    CHECK(thrown_by([&] { kv.put("k", "v", {77, 0ms}); }) == GOCORE_ETCD_STATUS_NOT_FOUND);
+    CHECK(thrown_by([&] { kv.put("k", "v", {unknown_lease, 0ms}); }) == GOCORE_ETCD_STATUS_NOT_FOUND);
     etcd::Error error;
     CHECK(!kv.get("", {}, error) && error.status() == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
     CHECK(!kv.get("/absent", {}, error) && !error);
@@ -58,6 +60,7 @@ static Range with_limit(Range range)
 static void pages(etcd::Client &client)
 {
     const std::vector<std::string> backwards(keys.rbegin(), keys.rend());
+    // below({"p"}) is the range of the keys under the client's prefix and "p": /go-core/p/.
     const std::vector<Range> ranges = {Range::prefix("/go-core/p/"), client.below({"p"}), Range::prefix(""),
                                        Range::between("/go-core/p", "/go-core/q"),
                                        Range(etcd::Scope::prefix, "/go-core/p/", {})};
@@ -142,7 +145,7 @@ static void test_prev_kv(etcd::Client &client)
         reported.add();
     });
     reported.wait_until(2);
-    kv.put_with_prev_async("/v", "", {77, {}}, [&](const etcd::PutResult &result, const etcd::Error &error) {
+    kv.put_with_prev_async("/v", "", {unknown_lease, {}}, [&](const etcd::PutResult &result, const etcd::Error &error) {
         CHECK(error.status() == GOCORE_ETCD_STATUS_NOT_FOUND && result.revision == 0);
         reported.add();
     });

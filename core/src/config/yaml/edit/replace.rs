@@ -19,17 +19,17 @@ impl Editor<'_> {
         in_brackets: bool,
     ) {
         let start = if self.keeps_properties(slot, old, new) { slot.content_start } else { slot.value_start };
-        let is_written = slot.end > start;
+        let has_old_text = slot.end > start;
         if in_brackets {
-            let blank = if is_written { "" } else { " " };
-            return self.replace_range(start..slot.end, format!("{blank}{}", self.on_one_line(slot, new)));
+            let blank = if has_old_text { "" } else { " " };
+            return self.replace_range(start..slot.end, format!("{blank}{}", self.format_in_brackets(slot, new)));
         }
         let text = self.text_after_indicator(slot, new, column);
         let (first, below) = text.split_once('\n').unwrap_or((&text, ""));
         let (place, lines) = self.extent(slot, start, !first.is_empty() && below.is_empty());
         // The blanks before a value stay, unless its further lines must be in the column of its first one.
-        let is_compact = slot.name.is_none() && new.as_str().is_none() && !below.is_empty();
-        if place.is_empty() || first.is_empty() || is_compact {
+        let is_collection_after_dash = slot.name.is_none() && new.as_str().is_none() && !below.is_empty();
+        if place.is_empty() || first.is_empty() || is_collection_after_dash {
             let blanks = self.text[slot.after_indicator..place.start].trim_end_matches(BLANK).len();
             self.replace_range(slot.after_indicator + blanks..place.end, first);
         } else {
@@ -48,7 +48,7 @@ impl Editor<'_> {
         is_simple(old) && is_simple(new) && (!has_tag || are_texts)
     }
 
-    fn on_one_line(&self, slot: &Slot<'_>, new: &Value) -> String {
+    fn format_in_brackets(&self, slot: &Slot<'_>, new: &Value) -> String {
         match new.as_str() {
             Some(text) => self.layout.format_string(text, &self.text[slot.content_start..slot.end], true),
             None => self.format_inline(new),
@@ -60,9 +60,9 @@ impl Editor<'_> {
         let written = &self.text[slot.content_start..slot.end];
         if let Some(text) = new.as_str() {
             if let Some(lines) = self.layout.format_block_scalar(text, written) {
-                // If the header specifies an indent, it is that of the layout.
+                // If the header specifies an indent, it is the file's indent width.
                 let has_indent_indicator = lines.header.contains(|c: char| c.is_ascii_digit());
-                let old_column = self.text_column(slot).filter(|_| !has_indent_indicator);
+                let old_column = self.block_scalar_column(slot).filter(|_| !has_indent_indicator);
                 return lines.format_with_header(old_column.unwrap_or(column + self.layout.indent_width));
             }
             let is_block = written.starts_with(['|', '>']);
@@ -75,7 +75,7 @@ impl Editor<'_> {
     }
 
     /// The column of the lines of a block scalar, if it has any.
-    fn text_column(&self, slot: &Slot<'_>) -> Option<usize> {
+    fn block_scalar_column(&self, slot: &Slot<'_>) -> Option<usize> {
         let has_lines = slot.node.start > slot.content_start && slot.node.start < slot.end;
         let first = self.text[slot.content_start..].lines().next()?;
         (has_lines && !first.contains(|c: char| c.is_ascii_digit())).then(|| self.column(slot.node.start))
