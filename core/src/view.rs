@@ -72,7 +72,7 @@ pub(crate) struct Writer<C> {
 }
 
 impl<C> Writer<C> {
-    /// The next update or refusal. None when the reader was dropped.
+    /// The next update, or a denial of access. None when the reader was dropped.
     ///
     /// # Cancel safety
     /// Safe.
@@ -142,7 +142,7 @@ impl<C: Content> Reader<C> {
         self.until(synced).await?
     }
 
-    /// Waits for a content or a refusal that the listener has not seen.
+    /// Waits for a content or a denial of access that the listener has not seen.
     ///
     /// # Cancel safety
     /// Safe.

@@ -50,14 +50,14 @@ impl Worker {
     }
 
     /// Sends a command and waits for the answer.
-    pub(crate) fn request(&mut self, what: &str, number: usize) -> Round {
-        self.send(what, number)?;
+    pub(crate) fn request(&mut self, command: &str, number: usize) -> Round {
+        self.send(command, number)?;
         self.read_response()
     }
 
-    pub(crate) fn send(&mut self, what: &str, number: impl Display) -> Result<()> {
+    pub(crate) fn send(&mut self, command: &str, number: impl Display) -> Result<()> {
         let Some(commands) = &mut self.commands else { bail!("{}: it has exited", self.name) };
-        writeln!(commands, "{what} {number}").with_context(|| format!("{}: {what}", self.name))
+        writeln!(commands, "{command} {number}").with_context(|| format!("{}: {command}", self.name))
     }
 
     pub(crate) fn read_response(&mut self) -> Round {
@@ -79,9 +79,9 @@ impl Worker {
     }
 
     /// Repeats `get`, `gets` (concurrent gets) or `lock` in each round.
-    pub(crate) fn work(&mut self, what: &'static str) -> impl Work + '_ {
+    pub(crate) fn work(&mut self, command: &'static str) -> impl Work + '_ {
         async move |until: Instant| {
-            self.send(what, until.saturating_duration_since(Instant::now()).as_millis())?;
+            self.send(command, until.saturating_duration_since(Instant::now()).as_millis())?;
             self.read_response()
         }
     }

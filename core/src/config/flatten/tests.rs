@@ -81,7 +81,7 @@ fn leaves_are_stored_under_lower_case_dotted_paths() {
 }
 
 #[test]
-fn a_path_without_a_name_takes_over_those_of_its_neighbours() {
+fn a_path_without_a_name_takes_its_map_keys_from_the_names_of_its_neighbours() {
     let named = |path: &str, name: &[&str]| {
         let name = name.iter().map(|key| (*key).to_owned()).collect();
         (path.to_owned(), Some(name), RawValue::from(&Value::from(1)))

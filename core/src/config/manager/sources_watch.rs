@@ -22,7 +22,7 @@ const OP: &str = "config.watch";
 pub struct Watch<V> {
     shared: Arc<SharedState<V>>,
     /// How often the manager had been reset when the watch started. Another reset ends the watch.
-    epoch: u64,
+    initial_reset_count: u64,
     /// Signals that the active configuration has changed.
     updates: watch::Receiver<()>,
     /// The watches, each with the index of its source.
@@ -57,10 +57,10 @@ impl<V: Clone + Send + Sync + 'static> Watch<V> {
         for (index, watch) in &sources {
             layers.set_watch(*index, &alive, watch.as_ref());
         }
-        let (epoch, updates) = (layers.reset_count(), shared.updates());
+        let (initial_reset_count, updates) = (layers.reset_count(), shared.updates());
         let versions = layers.sources().iter().map(SourceState::version).collect();
         drop(layers);
-        Ok(Self { shared: Arc::clone(shared), epoch, updates, sources, versions, alive, offered: None })
+        Ok(Self { shared: Arc::clone(shared), initial_reset_count, updates, sources, versions, alive, offered: None })
     }
 
     /// Waits for the next configuration that differs from the active one, without a timeout.
@@ -78,7 +78,7 @@ impl<V: Clone + Send + Sync + 'static> Watch<V> {
     pub async fn next(&mut self) -> Result<Candidate<V>> {
         loop {
             self.updates.mark_unchanged();
-            if self.shared.layers().reset_count() != self.epoch || self.sources.is_empty() {
+            if self.shared.layers().reset_count() != self.initial_reset_count || self.sources.is_empty() {
                 return Err(Error::closed(OP)
                     .with_detail("the watch has ended")
                     .with_key(&self.shared.settings().name));
@@ -101,7 +101,7 @@ impl<V: Clone + Send + Sync + 'static> Watch<V> {
             }
             let outcome = {
                 let mut layers = self.shared.layers();
-                if layers.reset_count() != self.epoch {
+                if layers.reset_count() != self.initial_reset_count {
                     continue;
                 }
                 let version = std::mem::replace(&mut self.versions[source], layers.sources()[source].version());

@@ -1,4 +1,4 @@
-//! Keeps the secrets of other layers than the base (the source that is written to) out of a write, also where they look
+//! Keeps the secrets of layers other than the base (the source that is written to) out of a write, also where they look
 //! like a change by the program. No I/O.
 //!
 //! `upper` is the merged layers that override the base, such as the environment and overlays (read-only sources).
@@ -7,7 +7,7 @@ use std::collections::{BTreeSet, VecDeque};
 
 use super::setup::Settings;
 use crate::config::change::{Change, set};
-use crate::config::edit::{OP as WRITE, find, value_at};
+use crate::config::edit::{OP as WRITE_OP, find, value_at};
 use crate::config::json;
 use crate::config::letter_case::normalize_name;
 use crate::config::value::{Map, Value};
@@ -78,7 +78,7 @@ impl FormerValues {
         }
         let Some(path) = conflict else { return Ok(replaced) };
         let why = format!("{path:?} has a former value of an overlay or the environment: get the configuration again");
-        Err(Error::new(ErrorKind::Conflict, WRITE).with_detail(why))
+        Err(Error::new(ErrorKind::Conflict, WRITE_OP).with_detail(why))
     }
 
     /// Refuses a write that stores a secret, for example by copying the map that contains it. The secrets are those
@@ -114,7 +114,7 @@ impl FormerValues {
                     path.iter().map(shown).collect::<Vec<_>>().join("."),
                     shown(key)
                 );
-                return Err(Error::invalid(WRITE, "document", why));
+                return Err(Error::invalid(WRITE_OP, "document", why));
             }
         }
         Ok(())

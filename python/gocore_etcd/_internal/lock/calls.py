@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
 L = TypeVar("L", bound="LockBase")
 
-MAX_LIMIT: Final = 2**32 - 1
+MAX_HOLDERS: Final = 2**32 - 1
 
 
 class LockBase(LockLikeBase):
@@ -96,8 +96,8 @@ def _checked_limit(op: str, holders: int | None) -> int | None:
         return None
     if not isinstance(holders, int) or isinstance(holders, bool):
         raise TypeError(f"limit must be int or None, not {type(holders).__name__}")
-    if not 1 <= holders <= MAX_LIMIT:
-        raise invalid(op, "limit", f"must be from 1 to {MAX_LIMIT}")
+    if not 1 <= holders <= MAX_HOLDERS:
+        raise invalid(op, "limit", f"must be from 1 to {MAX_HOLDERS}")
     return holders
 
 

@@ -56,9 +56,10 @@ pub(super) async fn run(world: World) {
             2 => world.cluster.kill(member, duration),
             3 => world.cluster.isolate(member, duration),
             _ => {
+                let resets_connections = false;
                 for client in ["calls", "renews", "watches"] {
-                    world.cluster.silence(client, member, Direction::ToMember, duration, false);
-                    world.cluster.silence(client, member, Direction::ToClient, duration, false);
+                    world.cluster.silence(client, member, Direction::ToMember, duration, resets_connections);
+                    world.cluster.silence(client, member, Direction::ToClient, duration, resets_connections);
                 }
             }
         }
@@ -88,17 +89,17 @@ async fn read_and_write(client: Client, failover_deadline: watch::Receiver<Insta
             }
             let read = start_time.elapsed();
             let written = kv.put("k", "v").await;
-            let all = start_time.elapsed();
+            let total_time = start_time.elapsed();
             if start_time < *failover_deadline.borrow() {
                 return;
             }
             if let Err(error) = written {
                 report_violation(format!("a write failed, long after the member: {error}"));
             }
-            if all > MAX_LATENCY {
+            if total_time > MAX_LATENCY {
                 report_violation(format!(
                     "a read took {read:.1?} and a write {:.1?}, long after the member failed",
-                    all - read
+                    total_time - read
                 ));
             }
         });
@@ -113,7 +114,8 @@ async fn check_watch(world: World, client: Client, name: &'static str, max_delay
     let mut watch = client.kv().watch(Range::prefix(prefix.as_str())).expect("the client is open");
     loop {
         sleep(random::millis(1..5000)).await;
-        let (revision, since) = (world.cluster.put_or_delete_key(&prefix, 0, false), Instant::now());
+        let (key_number, deletes) = (0, false);
+        let (revision, since) = (world.cluster.put_or_delete_key(&prefix, key_number, deletes), Instant::now());
         let reported = async {
             loop {
                 match watch.next().await {

@@ -210,7 +210,7 @@ impl Agent {
     }
 
     /// Reads the counter, adds one and writes it back, without a guard. The sum is correct only if the lock excludes
-    /// others.
+    /// other processes.
     async fn increment(&self, key: &str, ttl: Duration, counter: &str) -> Result<()> {
         let kv = self.client.kv();
         let lock = self.client.lock(key, ttl).await?;
