@@ -139,8 +139,8 @@ impl Client {
     /// Replaces the user's password, or the [file with it](ClientConfig::user_with_password_file). Sends no request.
     ///
     /// The client uses it as soon as etcd refuses its token, which etcd does once the password has changed there. Call
-    /// this before that change, or within half of the shortest TTL after it. Then locks, leaderships and instances
-    /// stay.
+    /// this before that change, or within half of the shortest TTL after it. Then no lock, leadership or
+    /// registered instance is lost.
     ///
     /// # Errors
     /// Unauthenticated if the client has no user; Closed.
@@ -197,7 +197,7 @@ impl Client {
     /// ```no_run
     /// # async fn example(client: gocore_etcd_core::Client) {
     /// if let Err(error) = client.close_within(std::time::Duration::from_secs(4)).await {
-    ///     eprintln!("{error}"); // etcd is unavailable; the remaining keys expire with its TTL
+    ///     eprintln!("{error}"); // etcd is unavailable; the remaining keys expire with their TTL
     /// }
     /// # }
     /// ```

@@ -350,8 +350,8 @@ async fn diff(
     label: &str,
     recursive: bool,
 ) -> CliResult<bool> {
-    let (stored, stored_malformed, nested) = Editor(source).load_readable((!recursive).then_some(new)).await?;
-    warn_of_kept_keys(nested);
+    let (stored, stored_malformed, kept_key) = Editor(source).load_readable((!recursive).then_some(new)).await?;
+    warn_of_kept_keys(kept_key);
     let stored = print_warnings(stored);
     let (old_text, new_text) = (
         format!("{stored_malformed}{}", value::comparable_yaml(&stored)),

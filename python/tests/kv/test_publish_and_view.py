@@ -49,7 +49,7 @@ def test_a_view_follows_its_range(client, other_client):
     one, two, revisions = client.key("workers", "1"), client.key("workers", "2"), queue.Queue()
     first = other_client.kv.put(one, "idle")
     with client.kv.view(client.below("workers")) as view:
-        view.wait_synced(1, timeout=60)
+        view.wait_synced(1, timeout=60)  # until it has at least one key
         assert (view.get(one).value, view.get(two)) == (b"idle", None)
         view.on_change(lambda revision: revisions.put(revision))  # noqa: PLW0108
         assert revisions.get(timeout=60) >= first

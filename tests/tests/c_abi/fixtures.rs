@@ -46,8 +46,8 @@ pub(crate) fn check_unless_cached(name: &str, test: &str, check: impl FnOnce()) 
         output.map(|output| String::from_utf8_lossy(&output.stdout).into_owned()).unwrap_or_default()
     });
     let settings = format!("{versions:?} {:?}", env::var_os(gocore_etcd_tests::skip::ALL));
-    let (passed, shared) = (programs_dir().join(name), "tests/tests/c_abi/header.rs");
-    let result = build_if_changed(&passed, &["include", "tests/src/c.rs", shared, test], &settings, || {
+    let (passed, header_tests) = (programs_dir().join(name), "tests/tests/c_abi/header.rs");
+    let result = build_if_changed(&passed, &["include", "tests/src/c.rs", header_tests, test], &settings, || {
         check();
         Ok(fs::write(&passed, "")?)
     });

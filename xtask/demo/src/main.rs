@@ -122,13 +122,13 @@ async fn run_parts(
     cli_program: &Path,
     output: &Output,
 ) -> Result<()> {
-    let first = lock::run(environment, workers, missing_languages, output).await?.print(output);
-    let second = election::run(environment, workers, output).await?.print(output);
-    let third = services::run(environment, workers, output).await?.print(output);
-    let fourth = configuration::run(environment, workers, output).await?.print(output);
-    let fifth = restart::run(environment, workers, output).await?.print(output);
+    let mut broken_promises = lock::run(environment, workers, missing_languages, output).await?.print(output);
+    broken_promises += election::run(environment, workers, output).await?.print(output);
+    broken_promises += services::run(environment, workers, output).await?.print(output);
+    broken_promises += configuration::run(environment, workers, output).await?.print(output);
+    broken_promises += restart::run(environment, workers, output).await?.print(output);
     shell::run(environment, cli_program, output).await?;
-    verdict::fail_if_broken(first + second + third + fourth + fifth)
+    verdict::fail_if_broken(broken_promises)
 }
 
 /// SIGINT (Ctrl-C), SIGTERM and SIGHUP.

@@ -1,4 +1,4 @@
-//! Saving a document, with and without a condition.
+//! Saving a document, with and without a condition. Each leaf (a value that is not split further) has its own key.
 
 use std::time::Duration;
 

@@ -36,7 +36,7 @@ pub struct Setup {
     pub environment: bool,
     /// What the names of environment variables start with instead of the name. Setting it also enables them.
     pub environment_prefix: Option<String>,
-    /// What is saved if nothing is stored. None means the defaults.
+    /// What is saved if nothing is stored. Unless set, all the defaults.
     pub saved_defaults: SavedDefaults,
     /// The paths of the values that have no default. Environment variables and flags can set them too.
     pub required: Vec<Vec<String>>,

@@ -77,13 +77,15 @@ def _environment_fields(value: Any, *, is_in_settings: bool = False) -> Any:
         # A list is saved or left out as a whole.
         return any(_environment_fields(item, is_in_settings=is_in_settings) for item in value)
     fields, kind = entries_of(value), type(value)
-    has_sources = hasattr(kind, "settings_customise_sources") or (not is_in_settings and _is_settings_section(kind))
-    inside = is_in_settings or has_sources
+    may_read_env = hasattr(kind, "settings_customise_sources") or (not is_in_settings and _is_settings_section(kind))
+    inside = is_in_settings or may_read_env
     excluded = {
-        key: below for key, entry in fields.items() if (below := _environment_fields(entry, is_in_settings=inside))
+        key: excluded_inside
+        for key, entry in fields.items()
+        if (excluded_inside := _environment_fields(entry, is_in_settings=inside))
     }
-    if has_sources and value.model_fields_set:
-        # The model does not remember which source has set a field, and validators may compute other fields from it.
+    if may_read_env and value.model_fields_set:
+        # The model does not remember which settings source set a field, and validators may derive others from it.
         excluded |= {name: True for name, entry in fields.items() if not _has_class_default(value, name, entry)}
     if hasattr(kind, "model_fields") and (excluded or any(map(_is_secret, fields.values()))):
         # A serializer that is a method can write the values that are left out, for example as a connection string.

@@ -88,7 +88,7 @@ class _Mailbox:
         task.add_done_callback(self._tasks.discard)
 
     def close(self) -> None:
-        """Accept no more answers. Those that still arrive are released."""
+        """Accept no more answers. Those that still arrive are dropped, which releases what they hold."""
         self._inbox.close()
 
     def abandon(self) -> None:

@@ -113,7 +113,7 @@ static void test_start_with_last_accepted(char **argv)
 {
     const Directory directory;
     for (const char *stored : {R"({"port": 81})", R"({"port": 1})"}) {
-        const auto client = etcd::Client::connect(config_of(argv), settings_of(directory).path);
+        const auto client = etcd::Client::connect(config_of(argv), /* cache_dir */ settings_of(directory).path);
         const auto source = client.config_source("last-accepted");
         source.save(stored);
         auto settings = settings_of(directory);
@@ -239,7 +239,7 @@ static void destroyed_while_it_validates()
 static void destroyed_before_it_validates(char **argv)
 {
     auto config = config_of(argv);
-    config.dispatch = true;
+    config.dispatch = true; // callbacks run only inside client.dispatch()
     auto client = etcd::Client::connect(config);
     const auto source = client.config_source("cpp/destroyed", {/* allow_nested_name */ true});
     const auto captured = std::make_shared<int>();

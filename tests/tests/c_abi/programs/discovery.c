@@ -139,7 +139,7 @@ static void test_view(gocore_etcd_client *client)
     static struct record record;
 
     EXPECT(OK, gocore_etcd_discovery_view(client, "c/viewed", &view, &err));
-    EXPECT(OK, gocore_etcd_service_view_wait_synced(view, 0, 20000, NULL, &err));
+    EXPECT(OK, gocore_etcd_service_view_wait_synced(view, /* min_instances */ 0, 20000, NULL, &err));
     CHECK(gocore_etcd_service_view_pick(view) == NULL && gocore_etcd_service_view_revision(view) > 0);
     EXPECT(DEADLINE_EXCEEDED, gocore_etcd_service_view_wait_synced(view, 1, 50, NULL, &err));
     gocore_etcd_cancel_token_cancel(token);
