@@ -32,8 +32,8 @@ impl<'a> BlockerWatches<'a> {
     }
 
     /// Waits until a blocker may have left, so that the queue must be read again. `blockers` is not empty, and was read
-    /// at the revision `seen`.
-    pub(super) async fn wait(&mut self, blockers: Vec<KeyValue>, seen: i64) {
+    /// at `read_revision`.
+    pub(super) async fn wait(&mut self, blockers: Vec<KeyValue>, read_revision: i64) {
         if blockers.len() > MAX_WATCHED_KEYS {
             self.open.clear();
             let limit = blockers.len();
@@ -46,7 +46,7 @@ impl<'a> BlockerWatches<'a> {
                 let (watches, key, created) = (self.watches, blocker.key.clone(), blocker.create_revision);
                 self.open.push((
                     blocker,
-                    async move { watches.wait_until_gone_from_now(&key, seen, Some(created)).await }.boxed(),
+                    async move { watches.wait_until_gone_from_now(&key, read_revision, Some(created)).await }.boxed(),
                 ));
             }
         }

@@ -27,7 +27,7 @@ def kind(request):
 
 
 @pytest.fixture
-def take(kind):
+def acquire(kind):
     return KINDS[kind][0]
 
 
@@ -40,28 +40,28 @@ def contenders(client, held):
 
 
 @each_api_and_kind
-def test_etcd_grants_the_default_ttl(client, kind, take):
+def test_etcd_grants_the_default_ttl(client, kind, acquire):
     for options in ({}, {"timeout": 0}):
-        with take(client, **options) as held:
+        with acquire(client, **options) as held:
             (contender,) = contenders(client, held)
             assert client.leases.time_to_live(contender.lease).granted_ttl == KINDS[kind][1]
 
 
 @each_api_and_kind
-def test_a_wait_that_times_out_leaves_the_queue(client, other_client, take, until):
-    with take(other_client) as held:
+def test_a_wait_that_times_out_leaves_the_queue(client, other_client, acquire, until):
+    with acquire(other_client) as held:
         for timeout in (0.3, 0):
             started = time.monotonic()
             with pytest.raises(DeadlineExceededError, match=r"(lock\.acquire|election\.campaign).*key=(\S*/)?k\b"):
-                take(client, timeout=timeout)
+                acquire(client, timeout=timeout)
             assert time.monotonic() - started >= timeout
         until(lambda: len(contenders(other_client, held)) == 1)
         assert not held.wait_lost(timeout=0)
 
 
 @each_api_and_kind
-def test_with_raises_after_a_loss_with_the_exception_of_the_body_as_context(client, take, delete_owner_key):
-    with pytest.raises(LostError, match=r"(lock\.unlock|election\.resign).*key=") as caught, take(client) as held:
+def test_with_raises_after_a_loss_with_the_exception_of_the_body_as_context(client, acquire, delete_owner_key):
+    with pytest.raises(LostError, match=r"(lock\.unlock|election\.resign).*key=") as caught, acquire(client) as held:
         delete_owner_key(held)
         assert held.wait_lost(timeout=60)
         raise ZeroDivisionError
@@ -74,17 +74,17 @@ def test_with_raises_after_a_loss_with_the_exception_of_the_body_as_context(clie
 
 
 @each_api_and_kind
-def test_it_is_released_after_an_exception_of_the_body_and_without_references(client, other_client, take):
-    with pytest.raises(ZeroDivisionError), take(client):
+def test_it_is_released_after_an_exception_of_the_body_and_without_references(client, other_client, acquire):
+    with pytest.raises(ZeroDivisionError), acquire(client):
         raise ZeroDivisionError
-    release(take(other_client, timeout=60))
-    take(client)
-    release(take(other_client, timeout=60))
+    release(acquire(other_client, timeout=60))
+    acquire(client)
+    release(acquire(other_client, timeout=60))
 
 
 @each_api_and_kind
-def test_wait_lost_returns_whether_it_has_ended(client, take):
-    held = take(client)
+def test_wait_lost_returns_whether_it_has_ended(client, acquire):
+    held = acquire(client)
     assert not held.wait_lost(timeout=0)
     assert not held.wait_lost(timeout=0.05)
     releasing = threading.Timer(0.1, release, [held])
@@ -97,17 +97,17 @@ def test_wait_lost_returns_whether_it_has_ended(client, take):
 
 
 @each_api_and_kind
-def test_a_handler_is_called_for_a_loss_and_not_for_a_release(api, client, endpoint, take, delete_owner_key):
+def test_a_handler_is_called_for_a_loss_and_not_for_a_release(api, client, endpoint, acquire, delete_owner_key):
     received, unwanted = queue.SimpleQueue(), []
-    released = take(client)
+    released = acquire(client)
     released.on_lost(lambda: unwanted.append("released"))
     release(released)
-    take(client).on_lost(lambda: unwanted.append("dropped"))
+    acquire(client).on_lost(lambda: unwanted.append("dropped"))
     with api.Client(endpoint) as closed:
-        held = take(closed)
+        held = acquire(closed)
         held.on_lost(lambda: unwanted.append("closed"))
     assert held.loss_reason is LossReason.CLOSED
-    held = take(client, timeout=60)
+    held = acquire(client, timeout=60)
     assert held.loss_reason is None
     held.on_lost(lambda: received.put(held.loss_reason))
     held.on_lost(lambda: unwanted.append("cancelled")).cancel()
@@ -119,8 +119,8 @@ def test_a_handler_is_called_for_a_loss_and_not_for_a_release(api, client, endpo
 
 
 @each_api_and_kind
-def test_guarded_writes_succeed_only_while_it_is_held(client, take, delete_owner_key):
-    key, held = client.key("x"), take(client)
+def test_guarded_writes_succeed_only_while_it_is_held(client, acquire, delete_owner_key):
+    key, held = client.key("x"), acquire(client)
     lease = contenders(client, held)[0].lease
     assert held.put(key, b"1", lease=lease) > held.token
     assert client.kv.get(key).lease == lease != 0

@@ -26,7 +26,8 @@ async fn actions(source: &EtcdSource) -> Vec<String> {
     source.history().await.expect("history").iter().map(|it| format!("{} {}", it.version, it.action)).collect()
 }
 
-async fn keys(client: &Client, below: &str) -> Vec<String> {
+/// The keys below `HISTORY` + `below`. `log/` has one entry per version, and `doc/` has the versions' content.
+async fn history_keys(client: &Client, below: &str) -> Vec<String> {
     let kvs = client.kv().list(Range::prefix(format!("{HISTORY}{below}")).keys_only()).await.expect("list").kvs;
     kvs.into_iter().map(|kv| String::from_utf8(kv.key).expect("UTF-8")).collect()
 }
@@ -40,7 +41,7 @@ fn large_document(bytes: usize, letter: &str) -> Document {
 async fn each_change_is_one_version_in_the_revision_of_its_save_and_changes_by_others_are_recorded_first() {
     let (_server, client, no_history) = server_with_source().await;
     no_history.save(&json(r#"{"a": 0}"#)).await.expect("save");
-    assert_eq!(keys(&client, "").await, [""; 0], "off by default");
+    assert_eq!(history_keys(&client, "").await, [""; 0], "off by default");
     let source = source_with_history(&client);
     let first = source.clone().with_message("why").save(&json(r#"{"a": 1}"#)).await.expect("save");
     let unchanged = source.save(&json(r#"{"a": 1}"#)).await.expect("save");
@@ -98,7 +99,8 @@ async fn the_oldest_versions_are_pruned_by_count_and_by_bytes_with_the_limits_of
     assert!(expect_error(ErrorKind::NotFound, source.rollback(2).await).to_string().contains("has 3 to 5"));
     for (bytes, letter, kept) in [(1000, "a", 3), (1000, "b", 3), (1000, "c", 2), (9000, "d", 2)] {
         source.save(&large_document(bytes, letter)).await.expect("save");
-        assert_eq!((keys(&client, "log/").await.len(), keys(&client, "doc/").await.len()), (kept, kept), "{letter}");
+        let key_counts = (history_keys(&client, "log/").await.len(), history_keys(&client, "doc/").await.len());
+        assert_eq!(key_counts, (kept, kept), "{letter}");
     }
 }
 
@@ -108,9 +110,9 @@ async fn the_size_limit_stays_and_a_refused_save_leaves_no_history_key() {
     no_history.save(&large_document(1_500_000, "a")).await.expect("save");
     let source = source_with_history(&client);
     source.save(&large_document(1_500_000, "b")).await.expect("save");
-    let before = keys(&client, "").await;
+    let before = history_keys(&client, "").await;
     expect_error(ErrorKind::ResourceExhausted, source.save(&large_document(1_700_000, "c")).await);
-    assert_eq!(keys(&client, "").await, before);
+    assert_eq!(history_keys(&client, "").await, before);
     source.rollback(1).await.expect("rollback");
     assert!(no_history.load().await.expect("load").flat() == large_document(1_500_000, "a").flat());
     // 2727 values need the most operations that fit into two levels of nested transactions.
@@ -131,7 +133,7 @@ async fn a_damaged_version_is_refused_by_name_and_does_not_stop_the_history() {
     for value in 1..=3 {
         source.save(&document_with_leaves(1, value)).await.expect("save");
     }
-    let content_keys = keys(&client, "doc/").await;
+    let content_keys = history_keys(&client, "doc/").await;
     client.kv().put(content_keys[0].as_str(), "9 1 leaf00000 7\n").await.expect("put");
     client.kv().delete(content_keys[1].as_str()).await.expect("delete");
     for key in ["log/000000000003", "log/junk", "doc/000000000004/abandoned/000000"] {
@@ -145,7 +147,7 @@ async fn a_damaged_version_is_refused_by_name_and_does_not_stop_the_history() {
     assert_eq!(stored(&client).await, before);
     source.save(&document_with_leaves(1, 4)).await.expect("save");
     assert_eq!(actions(&source).await, ["1 save", "2 save", "3 damaged", "4 changed by others", "5 save"]);
-    assert!(!keys(&client, "").await.concat().contains("abandoned"));
+    assert!(!history_keys(&client, "").await.concat().contains("abandoned"));
     source_with_history(&client).forget_history().await.expect("forget");
     source.save(&document_with_leaves(1, 5)).await.expect("save");
     assert_eq!(actions(&source).await, ["1 changed by others", "2 save"]);
@@ -189,7 +191,8 @@ async fn a_save_whose_response_was_lost_has_one_version_and_a_late_rollback_is_a
     proxy.hold_responses();
     let saver = source.clone();
     let save = tokio::spawn(async move { saver.save(&document_with_leaves(3, 2)).await });
-    eventually(WAIT_TIMEOUT, "it is applied", async || (keys(&observer, "log/").await.len() == 2).then_some(())).await;
+    let is_applied = async || (history_keys(&observer, "log/").await.len() == 2).then_some(());
+    eventually(WAIT_TIMEOUT, "it is applied", is_applied).await;
     proxy.drop_connections();
     proxy.pass();
     assert!(save.await.expect("no panic").expect_err("its answer was lost").maybe_applied());

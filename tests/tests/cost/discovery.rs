@@ -44,10 +44,10 @@ async fn a_watch_and_a_view_cost_one_read_each_and_an_event_a_message_and_no_req
     eventually(Duration::from_secs(5), "one watch each", watched).await;
 
     let (watch, view) = &mut started[0];
-    let (mut costs, mut address) = (Vec::new(), 1..);
+    let (mut costs, mut ports) = (Vec::new(), 1..);
     for _ in 0..3 {
         let (sent, cost) = (server.metrics().await.messages_sent_on("Watch"), CostMeter::open(&server).await);
-        for n in address.by_ref().take(10) {
+        for n in ports.by_ref().take(10) {
             other.kv().put("/go-core/services/a/1", value(n)).await.expect("put");
             watch.next().await.expect("an event");
             while view.pick().expect("one").address != format!("h:{n}") {

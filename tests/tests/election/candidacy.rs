@@ -29,6 +29,7 @@ async fn a_candidacy_waits_with_its_place_leads_and_resigns() {
     before.resign().await.expect("resign");
     assert_eq!(next_state(&mut candidacy).await, CandidacyState::Waiting { place: Some(1) });
     leader.resign().await.expect("resign");
+    // `token` is the fencing token, which grows with each new leader.
     let CandidacyState::Leading { token } = next_state(&mut candidacy).await else { panic!("its turn") };
     let leadership = candidacy.leadership().expect("leading");
     assert!(candidacy.is_leader() && token == leadership.token() && token > leader.token());

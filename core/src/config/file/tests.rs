@@ -178,7 +178,7 @@ async fn files_are_read_as_people_save_them() {
 #[tokio::test]
 async fn an_error_names_file_line_and_column_and_no_value() {
     // `hush` is a secret value.
-    for (text, place) in [
+    for (text, position) in [
         ("a: 1\npassword: \"hush\n", "line "),
         ("a: 1\npassword: [hush\nb: 2", "line "),
         ("a: 1\n\tpassword: hush\n", "line 2, column 1"),
@@ -194,7 +194,7 @@ async fn an_error_names_file_line_and_column_and_no_value() {
         let message = error.to_string();
         println!("{message}");
         assert!(
-            message.contains(place) && message.contains("billing.yaml") && !message.contains("hush"),
+            message.contains(position) && message.contains("billing.yaml") && !message.contains("hush"),
             "{text:?}: {message}"
         );
     }

@@ -73,6 +73,7 @@ int main(int argc, char **argv)
     EXPECT(OK, gocore_etcd_config_source_open(client, "c", NULL, &source, &err));
     EXPECT(OK, gocore_etcd_config_source_watch(source, on_config, RECORDED(4)));
     EXPECT(OK, gocore_etcd_election_candidacy(client, "e", "me", NULL, on_state, &records[5], on_free, &candidacy, &err));
+    /* The callbacks above record the status of the error as their state. */
     for (n = 0; n < 6; n++)
         wait_for_state(&records[n], GOCORE_ETCD_STATUS_PERMISSION_DENIED);
     EXPECT(PERMISSION_DENIED, gocore_etcd_service_view_wait_synced(view, 0, 20000, NULL, &err));

@@ -10,6 +10,8 @@ use crate::transport::http2::message_body::Outgoing;
 use crate::transport::http2::unsent_message::UnsentMessage;
 
 const HPACK_STATUS_200: u8 = 0x88;
+/// The error code of RST_STREAM for a stream that is no longer needed.
+const CANCEL: u8 = 8;
 
 #[tokio::test]
 async fn a_message_can_be_withdrawn_while_there_is_no_connection() {
@@ -127,6 +129,7 @@ async fn a_reset_stream_may_have_been_executed_whatever_the_error_code() {
 
 #[tokio::test]
 async fn requests_beyond_the_stream_limit_can_be_withdrawn() {
+    // The setting SETTINGS_MAX_CONCURRENT_STREAMS (3) with the value 2.
     const MAX_STREAMS: [u8; 6] = [0, 3, 0, 0, 0, 2];
     let (listener, address) = listener().await;
     let connection = connection(&address, |config| config);
@@ -221,7 +224,7 @@ async fn a_sender_learns_that_its_stream_was_reset() {
         let mut peer = Peer::accept(&listener).await;
         peer.next(HEADERS).await;
         peer.send(HEADERS, END_HEADERS, 1, &[HPACK_STATUS_200]).await;
-        peer.send(RST_STREAM, 0, 1, &[0, 0, 0, 8]).await;
+        peer.send(RST_STREAM, 0, 1, &[0, 0, 0, CANCEL]).await;
         peer
     };
     let (_peer, response) = tokio::join!(peer, timeout(LONG_TIMEOUT, connection.send(request_head(), &message)));
