@@ -4895,7 +4895,8 @@ gocore_etcd_status gocore_etcd_config_source_save(gocore_etcd_config_source *sou
                                                   gocore_etcd_error **err);
 
 /* Loads the document of `other`, and saves it in `source`. Unlike JSON, this keeps how the values were written: 1.10
- * stays 1.10, and 01234 stays 01234. `*revision` (which may be NULL) is the revision of the save.
+ * stays 1.10, and 01234 stays 01234. Only a source of your own gets JSON; a warning names the values that this
+ * changes. `*revision` (which may be NULL) is the revision of the save.
  *
  * The other parameters are those of gocore_etcd_config_source_save. `timeout_ms` applies to the load and to the save.
  *

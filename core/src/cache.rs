@@ -31,8 +31,8 @@ pub(crate) use self::fallback::{CacheFallback, Cached, ResponseOrCached};
 use self::file::CacheFile;
 use self::format::{CacheIdentity, checksum};
 pub(crate) use self::stamp::ResponseStamp;
+use self::writer::CacheFileWriter;
 pub(crate) use self::writer::LazySnapshot;
-use self::writer::Writer;
 
 /// How often the client checks whether its files still exist.
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
@@ -68,9 +68,9 @@ struct Ranges {
 struct RangeState {
     newest: Mutex<LatestResponse>,
     /// The file with etcd's last response that could be read.
-    response_file: Arc<Writer>,
+    response_file: Arc<CacheFileWriter>,
     /// The file with what a configuration manager has accepted last.
-    accepted_file: Arc<Writer>,
+    accepted_file: Arc<CacheFileWriter>,
 }
 
 /// What this client knows about a range from etcd.
@@ -102,7 +102,7 @@ impl Cache {
             first_wait_deadline: Mutex::default(),
             ranges: Mutex::default(),
         });
-        tasks.spawn_cleanup(Arc::clone(&directory).replace_deleted_files());
+        tasks.spawn_surviving_close(Arc::clone(&directory).replace_deleted_files());
         Self(Some(directory))
     }
 
@@ -134,7 +134,7 @@ impl Directory {
         let writer = |is_for_config_manager| {
             let identity =
                 CacheIdentity { cluster: self.cluster.clone(), prefix: prefix.to_owned(), is_for_config_manager };
-            Writer::new(CacheFile::new(&self.path, identity), self.tasks.clone())
+            CacheFileWriter::new(CacheFile::new(&self.path, identity), self.tasks.clone())
         };
         let newest = if forgotten.remove(&checksum(prefix.as_bytes())) {
             LatestResponse::Withheld
@@ -149,10 +149,11 @@ impl Directory {
     /// Rewrites files that were deleted, periodically and once more when the client closes.
     async fn replace_deleted_files(self: Arc<Self>) {
         loop {
-            let is_closing = Deadline::after(CHECK_INTERVAL).limit(self.tasks.closing()).await.is_ok();
+            let is_closing = Deadline::after(CHECK_INTERVAL).run_within(self.tasks.closing()).await.is_ok();
             let ranges: Vec<_> = locked(&self.ranges).by_prefix.values().cloned().collect();
             if !ranges.is_empty() {
-                let check = move || ranges.iter().flat_map(|range| range.writers()).for_each(Writer::write_if_missing);
+                let check =
+                    move || ranges.iter().flat_map(|range| range.writers()).for_each(CacheFileWriter::write_if_missing);
                 if let Err(error) = tokio::task::spawn_blocking(check).await {
                     tracing::debug!(%error, "the files of the cache could not be checked");
                 }
@@ -165,7 +166,7 @@ impl Directory {
 }
 
 impl RangeState {
-    fn writers(&self) -> impl Iterator<Item = &Arc<Writer>> {
+    fn writers(&self) -> impl Iterator<Item = &Arc<CacheFileWriter>> {
         [&self.response_file, &self.accepted_file].into_iter()
     }
 }
@@ -182,7 +183,7 @@ struct Handle {
 }
 
 impl Handle {
-    fn writer(&self) -> &Arc<Writer> {
+    fn writer(&self) -> &Arc<CacheFileWriter> {
         if self.is_for_config_manager { &self.range.accepted_file } else { &self.range.response_file }
     }
 }
@@ -224,7 +225,7 @@ impl CachedRange {
     pub(crate) fn clear_if_denied(&self, error: &Error) {
         if let Some(handle) = self.0.as_ref().filter(|_| error.kind() == ErrorKind::PermissionDenied) {
             *locked(&handle.range.newest) = LatestResponse::Withheld;
-            handle.range.writers().for_each(Writer::remove);
+            handle.range.writers().for_each(CacheFileWriter::remove);
         }
     }
 

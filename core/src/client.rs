@@ -203,7 +203,7 @@ impl Client {
     /// ```
     pub async fn close_within(&self, limit: Duration) -> Result<()> {
         self.0.tasks.shut_down(CLOSE_TIMEOUT);
-        if Deadline::after(limit).limit(self.0.tasks.ended()).await.is_ok() && self.0.tasks.released_everything() {
+        if Deadline::after(limit).run_within(self.0.tasks.ended()).await.is_ok() && self.0.tasks.released_everything() {
             return Ok(());
         }
         let error = Error::new(ErrorKind::DeadlineExceeded, "client.close").with_retryable(false);

@@ -153,7 +153,7 @@ struct Candidate {
 impl Candidate {
     /// Performs [`Client::campaign`]. Calls `on_position` with the number of candidates ahead in the queue.
     async fn campaign(&self, client: &Client, on_position: Option<&(dyn Fn(u64) + Sync)>) -> Result<Leadership> {
-        let owner = client.contender_queue().acquire(self.request(Deadline::of_caller(), on_position)).await?;
+        let owner = client.contender_queue().acquire(self.request(Deadline::from_task_scope(), on_position)).await?;
         Ok(Leadership::new(client.clone(), owner, &self.identity))
     }
 

@@ -83,7 +83,7 @@ impl KvClient {
     }
 
     /// For cleanup requests, which are also sent while the client closes.
-    pub(crate) fn for_cleanup(mut self) -> Self {
+    pub(crate) fn allow_while_closing(mut self) -> Self {
         self.allowed_while_closing = true;
         self
     }

@@ -127,13 +127,13 @@ impl Lease {
         let lease = self.lease.clone();
         async move {
             lease.lost().await;
-            !matches!(lease.why_lost(), Some(RELEASED | CLIENT_CLOSED))
+            !matches!(lease.end_description(), Some(RELEASED | CLIENT_CLOSED))
         }
     }
 
     /// The reason the lease was lost. None while it is alive and after it was released.
     pub fn loss_reason(&self) -> Option<LossReason> {
-        let was_lost = !self.is_alive() && self.lease.why_lost() != Some(RELEASED);
+        let was_lost = !self.is_alive() && self.lease.end_description() != Some(RELEASED);
         was_lost.then(|| self.lease.loss_reason())
     }
 
@@ -152,7 +152,7 @@ impl Lease {
         let released = async {
             let deadline = Deadline::after(self.client.kv_client().request_timeout());
             let mut end_confirmed = self.end_confirmed.subscribe();
-            match deadline.limit(end_confirmed.wait_for(Option::is_some)).await {
+            match deadline.run_within(end_confirmed.wait_for(Option::is_some)).await {
                 Ok(Ok(confirmed)) if *confirmed == Some(true) => Ok(()),
                 _ => {
                     let error = Error::new(ErrorKind::DeadlineExceeded, "lease.release").with_retryable(false);

@@ -19,7 +19,7 @@ use tokio::sync::Notify;
 use tokio::sync::futures::Notified;
 use tokio_util::sync::CancellationToken;
 
-pub(crate) use self::grants::{LeaseClient, revoke_once};
+pub(crate) use self::grants::{LeaseClient, revoke_if_exists};
 use crate::error::{Error, Result};
 use crate::loss_reason::LossReason;
 use crate::monitoring::StatusSource;
@@ -249,7 +249,7 @@ impl Lease {
     }
 
     /// Why the lease was lost. None while it is held.
-    pub(crate) fn why_lost(&self) -> Option<&'static str> {
+    pub(crate) fn end_description(&self) -> Option<&'static str> {
         self.0.loss.get().map(|loss| loss.why)
     }
 
@@ -260,7 +260,7 @@ impl Lease {
 
     /// The reason why this lease, which is no longer held, was lost.
     pub(crate) fn loss_reason(&self) -> LossReason {
-        match self.why_lost() {
+        match self.end_description() {
             Some(CLIENT_CLOSED) => LossReason::Closed,
             _ if self.has_expired() => LossReason::Expired,
             _ => LossReason::Deleted,

@@ -160,7 +160,7 @@ impl Client {
         let client = self.clone();
         // Boxed because the future is large, and callers move it.
         Ok(Box::pin(async move {
-            let owner = client.contender_queue().acquire(request.with_deadline(Deadline::of_caller())).await?;
+            let owner = client.contender_queue().acquire(request.with_deadline(Deadline::from_task_scope())).await?;
             Ok(Lock::new(owner, client))
         }))
     }

@@ -139,7 +139,7 @@ impl ContenderQueue {
     async fn queue_if_free(&self, request: AcquireRequest<'_>) -> Result<Option<Owner>> {
         let queue = format!("{}/", request.key);
         let kv_client = self.kv_client.clone().with_op(request.op).with_deadline(request.deadline);
-        request.deadline.limit(self.withdrawals.finished(&queue)).await.map_err(|_| {
+        request.deadline.run_within(self.withdrawals.finished(&queue)).await.map_err(|_| {
             let error = Error::new(ErrorKind::DeadlineExceeded, request.op).with_key(request.key);
             kv_client.transport().with_endpoint_failures(error.with_detail("this client is still releasing it"))
         })?;

@@ -50,11 +50,11 @@ pub(crate) use self::sessions::Sessions;
 struct State {
     lease: Lease,
     /// The key of the session's record in etcd.
-    record: String,
+    record_key: String,
     /// The value of the record.
     value: Vec<u8>,
     /// The fence: the last known mod revision of the record.
-    fence: AtomicI64,
+    record_revision: AtomicI64,
     /// Notified when the watch of the record has reconnected.
     reconnected: Notify,
     key_reservations: Arc<KeyReservations>,
@@ -77,7 +77,8 @@ async fn put_record(kv_client: &KvClient, record: &str, value: Vec<u8>, lease: i
 impl State {
     /// Waits until the record is gone, which means that the lease has ended.
     async fn record_gone(&self, watches: &Watches) {
-        let mut record = watches.changes_after(self.record.as_bytes(), self.fence.load(Ordering::Acquire));
+        let mut record =
+            watches.changes_after(self.record_key.as_bytes(), self.record_revision.load(Ordering::Acquire));
         let mut was_connected = false;
         loop {
             match record.next().await {
@@ -158,17 +159,17 @@ impl Session {
 
     /// The key of the record, whose revision guards the transactions.
     pub(crate) fn record_key(&self) -> &str {
-        &self.0.record
+        &self.0.record_key
     }
 
     /// The revision that the record must have for a transaction to succeed.
     pub(crate) fn fence(&self) -> i64 {
-        self.0.fence.load(Ordering::Acquire)
+        self.0.record_revision.load(Ordering::Acquire)
     }
 
     /// Records that the record was seen at this revision: another contender of this session has raised the fence.
     pub(crate) fn update_fence(&self, revision: i64) {
-        self.0.fence.fetch_max(revision, Ordering::AcqRel);
+        self.0.record_revision.fetch_max(revision, Ordering::AcqRel);
     }
 
     /// Raises the fence. After that, no older transaction of this session can be applied.
@@ -176,15 +177,15 @@ impl Session {
     /// # Errors
     /// The errors of a put. `NotFound` means that the lease is gone.
     pub(crate) async fn raise_fence(&self, deadline: Deadline) -> Result<()> {
-        let kv_client = self.0.kv_client.clone().for_cleanup().with_deadline(deadline);
-        let revision = put_record(&kv_client, &self.0.record, self.0.value.clone(), self.0.lease.id()).await?;
+        let kv_client = self.0.kv_client.clone().allow_while_closing().with_deadline(deadline);
+        let revision = put_record(&kv_client, &self.0.record_key, self.0.value.clone(), self.0.lease.id()).await?;
         self.update_fence(revision);
         Ok(())
     }
 
     /// The error for operations that depended on this session.
     pub(crate) fn lost_error(&self, op: &'static str, key: &str) -> Error {
-        let why = self.0.lease.why_lost().unwrap_or("its TTL has passed");
+        let why = self.0.lease.end_description().unwrap_or("its TTL has passed");
         if why == CLIENT_CLOSED {
             return Error::closed(op).with_key(key);
         }

@@ -76,7 +76,7 @@ impl Publisher {
         let deadline = Deadline::after(timeout);
         // Wait at most half of the timeout for the health check, so that the rest is left for etcd.
         let checked = shared.until(|status| (!status.awaits_health_check() || status.has_task_stopped()).then_some(()));
-        if Deadline::after(timeout / 2).limit(checked).await.is_err() {
+        if Deadline::after(timeout / 2).run_within(checked).await.is_err() {
             shared.change(|status| status.stop_awaiting_health_check());
         }
         // Version 1 is the initial desired state.
@@ -147,7 +147,7 @@ impl Publisher {
             return result.clone();
         }
         let deadline = Deadline::after(self.shared.kv_client.request_timeout());
-        let removed = deadline.limit(self.shared.until(|status| status.removed)).await;
+        let removed = deadline.run_within(self.shared.until(|status| status.removed)).await;
         let result = || {
             if removed.is_ok_and(|removed| removed) {
                 return Ok(());
@@ -180,7 +180,7 @@ pub(crate) type WriteFuture = futures_util::future::BoxFuture<'static, Result<()
 
 /// Waits until this version of the desired state, or a newer one, is in etcd.
 async fn until_stored(shared: &PublisherState, op: &'static str, version: u64, deadline: Deadline) -> Result<()> {
-    if let Ok(outcome) = deadline.limit(shared.until(|status| status.outcome(shared.key_kind, version))).await {
+    if let Ok(outcome) = deadline.run_within(shared.until(|status| status.outcome(shared.key_kind, version))).await {
         return outcome.map_err(|error| error.with_op(op).with_key_if_missing(&shared.key));
     }
     let error = Error::new(ErrorKind::DeadlineExceeded, op).with_key(&shared.key).with_maybe_applied(true);

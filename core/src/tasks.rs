@@ -65,7 +65,7 @@ impl Tasks {
     }
 
     /// Limits the writes of background tasks in flight. `awaited` says whether a caller waits for this one.
-    pub(crate) fn request_limit(&self, awaited: bool) -> &ConcurrencyLimit {
+    pub(crate) fn background_concurrency_limit(&self, awaited: bool) -> &ConcurrencyLimit {
         if awaited { &self.0.awaited } else { &self.0.recoveries }
     }
 
@@ -89,7 +89,7 @@ impl Tasks {
     }
 
     /// Runs `task` until it ends, also while the client closes. For tasks that release something.
-    pub(crate) fn spawn_cleanup(&self, task: impl Future<Output = ()> + Send + 'static) {
+    pub(crate) fn spawn_surviving_close(&self, task: impl Future<Output = ()> + Send + 'static) {
         self.spawn_until(self.0.terminated.clone(), task);
     }
 

@@ -33,7 +33,7 @@ impl Deadline {
     pub(crate) const NEVER: Deadline = Deadline(None);
 
     /// The deadline that the caller has set for the current task with [`scope`](Self::scope), if any.
-    pub(crate) fn of_caller() -> Self {
+    pub(crate) fn from_task_scope() -> Self {
         CALLER_DEADLINE.try_with(|deadline| *deadline).unwrap_or(Self::NEVER)
     }
 
@@ -70,7 +70,7 @@ impl Deadline {
     ///
     /// # Cancel safety
     /// As safe as `future` itself, which is dropped at the deadline.
-    pub(crate) async fn limit<F: Future>(self, future: F) -> Result<F::Output, Elapsed> {
+    pub(crate) async fn run_within<F: Future>(self, future: F) -> Result<F::Output, Elapsed> {
         match self.0 {
             Some(at) => tokio::time::timeout_at(at, future).await.map_err(|_| Elapsed),
             None => Ok(future.await),

@@ -58,7 +58,7 @@ pub(crate) fn open<C>(
     range: Range,
     empty: C,
 ) -> (Writer<C>, Reader<C>) {
-    let watch = client.watches().snapshot_and_watch(range).with_deferred_apply();
+    let watch = client.watches().snapshot_and_watch(range).stale_until_snapshot_applied();
     let (sender, content) = watch::channel(empty);
     let reader = Reader { content, staleness: watch.staleness().clone(), op, key, client: client.clone() };
     (Writer { watch, content: sender, op }, reader)

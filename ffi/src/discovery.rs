@@ -100,7 +100,7 @@ pub extern "C" fn gocore_etcd_discovery_discover_async(
         let key = client.client.key(["services", name]);
         Ok(AsyncCall {
             owner: client,
-            wait,
+            timeout_and_cancel: wait,
             key,
             writes: false,
             work,
@@ -171,7 +171,7 @@ pub extern "C" fn gocore_etcd_discovery_services_async(
         let key = client.client.key(["services"]);
         Ok(AsyncCall {
             owner: client,
-            wait,
+            timeout_and_cancel: wait,
             key,
             writes: false,
             work,

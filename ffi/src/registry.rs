@@ -154,7 +154,7 @@ impl Options {
             };
             let store_subscriber = |subscriber: Arc<Subscriber>| {
                 // Time spent queued behind other callbacks would count towards the check's timeout.
-                subscriber.make_urgent();
+                subscriber.prioritize_callbacks();
                 check = Some(HealthCheckCallbacks(subscriber));
             };
             subscribe(op, client, requests, self.check_user, call, store_subscriber)?;
@@ -253,6 +253,13 @@ pub extern "C" fn gocore_etcd_registry_register_async(
         let client = handle(op, "client", client)?;
         let PreparedRegistration { key, work, check } = options?.prepare(op, &client, descriptor, timeout_ms)?;
         let convert = |registration, client| gocore_etcd_registration::new(registration, client, check);
-        Ok(AsyncCall { owner: client, wait: (Timeout::Never, CancelToken::new()), key, writes: false, work, convert })
+        Ok(AsyncCall {
+            owner: client,
+            timeout_and_cancel: (Timeout::Never, CancelToken::new()),
+            key,
+            writes: false,
+            work,
+            convert,
+        })
     })
 }

@@ -261,7 +261,7 @@ public:
                detail::call_async_with_number<int64_t>(std::forward<Handler>(handler), error, start);
     }
     /// Loads the document of `other` and saves it here. Unlike JSON, this keeps how the values were written: 1.10 stays
-    /// 1.10.
+    /// 1.10. Only a CustomSource gets JSON; a warning names the values that this changes.
     template <typename Options = ConfigSaveOptions>
     int64_t save_from(const ConfigSource &other, const Options &options, Error &error) const noexcept
     {

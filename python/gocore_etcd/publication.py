@@ -34,11 +34,11 @@ class Publication(PublicationBase, Releasable):
 
     def pause(self, *, timeout: Timeout = DEFAULT) -> None:
         """Delete the key until :meth:`resume`, and keep its lease. The errors are those of :meth:`update`."""
-        run_sync(self._pause(timeout, is_paused=True))
+        run_sync(self._set_paused(timeout, is_paused=True))
 
     def resume(self, *, timeout: Timeout = DEFAULT) -> None:
         """End the effect of :meth:`pause`. If another process has written the key meanwhile, raise ConflictError."""
-        run_sync(self._pause(timeout, is_paused=False))
+        run_sync(self._set_paused(timeout, is_paused=False))
 
     def unpublish(self, *, timeout: Timeout = DEFAULT) -> None:
         """Remove the key. A second call returns the result of the first.

@@ -70,7 +70,7 @@ class Registration(calls.RegistrationBase, Releasable):
             ClosedError: the instance was deregistered.
 
         """
-        run_sync(self._pause(timeout, is_paused=True))
+        run_sync(self._set_paused(timeout, is_paused=True))
 
     def resume(self, *, timeout: Timeout = DEFAULT) -> None:
         """End the effect of :meth:`pause`. While the health check fails, the instance stays undiscoverable.
@@ -84,7 +84,7 @@ class Registration(calls.RegistrationBase, Releasable):
             ClosedError: the instance was deregistered.
 
         """
-        run_sync(self._pause(timeout, is_paused=False))
+        run_sync(self._set_paused(timeout, is_paused=False))
 
     def deregister(self, *, timeout: Timeout = DEFAULT) -> None:
         """Remove the instance from etcd. A second call returns the result of the first.

@@ -31,7 +31,7 @@ macro_rules! losable_methods {
                 let call = crate::shared::call::Call::read(concat!($op, ".wait_lost"), timeout_ns);
                 crate::shared::call::catch_errors(py, call.op, || {
                     let loss = self.0.get(call.op)?.loss();
-                    self.0.prepare(call, |_| async move { Ok(loss.await) }, |py, lost| lost.into_py_any(py))
+                    self.0.start_operation(call, |_| async move { Ok(loss.await) }, |py, lost| lost.into_py_any(py))
                 })
             }
 
@@ -85,7 +85,7 @@ macro_rules! lock_like_methods {
                 let (key, value) = (key.to_vec(), value.to_vec());
                 let options = gocore_etcd_core::PutOptions { lease, ..gocore_etcd_core::PutOptions::default() };
                 crate::shared::call::catch_errors(py, call.op, || {
-                    self.0.prepare(
+                    self.0.start_operation(
                         call,
                         |held| async move { held.put_with(key, value, options).await },
                         |py, revision| revision.into_py_any(py),

@@ -53,7 +53,7 @@ macro_rules! registration_and_publication_methods {
             /// Starts pausing or resuming; the result is None.
             fn pause(&self, py: Python<'_>, timeout_ns: Option<i64>, is_paused: bool) -> PyResult<Operation> {
                 let call = Call::write(if is_paused { concat!($op, ".pause") } else { concat!($op, ".resume") }, timeout_ns);
-                catch_errors(py, call.op, || self.0.prepare(call, |held| $start_pause(&held, is_paused), |py, ()| Ok(py.None())))
+                catch_errors(py, call.op, || self.0.start_operation(call, |held| $start_pause(&held, is_paused), |py, ()| Ok(py.None())))
             }
 
             /// Starts removing the key; the result is None.
@@ -130,7 +130,7 @@ pub(crate) fn registration_update(
     let update = DescriptorUpdate { address, metadata };
     let update = |registration: Arc<CoreRegistration>| async move { registration.update(update).await };
     let call = Call::write(op, timeout_ns);
-    catch_errors(py, op, || registration.0.prepare(call, update, |py, ()| Ok(py.None())))
+    catch_errors(py, op, || registration.0.start_operation(call, update, |py, ()| Ok(py.None())))
 }
 
 pub(crate) fn state_to_py(py: Python<'_>, state: RegistrationState) -> PyResult<Py<PyAny>> {

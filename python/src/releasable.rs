@@ -50,7 +50,7 @@ impl<T> Releasable<T> {
 
     /// Starts an operation on the held object. By default, only the timeouts of its requests apply. Errors without a
     /// key get the object's key.
-    pub(crate) fn prepare<R, F>(
+    pub(crate) fn start_operation<R, F>(
         &self,
         call: Call<'_>,
         work: impl FnOnce(Arc<T>) -> F,
@@ -72,6 +72,6 @@ impl<T> Releasable<T> {
         call: Call<'_>,
         release: impl FnOnce(Arc<T>) -> F,
     ) -> PyResult<Operation> {
-        catch_errors(py, call.op, || Ok(self.prepare(call, release, |py, ()| Ok(py.None()))?.detached()))
+        catch_errors(py, call.op, || Ok(self.start_operation(call, release, |py, ()| Ok(py.None()))?.detached()))
     }
 }

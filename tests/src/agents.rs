@@ -151,15 +151,15 @@ impl Programs {
     /// # Errors
     /// The output of a compiler or of maturin if our sources do not build. If only a tool is lacking, the language is
     /// listed as missing.
-    pub fn make(built: &Artifacts) -> Result<Programs> {
-        Programs::of(&Language::ALL, built)
+    pub fn build_all(built: &Artifacts) -> Result<Programs> {
+        Programs::build_for_languages(&Language::ALL, built)
     }
 
     /// Like [`make`](Programs::make), for these languages.
     ///
     /// # Errors
     /// Those of [`make`](Programs::make).
-    pub fn of(languages: &[Language], built: &Artifacts) -> Result<Programs> {
+    pub fn build_for_languages(languages: &[Language], built: &Artifacts) -> Result<Programs> {
         let mut programs = Programs { available: Vec::new(), missing: Vec::new() };
         for &language in languages {
             match language.missing_requirement() {

@@ -22,7 +22,7 @@ pub use version::Version;
 pub const ETCD_BIN: &str = "ETCD_BIN";
 
 /// The oldest supported version. The library needs features that older servers lack.
-const OLDEST: Version = Version { major: 3, minor: 4, patch: 0 };
+const OLDEST_SUPPORTED_VERSION: Version = Version { major: 3, minor: 4, patch: 0 };
 
 /// An etcd binary on this machine.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -98,8 +98,8 @@ impl Etcd {
 
     fn from_binary(path: &Path, origin: Origin) -> Result<Etcd, String> {
         let version = Version::of(path)?;
-        if version < OLDEST {
-            return Err(format!("etcd {version} is older than {OLDEST}"));
+        if version < OLDEST_SUPPORTED_VERSION {
+            return Err(format!("etcd {version} is older than {OLDEST_SUPPORTED_VERSION}"));
         }
         Ok(Etcd { path: path.to_owned(), version, origin })
     }

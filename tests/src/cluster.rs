@@ -69,7 +69,7 @@ impl Member {
     /// Sets the normal mode of the peer proxy.
     fn connect_peers(&self) {
         match self.peer_delay {
-            Duration::ZERO => self.peer_proxy.pass(),
+            Duration::ZERO => self.peer_proxy.end_fault(),
             delay => self.peer_proxy.delay(delay),
         }
     }

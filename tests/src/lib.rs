@@ -73,6 +73,6 @@ pub use metrics::Metrics;
 pub use process::Agent;
 pub use proxy::{Mode, Proxy};
 pub use server::{Auth, Server, ServerOptions, Token};
-pub use skip::{not_checked, not_run, skip_unsupported};
+pub use skip::{not_checked, skip_or_fail_in_ci, skip_unsupported};
 pub use tls::Pki;
 pub use trace::Log;

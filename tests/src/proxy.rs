@@ -151,7 +151,7 @@ impl Proxy {
     }
 
     /// Sets [`Mode::Pass`], which ends the fault.
-    pub fn pass(&self) {
+    pub fn end_fault(&self) {
         self.set(Mode::Pass);
     }
 

@@ -35,7 +35,7 @@ pub fn rounds(default: u32) -> u32 {
 }
 
 /// The number of faults in the random election test: `$GOCORE_ETCD_FAULTS`, or `default`.
-pub fn faults(default: u32) -> u32 {
+pub fn fault_count(default: u32) -> u32 {
     count(FAULTS, default)
 }
 

@@ -8,20 +8,20 @@ use std::io::Write;
 pub const REPORT_FILE_VARIABLE: &str = "GOCORE_ETCD_NOT_RUN";
 
 /// If this environment variable is set, tests that are omitted by default run too. `cargo xtask test --all` sets it.
-pub const ALL: &str = "GOCORE_ETCD_ALL";
+pub const RUN_ALL_ENV_VAR: &str = "GOCORE_ETCD_ALL";
 
 /// Reports that `what` was not run because of `why`. The caller must return afterwards.
 ///
 /// # Panics
 /// With `CI=true`, where every test must run.
-pub fn not_run(what: &str, why: &str) {
+pub fn skip_or_fail_in_ci(what: &str, why: &str) {
     assert!(!is_ci(), "{what} was not run: {why}. With CI=true that is an error: install what is missing.");
     record(&format!("{what}: {why}"));
 }
 
 /// Whether the slow tests of special cases, which are omitted by default, run too.
 pub fn runs_slow_tests() -> bool {
-    env::var_os(ALL).is_some()
+    env::var_os(RUN_ALL_ENV_VAR).is_some()
 }
 
 /// Whether to omit `what`, a test that takes long. If so, this reports it, and the caller must return.

@@ -17,11 +17,11 @@ pub(crate) struct Options {
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
     /// Only these platforms
-    #[arg(value_parser = platform())]
+    #[arg(value_parser = platform_parser())]
     platforms: Vec<Platform>,
 }
 
-pub(crate) fn platform() -> impl TypedValueParser<Value = Platform> {
+pub(crate) fn platform_parser() -> impl TypedValueParser<Value = Platform> {
     PossibleValuesParser::new(Platform::ALL.map(Platform::name)).try_map(|name| Platform::named(&name).ok_or("unknown"))
 }
 

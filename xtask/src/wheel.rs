@@ -13,14 +13,14 @@ use crate::run::run_command;
 #[group(skip)]
 pub(crate) struct Options {
     /// Only the wheels for these platforms
-    #[arg(value_parser = crate::dist::platform())]
+    #[arg(value_parser = crate::dist::platform_parser())]
     platforms: Vec<Platform>,
 }
 
 /// Builds the sdist and a wheel for each platform into `target/wheels`; with arguments, only the wheels for these. On
 /// macOS, the sdist and a wheel for that machine.
 pub(crate) fn run(options: &Options) -> Result<()> {
-    let out = python::wheels()?;
+    let out = python::create_wheels_dir()?;
     let chosen = &options.platforms;
     if chosen.is_empty() {
         println!("{}", python::sdist(&out)?.display());

@@ -33,11 +33,21 @@ pub(super) async fn run(source: &EtcdSource, name: &str) -> CliResult<()> {
         Ok(Some(document)) => match source.save_if(&document, stored.revision()).await {
             Ok(revision) => {
                 print_message(&format!("{name} was saved at revision {revision}"));
+                warn_of_deleted_nested_keys(name, &stored, &document);
                 Ok(())
             }
             Err(error) => Err(keep_edited_file(file, &before, error.into())),
         },
         Err(failure) => Err(keep_edited_file(file, &before, failure)),
+    }
+}
+
+fn warn_of_deleted_nested_keys(name: &str, before: &Document, after: &Document) {
+    let after = after.flat();
+    if let Some(key) = before.flat().keys().find(|key| key.contains('/') && !after.contains_key(*key)) {
+        print_message(&format!(
+            "warning: keys such as {key} were deleted, and may belong to a nested configuration; `config rollback {name}` undoes this"
+        ));
     }
 }
 

@@ -280,8 +280,9 @@ async fn set(source: &EtcdSource, name: &str, path: &str, given: &str, is_string
     match previous {
         PreviousValue::NoConfiguration => print_message(&format!("{name} did not exist and was created")),
         PreviousValue::Value(before) if !is_string => match (before.kind(), value.kind()) {
-            // A program that expects a string gets a number or a boolean as it was typed.
-            ("null", _) | ("a string", "a number" | "a boolean") => {}
+            // A program that expects a string gets it as it was typed. Others read `1.10` or `NO` in another way.
+            ("a string", "a number" | "a boolean") if value.changed_by_json(path).is_empty() => {}
+            ("null", _) => {}
             (before, now) if before != now => print_message(&format!("warning: {path} was {before} and is now {now}")),
             _ => {}
         },

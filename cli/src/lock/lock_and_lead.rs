@@ -5,6 +5,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::Args;
+use gocore_etcd_core::lock_like::LockLike;
 use gocore_etcd_core::{Client, ErrorKind, Lock, LockOptions, LossReason};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 

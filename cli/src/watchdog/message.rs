@@ -36,8 +36,8 @@ pub(super) enum Request {
 pub(super) enum Report {
     /// The command has exited. `Ended` follows.
     Exited,
-    /// No process is left. The command's status, as `wait` returns it. `was_terminated`: whether the watchdog terminated the
-    /// command on request, or because of its deadline.
+    /// No process is left. The command's status, as `wait` returns it. `was_terminated`: whether the watchdog
+    /// terminated the command on request, or because of its deadline.
     Ended { status: i32, was_terminated: bool },
     /// Why the command could not be started, and the exit code for that.
     NotStarted { code: u8, why: String },

@@ -42,8 +42,8 @@ async fn endpoints_of_a_cluster_without_the_majority_are_named_with_its_id() {
 async fn missing_permissions_are_named_and_a_wrong_password_exits_with_77() {
     let server = Server::start(ServerOptions::new().auth(Auth::simple(Duration::from_secs(300)))).await;
     let auth = server.auth().unwrap();
-    let shell = Shell::open().await.set("ETCDCTL_ENDPOINTS", server.endpoint());
-    let shell = shell.set("ETCDCTL_USER", format!("{}:{}", auth.user, auth.password));
+    let shell = Shell::open().await.with_env("ETCDCTL_ENDPOINTS", server.endpoint());
+    let shell = shell.with_env("ETCDCTL_USER", format!("{}:{}", auth.user, auth.password));
     let allowed = shell.run(&["check", "--prefix", "/go-core", "--json"]).await;
     assert_eq!(parse_json(&allowed.out)["denied"], json!([]), "{allowed:?}");
     let denied = shell.run(&["check", "--prefix", "/go-core-2"]).await;
@@ -59,11 +59,11 @@ async fn missing_permissions_are_named_and_a_wrong_password_exits_with_77() {
     let instance =
         ["api", "one", "10.0.0.1:80", "--prefix", "/go-core-2", "--check", &version, "--", "sh", "-c", script];
     let mut job = shell.start(&[&["register"][..], &instance].concat());
-    let message = job.message().await;
+    let message = job.stderr_line().await;
     assert!(message.contains("trying again: "), "{message:?}");
     Job::signal(job.pid(), libc::SIGTERM);
     assert_eq!(job.exited().await.code(), Some(3));
-    let wrong = shell.set("ETCDCTL_PASSWORD", "a-secret").run(&["check", "--json"]).await;
+    let wrong = shell.with_env("ETCDCTL_PASSWORD", "a-secret").run(&["check", "--json"]).await;
     assert!(parse_json(&wrong.out)["error"].is_string() && !wrong.out.contains("a-secret"), "{wrong:?}");
     assert!(wrong.code == 77 && !wrong.err.contains("a-secret"), "{wrong:?}");
 }
@@ -71,8 +71,9 @@ async fn missing_permissions_are_named_and_a_wrong_password_exits_with_77() {
 #[tokio::test]
 async fn a_lazy_registration_that_etcd_refuses_is_reported() {
     let server = Server::start(ServerOptions::new().auth(Auth::simple(Duration::from_secs(300)))).await;
-    let shell = Shell::open().await.set("ETCDCTL_ENDPOINTS", server.endpoint()).set("ETCDCTL_USER", "nobody:wrong");
+    let shell =
+        Shell::open().await.with_env("ETCDCTL_ENDPOINTS", server.endpoint()).with_env("ETCDCTL_USER", "nobody:wrong");
     let mut job = shell.start(&["register", "api", "one", "10.0.0.1:80", "--lazy", "--", "sleep", "1000"]);
-    let message = job.message().await;
+    let message = job.stderr_line().await;
     assert!(message.contains("unauthenticated"), "{message}");
 }

@@ -80,7 +80,7 @@ async fn an_exported_file_can_be_read_by_its_owner_only() {
 
 #[tokio::test]
 async fn an_empty_file_does_not_replace_a_configuration() {
-    let shell = Shell::open().await.set("VISUAL", "");
+    let shell = Shell::open().await.with_env("VISUAL", "");
     assert_success(&shell.run(&["config", "set", "app", "port", "1"]).await);
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("app.yaml");
@@ -90,9 +90,9 @@ async fn an_empty_file_does_not_replace_a_configuration() {
         let refused = shell.run(&import).await;
         assert!(refused.code == 65 && refused.err.contains("write {} for"), "{empty:?}: {refused:?}");
     }
-    let shell = shell.set("EDITOR", "truncate -s 0").set("TMPDIR", folder.path().display().to_string());
+    let shell = shell.with_env("EDITOR", "truncate -s 0").with_env("TMPDIR", folder.path().display().to_string());
     assert_eq!(shell.run(&["config", "edit", "app"]).await.code, 65);
-    let shell = shell.set("EDITOR", "false");
+    let shell = shell.with_env("EDITOR", "false");
     assert_eq!(shell.run(&["config", "edit", "app"]).await.code, 70);
     assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 1, "no text was written, so none is kept");
     assert_eq!(shell.run(&["config", "get", "app"]).await.out, "port: 1\n");
@@ -114,19 +114,23 @@ async fn an_edited_document_is_saved_unless_somebody_else_did_meanwhile() {
     assert_success(&shell.run(&["config", "set", "app", "port", "1"]).await);
     let edit = async |shell: &Shell| shell.run(&["config", "edit", "app"]).await;
     // Ctrl-C is for the editor.
-    let shell = shell.set("EDITOR", "kill -INT $PPID; sed -i s/1/2/").set("VISUAL", "");
+    let shell = shell.with_env("EDITOR", "kill -INT $PPID; sed -i s/1/2/").with_env("VISUAL", "");
     assert_success(&edit(&shell).await);
     assert_eq!(shell.run(&["config", "get", "app", "port"]).await.out, "2\n");
 
     let meanwhile = format!("{} config set app other 3; sed -i s/2/4/", env!("CARGO_BIN_EXE_gocore-etcd"));
-    let shell = shell.set("EDITOR", meanwhile);
+    let shell = shell.with_env("EDITOR", meanwhile);
     let refused = edit(&shell).await;
     assert_eq!((refused.code, refused.err.lines().count()), (75, 1), "{refused:?}");
     assert_eq!(fs::read_to_string(kept_file(&refused)).unwrap(), "port: 4\n");
     fs::remove_file(kept_file(&refused)).unwrap();
     assert_eq!(shell.run(&["config", "get", "app"]).await.out, "other: 3\nport: 2\n");
 
-    let shell = shell.set("EDITOR", "sed -i s/2/[/");
+    shell.client.kv().put(shell.client.key(["config", "app/eu", "port"]), "5").await.unwrap();
+    let shell = shell.with_env("EDITOR", "sed -i /eu/d");
+    assert!(edit(&shell).await.err.contains("keys such as eu/port were deleted"));
+
+    let shell = shell.with_env("EDITOR", "sed -i s/2/[/");
     let malformed = edit(&shell).await;
     assert_eq!(malformed.code, 65, "{malformed:?}");
     assert_eq!(fs::read_to_string(kept_file(&malformed)).unwrap(), "other: 3\nport: [\n");
@@ -135,7 +139,7 @@ async fn an_edited_document_is_saved_unless_somebody_else_did_meanwhile() {
 
 #[tokio::test]
 async fn values_stay_as_they_were_written_in_every_command() {
-    let shell = Shell::open().await.set("VISUAL", "").set("EDITOR", "sed -i s/80/81/");
+    let shell = Shell::open().await.with_env("VISUAL", "").with_env("EDITOR", "sed -i s/80/81/");
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("app.yaml").display().to_string();
     let yaml = "country: NO\nport: 80\nversion: 1.10\nzips: [01234]\n";
@@ -343,7 +347,7 @@ async fn a_watch_prints_a_value_that_is_written_in_another_way() {
 
 #[tokio::test]
 async fn keys_with_capitals_stay_where_they_are() {
-    let shell = Shell::open().await.set("EDITOR", "sed -i s/port:.2/port:\\ 3/");
+    let shell = Shell::open().await.with_env("EDITOR", "sed -i s/port:.2/port:\\ 3/");
     let (kv, key) = (shell.client.kv(), |name| shell.client.key(["config", "app", name]));
     for name in ["EU/host", "US/host", "us/host", "PROXY"] {
         kv.put(key(name), name).await.unwrap();

@@ -29,7 +29,7 @@ fn exists(pid: i32) -> bool {
 
 #[tokio::test]
 async fn the_command_has_the_fencing_token_and_its_exit_code_is_passed_on() {
-    let shell = Shell::open().await.set("MINE", "passed");
+    let shell = Shell::open().await.with_env("MINE", "passed");
     let script = "echo $GOCORE_ETCD_LOCK_TOKEN $MINE; cat; exit 7";
     let finished = shell.run(&["lock", "a", "--", "sh", "-c", script]).await;
     let (token, rest) = finished.out.split_once(' ').unwrap();
@@ -141,14 +141,14 @@ async fn a_signal_after_the_exit_of_the_command_does_not_stop_the_release() {
     Job::signal(job.pid(), libc::SIGCONT);
     let early = tokio::time::timeout(Duration::from_millis(500), job.child.wait()).await;
     assert!(early.is_err(), "it waits for etcd: {early:?}");
-    proxy.pass();
+    proxy.end_fault();
     assert_eq!(job.exited().await.code(), Some(128 + 9));
     assert_eq!(lock_key_count(&shell).await, 0);
 }
 
 #[tokio::test]
 async fn waiting_continues_after_an_outage_that_is_longer_than_the_ttl() {
-    let (shell, proxy) = Shell::with_own_server().await.set("ETCDCTL_COMMAND_TIMEOUT", "3s").behind_proxy();
+    let (shell, proxy) = Shell::with_own_server().await.with_env("ETCDCTL_COMMAND_TIMEOUT", "3s").behind_proxy();
     // An owner without a watch.
     let owner = shell.client.key(["locks", "a", "1"]);
     shell.client.kv().put(&*owner, "").await.unwrap();
@@ -160,10 +160,10 @@ async fn waiting_continues_after_an_outage_that_is_longer_than_the_ttl() {
     proxy.cut();
     // First the place in the queue is lost, then etcd is still unavailable.
     for _ in 0..2 {
-        let message = job.message().await;
+        let message = job.stderr_line().await;
         assert!(message.contains("trying again: "), "{message:?}");
     }
-    proxy.pass();
+    proxy.end_fault();
     shell.client.kv().delete(&*owner).await.unwrap();
     assert_eq!(job.line().await, "started");
     assert_eq!(job.exited().await.code(), Some(0));

@@ -103,7 +103,7 @@ async fn a_watch_reports_when_it_is_behind_and_when_it_is_current_again() {
     let mut watch = shell.start(&["leader", "boss", "--watch"]);
     assert_eq!(watch.line().await, "nobody leads");
     proxy.cut();
-    assert!(watch.message().await.contains("the watch is behind"));
-    proxy.pass();
-    assert!(watch.message().await.contains("the watch is current again"));
+    assert!(watch.stderr_line().await.contains("the watch is behind"));
+    proxy.end_fault();
+    assert!(watch.stderr_line().await.contains("the watch is current again"));
 }

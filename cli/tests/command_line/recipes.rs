@@ -32,7 +32,7 @@ async fn the_unit_for_systemd_registers_the_program_while_it_runs() {
     proxy.cut();
     let mut job = shell.start(&[&arguments[..], &["-c", "echo started; exec sleep 1000"]].concat());
     assert_eq!(job.line().await, "started", "while etcd is unavailable");
-    proxy.pass();
+    proxy.end_fault();
     for wanted in [1, 0] {
         let has_count = async || {
             let found = shell.client.discover("billing").await.unwrap().instances;

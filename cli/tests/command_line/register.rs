@@ -67,7 +67,7 @@ async fn an_instance_is_registered_while_its_check_passes() {
 
 #[tokio::test]
 async fn a_checked_command_gets_signals_while_etcd_does_not_answer() {
-    let (shell, proxy) = Shell::open().await.set("ETCDCTL_COMMAND_TIMEOUT", "1h").behind_proxy();
+    let (shell, proxy) = Shell::open().await.with_env("ETCDCTL_COMMAND_TIMEOUT", "1h").behind_proxy();
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}/health", listener.local_addr().unwrap());
     let script = "trap 'echo asked; exit 3' TERM; echo ready; sleep 1000 & wait";
@@ -81,7 +81,7 @@ async fn a_checked_command_gets_signals_while_etcd_does_not_answer() {
     let _ = stream.read(&mut [0; 1024]).await;
     Job::signal(job.pid(), libc::SIGTERM);
     assert_eq!(job.line().await, "asked");
-    proxy.pass();
+    proxy.end_fault();
     assert_eq!(job.exited().await.code(), Some(3));
     until_registered(&shell, 0).await;
 }
@@ -103,7 +103,7 @@ async fn a_port_and_a_command_are_checked_and_each_change_is_printed_with_its_re
     let mut job =
         shell.start(&[&["register", "api", "one", "10.0.0.1:80"], &check[..], &["--", "sleep", "1000"]].concat());
     let mut until_printed = async |wanted: &str| loop {
-        let message = job.message().await;
+        let message = job.stderr_line().await;
         assert!(message.starts_with("gocore-etcd: ") && !message.contains("s3cret"), "{message}");
         if message.contains(wanted) {
             break;
@@ -131,7 +131,7 @@ async fn an_https_check_verifies_the_server() {
         shell.start(&[&["register", "api", "one", "10.0.0.1:80"], &check[..], &["--", "sleep", "1000"]].concat())
     };
     let mut with_foreign_ca = start(&pki.foreign_ca.cert_file);
-    let message = with_foreign_ca.message().await;
+    let message = with_foreign_ca.stderr_line().await;
     assert!(message.contains("/version?*** failed: invalid peer certificate"), "{message}");
     let _trusting = start(&pki.ca.cert_file);
     until_registered(&shell, 1).await;

@@ -54,7 +54,7 @@ impl Shell {
     }
 
     /// Sets an environment variable.
-    pub(crate) fn set(mut self, name: &'static str, value: impl Into<String>) -> Self {
+    pub(crate) fn with_env(mut self, name: &'static str, value: impl Into<String>) -> Self {
         self.variables.push((name, value.into()));
         self
     }
@@ -62,7 +62,7 @@ impl Shell {
     /// Makes later commands reach etcd through a proxy. The test's own client still connects directly.
     pub(crate) fn behind_proxy(self) -> (Self, Proxy) {
         let proxy = Proxy::start(self.server.address());
-        (self.set("ETCDCTL_ENDPOINTS", proxy.endpoint()), proxy)
+        (self.with_env("ETCDCTL_ENDPOINTS", proxy.endpoint()), proxy)
     }
 
     pub(crate) fn command(&self, arguments: &[&str]) -> Command {
@@ -146,7 +146,7 @@ impl Job {
     }
 
     /// The next line on standard error.
-    pub(crate) async fn message(&mut self) -> String {
+    pub(crate) async fn stderr_line(&mut self) -> String {
         let mut line = String::new();
         timeout(WAIT_TIMEOUT, self.err.read_line(&mut line)).await.expect("a message in time").expect("UTF-8");
         line

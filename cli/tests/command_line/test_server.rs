@@ -12,7 +12,7 @@ use crate::shell::{Job, Shell};
 /// A shell whose test servers have their data in this folder.
 async fn shell_with_etcd(folder: &tempfile::TempDir) -> Shell {
     let etcd = Etcd::find().path.display().to_string();
-    Shell::open().await.set("ETCD_BIN", etcd).set("TMPDIR", folder.path().display().to_string())
+    Shell::open().await.with_env("ETCD_BIN", etcd).with_env("TMPDIR", folder.path().display().to_string())
 }
 
 async fn until_removed(folder: &tempfile::TempDir) {
@@ -23,7 +23,7 @@ async fn until_removed(folder: &tempfile::TempDir) {
 #[tokio::test]
 async fn a_command_has_a_server_of_its_own() {
     let folder = tempfile::tempdir().unwrap();
-    let shell = shell_with_etcd(&folder).await.set("ETCDCTL_USER", "somebody:else").set("ETCD_NAME", "other");
+    let shell = shell_with_etcd(&folder).await.with_env("ETCDCTL_USER", "somebody:else").with_env("ETCD_NAME", "other");
     let program = env!("CARGO_BIN_EXE_gocore-etcd");
     let script = format!("{program} config set app port 1 && {program} config get app port; exit 4");
     let finished = shell.run(&["test-server", "--", "sh", "-c", &script]).await;
@@ -58,7 +58,7 @@ async fn a_server_exits_with_standard_input_or_with_gocore_etcd() {
 
 #[tokio::test]
 async fn without_an_etcd_it_explains_how_to_get_one() {
-    let shell = Shell::open().await.set("ETCD_BIN", "").set("PATH", "/nowhere");
+    let shell = Shell::open().await.with_env("ETCD_BIN", "").with_env("PATH", "/nowhere");
     let finished = shell.run(&["test-server", "--", "true"]).await;
     assert_eq!((finished.code, finished.err.lines().count()), (127, 1), "{finished:?}");
     assert!(finished.err.contains("https://github.com/etcd-io/etcd/releases"), "{finished:?}");

@@ -12,7 +12,7 @@ const EXIT_UNAVAILABLE: i32 = 69;
 
 #[tokio::test]
 async fn commands_wait_for_an_etcd_that_starts_later() {
-    let (shell, proxy) = Shell::open().await.set("ETCDCTL_DIAL_TIMEOUT", "300ms").behind_proxy();
+    let (shell, proxy) = Shell::open().await.with_env("ETCDCTL_DIAL_TIMEOUT", "300ms").behind_proxy();
     proxy.cut();
     let commands = [
         &["lock", "a"][..],
@@ -24,7 +24,7 @@ async fn commands_wait_for_an_etcd_that_starts_later() {
     let mut jobs =
         Vec::from(commands.map(|it| shell.start(&[it, &["--wait-for-etcd", "--", "echo", "started"]].concat())));
     for job in &mut jobs {
-        let message = job.message().await;
+        let message = job.stderr_line().await;
         assert!(message.contains("waiting for etcd: "), "{message:?}");
     }
     let mut stopped = jobs.pop().unwrap();
@@ -32,7 +32,7 @@ async fn commands_wait_for_an_etcd_that_starts_later() {
     assert_eq!(stopped.exited().await.code(), Some(128 + 15));
     let timed_out = shell.run(&["lock", "c", "--wait-for-etcd", "--timeout", "1", "--", "echo", "started"]).await;
     assert_eq!((timed_out.code, timed_out.out.as_str()), (EXIT_UNAVAILABLE, ""), "{timed_out:?}");
-    proxy.pass();
+    proxy.end_fault();
     for job in &mut jobs {
         assert_eq!(job.line().await, "started");
         assert_eq!(job.exited().await.code(), Some(0));
@@ -46,7 +46,7 @@ async fn a_lazy_service_starts_at_once_and_is_registered_later() {
     let script = "echo ready; exec sleep 1000";
     let mut job = shell.start(&["register", "api", "one", "10.0.0.1:80", "--lazy", "--", "sh", "-c", script]);
     assert_eq!(job.line().await, "ready");
-    proxy.pass();
+    proxy.end_fault();
     eventually(WAIT_TIMEOUT, "the instance", async || shell.client.discover("api").await.unwrap().instances.pop())
         .await;
 }
@@ -65,7 +65,7 @@ async fn a_timeout_that_passes_while_etcd_does_not_answer_exits_as_unavailable()
 
 #[tokio::test]
 async fn a_check_that_fails_prints_json_with_every_endpoint() {
-    let (shell, first) = Shell::open().await.set("ETCDCTL_DIAL_TIMEOUT", "300ms").behind_proxy();
+    let (shell, first) = Shell::open().await.with_env("ETCDCTL_DIAL_TIMEOUT", "300ms").behind_proxy();
     let (shell, second) = shell.behind_proxy();
     first.cut();
     second.cut();

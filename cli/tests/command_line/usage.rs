@@ -35,13 +35,13 @@ async fn wrong_usage_is_one_line_and_exits_with_64() {
 
 #[tokio::test]
 async fn a_variable_of_etcdctl_without_an_equivalent_is_named() {
-    let shell = Shell::open().await.set("ETCDCTL_INSECURE_SKIP_TLS_VERIFY", "true");
+    let shell = Shell::open().await.with_env("ETCDCTL_INSECURE_SKIP_TLS_VERIFY", "true");
     assert_refused(&shell, &["locks"], 64, "ETCDCTL_INSECURE_SKIP_TLS_VERIFY").await;
     for off in ["0", "false", "FALSE"] {
-        let shell = Shell::open().await.set("ETCDCTL_INSECURE_SKIP_TLS_VERIFY", off);
+        let shell = Shell::open().await.with_env("ETCDCTL_INSECURE_SKIP_TLS_VERIFY", off);
         assert_eq!(shell.run(&["locks"]).await.code, 0, "{off}");
     }
-    let shell = Shell::open().await.set("ETCDCTL_DIAL_TIMEOUT", "soon");
+    let shell = Shell::open().await.with_env("ETCDCTL_DIAL_TIMEOUT", "soon");
     assert_refused(&shell, &["locks"], 64, "ETCDCTL_DIAL_TIMEOUT").await;
 }
 
@@ -50,8 +50,8 @@ async fn an_etcd_that_is_unavailable_gives_exit_code_69_and_no_command_starts() 
     // Bound but not listening: connections are refused.
     let socket = tokio::net::TcpSocket::new_v4().unwrap();
     socket.bind("127.0.0.1:0".parse().unwrap()).unwrap();
-    let shell = Shell::open().await.set("ETCDCTL_ENDPOINTS", socket.local_addr().unwrap().to_string());
-    let shell = shell.set("ETCDCTL_DIAL_TIMEOUT", "300ms");
+    let shell = Shell::open().await.with_env("ETCDCTL_ENDPOINTS", socket.local_addr().unwrap().to_string());
+    let shell = shell.with_env("ETCDCTL_DIAL_TIMEOUT", "300ms");
     assert_refused(&shell, &["locks"], 69, "refused").await;
     assert_refused(&shell, &["lock", "a", "--", "echo", "started"], 69, "refused").await;
 }

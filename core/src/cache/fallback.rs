@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{Handle, LatestResponse, Writer};
+use super::{CacheFileWriter, Handle, LatestResponse};
 use crate::error;
 use crate::kv_client::Snapshot;
 use crate::sync::locked;
@@ -160,6 +160,6 @@ pub(super) fn last_accepted(handle: &Handle, after_a_response: bool) -> Result<O
     }
 }
 
-fn read(writer: &Writer) -> Result<Option<Cached>, String> {
+fn read(writer: &CacheFileWriter) -> Result<Option<Cached>, String> {
     Ok(writer.read()?.map(|(snapshot, age)| Cached { snapshot, age }))
 }

@@ -69,7 +69,7 @@ impl CacheFile {
         temporary.as_file().sync_data()?;
         temporary.persist(self.path())?;
         if !self.is_clean.swap(true, Ordering::Relaxed)
-            && let Err(error) = self.clean()
+            && let Err(error) = self.remove_stale_temp_files()
         {
             tracing::debug!(%error, "old temporary files could not be removed");
         }
@@ -85,7 +85,7 @@ impl CacheFile {
     }
 
     /// Removes the temporary files of programs that were killed while they wrote this file.
-    fn clean(&self) -> io::Result<()> {
+    fn remove_stale_temp_files(&self) -> io::Result<()> {
         let prefix = format!(".{}", self.name);
         for entry in fs::read_dir(&self.directory)? {
             let entry = entry?;

@@ -42,7 +42,7 @@ impl fmt::Debug for LazySnapshot {
 }
 
 #[derive(Debug)]
-pub(super) struct Writer {
+pub(super) struct CacheFileWriter {
     pub(super) file: CacheFile,
     tasks: Tasks,
     progress: Mutex<Progress>,
@@ -86,7 +86,7 @@ enum Step {
     Replace,
 }
 
-impl Writer {
+impl CacheFileWriter {
     pub(super) fn new(file: CacheFile, tasks: Tasks) -> Arc<Self> {
         Arc::new(Self { file, tasks, progress: Mutex::default() })
     }
@@ -157,7 +157,7 @@ impl Writer {
         progress.next = progress.next.max(Some(step));
         progress.has_changed_file = true;
         if !std::mem::replace(&mut progress.is_running, true) {
-            self.tasks.spawn_cleanup(Arc::clone(self).run());
+            self.tasks.spawn_surviving_close(Arc::clone(self).run());
         }
     }
 
@@ -187,7 +187,7 @@ impl Writer {
     }
 
     async fn pause(&self, delay: Duration) {
-        Deadline::after(delay).limit(self.tasks.closing()).await.unwrap_or_default();
+        Deadline::after(delay).run_within(self.tasks.closing()).await.unwrap_or_default();
     }
 
     fn apply(&self, step: Step, content: Option<Content>) -> io::Result<()> {

@@ -134,7 +134,7 @@ fn json_as_written(value: &RawValue, path: &str, changed: &mut Vec<String>) -> S
             format!("[{}]", items.join(","))
         }
         // A key with `$` may need an escape, see `json`.
-        RawValue::Map(map) if !map.is_cleared && !map.entries.keys().all(|key| key.starts_with('$')) => {
+        RawValue::Map(map) if !map.is_overridden_by_null && !map.entries.keys().all(|key| key.starts_with('$')) => {
             let entry = |(key, value): (&String, _)| {
                 format!("{}:{}", json::write_value(&key.as_str().into()), child_json(key, value))
             };
@@ -180,7 +180,7 @@ impl CustomSource {
                 (answer, _) => answer,
             })
         };
-        let answer = match Deadline::after(self.0.options.timeout).limit(request).await {
+        let answer = match Deadline::after(self.0.options.timeout).run_within(request).await {
             Ok(Some(answer)) => answer,
             Ok(None) => Err(Error::new(ErrorKind::Closed, op).with_detail("the source answers no requests any more")),
             Err(_) => Err(Error::new(ErrorKind::DeadlineExceeded, op).with_detail("the source did not answer in time")),

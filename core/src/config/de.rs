@@ -176,7 +176,7 @@ impl<'de> Deserializer<'de> for Node<'de> {
             Kind::Float(value) => visitor.visit_f64(value),
             Kind::Text(value) => visitor.visit_borrowed_str(value),
             Kind::List(items) => visitor.visit_seq(Items { items: items.iter(), index: 0 }),
-            Kind::Map(map) if map.is_cleared => visitor.visit_unit(),
+            Kind::Map(map) if map.is_overridden_by_null => visitor.visit_unit(),
             Kind::Map(map) => visitor.visit_map(Entries::new(map)),
         }
     }
@@ -241,7 +241,7 @@ impl<'de> Deserializer<'de> for Node<'de> {
     fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Mismatch> {
         match self.kind {
             Kind::Null => visitor.visit_none(),
-            Kind::Map(map) if map.is_cleared => visitor.visit_none(),
+            Kind::Map(map) if map.is_overridden_by_null => visitor.visit_none(),
             _ => visitor.visit_some(self),
         }
     }

@@ -145,7 +145,7 @@ impl Document {
     /// Creates a document that also knows how its values were written.
     #[doc(hidden)]
     pub fn from_raw(raw: RawMap) -> Self {
-        Self { root: raw.values(), raw: Some(Arc::new(raw)), ..Self::default() }
+        Self { root: raw.to_plain_map(), raw: Some(Arc::new(raw)), ..Self::default() }
     }
 
     /// None if the text is neither a map nor empty.

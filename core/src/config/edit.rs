@@ -122,7 +122,7 @@ impl Edit {
 
     /// Returns the path of a value that the program has removed, but that the defaults bring back in `result`, the
     /// merged configuration after conversion to the program's type.
-    pub(super) fn restored_default(&self, result: &Map) -> Option<String> {
+    pub(super) fn path_restored_by_defaults(&self, result: &Map) -> Option<String> {
         let restored_default = |path: &[String], value: Option<&Value>| {
             let is_there = value_at(result, path).is_some_and(|now| value.is_none() || !now.is_null());
             is_there && value_at(&self.overriding_layers, path).is_none()

@@ -16,7 +16,7 @@ use std::time::Duration;
 
 use futures_util::future::{BoxFuture, FutureExt};
 
-use self::history::Recorder;
+use self::history::HistoryRecorder;
 use self::known::KnownState;
 use self::leaves::StoredState;
 use super::document::Document;
@@ -63,7 +63,7 @@ pub struct EtcdSource {
     prefix: Arc<str>,
     timeout: Option<Duration>,
     known: Arc<KnownState>,
-    recorder: Recorder,
+    recorder: HistoryRecorder,
 }
 
 impl Client {
@@ -106,7 +106,7 @@ impl Client {
         let prefix = self.keyspace().config_prefix(name);
         let prefix: Arc<str> = prefix.into();
         let known = KnownState::new(Arc::clone(&prefix), self.cache().range(&prefix), false);
-        let recorder = Recorder::new(self.keyspace(), name);
+        let recorder = HistoryRecorder::new(self.keyspace(), name);
         Ok(EtcdSource { client: self.clone(), prefix, timeout: None, known, recorder })
     }
 }

@@ -83,7 +83,7 @@ fn round_trips(flat: &BTreeMap<String, LeafRef<'_>>, is_named: &[bool], root: &M
         .iter()
         .zip(is_named)
         .map(|((path, found), is_named)| (path.clone(), is_named.then(|| found.name()), RawValue::from(found.value)));
-    unflatten(leaves).values() == *root
+    unflatten(leaves).to_plain_map() == *root
 }
 
 fn invalid_document(op: &'static str, keys: &[&String], why: &str) -> Error {

@@ -50,7 +50,7 @@ fn find_in_map<'a>(RawMap { entries: map, .. }: &'a RawMap, path: &str) -> Optio
 fn find_in_value<'a>(value: &'a RawValue, path: Option<&str>) -> Option<&'a RawValue> {
     match (value, path) {
         // A configuration layer of higher priority has replaced this map with `null`.
-        (RawValue::Map(map), _) if map.is_cleared => None,
+        (RawValue::Map(map), _) if map.is_overridden_by_null => None,
         (_, None) => Some(value),
         (RawValue::Map(map), Some(path)) => find_in_map(map, path),
         (RawValue::List(items), Some(path)) => {

@@ -86,7 +86,7 @@ fn lost_value(old: &RawMap, new: &RawMap) -> Option<String> {
         Some(_) => value.as_list().is_some_and(|items| !items.is_empty()),
         None => true,
     };
-    leaves_unchecked(&old.values())
+    leaves_unchecked(&old.to_plain_map())
         .into_iter()
         .find(is_lost)
         .map(|(path, _)| path)

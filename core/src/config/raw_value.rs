@@ -52,7 +52,7 @@ pub struct RawMap {
     /// name of an entry.
     pub is_from_dotted_key: bool,
     /// Whether a higher layer has `null` in place of the map. Then it is null, if the program accepts that there.
-    pub is_cleared: bool,
+    pub is_overridden_by_null: bool,
     /// The keys that the highest layer with this map has. They decide which variant an enum has.
     pub(crate) top_layer_keys: BTreeSet<String>,
     /// For a map that is one variant of a union.
@@ -92,8 +92,8 @@ impl RawValue {
         match self {
             Self::Scalar { value, .. } => value.clone(),
             Self::List(items) => Value::List(items.iter().map(Self::value).collect()),
-            Self::Map(map) if map.is_cleared => Value::Null,
-            Self::Map(map) => Value::Map(map.values()),
+            Self::Map(map) if map.is_overridden_by_null => Value::Null,
+            Self::Map(map) => Value::Map(map.to_plain_map()),
             Self::EnvVariable { text, .. } => text.as_str().into(),
         }
     }
@@ -138,7 +138,7 @@ impl RawValue {
             (Self::List(items), Self::List(found)) => {
                 items.len() == found.len() && items.iter().zip(found).all(|(item, found)| item.is_stored_as(found))
             }
-            (Self::Map(map), Self::Map(found)) if !map.is_cleared => map.is_stored_as(found),
+            (Self::Map(map), Self::Map(found)) if !map.is_overridden_by_null => map.is_stored_as(found),
             _ => self.value() == stored.value(),
         }
     }
@@ -151,7 +151,7 @@ impl RawValue {
                 Value::List(vec![value.clone(), text.as_str().into()])
             }
             Self::List(items) => Value::List(items.iter().map(Self::comparison_form).collect()),
-            Self::Map(map) if !map.is_cleared => Value::Map(map.comparison_form()),
+            Self::Map(map) if !map.is_overridden_by_null => Value::Map(map.comparison_form()),
             _ => self.value(),
         }
     }
@@ -163,7 +163,7 @@ impl RawValue {
             Self::Scalar { value: Value::Int(_) | Value::Uint(_) | Value::Float(_), .. } => "a number",
             Self::Scalar { value: Value::Text(_), .. } | Self::EnvVariable { .. } => "a string",
             Self::List(_) => "a list",
-            Self::Map(map) if !map.is_cleared => "a map",
+            Self::Map(map) if !map.is_overridden_by_null => "a map",
             Self::Scalar { .. } | Self::Map(_) => "null",
         }
     }
@@ -204,7 +204,7 @@ impl RawValue {
         match (self, default) {
             (Self::Map(map), Value::Map(defaults)) => map.coerce_to_default_strings(defaults),
             (Self::List(items), Value::List(defaults)) => {
-                if let Some(default) = typical_item(defaults) {
+                if let Some(default) = default_for_any_item(defaults) {
                     items.iter_mut().for_each(|item| item.coerce_to_default_strings(&default));
                 }
             }
@@ -218,7 +218,7 @@ impl RawValue {
 
 impl RawMap {
     /// The values by the rules of yaml.v2.
-    pub(crate) fn values(&self) -> Map {
+    pub(crate) fn to_plain_map(&self) -> Map {
         self.entries.iter().map(|(key, value)| (key.clone(), value.value())).collect()
     }
 
@@ -415,7 +415,7 @@ fn most_similar(item: &Value, at: usize, old: &[Value]) -> Option<usize> {
 }
 
 /// What the items of a list of defaults have in common, as a default for any item. None if they differ in kind.
-pub(crate) fn typical_item(defaults: &[Value]) -> Option<Value> {
+pub(crate) fn default_for_any_item(defaults: &[Value]) -> Option<Value> {
     let (first, rest) = defaults.split_first()?;
     rest.iter().try_fold(first.clone(), common_default)
 }

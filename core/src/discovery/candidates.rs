@@ -103,7 +103,7 @@ impl Group {
     /// The next instance in round-robin order, avoided or not.
     fn next<'a>(&self, instances: &'a Instances, round_robin: &RoundRobin) -> Option<&'a ListedInstance> {
         let last = self.positions.len().checked_sub(1)?;
-        let turn = round_robin.next_in(self.set_id);
+        let turn = round_robin.next_position_in_set(self.set_id);
         let chosen = self.weight_sums.last().map_or(turn % self.positions.len(), |total| {
             // The multiples of the golden ratio spread evenly between 0 and 1, however many of them there are.
             let point = to_unit_interval((turn as u64).wrapping_mul(GOLDEN_RATIO)) * total;

@@ -12,7 +12,7 @@ use crate::time::SuspendAwareInstant;
 const GROUP_WINDOW: Duration = Duration::from_secs(30);
 
 /// How many removed instances are remembered, besides those that the view has shown until now.
-const MAX_REMOVED: usize = 10_000;
+const MAX_REMEMBERED_REMOVALS: usize = 10_000;
 
 #[derive(Debug, Default)]
 pub(super) struct LastInstances {
@@ -52,7 +52,7 @@ impl LastInstances {
             return found;
         }
         self.removed.retain(|_, (since, _)| now < since.plus(GROUP_WINDOW));
-        while self.removed.len() > MAX_REMOVED {
+        while self.removed.len() > MAX_REMEMBERED_REMOVALS {
             self.removed.pop_first();
         }
         self.removed.extend(shown.iter().map(|instance| (instance.id.clone(), (now, instance.clone()))));

@@ -93,7 +93,7 @@ impl Health {
 
     /// [`Health::record_recovery`] for a call that began after this many failures. It has no effect if there was
     /// another failure since: the call may have had its response before that.
-    pub(super) fn succeeded(&self, failures: u64) -> bool {
+    pub(super) fn record_recovery_unless_failed_since(&self, failures: u64) -> bool {
         let retry_at = self.retry_at.load(Ordering::SeqCst);
         retry_at != 0
             && self.failures() == failures

@@ -143,7 +143,8 @@ impl Picker {
     pub(super) fn pick_next<'a>(&self, instances: &'a [Arc<ListedInstance>]) -> Option<&'a ListedInstance> {
         const ALL_INSTANCES_SET: u64 = 0;
         let now = LazyCell::new(SuspendAwareInstant::now);
-        let next = || instances.get(self.round_robin.next_in(ALL_INSTANCES_SET).checked_rem(instances.len())?);
+        let next =
+            || instances.get(self.round_robin.next_position_in_set(ALL_INSTANCES_SET).checked_rem(instances.len())?);
         for _ in instances {
             if let Some(instance) = next().filter(|instance| instance.health().admit_call(|| *now)) {
                 return Some(instance);

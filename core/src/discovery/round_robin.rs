@@ -36,7 +36,7 @@ impl RoundRobin {
     }
 
     /// The next position in the set of candidates with this number, see [`set_id`].
-    pub(super) fn next_in(&self, set: u64) -> usize {
+    pub(super) fn next_position_in_set(&self, set: u64) -> usize {
         let begin = || self.next_start.fetch_add(1, Ordering::Relaxed);
         let next = LAST_POSITIONS.try_with(|last| {
             let mut last = last.borrow_mut();

@@ -30,7 +30,7 @@ impl ServiceCall {
     /// Reports that the call has succeeded. The instance is no longer avoided, unless a failure of it was reported
     /// after this call began.
     pub fn succeeded(&self) {
-        if self.health.succeeded(self.failures) {
+        if self.health.record_recovery_unless_failed_since(self.failures) {
             log_recovery(&self.instance);
         }
     }

@@ -96,7 +96,7 @@ impl Client {
         let withdrawal = Arc::new(OnceLock::new());
         let withdrawal_of_task = Arc::clone(&withdrawal);
         // A cleanup task outlives the start of closing, so that it can report the end itself.
-        self.tasks().spawn_cleanup(async move {
+        self.tasks().spawn_surviving_close(async move {
             let ResignOnDrop(status) = &resign_on_drop;
             tokio::select! {
                 biased;
@@ -130,7 +130,7 @@ async fn campaign_and_lead(client: &Client, candidate: &Candidate, status: &watc
                     return;
                 }
                 let mut lost_leadership = None;
-                status.send_modify(|status| lost_leadership = status.lost());
+                status.send_modify(|status| lost_leadership = status.record_loss());
                 drop(lost_leadership);
             }
             Err(error) if error.kind() == ErrorKind::Closed => return,

@@ -52,7 +52,7 @@ impl Kv {
         let (found, cause) = if timeout <= SINGLE_READ_THRESHOLD {
             (self.get(key.clone()).await.transpose(), None)
         } else {
-            let found = Deadline::after(timeout).limit(Box::pin(self.first_value(&key))).await.ok();
+            let found = Deadline::after(timeout).run_within(Box::pin(self.first_value(&key))).await.ok();
             (found, self.kv_client.transport().why_unavailable())
         };
         let timed_out = || {

@@ -21,13 +21,13 @@ impl KvClient {
     pub(crate) async fn acquire_slot<'a>(&self, limit: &'a ConcurrencyLimit) -> Result<(Permit<'a>, Deadline)> {
         let started = SuspendAwareInstant::now();
         let deadline = || {
-            let silence = started.max(self.transport.monitor().activity().last_result()).elapsed();
+            let silence = started.max(self.transport.monitor().activity().last_result_time()).elapsed();
             self.deadline.min(Deadline::after(self.request_timeout.saturating_sub(silence)))
         };
         // Kept across timeouts, because it has our position in the queue.
         let mut permit = pin!(limit.permit());
         loop {
-            let permit = deadline().limit(&mut permit).await;
+            let permit = deadline().run_within(&mut permit).await;
             match (permit, deadline()) {
                 (_, deadline) if deadline.has_passed() => break,
                 (Ok(permit), deadline) => return Ok((permit, deadline)),

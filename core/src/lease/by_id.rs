@@ -6,7 +6,7 @@ use std::time::Duration;
 use crate::client::Client;
 use crate::error::{Error, ErrorKind, Result};
 use crate::kv_client::KvClient;
-use crate::lease_client::{LeasePurpose, Ttl, revoke_once};
+use crate::lease_client::{LeasePurpose, Ttl, revoke_if_exists};
 use crate::time::{Backoff, Deadline};
 use crate::transport::CallKind;
 use crate::wire::{LeaseLeasesRequest, LeaseTimeToLiveRequest};
@@ -170,7 +170,7 @@ impl Leases {
     pub async fn revoke(&self, id: i64) -> Result<()> {
         const OP: &str = "leases.revoke";
         check_id(OP, id)?;
-        revoke_once(&self.kv_client.clone().with_op(OP), id).await
+        revoke_if_exists(&self.kv_client.clone().with_op(OP), id).await
     }
 }
 
@@ -183,7 +183,7 @@ fn check_id(op: &'static str, id: i64) -> Result<()> {
 async fn renew(kv_client: &KvClient, id: i64, sent: &AtomicBool) -> Result<i64> {
     let deadline = kv_client.deadline();
     let (mut last_error, mut has_new_token) = (None, false);
-    let renewed = deadline.limit(async {
+    let renewed = deadline.run_within(async {
         let mut backoff = Backoff::new(MIN_PAUSE, MAX_PAUSE);
         loop {
             let token_version = kv_client.transport().token_version();

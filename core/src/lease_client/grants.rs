@@ -161,13 +161,13 @@ impl LeaseClient {
     /// its TTL.
     pub(crate) async fn end(&self, lease: &Lease, why: &'static str) {
         // After an outage, many leases may be lost at once, and no caller waits for them.
-        let awaited = lease.why_lost().is_none();
+        let awaited = lease.end_description().is_none();
         lease.mark_lost(why);
         for stream in locked(&self.0.streams).iter() {
             // If the task has ended, there is nothing to remove.
             stream.commands.send(Command::Forget(lease.id())).unwrap_or_default();
         }
-        if lease.why_lost() != Some(LEASE_NOT_FOUND) {
+        if lease.end_description() != Some(LEASE_NOT_FOUND) {
             self.revoke(lease.id(), lease.ttl(), awaited).await;
         }
     }
@@ -175,17 +175,19 @@ impl LeaseClient {
     /// As [`LeaseClient::end`], in a task that also runs while the client closes.
     pub(crate) fn end_in_background(&self, lease: Lease, why: &'static str) {
         let leases = self.clone();
-        self.0.tasks.spawn_cleanup(async move { leases.end(&lease, why).await });
+        self.0.tasks.spawn_surviving_close(async move { leases.end(&lease, why).await });
     }
 
     /// Retries for as long as etcd is unavailable: after a change of its leader, etcd extends all leases by their TTL.
     /// If etcd refuses the request, this retries for one TTL. The lease is not renewed, so it has expired by then.
     /// `awaited` says whether a caller waits for the result.
     async fn revoke(&self, id: i64, ttl: Duration, awaited: bool) {
-        let kv_client = self.0.kv_client.clone().with_op("lease.revoke").for_cleanup();
+        let kv_client = self.0.kv_client.clone().with_op("lease.revoke").allow_while_closing();
         let expired = SuspendAwareInstant::now().plus(ttl);
         let mut backoff = Backoff::new(MIN_PAUSE, MAX_PAUSE);
-        while let Err(error) = self.0.tasks.request_limit(awaited).run(revoke_once(&kv_client, id)).await {
+        while let Err(error) =
+            self.0.tasks.background_concurrency_limit(awaited).run(revoke_if_exists(&kv_client, id)).await
+        {
             tracing::debug!(target: LOG, %error, lease = format_args!("{id:x}"), "revoke failed");
             if error.is_retryable() {
                 continue; // `run` has already paused after this error
@@ -199,7 +201,7 @@ impl LeaseClient {
 }
 
 /// Revokes a lease. No error if it does not exist, because an earlier copy of the request may have revoked it.
-pub(crate) async fn revoke_once(kv_client: &KvClient, id: i64) -> Result<()> {
+pub(crate) async fn revoke_if_exists(kv_client: &KvClient, id: i64) -> Result<()> {
     match kv_client.call(&LeaseRevokeRequest { id }, &[], CallKind::Repeatable).await {
         Ok(_) => Ok(()),
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
@@ -220,7 +222,7 @@ impl Drop for RevokeOnDrop<'_> {
     fn drop(&mut self) {
         if *self.may_exist.get_mut() {
             let (leases, id, ttl) = (self.leases.clone(), self.id, self.ttl.duration());
-            self.leases.0.tasks.spawn_cleanup(async move {
+            self.leases.0.tasks.spawn_surviving_close(async move {
                 // The lease has no keys. Without this limit, the tasks of all failed grants would add up in an outage.
                 tokio::time::timeout(ttl, leases.revoke(id, ttl, false)).await.unwrap_or_default();
             });

@@ -60,7 +60,7 @@ async fn is_renewable(kv_client: &KvClient) -> Result<bool> {
         stream.requests.try_send(id).unwrap_or_default();
         stream.message().await
     };
-    let is_renewed = matches!(deadline.limit(renewal).await, Ok(Ok(Some(response))) if response.ttl > 0);
+    let is_renewed = matches!(deadline.run_within(renewal).await, Ok(Ok(Some(response))) if response.ttl > 0);
     let revoked = kv_client.call(&LeaseRevokeRequest { id }, &[], CallKind::Repeatable).await;
     // If etcd does not answer this either, the test is inconclusive.
     if is_renewed { Ok(true) } else { revoked.map(|_| false) }

@@ -23,8 +23,8 @@ mod writes;
 pub(crate) struct Owner {
     key: String,
     /// The owner's own key in the queue.
-    contender: String,
-    revision: i64,
+    contender_key: String,
+    create_revision: i64,
     state: Arc<OwnershipState>,
     contenders: ContenderQueue,
     release: tokio::sync::Mutex<Release>,
@@ -142,8 +142,8 @@ impl Owner {
         let release = tokio::sync::Mutex::new(Release { entry: Some(entry), result: None });
         Ok(Self {
             key: key.to_owned(),
-            contender,
-            revision,
+            contender_key: contender,
+            create_revision: revision,
             state,
             contenders,
             release,
@@ -160,7 +160,7 @@ impl Owner {
 
     /// The fencing token: the create revision of the owner's key, which is higher for every later owner.
     pub(crate) fn token(&self) -> i64 {
-        self.revision
+        self.create_revision
     }
 
     pub(crate) fn is_held(&self) -> bool {
@@ -183,13 +183,13 @@ impl Owner {
         let (state, lease) = (self.state.clone(), self.lease.clone());
         async move {
             state.ended.cancelled().await;
-            !state.released.load(Ordering::Acquire) && lease.why_lost() != Some(CLIENT_CLOSED)
+            !state.released.load(Ordering::Acquire) && lease.end_description() != Some(CLIENT_CLOSED)
         }
     }
 
     /// Whether it was released by its owner, including by closing the client.
     pub(crate) fn was_released(&self) -> bool {
-        self.state.released.load(Ordering::Acquire) || self.lease.why_lost() == Some(CLIENT_CLOSED)
+        self.state.released.load(Ordering::Acquire) || self.lease.end_description() == Some(CLIENT_CLOSED)
     }
 
     /// Why it was lost. None while it is held, and if it was released.
@@ -199,15 +199,15 @@ impl Owner {
 
     /// A condition for transactions that is true while the owner's key exists.
     pub(crate) fn guard(&self) -> Guard {
-        Guard(Compare::create_revision(self.contender.as_str(), Cmp::Equal, self.revision))
+        Guard(Compare::create_revision(self.contender_key.as_str(), Cmp::Equal, self.create_revision))
     }
 
     /// The error for an operation after the ownership has ended, with the reason.
     pub(crate) fn lost_error(&self, op: &'static str) -> Error {
-        if self.lease.why_lost() == Some(CLIENT_CLOSED) {
+        if self.lease.end_description() == Some(CLIENT_CLOSED) {
             return Error::closed(op).with_key(&self.key);
         }
-        let why = match (self.state.key_gone.load(Ordering::Acquire), self.lease.why_lost()) {
+        let why = match (self.state.key_gone.load(Ordering::Acquire), self.lease.end_description()) {
             (true, _) => "its key was deleted by another client",
             (false, Some(why)) => why,
             (false, None) if self.lease.is_held() => "it was released",
@@ -246,7 +246,9 @@ impl Owner {
     pub(crate) async fn release(&self, op: &'static str) -> Result<()> {
         let kv_client = self.contenders.kv_client.clone().with_op(op);
         let deadline = kv_client.deadline();
-        let Ok(mut release) = deadline.limit(self.release.lock()).await else { return Err(self.release_timed_out(op)) };
+        let Ok(mut release) = deadline.run_within(self.release.lock()).await else {
+            return Err(self.release_timed_out(op));
+        };
         if let Some(result) = &release.result {
             return result.clone().map_err(|error| error.with_op(op));
         }
@@ -254,7 +256,7 @@ impl Owner {
             return Err(Error::closed(op).with_key(&self.key));
         }
         // Declared before the entry, so that it lasts until dropping the entry has started a withdrawal of its own.
-        let _leaving = self.contenders.announce_withdrawal(&self.key, format!("release of {}", self.contender));
+        let _leaving = self.contenders.announce_withdrawal(&self.key, format!("release of {}", self.contender_key));
         let Some(mut entry) = release.entry.take() else {
             drop(release);
             return self.until_withdrawn(op, deadline).await;
@@ -274,7 +276,7 @@ impl Owner {
                 true => (deadline, CallKind::Repeatable),
             };
             let deletion = entry.leave(&kv_client.clone().with_deadline(until), kind).await;
-            entry.release_name_if_gone();
+            entry.release_reservation_if_gone();
             let error = match deletion {
                 Ok(key_existed) if key_existed || uncertain => return release.result.insert(Ok(())).clone(),
                 Ok(_) => {

@@ -68,7 +68,7 @@ impl QueueEntry {
 
     /// If the key is known to be gone, drops the reference to the session and frees the key's name, without waiting
     /// for the entry to be dropped.
-    pub(super) fn release_name_if_gone(&mut self) {
+    pub(super) fn release_reservation_if_gone(&mut self) {
         if self.presence == Presence::Absent {
             self.session_and_reservation = None;
             self.gone.cancel();
@@ -82,10 +82,10 @@ impl Drop for QueueEntry {
         if self.presence == Presence::Absent {
             return;
         }
-        let kv_client = self.contenders.kv_client.clone().with_op("contender.withdraw").for_cleanup();
+        let kv_client = self.contenders.kv_client.clone().with_op("contender.withdraw").allow_while_closing();
         let (key, presence, gone) = (std::mem::take(&mut self.key), self.presence, self.gone_token());
         let withdrawal = self.contenders.withdrawals.start(std::mem::take(&mut self.queue), key.clone());
-        self.contenders.tasks.spawn_cleanup(async move {
+        self.contenders.tasks.spawn_surviving_close(async move {
             withdraw(&kv_client, &session, &key, presence).await;
             gone.cancel();
             drop(withdrawal);

@@ -64,7 +64,7 @@ impl State {
     }
 
     /// Deletes the contenders that were restored from a backup, each time after the session has reconnected.
-    pub(super) async fn delete_contenders_from_backup(&self) -> Infallible {
+    pub(super) async fn delete_restored_contenders(&self) -> Infallible {
         loop {
             self.reconnected.notified().await;
             let mut backoff = Backoff::new(MIN_PAUSE, MAX_PAUSE);
@@ -84,7 +84,7 @@ impl State {
         let request = LeaseTimeToLiveRequest { id: self.lease.id(), keys: true };
         let found = kv_client.call(&request, &[], CallKind::Read).await?;
         let revision = found.header.map_or(0, |header| header.revision);
-        for key in found.keys.iter().filter_map(|key| str::from_utf8(key).ok()).filter(|key| *key != self.record) {
+        for key in found.keys.iter().filter_map(|key| str::from_utf8(key).ok()).filter(|key| *key != self.record_key) {
             // The name stays in use until the key is gone, so that no new contender mistakes the key for its own.
             if let Some(_name) = KeyReservations::reserve_unused(&self.key_reservations, key)
                 && self.delete_key(&kv_client, key, revision).await?

@@ -69,7 +69,7 @@ impl Sessions {
             let (number, pending, is_new) = self.current_or_begin(ttl);
             let began = tokio::select! {
                 biased;
-                began = deadline.limit(pending) => began,
+                began = deadline.run_within(pending) => began,
                 () = self.0.tasks.closing() => return Err(Error::closed(op)),
             };
             match began {
@@ -107,7 +107,7 @@ impl Sessions {
             let (sessions, polled, number) = (self.clone(), pending.clone(), fastrand::u64(..));
             // Runs also while the client closes, because the future holds a reference to the map that contains it until
             // it has completed. It then completes at once, because its requests return `Closed`.
-            self.0.tasks.spawn_cleanup(async move {
+            self.0.tasks.spawn_surviving_close(async move {
                 // This task only drives the future; the callers of `join` get the result. A failed session is removed,
                 // so that the next call starts a new one.
                 if polled.await.is_err() {
@@ -144,14 +144,14 @@ impl Sessions {
         let state = Arc::new(State {
             key_reservations: KeyReservations::for_lease(lease.id()),
             lease,
-            record,
+            record_key: record,
             value,
-            fence: AtomicI64::new(revision),
+            record_revision: AtomicI64::new(revision),
             reconnected: Notify::new(),
             users: watch::Sender::new(0),
             kv_client: self.0.kv_client.clone().with_op("session.fence"),
         });
-        tasks.spawn_cleanup(self.clone().supervise(state.clone()));
+        tasks.spawn_surviving_close(self.clone().supervise(state.clone()));
         Ok(state)
     }
 
@@ -162,11 +162,11 @@ impl Sessions {
         let (why, lost) = tokio::select! {
             biased;
             () = tasks.closing() => (CLIENT_CLOSED, false),
-            () = state.lease.lost() => (state.lease.why_lost().unwrap_or("lost"), true),
+            () = state.lease.lost() => (state.lease.end_description().unwrap_or("lost"), true),
             () = state.record_gone(watches) => ("its record was deleted: the lease was revoked or expired", true),
             () = state.retire_when_idle_for(state.lease.ttl()) => ("idle", false),
             never = state.log_overdue_renewals() => match never {},
-            never = state.delete_contenders_from_backup() => match never {},
+            never = state.delete_restored_contenders() => match never {},
         };
         state.lease.mark_lost(why);
         if lost {

@@ -21,12 +21,12 @@ impl Activity {
     }
 
     /// When a request last got its result from etcd.
-    pub(crate) fn last_result(&self) -> SuspendAwareInstant {
+    pub(crate) fn last_result_time(&self) -> SuspendAwareInstant {
         SuspendAwareInstant::from_nanos(self.request.load(Ordering::Relaxed))
     }
 
     /// When etcd last sent anything: a result, a lease renewal or a watch response.
-    pub(crate) fn last_message(&self) -> SuspendAwareInstant {
-        self.last_result().max(SuspendAwareInstant::from_nanos(self.stream.load(Ordering::Relaxed)))
+    pub(crate) fn last_message_time(&self) -> SuspendAwareInstant {
+        self.last_result_time().max(SuspendAwareInstant::from_nanos(self.stream.load(Ordering::Relaxed)))
     }
 }

@@ -166,7 +166,7 @@ impl PublisherState {
     }
 
     /// Calls [`PublisherState::refresh_state`] after each change of the current lease.
-    pub(super) async fn follow_lease(&self) -> Infallible {
+    pub(super) async fn refresh_state_on_lease_changes(&self) -> Infallible {
         loop {
             let changed = self.changed.notified();
             let lease = self.status().lease.clone();
@@ -305,7 +305,7 @@ impl Status {
     }
 
     /// Whether a caller waits for the next attempt, because it is the first one for the newest version.
-    pub(super) fn take_awaited(&mut self) -> bool {
+    pub(super) fn take_caller_waits(&mut self) -> bool {
         std::mem::take(&mut self.awaited_version) == self.version
     }
 

@@ -98,7 +98,7 @@ impl Task {
             () = shared.until(|status| status.is_ended_by_owner.then_some(())) => Some("deregistered"),
             () = tasks.closing() => Some(CLIENT_CLOSED),
             () = self.publish(found) => None,
-            never = shared.follow_lease() => match never {},
+            never = shared.refresh_state_on_lease_changes() => match never {},
         }
     }
 
@@ -114,8 +114,8 @@ impl Task {
         let tasks = self.tasks.clone();
         let mut backoff = Backoff::new(MIN_PAUSE, MAX_PAUSE);
         loop {
-            let caller_waits = self.shared.status().take_awaited();
-            match tasks.request_limit(caller_waits).run(Box::pin(self.attempt())).await {
+            let caller_waits = self.shared.status().take_caller_waits();
+            match tasks.background_concurrency_limit(caller_waits).run(Box::pin(self.attempt())).await {
                 Ok(None) => {
                     // The watch on the key starts after this. Until then, only a newer value matters.
                     let outdated = self.shared.until(|status| status.is_outdated().then_some(()));
@@ -174,7 +174,7 @@ impl Task {
         loop {
             // From here on, no change of the lease is missed.
             let lease_changed = lease.changed();
-            match lease.why_lost() {
+            match lease.end_description() {
                 Some(CLIENT_CLOSED) => return KeyState::Outdated,
                 Some(why) => {
                     let what = shared.key_kind.instance_or_key("a registration", "a published key");

@@ -143,7 +143,7 @@ impl HealthCheck {
         let check = async move { check.await.unwrap_or_else(|_| panicked()) }.boxed().shared();
         // In a separate task, so that the timeout fires even if the check blocks its thread.
         let running = AbortOnDropHandle::new(tasks.spawn_with_result(check.clone()));
-        match Deadline::after(timeout).limit(running).await {
+        match Deadline::after(timeout).run_within(running).await {
             Ok(joined) => joined.ok().flatten(),
             // A task that another thread has woken waits behind all tasks that other threads have spawned. So after a
             // burst of calls, the result may be there although the task has not seen it. Only in this case can a check

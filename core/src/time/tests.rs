@@ -6,7 +6,7 @@ async fn a_deadline_is_absolute() {
     tokio::time::advance(Duration::from_secs(1)).await;
     assert_eq!(deadline.remaining(), Some(Duration::from_secs(1)));
     assert!(!deadline.has_passed());
-    assert_eq!(deadline.limit(std::future::pending::<()>()).await, Err(Elapsed));
+    assert_eq!(deadline.run_within(std::future::pending::<()>()).await, Err(Elapsed));
     assert!(deadline.has_passed());
 }
 

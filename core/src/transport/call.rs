@@ -88,7 +88,10 @@ impl Transport {
             if renewals > 0 {
                 // The pause comes after the renewal, because it gives all members time to learn the new token.
                 let pause = sleep(jittered(RENEWAL_PAUSE * (1 << renewals)));
-                call.deadline.limit(pause).await.map_err(|_| call.server_error(&status, policy.maybe_applied(0)))?;
+                call.deadline
+                    .run_within(pause)
+                    .await
+                    .map_err(|_| call.server_error(&status, policy.maybe_applied(0)))?;
             }
             renewals += 1;
         }

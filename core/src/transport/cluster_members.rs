@@ -30,7 +30,7 @@ struct AdvertisedAddresses {
 
 impl Transport {
     /// Lists the members every `interval`, until the task is dropped.
-    pub(super) async fn follow_members(self, interval: Duration, timeout: Duration) {
+    pub(super) async fn sync_endpoints_with_members(self, interval: Duration, timeout: Duration) {
         let mut other_clusters = HashSet::new();
         let mut has_warned = false;
         loop {
@@ -93,7 +93,7 @@ impl Transport {
             let token = self.0.router.shared.tokens.current().header.clone();
             if let Ok(target) = self.0.connection_settings.target(&address) {
                 responses.spawn(async move {
-                    let id = deadline.limit(cluster_id_at(&address, &target, token)).await;
+                    let id = deadline.run_within(cluster_id_at(&address, &target, token)).await;
                     (address, id)
                 });
             }
@@ -142,7 +142,7 @@ pub(super) async fn call_host<R: Request>(
     request: &R,
 ) -> Result<BytesMut, Status> {
     let call_at = |socket| {
-        let connection = Connection::new(&target.with_socket(socket));
+        let connection = Connection::new(&target.with_socket_addr(socket));
         Box::pin(async move { connection.call(token, request, R::METHOD.max_response).await })
     };
     let sockets = look_up(address).await.map_err(|error| Status::unavailable(error.to_string()))?;

@@ -111,7 +111,7 @@ impl ClusterVote {
     }
 
     /// Records a response on a connection that was found to reach our cluster.
-    pub(super) fn record_our_cluster(&mut self, address: u32, now: SuspendAwareInstant) {
+    pub(super) fn record_response_from_our_cluster(&mut self, address: u32, now: SuspendAwareInstant) {
         if let Some(ours) = self.chosen {
             self.record_answer(address, self.reported_by(address).map_or(UNKNOWN_CLUSTER, |_| ours), now);
         }

@@ -66,7 +66,7 @@ impl Transport {
             tasks.spawn(transport.clone().renew_token_for_raw_client());
         }
         if let Some(interval) = config.auto_sync_interval {
-            tasks.spawn(transport.clone().follow_members(interval, config.request_timeout));
+            tasks.spawn(transport.clone().sync_endpoints_with_members(interval, config.request_timeout));
         }
         Ok(transport)
     }
@@ -180,7 +180,7 @@ impl Transport {
                     .with_retryable(false)
                     .with_source(causes.join("; ")));
             }
-            if deadline.limit(probed.changed()).await.is_err() {
+            if deadline.run_within(probed.changed()).await.is_err() {
                 let within = format!("no endpoint answered within {dial_timeout:?}");
                 // An endpoint without a result is still waiting for the response to its first probe.
                 let silent = endpoints.iter().filter(|endpoint| endpoint.failure().is_none());

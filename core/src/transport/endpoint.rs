@@ -64,7 +64,7 @@ impl Endpoint {
         // The endpoints vote with their cluster ids on which cluster the client uses.
         shared.cluster.update_vote(|vote| {
             vote.add(id.0);
-            vote.set_socket(id.0, target.socket());
+            vote.set_socket(id.0, target.socket_addr());
         });
         let connector = Connector { target, admission: admission_check(id, &address, &shared) };
         Arc::new(Self {
@@ -107,7 +107,7 @@ impl Endpoint {
     /// The IP address, if the host is a name that was looked up.
     fn resolved_ip(&self) -> Option<IpAddr> {
         let is_name = self.address.host().parse::<IpAddr>().is_err() && !cfg!(simulation);
-        self.target().socket().filter(|_| is_name).map(|socket| socket.ip())
+        self.target().socket_addr().filter(|_| is_name).map(|socket| socket.ip())
     }
 
     /// Set once it is known that this is etcd's gRPC proxy.
@@ -273,7 +273,9 @@ impl Endpoint {
             self.replacements.fetch_add(1, Ordering::Release);
         }
         self.shared.cluster.update_vote(|vote| match verdict {
-            Verdict::Alive | Verdict::NoQuorum => vote.record_our_cluster(self.id.0, SuspendAwareInstant::now()),
+            Verdict::Alive | Verdict::NoQuorum => {
+                vote.record_response_from_our_cluster(self.id.0, SuspendAwareInstant::now())
+            }
             Verdict::Unreachable | Verdict::Silent => vote.record_failure(self.id.0, SuspendAwareInstant::now()),
             // The cluster id was already recorded when the connection was checked.
             Verdict::OtherCluster => {}

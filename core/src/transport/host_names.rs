@@ -68,7 +68,7 @@ impl Transport {
     /// Applies the result of a lookup to the endpoints of the name. Returns whether they have changed.
     fn update_name(&self, endpoints: &mut Vec<Arc<Endpoint>>, found: io::Result<Vec<SocketAddr>>) -> bool {
         let Some(first) = endpoints.iter().find(|endpoint| !endpoint.is_removed()).cloned() else { return false };
-        let has_address = first.target().socket().is_some();
+        let has_address = first.target().socket_addr().is_some();
         let found = match found {
             Ok(found) => found,
             Err(error) => {
@@ -80,15 +80,17 @@ impl Transport {
             }
         };
         let is_outdated = |endpoint: &mut Arc<Endpoint>| {
-            let is_omitted = endpoint.target().socket().is_some_and(|socket| !found.contains(&socket));
+            let is_omitted = endpoint.target().socket_addr().is_some_and(|socket| !found.contains(&socket));
             is_omitted && endpoint.state() != HealthState::Healthy
         };
         let outdated: Vec<_> = endpoints.extract_if(.., is_outdated).collect();
-        let is_new = |socket: &&SocketAddr| endpoints.iter().all(|known| known.target().socket() != Some(**socket));
+        let is_new =
+            |socket: &&SocketAddr| endpoints.iter().all(|known| known.target().socket_addr() != Some(**socket));
         let room = MAX_ADDRESSES.saturating_sub(endpoints.len());
         let mut new = found.iter().filter(is_new).take(room).copied();
         let socket_for_first = if has_address { None } else { new.next() };
-        let added = self.add_endpoints(new.map(|socket| (first.address().clone(), first.target().with_socket(socket))));
+        let added =
+            self.add_endpoints(new.map(|socket| (first.address().clone(), first.target().with_socket_addr(socket))));
         // `first` gets its address last, so that its response cannot decide the endpoints' vote on the cluster ID
         // before the other endpoints exist.
         if let Some(socket) = socket_for_first {

@@ -86,7 +86,7 @@ impl Transport {
                 _ = &mut accepted_rx => Ok(()),
             }
         };
-        let accepted = deadline.limit(accepted).await;
+        let accepted = deadline.run_within(accepted).await;
         accepted.unwrap_or_else(|_| Err(Error::new(ErrorKind::DeadlineExceeded, OP).with_detail("no connection")))?;
         Ok(stream)
     }

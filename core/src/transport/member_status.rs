@@ -32,14 +32,14 @@ impl Transport {
         let endpoints = self.endpoints();
         let advertised: Vec<Vec<_>> = members.iter().map(|(_, urls)| self.usable_addresses(*urls)).collect();
         let others = advertised.iter().flatten().filter(|address| endpoints.iter().all(|it| it.address() != *address));
-        let configured = endpoints.iter().map(|endpoint| (endpoint.address(), endpoint.target().socket()));
+        let configured = endpoints.iter().map(|endpoint| (endpoint.address(), endpoint.target().socket_addr()));
         let mut queries = FuturesUnordered::new();
         for (address, socket) in configured.chain(others.map(|address| (address, None))).take(MAX_ADDRESSES) {
             queries.push(async move { (address, self.status_at(address, socket).await) });
         }
         let (mut responses, mut failures) = (HashMap::new(), HashMap::new());
         while members.iter().any(|(id, _)| !responses.contains_key(id)) {
-            let Ok(Some((address, response))) = deadline.limit(queries.next()).await else { break };
+            let Ok(Some((address, response))) = deadline.run_within(queries.next()).await else { break };
             let why = match response {
                 Ok(status) => {
                     responses.insert(status.header.as_ref().map_or(0, |header| header.member_id), status);
@@ -68,7 +68,7 @@ impl Transport {
     async fn status_at(&self, address: &Address, socket: Option<SocketAddr>) -> Result<PbStatusResponse, String> {
         let target = self.0.connection_settings.target(address).map_err(|error| error.to_string())?;
         let (token, request) = (self.0.router.shared.tokens.current().header.clone(), &StatusRequest {});
-        let response = match socket.map(|socket| Connection::new(&target.with_socket(socket))) {
+        let response = match socket.map(|socket| Connection::new(&target.with_socket_addr(socket))) {
             Some(connection) => connection.call(token.as_ref(), request, StatusRequest::METHOD.max_response).await,
             None => call_host(address, &target, token.as_ref(), request).await,
         };

@@ -101,9 +101,9 @@ impl<'a> Probe<'a> {
             }
         };
         let deadline = Deadline::after(timeout);
-        match deadline.limit(either).await {
+        match deadline.run_within(either).await {
             Ok(first) if first.is_misdirected => {
-                let second = deadline.limit(Box::pin(self.run_on_new_connection(connector, &is_responding))).await;
+                let second = deadline.run_within(Box::pin(self.run_on_new_connection(connector, &is_responding))).await;
                 let mut result = second.unwrap_or(first);
                 result.replacement.get_or_insert_with(|| connector.connection(TrafficClass::Unary));
                 result

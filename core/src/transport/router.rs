@@ -173,7 +173,7 @@ impl<'a> RoutedRequest<'a> {
     }
 
     fn pick(&self) -> Option<Arc<Endpoint>> {
-        match self.attempt.is_at_stream_endpoint() {
+        match self.attempt.is_at_preferred_endpoint() {
             true => self.router.picker.pick_stream_endpoint(&self.avoid),
             false => self.router.picker.pick(self.class, &self.avoid),
         }

@@ -12,7 +12,7 @@ use super::endpoint::EndpointId;
 
 /// How long a watch stream waits before it moves to the preferred endpoint, varied by ±50 %. The pause doubles after
 /// each move that did not bring the stream to the preferred endpoint.
-const PAUSE: Duration = Duration::from_secs(1);
+const MOVE_DELAY: Duration = Duration::from_secs(1);
 const MAX_DOUBLINGS: u32 = 6;
 
 #[derive(Default)]
@@ -71,7 +71,7 @@ impl StreamAffinity {
     /// Returns when a stream at `endpoint` should move to the preferred one: renewals are answered there, and it stayed
     /// preferred for a pause. The pause grows with `failed_moves`, the number of moves that did not help.
     pub(super) async fn wait_until_should_move(&self, endpoint: EndpointId, failed_moves: u32) {
-        let pause = PAUSE * 2u32.pow(failed_moves.min(MAX_DOUBLINGS));
+        let pause = MOVE_DELAY * 2u32.pow(failed_moves.min(MAX_DOUBLINGS));
         self.wait_until_moved(endpoint, pause.mul_f64(0.5 + fastrand::f64())).await;
     }
 

@@ -150,7 +150,7 @@ impl Tokens {
                 // The cleanup tasks of a closing client need a token too. Other renewals should end with the client.
                 let closing = tasks.is_closing();
                 if closing {
-                    tasks.spawn_cleanup(renewal)
+                    tasks.spawn_surviving_close(renewal)
                 } else {
                     tasks.spawn(renewal)
                 }
@@ -166,7 +166,7 @@ impl Tokens {
             }
         };
         let timed_out = |_| Error::new(ErrorKind::DeadlineExceeded, op).with_detail("waiting for a new token");
-        deadline.limit(renewing).await.map_err(timed_out)?
+        deadline.run_within(renewing).await.map_err(timed_out)?
     }
 
     fn finish_renewal(

@@ -110,7 +110,7 @@ impl StreamPlacement {
     }
 
     /// Whether the stream is at the preferred endpoint.
-    pub(crate) fn is_at_stream_endpoint(&self) -> bool {
+    pub(crate) fn is_at_preferred_endpoint(&self) -> bool {
         self.endpoint().is_some_and(|endpoint| self.router.picker.affinity.endpoint() == Some(endpoint))
     }
 

@@ -80,7 +80,7 @@ impl Buffer {
         })
     }
 
-    pub(super) fn mark_gap(&self) {
+    pub(super) fn mark_changed_before_start(&self) {
         self.update_and_wake(|queue| queue.gap = true);
     }
 
@@ -99,7 +99,7 @@ impl Buffer {
         }
     }
 
-    pub(super) fn connected(&self, connected: bool) {
+    pub(super) fn set_connected(&self, connected: bool) {
         self.update_and_wake(|queue| queue.connected = Some(connected).filter(|new| Some(*new) != queue.reported));
     }
 

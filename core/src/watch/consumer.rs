@@ -114,7 +114,7 @@ impl Watch {
 
     /// For a consumer whose state other threads read. That state is current only after the consumer has called
     /// [`Staleness::snapshot_applied`].
-    pub(crate) fn with_deferred_apply(mut self) -> Self {
+    pub(crate) fn stale_until_snapshot_applied(mut self) -> Self {
         self.defers_apply = true;
         self
     }
@@ -228,7 +228,7 @@ impl Watch {
                     let kv_client = watches.0.kv_client.clone().with_op(RESYNC);
                     let reading = kv_client.for_each_page(range, |page| kvs.extend(page));
                     let requested_at = SuspendAwareInstant::now();
-                    let read = watches.0.tasks.request_limit(is_initial_read).run(reading).await?;
+                    let read = watches.0.tasks.background_concurrency_limit(is_initial_read).run(reading).await?;
                     let feed = connected.map(|connected| {
                         // Set before subscribing, because the new stream may report a lost connection at once.
                         target.staleness.connected();

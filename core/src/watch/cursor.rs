@@ -47,7 +47,7 @@ pub(super) enum Step {
     /// The next events are not available any more. Read a snapshot and start a new watch.
     Invalidated(ResyncCause),
     /// The server ended this watch for another reason: resume it.
-    Resume,
+    CanceledByServer,
 }
 
 #[derive(Clone, Debug)]
@@ -122,7 +122,11 @@ impl Cursor {
 
     pub(super) fn step(&mut self, message: Message) -> Step {
         if message.canceled {
-            return if message.compact_revision > 0 { Step::Invalidated(ResyncCause::Compacted) } else { Step::Resume };
+            return if message.compact_revision > 0 {
+                Step::Invalidated(ResyncCause::Compacted)
+            } else {
+                Step::CanceledByServer
+            };
         }
         if self.cluster != 0 && message.cluster != 0 && self.cluster != message.cluster {
             return Step::Invalidated(ResyncCause::OtherCluster);

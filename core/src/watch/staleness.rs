@@ -33,7 +33,7 @@ impl Staleness {
     }
 
     /// As [`Staleness::age`], without the age of a state from the cache file. None while the state is current.
-    pub(crate) fn stale_for(&self) -> Option<Duration> {
+    pub(crate) fn age_excluding_cache(&self) -> Option<Duration> {
         let state = locked(&self.0);
         (!state.is_current()).then(|| state.since.elapsed())
     }

@@ -168,13 +168,13 @@ impl Task {
         let mut ids = WatchIds::default();
         ids.sent(first.id());
         let (first_start_revision, first) = (first.start_revision(), first.request());
-        let Ok(opened) = deadline.limit(self.transport.watch(first)).await else {
+        let Ok(opened) = deadline.run_within(self.transport.watch(first)).await else {
             self.check_unanswered(&mut requests, &mut ids, false).await?;
             return Err(failed("no answer to a new watch stream"));
         };
         let WatchStream { requests: sender, mut responses, placement } = opened?;
         self.misplaced_streams =
-            if placement.is_at_stream_endpoint() { 0 } else { self.misplaced_streams.saturating_add(1) };
+            if placement.is_at_preferred_endpoint() { 0 } else { self.misplaced_streams.saturating_add(1) };
         let mut moved = pin!(placement.wait_until_should_move(self.misplaced_streams));
         *heartbeat = Heartbeat::new(SuspendAwareInstant::now());
         heartbeat.creation_sent(first_start_revision);
@@ -249,7 +249,7 @@ impl Task {
                     if self.watches.is_empty() || responses.is_receiving() {
                         heartbeat.record_activity(now);
                     }
-                    match heartbeat.tick(ids.server(), now) {
+                    match heartbeat.tick(ids.server_state(), now) {
                         Action::Wait | Action::Check(CheckKind::PendingCreation) => {}
                         // If the queue is full, the connection takes nothing, and no response will come.
                         Action::Check(CheckKind::Progress) => sender.try_send(WatchRequest::progress()).unwrap_or_default(),

@@ -80,14 +80,14 @@ impl Subscription {
             }
             Step::ChangedBeforeStart => {
                 self.set_connected(true);
-                self.buffer.mark_gap();
+                self.buffer.mark_changed_before_start();
                 Progress::Continues
             }
             Step::Invalidated(why) => {
                 self.invalidated(why);
                 Progress::NeedsSnapshot
             }
-            Step::Resume => {
+            Step::CanceledByServer => {
                 self.refused(&reason);
                 Progress::Refused
             }
@@ -106,7 +106,7 @@ impl Subscription {
         self.buffer.set_disconnected_since((!connected).then(SuspendAwareInstant::now));
         if self.connected.unwrap_or(false) != connected {
             self.connected = Some(connected);
-            self.buffer.connected(connected);
+            self.buffer.set_connected(connected);
         }
     }
 
@@ -128,7 +128,7 @@ impl Subscription {
     /// is not connected, also if it never was.
     pub(super) fn give_up(self) {
         if self.connected != Some(false) {
-            self.buffer.connected(false);
+            self.buffer.set_connected(false);
         }
         self.invalidated(ResyncCause::Unanswered);
     }

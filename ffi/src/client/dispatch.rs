@@ -56,6 +56,6 @@ pub extern "C" fn gocore_etcd_client_dispatch(
 pub extern "C" fn gocore_etcd_client_dispatch_fd(client: *const gocore_etcd_client) -> i32 {
     getter(client, -1, |client| match Handle::shared(client).get_ignoring_fork().executor {
         CallbackExecutor::Dispatch(ref queue) => queue.fd(),
-        CallbackExecutor::Threads | CallbackExecutor::Own(_) => -1,
+        CallbackExecutor::Threads | CallbackExecutor::Dedicated(_) => -1,
     })
 }

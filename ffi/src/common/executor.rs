@@ -32,7 +32,7 @@ pub(crate) enum CallbackExecutor {
     /// On threads of the application, when it asks the library to run the queued callbacks.
     Dispatch(Arc<Queue>),
     /// On a separate thread for one subscription.
-    Own(DedicatedThread),
+    Dedicated(DedicatedThread),
 }
 
 impl CallbackExecutor {
@@ -41,7 +41,7 @@ impl CallbackExecutor {
         match self {
             CallbackExecutor::Threads => pool::push(job),
             CallbackExecutor::Dispatch(queue) => queue.push(job),
-            CallbackExecutor::Own(thread) => thread.push(job),
+            CallbackExecutor::Dedicated(thread) => thread.push(job),
         }
     }
 
@@ -51,7 +51,7 @@ impl CallbackExecutor {
         match self {
             CallbackExecutor::Threads => pool::push_urgent(job),
             CallbackExecutor::Dispatch(queue) => queue.push_urgent(job),
-            CallbackExecutor::Own(thread) => thread.push(job),
+            CallbackExecutor::Dedicated(thread) => thread.push(job),
         }
     }
 
@@ -60,17 +60,17 @@ impl CallbackExecutor {
     pub(crate) fn push_next(&self, job: Job) {
         match self {
             CallbackExecutor::Threads => pool::push_next(job),
-            CallbackExecutor::Dispatch(_) | CallbackExecutor::Own(_) => self.push(job),
+            CallbackExecutor::Dispatch(_) | CallbackExecutor::Dedicated(_) => self.push(job),
         }
     }
 
     /// Whether this thread may wait for a callback of this executor. A callback may not, because it could wait for
     /// itself, or for a callback that waits for it. The work function of `gocore_etcd_election_run` may: it can last
     /// for hours, and the callback may use its local variables. But it may not wait for another work function.
-    fn may_be_waited_for(&self) -> bool {
+    fn current_thread_may_wait(&self) -> bool {
         match CONTEXT.get() {
             CallbackContext::Nothing => true,
-            CallbackContext::Work => !matches!(self, CallbackExecutor::Own(_)),
+            CallbackContext::Work => !matches!(self, CallbackExecutor::Dedicated(_)),
             CallbackContext::Callback => false,
         }
     }

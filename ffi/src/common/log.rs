@@ -81,7 +81,7 @@ pub extern "C" fn gocore_etcd_log_subscribe(
             LogHandler { callback, user, log: log.clone(), _reservation: reservation },
         );
         out.give(subscriber.clone().into());
-        log.listen(move || subscriber.wake());
+        log.listen(move || subscriber.schedule_call());
         Ok(OK)
     })
 }

@@ -26,5 +26,12 @@ pub(crate) fn async_call<T>(
         return Err(new_error(ErrorKind::Closed, op, "the client is closed"));
     }
     let wait = (Timeout::Never, CancelToken::new());
-    Ok(AsyncCall { owner: client, wait, key: String::new(), writes: false, work, convert: |value, _| value })
+    Ok(AsyncCall {
+        owner: client,
+        timeout_and_cancel: wait,
+        key: String::new(),
+        writes: false,
+        work,
+        convert: |value, _| value,
+    })
 }

@@ -64,7 +64,7 @@ impl<T: Send + 'static, W: Future<Output = Result<T>> + Send + 'static> Call<W> 
         let Self { background: owner, key, work } = self;
         AsyncCall {
             owner,
-            wait: (Timeout::Never, CancelToken::new()),
+            timeout_and_cancel: (Timeout::Never, CancelToken::new()),
             key,
             writes,
             work,

@@ -246,10 +246,10 @@ pub extern "C" fn gocore_etcd_config_draft_set(draft: *mut gocore_etcd_config_dr
 }
 
 /// A gocore_etcd_config_update_callback that is not NULL.
-type Change = extern "C" fn(*mut c_void, *const c_char, *mut gocore_etcd_config_draft);
+type ChangeFunction = extern "C" fn(*mut c_void, *const c_char, *mut gocore_etcd_config_draft);
 
 /// Lets the application change a configuration. None if it has set nothing.
-fn run_update_callback(change: Change, user_data: *mut c_void, json: &CStr) -> Option<Result<Document>> {
+fn run_update_callback(change: ChangeFunction, user_data: *mut c_void, json: &CStr) -> Option<Result<Document>> {
     let mut draft = gocore_etcd_config_draft { document: None, keeps_number_spelling: false };
     allow_signals(|| change(user_data, json.as_ptr(), &mut draft));
     draft.document

@@ -220,5 +220,7 @@ fn report(
     instance: *const gocore_etcd_instance,
     report: fn(&ServiceView, &Descriptor),
 ) {
-    getter(instance, (), |instance| service_view::read(view, (), |view| report(view, &instance.without_metadata())));
+    getter(instance, (), |instance| {
+        service_view::read_view_or(view, (), |view| report(view, &instance.without_metadata()))
+    });
 }

@@ -108,7 +108,7 @@ pub extern "C" fn gocore_etcd_discovery_view_with(
 }
 
 /// Reads from the view. Returns `zero` for NULL and in a forked child.
-pub(crate) fn read<R: Copy>(
+pub(crate) fn read_view_or<R: Copy>(
     view: *const gocore_etcd_service_view,
     zero: R,
     select: impl FnOnce(&ServiceView) -> R,
@@ -126,7 +126,7 @@ pub(crate) fn read<R: Copy>(
 pub extern "C" fn gocore_etcd_service_view_instances(
     view: *const gocore_etcd_service_view,
 ) -> *mut gocore_etcd_instance_listing {
-    read(view, ptr::null_mut(), |view| out::into_raw(view.instances().into()))
+    read_view_or(view, ptr::null_mut(), |view| out::into_raw(view.instances().into()))
 }
 
 /// Returns the instances in turn (round robin). NULL if there are none. All threads share the turn. It starts at a
@@ -147,7 +147,7 @@ pub extern "C" fn gocore_etcd_service_view_pick(view: *const gocore_etcd_service
 /// Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_service_view_revision(view: *const gocore_etcd_service_view) -> i64 {
-    read(view, 0, ServiceView::revision)
+    read_view_or(view, 0, ServiceView::revision)
 }
 
 /// For how many milliseconds changes may have been missing from the view. It is 0 while changes arrive as they happen.
@@ -158,7 +158,7 @@ pub extern "C" fn gocore_etcd_service_view_revision(view: *const gocore_etcd_ser
 /// Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_service_view_age(view: *const gocore_etcd_service_view) -> i64 {
-    read(view, 0, |view| ceil_milliseconds(view.age()))
+    read_view_or(view, 0, |view| ceil_milliseconds(view.age()))
 }
 
 /// Whether etcd has no instance of the service any more, and the view shows the last ones, as `keep_last_ms` of its
@@ -168,7 +168,7 @@ pub extern "C" fn gocore_etcd_service_view_age(view: *const gocore_etcd_service_
 /// child. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_service_view_keeps_last(view: *const gocore_etcd_service_view) -> bool {
-    read(view, false, ServiceView::keeps_last)
+    read_view_or(view, false, ServiceView::keeps_last)
 }
 
 /// Waits until the instances were read and there are at least `min_instances` of them. With 0 it returns after the

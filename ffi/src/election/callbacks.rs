@@ -78,7 +78,7 @@ pub extern "C" fn gocore_etcd_election_campaign_async(
         let work = candidate.campaign(op, &client)?;
         Ok(AsyncCall {
             owner: client,
-            wait,
+            timeout_and_cancel: wait,
             key: candidate.key,
             writes: false,
             work,

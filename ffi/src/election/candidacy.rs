@@ -128,7 +128,7 @@ pub extern "C" fn gocore_etcd_election_candidacy(
             callback(user_data, state_code(state), place(state), token(state), problem);
         };
         subscribe(op, &client, states, user, call, |subscriber| {
-            subscriber.make_urgent();
+            subscriber.prioritize_callbacks();
             let shared = CandidacyShared { key: full_key, candidacy: started, client: client.clone(), subscriber };
             out.give(gocore_etcd_candidacy { shared: ForkGuarded::new(Arc::new(shared)), key });
         })?;

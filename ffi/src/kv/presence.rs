@@ -150,6 +150,9 @@ pub extern "C" fn gocore_etcd_kv_wait_for_async(
     ffi_call_async("kv.wait_for_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let work = wait_for(op, &client, (key, key_len), timeout_ms)?;
-        Ok(AsyncCall { wait: (Timeout::Never, cancel_token(op, cancel)?), ..async_call(op, client, work)? })
+        Ok(AsyncCall {
+            timeout_and_cancel: (Timeout::Never, cancel_token(op, cancel)?),
+            ..async_call(op, client, work)?
+        })
     })
 }

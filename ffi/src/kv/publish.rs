@@ -131,6 +131,6 @@ pub extern "C" fn gocore_etcd_kv_publish_async(
         let client = handle(op, "client", client)?;
         let work = publish(op, &client, (key, key_len), (value, value_len), options, timeout_ms)?;
         let (wait, convert) = ((Timeout::Never, CancelToken::new()), gocore_etcd_publication::new);
-        Ok(AsyncCall { owner: client, wait, key: String::new(), writes: false, work, convert })
+        Ok(AsyncCall { owner: client, timeout_and_cancel: wait, key: String::new(), writes: false, work, convert })
     })
 }

@@ -55,7 +55,14 @@ pub extern "C" fn gocore_etcd_lease_grant_async(
         if client.closing.is_cancelled() {
             return Err(new_error(ErrorKind::Closed, op, "the client is closed"));
         }
-        Ok(AsyncCall { owner: client, wait, key: String::new(), writes: false, work, convert: gocore_etcd_lease::new })
+        Ok(AsyncCall {
+            owner: client,
+            timeout_and_cancel: wait,
+            key: String::new(),
+            writes: false,
+            work,
+            convert: gocore_etcd_lease::new,
+        })
     })
 }
 

@@ -55,7 +55,14 @@ pub extern "C" fn gocore_etcd_lock_acquire_async(
         let request = LockRequest::read(op, key, options)?;
         let wait = (parse_timeout(op, timeout_ms)?, cancel_token(op, cancel)?);
         let work = request.acquire(op, &client)?;
-        Ok(AsyncCall { owner: client, wait, key: request.key, writes: false, work, convert: gocore_etcd_lock::new })
+        Ok(AsyncCall {
+            owner: client,
+            timeout_and_cancel: wait,
+            key: request.key,
+            writes: false,
+            work,
+            convert: gocore_etcd_lock::new,
+        })
     })
 }
 

@@ -105,7 +105,7 @@ pub extern "C" fn gocore_etcd_contenders_list_async(
         let (name, wait) = (string(op, "name", name)?, (parse_timeout(op, timeout_ms)?, CancelToken::new()));
         let work = checked_contenders(&client.client, name)?;
         let convert = |contenders, _| gocore_etcd_contender_listing::from(contenders);
-        Ok(AsyncCall { owner: client, wait, key: name.to_owned(), writes: false, work, convert })
+        Ok(AsyncCall { owner: client, timeout_and_cancel: wait, key: name.to_owned(), writes: false, work, convert })
     })
 }
 

@@ -182,7 +182,7 @@ pub extern "C" fn gocore_etcd_job_once_async(
         let (name, wait) = (string(op, "name", name)?, (parse_timeout(op, timeout_ms)?, CancelToken::new()));
         let work = checked_once(&client.client, name, read_options(op, options)?)?;
         let convert = |run: Option<Run>, client| run.map(|run| gocore_etcd_run::new(run, client));
-        Ok(AsyncCall { owner: client, wait, key: name.to_owned(), writes: true, work, convert })
+        Ok(AsyncCall { owner: client, timeout_and_cancel: wait, key: name.to_owned(), writes: true, work, convert })
     })
 }
 

@@ -25,11 +25,11 @@ class Publication(PublicationBase, Releasable):
 
     async def pause(self, *, timeout: Timeout = DEFAULT) -> None:
         """Delete the key until :meth:`resume`, as :meth:`gocore_etcd.Publication.pause`."""
-        await run_async(self._pause(timeout, is_paused=True))
+        await run_async(self._set_paused(timeout, is_paused=True))
 
     async def resume(self, *, timeout: Timeout = DEFAULT) -> None:
         """Write the key again, as :meth:`gocore_etcd.Publication.resume`."""
-        await run_async(self._pause(timeout, is_paused=False))
+        await run_async(self._set_paused(timeout, is_paused=False))
 
     async def unpublish(self, *, timeout: Timeout = DEFAULT) -> None:
         """Remove the key, as :meth:`gocore_etcd.Publication.unpublish`."""

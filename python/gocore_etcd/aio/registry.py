@@ -42,11 +42,11 @@ class Registration(calls.RegistrationBase, Releasable):
 
         If cancelled, this continues in the background.
         """
-        await run_async(self._pause(timeout, is_paused=True))
+        await run_async(self._set_paused(timeout, is_paused=True))
 
     async def resume(self, *, timeout: Timeout = DEFAULT) -> None:
         """Put the instance back, as :meth:`gocore_etcd.Registration.resume`. A cancellation does not stop it."""
-        await run_async(self._pause(timeout, is_paused=False))
+        await run_async(self._set_paused(timeout, is_paused=False))
 
     async def deregister(self, *, timeout: Timeout = DEFAULT) -> None:
         """Deregister it, as :meth:`gocore_etcd.Registration.deregister`. A cancellation does not stop it."""

@@ -6,7 +6,7 @@ import time
 from typing import TYPE_CHECKING, Any, Self, TypeAlias
 
 from ._lock_owner import lease_of_owner, to_base64
-from ._member import START_TIMEOUT, Member, RefusedError, find
+from ._member import START_TIMEOUT, Member, RequestFailedError, find
 
 if TYPE_CHECKING:
     from types import TracebackType
@@ -112,7 +112,7 @@ class Etcd:
             revision = int(self._request("/v3/kv/range", **ALL_KEYS, limit="1")["header"]["revision"])
         try:
             self._request("/v3/kv/compaction", revision=str(revision), physical=True)
-        except RefusedError as error:
+        except RequestFailedError as error:
             if "has been compacted" not in str(error):
                 raise
 
@@ -133,7 +133,7 @@ class Etcd:
         number = lease if isinstance(lease, int) else self._lease_of(lease)
         try:
             self._request("/v3/lease/revoke", ID=str(number))
-        except RefusedError as error:
+        except RequestFailedError as error:
             if "lease not found" in str(error):
                 raise LookupError(f"there is no lease {number} in etcd") from None
             raise
@@ -160,7 +160,7 @@ class Etcd:
         self.start()
         try:
             self._request("/v3/kv/deleterange", **ALL_KEYS)
-        except RefusedError:  # for example because a test has enabled authentication
+        except RequestFailedError:  # for example because a test has enabled authentication
             for member in self._members.values():
                 member.wipe()
             self.start()
@@ -189,7 +189,7 @@ class Etcd:
             try:
                 # A follower would forward the request to a leader that was just stopped.
                 return self._members[self.leader()].request("POST", path, body)
-            except RefusedError as error:
+            except RequestFailedError as error:
                 if time.monotonic() > end or not any(message in str(error) for message in _ELECTION_ERRORS):
                     raise
 

@@ -29,7 +29,7 @@ ETCD_NOT_FOUND_MESSAGE = (
 )
 
 
-class RefusedError(RuntimeError):
+class RequestFailedError(RuntimeError):
     """Etcd has refused a request, or has not answered it."""
 
 
@@ -127,7 +127,7 @@ class Member:
         """Wait until it answers and the cluster has a leader."""
         end = time.monotonic() + START_TIMEOUT
         while True:
-            with contextlib.suppress(RefusedError):
+            with contextlib.suppress(RequestFailedError):
                 self.request("GET", "/health")
                 return
             if not self.is_running():
@@ -177,9 +177,9 @@ class Member:
                 response = connection.getresponse()
                 answer = json.loads(response.read())
             except (OSError, http.client.HTTPException, ValueError) as error:
-                raise RefusedError(f"etcd at {self.endpoint} does not answer: {error!r}") from error
+                raise RequestFailedError(f"etcd at {self.endpoint} does not answer: {error!r}") from error
         if response.status != http.HTTPStatus.OK:
-            raise RefusedError(f"etcd has refused {path}: {answer.get('message', answer)}")
+            raise RequestFailedError(f"etcd has refused {path}: {answer.get('message', answer)}")
         return answer
 
     def _send_command(self, command: bytes) -> None:

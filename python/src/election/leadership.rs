@@ -45,7 +45,7 @@ pub(crate) fn leadership_proclaim(
     let op = "election.proclaim";
     let proclaim = |leadership: Arc<CoreLeadership>| async move { leadership.proclaim(&identity).await };
     let call = Call::write(op, timeout_ns);
-    catch_errors(py, op, || leadership.0.prepare(call, proclaim, |py, ()| Ok(py.None())))
+    catch_errors(py, op, || leadership.0.start_operation(call, proclaim, |py, ()| Ok(py.None())))
 }
 
 /// Starts reading who leads this election; the result is that of `election_leader`.
@@ -58,7 +58,7 @@ pub(crate) fn leadership_leader(
     let op = "election.leader";
     let read = |leadership: Arc<CoreLeadership>| async move { leadership.leader().await };
     let call = Call::read(op, timeout_ns);
-    catch_errors(py, op, || leadership.0.prepare(call, read, leader_to_py))
+    catch_errors(py, op, || leadership.0.start_operation(call, read, leader_to_py))
 }
 
 /// Starts observing this election. It yields values like the result of `election_leader`.

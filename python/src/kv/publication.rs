@@ -30,7 +30,7 @@ registration_and_publication_methods! { Publication, "publication", start_public
     fn update(&self, py: Python<'_>, timeout_ns: Option<i64>, value: &[u8]) -> PyResult<Operation> {
         let (call, value) = (Call::write("publication.update", timeout_ns), value.to_vec());
         let update = |publication: Arc<CorePublication>| async move { publication.update(value).await };
-        catch_errors(py, call.op, || self.0.prepare(call, update, |py, ()| Ok(py.None())))
+        catch_errors(py, call.op, || self.0.start_operation(call, update, |py, ()| Ok(py.None())))
     }
 } }
 

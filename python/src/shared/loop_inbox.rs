@@ -64,7 +64,7 @@ impl SharedInbox {
     }
 
     /// Makes `read_end` unreadable, unless something has arrived since.
-    fn clear_if_empty(&self) {
+    fn clear_fd_if_empty(&self) {
         let mut state = self.state();
         if state.is_signalled && state.answers.is_empty() && state.postponed.is_empty() {
             self.clear_signal(&mut state);
@@ -139,7 +139,7 @@ impl Inbox {
     }
 
     /// Starts the postponed work and inserts all answers that have arrived at the front of `into`, the oldest last,
-    /// each with its waiter's number. Never blocks. The file descriptor stays readable until `clear_if_empty` is
+    /// each with its waiter's number. Never blocks. The file descriptor stays readable until `clear_fd_if_empty` is
     /// called.
     ///
     /// The answers go into a list because a return value is lost if a signal interrupts the caller before it has stored
@@ -150,9 +150,9 @@ impl Inbox {
     }
 
     /// Makes the file descriptor unreadable, unless something has arrived since `take`.
-    fn clear_if_empty(&self, py: Python<'_>) -> PyResult<()> {
-        self.with_shared(py, "inbox.clear_if_empty", |shared| {
-            shared.clear_if_empty();
+    fn clear_fd_if_empty(&self, py: Python<'_>) -> PyResult<()> {
+        self.with_shared(py, "inbox.clear_fd_if_empty", |shared| {
+            shared.clear_fd_if_empty();
             Ok(())
         })
     }

@@ -284,6 +284,18 @@ class EnvironmentFirst(HostSettings):
         return env_settings, init_settings
 
 
+def test_aliased_and_nested_variables_win_if_the_class_prefers_them(make_manager, config_dir, monkeypatch):
+    class App(EnvironmentFirst, env_nested_delimiter="__"):
+        url: str = pydantic.Field("", validation_alias="DATABASE_URL")
+        database: Database = Database()
+
+    monkeypatch.setenv("DATABASE_URL", "variable")
+    monkeypatch.setenv("APP_DATABASE__HOST", "variable")
+    config_dir.write("{port: 81, url: stored, database: {host: stored}}")
+    settings = make_manager(App()).read()
+    assert (settings.port, settings.url, settings.database.host) == (81, "variable", "variable")
+
+
 def test_items_from_the_environment_are_not_stored_if_the_class_prefers_them(make_manager, config_dir, monkeypatch):
     monkeypatch.setenv("APP_HOSTS", '["hush"]')
     config_dir.write("hosts: [stored]")

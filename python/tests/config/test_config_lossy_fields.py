@@ -117,3 +117,30 @@ def test_a_required_field_with_a_serializer_is_read(make_manager, config_dir):
     config_dir.write("{size: 1KiB, hosts: [a], url: 'postgres://h/d'}")
     settings = make_manager(Model).read()
     assert (settings.size, settings.hosts.root, str(settings.url)) == (1024, ["a"], "postgres://h/d")
+
+
+class Store(pydantic.BaseModel):
+    name: str = ""
+    token: str = pydantic.Field("", exclude=True)
+
+
+class Bucket(Store):
+    region: str = ""
+
+
+class Storage(pydantic.BaseModel):
+    store: Store = Store()
+
+
+def test_the_fields_of_a_subclass_in_place_of_a_section_are_named(make_manager, caplog):
+    make_manager(Storage(store=Bucket())).write(Storage(store=Bucket(region="eu")))
+    assert caplog.text.count("store.region: is lost, because its section is read as Store") == 2
+
+
+def test_a_written_excluded_field_that_a_source_sets_is_named(make_manager, config_dir, caplog):
+    config_dir.write("store: {token: stored}")
+    settings = make_manager(Storage())
+    settings.update(lambda storage: Storage(store=storage.store.model_copy(update={"name": "a"})))
+    assert "no effect" not in caplog.text
+    settings.update(lambda _: Storage(store=Store(token=settings.get().store.name)))
+    assert "store.token: the written value has no effect" in caplog.text

@@ -6,7 +6,7 @@ import pytest
 
 from gocore_etcd import Descriptor
 from gocore_etcd._internal.shared import call_async
-from support.helpers import RUN_ALL
+from support.helpers import RUN_SLOW_TESTS
 
 CALLS = {
     "locks": (lambda client: client.lock("k", ttl=60), "unlock"),
@@ -15,7 +15,7 @@ CALLS = {
 }
 """By the directory of its key in etcd: how to acquire a lock, leadership or registration, and its release method."""
 
-CANCEL_MOMENTS = 60 if RUN_ALL else 12
+CANCEL_MOMENTS = 60 if RUN_SLOW_TESTS else 12
 
 
 @pytest.fixture

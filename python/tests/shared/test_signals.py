@@ -11,9 +11,9 @@ import pytest
 
 from gocore_etcd import EtcdError, MalformedError
 from gocore_etcd._internal.shared import threads
-from support.helpers import RUN_ALL
+from support.helpers import RUN_SLOW_TESTS
 
-INTERRUPT_ROUNDS = 30 if RUN_ALL else 12
+INTERRUPT_ROUNDS = 30 if RUN_SLOW_TESTS else 12
 MAX_CTRL_C_LATENCY = 10.0
 """How soon Ctrl-C must be noticed in the best of three attempts, in seconds. The machine may be busy."""
 

@@ -16,7 +16,7 @@ from gocore_etcd import _native
 from gocore_etcd._internal.lock import calls as lock
 from gocore_etcd._internal.shared import call as _call
 from gocore_etcd._internal.shared import dispatch, lock_like, releasable
-from support.helpers import RUN_ALL, interrupt_points
+from support.helpers import RUN_SLOW_TESTS, interrupt_points
 
 WAIT_TIMEOUT = 60
 """How long something immediate may take while the machine is busy with other tests, in seconds."""
@@ -25,7 +25,7 @@ TRACED_FILES = {
 }
 TTL = 30 * 10**9
 """In nanoseconds."""
-HANDOVERS = 1000 if RUN_ALL else 200
+HANDOVERS = 1000 if RUN_SLOW_TESTS else 200
 """How many calls stop waiting in native code at about the time of their answer."""
 
 

@@ -17,13 +17,13 @@ from pathlib import Path
 
 import gocore_etcd
 
-RUN_ALL = "GOCORE_ETCD_ALL" in os.environ
+RUN_SLOW_TESTS = "GOCORE_ETCD_ALL" in os.environ
 """Whether to run the slow tests and cases that are left out by default."""
 
 
 def interrupt_points():
     """Return the numbers of the bytecodes before which a test interrupts a call: by default every third."""
-    return itertools.count(step=1 if RUN_ALL else 3)
+    return itertools.count(step=1 if RUN_SLOW_TESTS else 3)
 
 
 def enable_auth(endpoint, user, password, prefix):

@@ -8,9 +8,9 @@ import threading
 import pytest
 
 from gocore_etcd import Candidacy, Changes, Snapshot
-from support.helpers import RUN_ALL
+from support.helpers import RUN_SLOW_TESTS
 
-INTERRUPTIONS = 300 if RUN_ALL else 50
+INTERRUPTIONS = 300 if RUN_SLOW_TESTS else 50
 
 
 class Interrupted(BaseException):

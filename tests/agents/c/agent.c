@@ -13,7 +13,7 @@ static int emit_acquired(gocore_etcd_lock *lock)
     gocore_etcd_error *err;
     gocore_etcd_subscription *subscription;
     EMIT("{\"event\":\"acquired\",\"key\":\"%s\",\"token\":%lld,\"at_ns\":%lld}", gocore_etcd_lock_key(lock),
-        (long long)gocore_etcd_lock_token(lock), now());
+        (long long)gocore_etcd_lock_token(lock), boottime_ns());
     gocore_etcd_lock_on_lost(lock, on_lost, NULL, NULL, &subscription, &err);
     gocore_etcd_subscription_free(lock_subscription);
     gocore_etcd_lock_free(held_lock);
@@ -68,7 +68,7 @@ static int unlock(void)
     gocore_etcd_lock_free(lock);
     if (err != NULL)
         return emit_failure("unlock", err);
-    EMIT("{\"event\":\"unlocked\",\"at_ns\":%lld}", now());
+    EMIT("{\"event\":\"unlocked\",\"at_ns\":%lld}", boottime_ns());
     return 0;
 }
 
@@ -117,7 +117,7 @@ static void execute(const char *command, const char *line)
         lock(key, number_field(line, "ttl_ms"), number_field(line, "shared"));
     } else if (strcmp(command, "is_held") == 0) {
         EMIT("{\"event\":\"held\",\"held\":%s,\"at_ns\":%lld}",
-             gocore_etcd_lock_is_held(held_lock) ? "true" : "false", now());
+             gocore_etcd_lock_is_held(held_lock) ? "true" : "false", boottime_ns());
     } else if (strcmp(command, "put") == 0) {
         string_field(line, "value", value, sizeof value);
         put(key, value);

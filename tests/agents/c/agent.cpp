@@ -22,13 +22,13 @@ public:
             emit(R"({"event":"waiting","key":)", json_quoted(key.c_str()), "}");
             emit_acquired(client_.lock(key, options));
         } else if (command == "is_held") {
-            emit(R"({"event":"held","held":)", lock_.is_held() ? "true" : "false", R"(,"at_ns":)", now(), "}");
+            emit(R"({"event":"held","held":)", lock_.is_held() ? "true" : "false", R"(,"at_ns":)", boottime_ns(), "}");
         } else if (command == "put") {
             put(key, string_field(line, "value"));
         } else if (command == "unlock") {
             if (lock_.get() != nullptr)
                 std::exchange(lock_, etcd::Lock()).unlock();
-            emit(R"({"event":"unlocked","at_ns":)", now(), "}");
+            emit(R"({"event":"unlocked","at_ns":)", boottime_ns(), "}");
         } else if (command == "count") {
             const auto turns = number_field(line.c_str(), "turns");
             for (long long n = 0; n < turns; ++n)
@@ -67,8 +67,8 @@ private:
 
     void emit_acquired(etcd::Lock lock)
     {
-        emit(R"({"event":"acquired","key":")", lock.key(), R"(","token":)", lock.token(), R"(,"at_ns":)", now(), "}");
-        loss_subscription_ = lock.on_lost([] { emit(R"({"event":"lost","at_ns":)", now(), "}"); });
+        emit(R"({"event":"acquired","key":")", lock.key(), R"(","token":)", lock.token(), R"(,"at_ns":)", boottime_ns(), "}");
+        loss_subscription_ = lock.on_lost([] { emit(R"({"event":"lost","at_ns":)", boottime_ns(), "}"); });
         lock_ = std::move(lock);
     }
 

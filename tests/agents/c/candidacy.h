@@ -82,7 +82,7 @@ struct candidate {
 static inline void lead(const struct candidate *candidate, gocore_etcd_leadership *leadership)
 {
     struct async_call writing, proclaiming;
-    long long token = gocore_etcd_leadership_token(leadership), from = now(), until = from;
+    long long token = gocore_etcd_leadership_token(leadership), from = boottime_ns(), until = from;
     struct timespec pause = {0, 1000000};
     int turn, turns_since_loss = 0;
 
@@ -97,7 +97,7 @@ static inline void lead(const struct candidate *candidate, gocore_etcd_leadershi
          token,
          from);
     for (turn = 0; turns_since_loss < 100; turn++) {
-        long long moment = now();
+        long long moment = boottime_ns();
         if (turns_since_loss == 0 && gocore_etcd_leadership_is_leader(leadership))
             until = moment;
         else

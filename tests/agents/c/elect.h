@@ -15,7 +15,7 @@ static inline void emit_leading(gocore_etcd_leadership *leadership, const char *
     EMIT("{\"event\":\"leading\",\"key\":\"%s\",\"identity\":%s,\"token\":%lld,\"at_ns\":%lld}",
         gocore_etcd_leadership_key(leadership), json_quoted(identity),
         (long long)gocore_etcd_leadership_token(leadership),
-        now());
+        boottime_ns());
     gocore_etcd_subscription_free(leadership_subscription);
     gocore_etcd_leadership_free(own_leadership);
     own_leadership = leadership;
@@ -27,11 +27,11 @@ static inline void emit_leading(gocore_etcd_leadership *leadership, const char *
 static inline void emit_leader(const gocore_etcd_leader *leader)
 {
     if (leader == NULL)
-        EMIT("{\"event\":\"observed\",\"identity\":null,\"token\":null,\"revision\":null,\"at_ns\":%lld}", now());
+        EMIT("{\"event\":\"observed\",\"identity\":null,\"token\":null,\"revision\":null,\"at_ns\":%lld}", boottime_ns());
     else
         EMIT("{\"event\":\"observed\",\"identity\":%s,\"token\":%lld,\"revision\":%lld,\"at_ns\":%lld}",
             json_quoted(gocore_etcd_leader_identity(leader, NULL)), (long long)gocore_etcd_leader_token(leader),
-            (long long)gocore_etcd_leader_revision(leader), now());
+            (long long)gocore_etcd_leader_revision(leader), boottime_ns());
 }
 
 static inline void on_leader(void *user_data, const gocore_etcd_leader *leader, const gocore_etcd_error *problem)
@@ -65,7 +65,7 @@ static inline int execute_election_command(const char *command, const char *key,
             emit_leading(won, identity);
     } else if (strcmp(command, "is_leader") == 0) {
         EMIT("{\"event\":\"leads\",\"leads\":%s,\"at_ns\":%lld}",
-            gocore_etcd_leadership_is_leader(own_leadership) ? "true" : "false", now());
+            gocore_etcd_leadership_is_leader(own_leadership) ? "true" : "false", boottime_ns());
     } else if (strcmp(command, "lead_put") == 0) {
         int64_t revision;
         string_field(line, "value", text, sizeof text);
@@ -75,12 +75,12 @@ static inline int execute_election_command(const char *command, const char *key,
         if (own_leadership == NULL)
             emit_no_leadership(command);
         else if (gocore_etcd_leadership_proclaim(own_leadership, identity, 0, &err) == GOCORE_ETCD_STATUS_OK)
-            EMIT("{\"event\":\"proclaimed\",\"at_ns\":%lld}", now());
+            EMIT("{\"event\":\"proclaimed\",\"at_ns\":%lld}", boottime_ns());
     } else if (strcmp(command, "resign") == 0) {
         if (own_leadership == NULL)
             emit_no_leadership(command);
         else if (gocore_etcd_leadership_resign(own_leadership, 0, &err) == GOCORE_ETCD_STATUS_OK)
-            EMIT("{\"event\":\"resigned\",\"at_ns\":%lld}", now());
+            EMIT("{\"event\":\"resigned\",\"at_ns\":%lld}", boottime_ns());
     } else if (strcmp(command, "observe") == 0) {
         gocore_etcd_subscription_free(observation);
         gocore_etcd_election_observe(client, key, on_leader, NULL, NULL, &observation, &err);

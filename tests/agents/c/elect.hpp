@@ -22,7 +22,7 @@ public:
             emit(R"({"event":"campaigning","key":)", json_string(key), "}");
             emit_leading(client_.campaign(key, identity, options));
         } else if (what == "is_leader") {
-            emit(R"({"event":"leads","leads":)", leadership_.is_leader() ? "true" : "false", R"(,"at_ns":)", now(), "}");
+            emit(R"({"event":"leads","leads":)", leadership_.is_leader() ? "true" : "false", R"(,"at_ns":)", boottime_ns(), "}");
         } else if (what == "lead_put") {
             // Leadership::put would refuse locally after a loss. Here etcd must decide.
             const auto txn = etcd::Txn().guarded_by(leadership_).then(etcd::Op::put(key, string_field(line, "value")));
@@ -31,10 +31,10 @@ public:
             emit(R"({"event":"failed","do":")", what, R"(","kind":"Unknown","message":"no leadership"})");
         } else if (what == "proclaim") {
             leadership_.proclaim(identity);
-            emit(R"({"event":"proclaimed","at_ns":)", now(), "}");
+            emit(R"({"event":"proclaimed","at_ns":)", boottime_ns(), "}");
         } else if (what == "resign") {
             leadership_.resign();
-            emit(R"({"event":"resigned","at_ns":)", now(), "}");
+            emit(R"({"event":"resigned","at_ns":)", boottime_ns(), "}");
         } else if (what == "observe") {
             observation_ = client_.observe(key, [](const std::optional<etcd::Leader> &leader, const etcd::Error &problem) {
                 if (problem)
@@ -54,8 +54,8 @@ private:
     void emit_leading(etcd::Leadership leadership)
     {
         emit(R"({"event":"leading","key":")", leadership.key(), R"(","identity":)", json_string(leadership.identity()),
-            R"(,"token":)", leadership.token(), R"(,"at_ns":)", now(), "}");
-        lost_ = leadership.on_lost([] { emit(R"({"event":"lost","at_ns":)", now(), "}"); });
+            R"(,"token":)", leadership.token(), R"(,"at_ns":)", boottime_ns(), "}");
+        lost_ = leadership.on_lost([] { emit(R"({"event":"lost","at_ns":)", boottime_ns(), "}"); });
         leadership_ = std::move(leadership);
     }
 
@@ -63,9 +63,9 @@ private:
     {
         if (leader)
             emit(R"({"event":"observed","identity":)", json_string(leader->identity()), R"(,"token":)", leader->token(),
-                R"(,"revision":)", leader->revision(), R"(,"at_ns":)", now(), "}");
+                R"(,"revision":)", leader->revision(), R"(,"at_ns":)", boottime_ns(), "}");
         else
-            emit(R"({"event":"observed","identity":null,"token":null,"revision":null,"at_ns":)", now(), "}");
+            emit(R"({"event":"observed","identity":null,"token":null,"revision":null,"at_ns":)", boottime_ns(), "}");
     }
 
     /// Leads whenever the candidacy wins, inside the handler, because a slow handler delays only its own subscription.
@@ -95,7 +95,7 @@ private:
     void lead(const etcd::Leadership &leadership, const std::string &identity, const std::string &journal)
     {
         const auto token = leadership.token();
-        const auto from = now();
+        const auto from = boottime_ns();
         auto until = from;
         if (!leadership.is_leader())
             return;
@@ -108,7 +108,7 @@ private:
             return !work.valid() || work.wait_for(std::chrono::seconds(0)) == std::future_status::ready;
         };
         for (int turn = 0, turns_since_loss = 0; turns_since_loss < 100; ++turn) {
-            const auto moment = now();
+            const auto moment = boottime_ns();
             if (turns_since_loss == 0 && leadership.is_leader())
                 until = moment;
             else

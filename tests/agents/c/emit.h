@@ -34,7 +34,7 @@ static inline int emit_failure(const char *what, gocore_etcd_error *err)
 static inline void on_lost(void *user_data)
 {
     (void)user_data;
-    EMIT("{\"event\":\"lost\",\"at_ns\":%lld}", now());
+    EMIT("{\"event\":\"lost\",\"at_ns\":%lld}", boottime_ns());
 }
 
 #endif

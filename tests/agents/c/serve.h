@@ -14,7 +14,7 @@ static inline void on_registration_state(void *user_data, int32_t state)
     static const char *const names[] = {"", "registered", "suspect", "recovering", "conflict", "deregistered"};
     (void)user_data;
     EMIT("{\"event\":\"registration\",\"state\":\"%s\",\"at_ns\":%lld}", state > 0 && state < 6 ? names[state] : "",
-        now());
+        boottime_ns());
 }
 
 /* Writes an instance's metadata in the format of the agents' events, "?key=value", and returns its length. */
@@ -46,7 +46,7 @@ static inline void on_service(void *user_data, const gocore_etcd_service_event *
     EMIT("{\"event\":\"service\",\"type\":\"%s\",\"id\":\"%.*s\",\"address\":\"%.*s\",\"metadata\":%s,\"revision\":%lld,"
         "\"at_ns\":%lld}",
         kinds[kind], (int)id_len, id, (int)address_len, address, json_quoted(metadata),
-        (long long)gocore_etcd_service_event_revision(event), now());
+        (long long)gocore_etcd_service_event_revision(event), boottime_ns());
 }
 
 static inline void register_instance(const char *line, gocore_etcd_error **err)
@@ -76,7 +76,7 @@ static inline void register_instance(const char *line, gocore_etcd_error **err)
     EMIT("{\"event\":\"registered\",\"key\":%s,\"lease\":%lld,\"at_ns\":%lld}",
         json_quoted(gocore_etcd_registration_key(registration)),
         (long long)gocore_etcd_registration_lease_id(registration),
-        now());
+        boottime_ns());
     gocore_etcd_registration_on_state(registration, on_registration_state, NULL, NULL, &registration_states, err);
 }
 
@@ -115,7 +115,7 @@ static inline void pick_instance(const char *name, gocore_etcd_error **err)
         const char *id = gocore_etcd_instance_id(instance, &id_len);
         const char *address = gocore_etcd_instance_address(instance, &address_len);
         EMIT("{\"event\":\"picked\",\"id\":\"%.*s\",\"address\":\"%.*s\",\"at_ns\":%lld}", (int)id_len, id,
-            (int)address_len, address, now());
+            (int)address_len, address, boottime_ns());
     }
     gocore_etcd_instance_free(instance);
     gocore_etcd_service_view_free(view);
@@ -142,7 +142,7 @@ static inline void save_config(const char *line, gocore_etcd_error **err)
     if (gocore_etcd_config_source_open(client, name, NULL, &source, err) != GOCORE_ETCD_STATUS_OK)
         return;
     if (gocore_etcd_config_source_save(source, json, NULL, 0, &revision, err) == GOCORE_ETCD_STATUS_OK)
-        EMIT("{\"event\":\"saved\",\"revision\":%lld,\"at_ns\":%lld}", (long long)revision, now());
+        EMIT("{\"event\":\"saved\",\"revision\":%lld,\"at_ns\":%lld}", (long long)revision, boottime_ns());
     gocore_etcd_config_source_free(source);
 }
 
@@ -161,7 +161,7 @@ static inline void on_settings(void *user_data, const char *old_json, const char
     (void)user_data;
     quote(settings_text(old_json, text, sizeof text), old_text, sizeof old_text);
     quote(settings_text(new_json, text, sizeof text), new_text, sizeof new_text);
-    EMIT("{\"event\":\"changed\",\"old\":%s,\"new\":%s,\"at_ns\":%lld}", old_text, new_text, now());
+    EMIT("{\"event\":\"changed\",\"old\":%s,\"new\":%s,\"at_ns\":%lld}", old_text, new_text, boottime_ns());
 }
 
 static inline void on_settings_error(void *user_data, const gocore_etcd_error *problem)
@@ -169,7 +169,7 @@ static inline void on_settings_error(void *user_data, const gocore_etcd_error *p
     char message[2048];
     (void)user_data;
     EMIT("{\"event\":\"refused\",\"message\":%s,\"at_ns\":%lld}",
-        quote(gocore_etcd_error_message(problem), message, sizeof message), now());
+        quote(gocore_etcd_error_message(problem), message, sizeof message), boottime_ns());
 }
 
 static inline bool is_valid(void *user_data, const char *json, char *why, size_t why_len)
@@ -209,7 +209,7 @@ static inline void configure(const char *line, gocore_etcd_error **err)
         return;
     json = gocore_etcd_config_manager_get(manager);
     EMIT("{\"event\":\"configured\",\"settings\":%s,\"at_ns\":%lld}",
-         json_quoted(settings_text(json, text, sizeof text)), now());
+         json_quoted(settings_text(json, text, sizeof text)), boottime_ns());
     gocore_etcd_string_free(json);
 }
 
@@ -225,10 +225,10 @@ static inline int execute_service_command(const char *command, const char *line)
         string_field(line, "address", text, sizeof text);
         update.address = text;
         if (gocore_etcd_registration_update(registration, &update, 0, &err) == GOCORE_ETCD_STATUS_OK)
-            EMIT("{\"event\":\"updated\",\"at_ns\":%lld}", now());
+            EMIT("{\"event\":\"updated\",\"at_ns\":%lld}", boottime_ns());
     } else if (strcmp(command, "deregister") == 0) {
         if (gocore_etcd_registration_deregister(registration, 0, &err) == GOCORE_ETCD_STATUS_OK)
-            EMIT("{\"event\":\"deregistered\",\"at_ns\":%lld}", now());
+            EMIT("{\"event\":\"deregistered\",\"at_ns\":%lld}", boottime_ns());
     } else if (strcmp(command, "discover") == 0) {
         string_field(line, "name", text, sizeof text);
         discover_instances(text, &err);

@@ -42,19 +42,19 @@ public:
             registration_ = client_.register_service(instance, options);
             emit(R"({"event":"registered","key":)", json_string(registration_.key()), R"(,"lease":)",
                  registration_.lease_id(),
-                R"(,"at_ns":)", now(), "}");
+                R"(,"at_ns":)", boottime_ns(), "}");
             state_subscription_ = registration_.on_state([](etcd::RegistrationState state) {
                 static const char *const names[] = {"", "registered", "suspect", "recovering", "conflict", "deregistered"};
-                emit(R"({"event":"registration","state":")", names[static_cast<int>(state)], R"(","at_ns":)", now(), "}");
+                emit(R"({"event":"registration","state":")", names[static_cast<int>(state)], R"(","at_ns":)", boottime_ns(), "}");
             });
         } else if (what == "update") {
             etcd::DescriptorUpdate update;
             update.address = string_field(line, "address");
             registration_.update(update);
-            emit(R"({"event":"updated","at_ns":)", now(), "}");
+            emit(R"({"event":"updated","at_ns":)", boottime_ns(), "}");
         } else if (what == "deregister") {
             registration_.deregister();
-            emit(R"({"event":"deregistered","at_ns":)", now(), "}");
+            emit(R"({"event":"deregistered","at_ns":)", boottime_ns(), "}");
         } else if (what == "discover") {
             const auto found = client_.discover(string_field(line, "name"));
             std::string instances;
@@ -68,7 +68,7 @@ public:
             if (const auto instance = view.pick())
                 emit(R"({"event":"picked","id":)", json_string(instance->id), R"(,"address":)",
                      json_string(instance->address),
-                    R"(,"at_ns":)", now(), "}");
+                    R"(,"at_ns":)", boottime_ns(), "}");
         } else if (what == "watch_service") {
             const auto name = string_field(line, "name");
             service_subscription_ = client_.watch_service(name, [](const etcd::ServiceEvent &event) {
@@ -77,7 +77,7 @@ public:
                     return emit_failure("watch_service", event.problem);
                 emit(R"({"event":"service","type":")", kinds[static_cast<int>(event.kind)], R"(","id":)",
                     json_string(event.info.id), R"(,"address":)", json_string(event.info.address), R"(,"metadata":)",
-                    json_string(format_metadata(event.info)), R"(,"revision":)", event.revision, R"(,"at_ns":)", now(),
+                    json_string(format_metadata(event.info)), R"(,"revision":)", event.revision, R"(,"at_ns":)", boottime_ns(),
                     "}");
             });
         } else if (what == "configure") {
@@ -90,7 +90,7 @@ public:
                 document += (document.empty() ? "" : ",") + std::string(R"("port":)") +
                             std::to_string(number_field(line.c_str(), "port"));
             const auto revision = client_.config_source(string_field(line, "name")).save("{" + document + "}");
-            emit(R"({"event":"saved","revision":)", revision, R"(,"at_ns":)", now(), "}");
+            emit(R"({"event":"saved","revision":)", revision, R"(,"at_ns":)", boottime_ns(), "}");
         } else {
             return false;
         }
@@ -114,13 +114,13 @@ private:
         change_subscription_ = manager_.on_change([](std::string_view before, std::string_view after) {
             emit(R"({"event":"changed","old":)", json_string(settings_text(before)), R"(,"new":)",
                  json_string(settings_text(after)),
-                R"(,"at_ns":)", now(), "}");
+                R"(,"at_ns":)", boottime_ns(), "}");
         });
         error_subscription_ = manager_.on_error([](const etcd::Error &problem) {
-            emit(R"({"event":"refused","message":)", json_string(problem.what()), R"(,"at_ns":)", now(), "}");
+            emit(R"({"event":"refused","message":)", json_string(problem.what()), R"(,"at_ns":)", boottime_ns(), "}");
         });
         manager_.start_watch();
-        emit(R"({"event":"configured","settings":)", json_string(settings_text(manager_.get())), R"(,"at_ns":)", now(),
+        emit(R"({"event":"configured","settings":)", json_string(settings_text(manager_.get())), R"(,"at_ns":)", boottime_ns(),
              "}");
     }
 

@@ -11,7 +11,7 @@
 #include <time.h>
 
 /* Nanoseconds of CLOCK_BOOTTIME. */
-static inline long long now(void)
+static inline long long boottime_ns(void)
 {
     struct timespec at;
     clock_gettime(CLOCK_BOOTTIME, &at);

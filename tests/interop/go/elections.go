@@ -16,11 +16,11 @@ func (a *agent) elections(ctx context.Context, c command) error {
 			return err
 		}
 		emit("leading", event{"key": election.Key(), "identity": election.Identity(), "at_ns": now()})
-		a.election, a.led = election, watchOwnership(election.Done())
+		a.election, a.leadership = election, watchOwnership(election.Done())
 		return nil
 	}
 	if c.Do == "is_leader" {
-		emit("leads", event{"leads": a.led.isHeld(), "at_ns": now()})
+		emit("leads", event{"leads": a.leadership.isHeld(), "at_ns": now()})
 		return nil
 	}
 	if a.election == nil {
@@ -28,9 +28,9 @@ func (a *agent) elections(ctx context.Context, c command) error {
 	}
 	switch c.Do {
 	case "resign":
-		close(a.led.released)
+		close(a.leadership.released)
 		err := a.election.Resign(ctx)
-		a.election, a.led = nil, nil
+		a.election, a.leadership = nil, nil
 		if err != nil {
 			return err
 		}

@@ -42,7 +42,7 @@ type agent struct {
 	lock         *etcd.Lock
 	held         *ownership
 	election     *etcd.Election
-	led          *ownership
+	leadership   *ownership
 	registration *etcd.Registration
 }
 

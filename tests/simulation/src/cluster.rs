@@ -11,7 +11,7 @@ use etcd_client::proto::{PbEvent, PbResponseHeader, PbTxnRequest, PbTxnResponse}
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 
-use crate::network::{Direction, End, Paths, locked};
+use crate::network::{ConnectionEnd, Direction, Paths, locked};
 use crate::random;
 use crate::rpc_error::{self, RpcError};
 use crate::store::{LeaseClock, Store};
@@ -161,7 +161,7 @@ impl Cluster {
         }
     }
 
-    pub(crate) fn members(&self) -> usize {
+    pub(crate) fn member_count(&self) -> usize {
         self.0.members.len()
     }
 
@@ -188,7 +188,7 @@ impl Cluster {
     }
 
     /// Subscribes to the revision that a member has applied.
-    pub(crate) fn applied(&self, member: usize) -> watch::Receiver<i64> {
+    pub(crate) fn subscribe_applied_revision(&self, member: usize) -> watch::Receiver<i64> {
         self.0.members[member].applied.subscribe()
     }
 
@@ -217,7 +217,7 @@ impl Cluster {
         }
         let (revision, result) = self.commit(change);
         // The member answers when it has applied the write itself.
-        let mut applied = self.applied(member);
+        let mut applied = self.subscribe_applied_revision(member);
         match timeout_at(deadline, applied.wait_for(|applied| *applied >= revision)).await {
             Ok(_) => Ok((revision, result)),
             Err(_) => Err(rpc_error::TIMED_OUT),
@@ -229,7 +229,7 @@ impl Cluster {
         let deadline = Instant::now() + REQUEST_TIMEOUT;
         let term = self.leader_for(member, deadline).await?;
         let (committed, issued) = (*self.0.committed.borrow(), locked(&self.0.users).issued_token_count);
-        let mut applied = self.applied(member);
+        let mut applied = self.subscribe_applied_revision(member);
         let mut newest_token = self.0.members[member].newest_token_number.subscribe();
         if timeout_at(deadline, newest_token.wait_for(|number| *number >= issued)).await.is_err() {
             return Err(rpc_error::TIMED_OUT);
@@ -251,7 +251,7 @@ impl Cluster {
         self.leader_for(member, Instant::now() + REQUEST_TIMEOUT).await?;
         let ttl = locked(&self.0.store).renew(lease, self.clock());
         self.0.leases_changed.send_replace(());
-        Ok((*self.applied(member).borrow(), ttl))
+        Ok((*self.subscribe_applied_revision(member).borrow(), ttl))
     }
 
     fn commit<T>(&self, change: impl FnOnce(&mut Store, LeaseClock) -> T) -> (i64, T) {
@@ -369,7 +369,7 @@ impl Cluster {
     }
 
     /// Connects `client` to `member`. Returns the client's end and the member's end of the connection.
-    pub(crate) async fn connect(&self, client: &str, member: usize) -> io::Result<(End, End)> {
+    pub(crate) async fn connect(&self, client: &str, member: usize) -> io::Result<(ConnectionEnd, ConnectionEnd)> {
         let path = self.0.members.get(member).ok_or(io::ErrorKind::AddrNotAvailable)?.paths.for_client(client);
         if let Some(end) = locked(&self.0.members[member].state).frozen_until {
             path.silence(Direction::ToMember, end);

@@ -123,7 +123,7 @@ impl Plan {
                     plan.duration = Some(Duration::try_from_secs_f64(60.0 * minutes).map_err(|_| invalid())?);
                 }
                 "--mutation" | "--mistake" => {
-                    let names = mutations::distinct().map(|mutation| mutation.name);
+                    let names = mutations::unique_by_name().map(|mutation| mutation.name);
                     plan.mutation = Some(one_of("mutation", names, &value)?);
                 }
                 "--scenario" => {

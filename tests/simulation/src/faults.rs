@@ -44,7 +44,7 @@ const FAULT_KINDS: usize = 17;
 
 async fn inject_one(world: &World, client: &str, kind: usize) {
     let cluster = &world.cluster;
-    let member = random::number(0..cluster.members());
+    let member = random::number(0..cluster.member_count());
     let duration = random::millis(50..12_000);
     match kind {
         0 => cluster.freeze(member, duration),
@@ -55,7 +55,7 @@ async fn inject_one(world: &World, client: &str, kind: usize) {
         5 => cluster.reset_connections(client, member),
         6 | 7 => {
             // The requests are executed, but their responses are lost or late.
-            for member in 0..cluster.members() {
+            for member in 0..cluster.member_count() {
                 let resets_at_end = random::happens(0.5);
                 cluster.silence(client, member, Direction::ToClient, duration, resets_at_end);
             }

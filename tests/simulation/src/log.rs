@@ -49,7 +49,7 @@ pub(crate) fn take() -> Log {
 }
 
 /// The number of messages to and from etcd so far.
-pub(crate) fn messages() -> u64 {
+pub(crate) fn message_count() -> u64 {
     MESSAGES.get()
 }
 
@@ -63,7 +63,7 @@ pub(crate) fn message(member: usize, what: &str, bytes: &[u8]) {
     if what.starts_with('<') && !what.ends_with("LeaseKeepAlive") {
         REQUESTS.set(REQUESTS.get() + 1);
     }
-    let time = machine::nanos();
+    let time = machine::elapsed_nanos();
     let fnv = |checksum: u64, byte: &u8| (checksum ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3);
     let checksum = time.to_le_bytes().iter().chain(what.as_bytes()).chain(bytes).fold(CHECKSUM.get(), fnv);
     CHECKSUM.set(checksum);
@@ -77,7 +77,7 @@ pub(crate) fn message(member: usize, what: &str, bytes: &[u8]) {
 pub fn event(arguments: Arguments<'_>) {
     LINES.with_borrow_mut(|lines| {
         if let Some(lines) = lines {
-            lines.push(format!("{:10.4} s  {arguments}", machine::nanos() as f64 / 1e9));
+            lines.push(format!("{:10.4} s  {arguments}", machine::elapsed_nanos() as f64 / 1e9));
         }
     });
 }

@@ -42,7 +42,7 @@ pub(crate) fn repeat_random() {
 }
 
 /// Whether this thread simulates.
-pub(crate) fn simulates() -> bool {
+pub(crate) fn is_simulation_thread() -> bool {
     SIMULATES.get()
 }
 
@@ -53,7 +53,7 @@ pub(crate) fn start_clock() {
 }
 
 /// The nanoseconds since the simulation began.
-pub(crate) fn nanos() -> u64 {
+pub(crate) fn elapsed_nanos() -> u64 {
     if let Some(start_time) = START.get()
         && !IS_READING_CLOCK.replace(true)
     {
@@ -72,7 +72,7 @@ unsafe extern "C" fn clock_gettime(clock: clockid_t, time: *mut timespec) -> c_i
         // SAFETY: the arguments are those of the caller, for the same function.
         return unsafe { libc::syscall(libc::SYS_clock_gettime, clock as c_long, time) as c_int };
     }
-    let (nanos, base) = (nanos(), if clock == libc::CLOCK_REALTIME { DATE } else { UPTIME });
+    let (nanos, base) = (elapsed_nanos(), if clock == libc::CLOCK_REALTIME { DATE } else { UPTIME });
     let simulated_time =
         timespec { tv_sec: (base + nanos / 1_000_000_000) as libc::time_t, tv_nsec: (nanos % 1_000_000_000) as c_long };
     // SAFETY: guaranteed by the caller.

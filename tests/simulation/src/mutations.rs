@@ -12,7 +12,7 @@ use crate::world::Options;
 const MAX_SCHEDULES: u64 = 500;
 
 /// Lists each mutation once, even if it has several entries in the table.
-pub fn distinct() -> impl Iterator<Item = &'static Mutation> {
+pub fn unique_by_name() -> impl Iterator<Item = &'static Mutation> {
     ALL.chunk_by(|first, second| first.name == second.name).map(|entries| &entries[0])
 }
 
@@ -21,7 +21,7 @@ impl Mutation {
     ///
     /// # Panics
     /// If its scenario does not exist.
-    pub fn find(&self) -> Option<(u64, String)> {
+    pub fn first_violation(&self) -> Option<(u64, String)> {
         let scenario = Scenario::named(self.scenario).expect("the mutation's scenario exists");
         (0..MAX_SCHEDULES).find_map(|seed| {
             let run = |mutation| scenario.run(&Options { seed, mutation, ..Default::default() }).violation;

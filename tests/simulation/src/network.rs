@@ -71,7 +71,7 @@ impl Path {
     }
 
     /// Establishes a connection: the client's end and the member's end.
-    pub(crate) async fn connect(self: &Arc<Self>) -> (End, End) {
+    pub(crate) async fn connect(self: &Arc<Self>) -> (ConnectionEnd, ConnectionEnd) {
         // Simulates the TCP handshake: one message in each direction.
         for direction in [Direction::ToMember, Direction::ToClient] {
             tokio::time::sleep(random::millis(1..2) / 4).await;
@@ -82,7 +82,7 @@ impl Path {
         let wire = Arc::default();
         locked(&self.state).connections.retain(|connection| connection.strong_count() > 0);
         locked(&self.state).connections.push(Arc::downgrade(&wire));
-        let end = |receives| End { path: Arc::clone(self), wire: Arc::clone(&wire), receives, timer: None };
+        let end = |receives| ConnectionEnd { path: Arc::clone(self), wire: Arc::clone(&wire), receives, timer: None };
         (end(Direction::ToClient), end(Direction::ToMember))
     }
 
@@ -146,14 +146,14 @@ impl Wire {
 
 /// One end of a connection.
 #[derive(Debug)]
-pub(crate) struct End {
+pub(crate) struct ConnectionEnd {
     path: Arc<Path>,
     wire: Arc<Mutex<Wire>>,
     receives: Direction,
     timer: Option<Pin<Box<Sleep>>>,
 }
 
-impl End {
+impl ConnectionEnd {
     fn sends(&self) -> Direction {
         match self.receives {
             Direction::ToMember => Direction::ToClient,
@@ -178,7 +178,7 @@ fn reset_error() -> io::Error {
     io::Error::from(io::ErrorKind::ConnectionReset)
 }
 
-impl AsyncRead for End {
+impl AsyncRead for ConnectionEnd {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         loop {
             let at = {
@@ -221,7 +221,7 @@ impl AsyncRead for End {
     }
 }
 
-impl AsyncWrite for End {
+impl AsyncWrite for ConnectionEnd {
     fn poll_write(self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
         let delay = locked(&self.path.state).delay;
         let mut wire = locked(&self.wire);
@@ -252,7 +252,7 @@ impl AsyncWrite for End {
     }
 }
 
-impl Drop for End {
+impl Drop for ConnectionEnd {
     fn drop(&mut self) {
         locked(&self.wire).pipes.iter_mut().for_each(Pipe::close);
     }

@@ -14,19 +14,19 @@ use http::Request;
 
 use crate::cluster::Cluster;
 use crate::grpc::{Disconnected, Requests, Responses};
-use crate::network::End;
+use crate::network::ConnectionEnd;
 use crate::rpc_error::{self, RpcError};
 use crate::store::Store;
-use crate::users::{Caller, KeyRange, Keys};
+use crate::users::{Caller, HasKeyRanges, KeyRange};
 
 mod watch;
 
 /// Serves one connection to `member` until it ends.
-pub(crate) async fn serve(cluster: Cluster, member: usize, connection: End) {
+pub(crate) async fn serve(cluster: Cluster, member: usize, connection: ConnectionEnd) {
     // The client may disappear at any time.
     let Ok(mut connection) = server::handshake(connection).await else { return };
     while let Some(Ok((request, sender))) = connection.accept().await {
-        tokio::spawn(respond(Member { cluster: cluster.clone(), member, token: None }, request, sender));
+        tokio::spawn(respond(Member { cluster: cluster.clone(), index: member, token: None }, request, sender));
     }
 }
 
@@ -35,8 +35,8 @@ async fn respond(member: Member, request: Request<RecvStream>, sender: SendRespo
     let method = head.uri.path().rsplit('/').next().unwrap_or_default();
     let token = head.headers.get("token").and_then(|token| token.to_str().ok());
     let member = Member { token: token.map(str::to_owned), ..member };
-    let requests = Requests::new(member.member, method, body);
-    let responses = Responses::new(member.member, method, sender);
+    let requests = Requests::new(member.index, method, body);
+    let responses = Responses::new(member.index, method, sender);
     // If the client has disconnected, there is no one to report an error to.
     let _: Result<(), Disconnected> = match method {
         _ if member.cluster.settings().is_learner && !matches!(method, "Status" | "Range") => {
@@ -52,7 +52,7 @@ async fn respond(member: Member, request: Request<RecvStream>, sender: SendRespo
 #[derive(Clone)]
 struct Member {
     cluster: Cluster,
-    member: usize,
+    index: usize,
     /// The auth token of the request.
     token: Option<String>,
 }
@@ -71,7 +71,7 @@ impl Member {
                 let handling = async {
                     let $request = received?;
                     let (revision, mut response) = $handle?;
-                    response.header = Some(self.cluster.header(self.member, revision));
+                    response.header = Some(self.cluster.header(self.index, revision));
                     Ok(response)
                 };
                 match handling.await {
@@ -103,20 +103,20 @@ impl Member {
             }),
             "LeaseTimeToLive" => respond!(request: PbLeaseTimeToLiveRequest => {
                 let clock = self.cluster.clock();
-                let revision = self.cluster.catch_up(self.member).await;
+                let revision = self.cluster.catch_up(self.index).await;
                 revision.map(|at| (at, self.cluster.store(|store| store.time_to_live(request.id, request.keys, clock))))
             }),
             "LeaseLeases" => respond!(_request: PbLeaseLeasesRequest => {
-                let revision = self.cluster.catch_up(self.member).await;
+                let revision = self.cluster.catch_up(self.index).await;
                 let ids: Vec<_> = self.cluster.store(|store| store.lease_ids().map(|id| PbLeaseStatus { id }).collect());
                 revision.map(|revision| (revision, PbLeaseLeasesResponse { header: None, leases: ids }))
             }),
             "Authenticate" => respond!(request: PbAuthenticateRequest => {
-                let issued = self.cluster.authenticate(self.member, &request).await;
+                let issued = self.cluster.authenticate(self.index, &request).await;
                 issued.map(|(revision, token)| (revision, PbAuthenticateResponse { header: None, token }))
             }),
             "MemberList" => respond!(_request: PbMemberListRequest => {
-                let members = (0..self.cluster.members()).map(|member| PbMember {
+                let members = (0..self.cluster.member_count()).map(|member| PbMember {
                     id: member as u64 + 1,
                     name: format!("m{member}"),
                     ..Default::default()
@@ -140,8 +140,9 @@ impl Member {
         change: impl FnOnce(&mut Store) -> Result<T, RpcError>,
     ) -> Result<(i64, T), RpcError> {
         let caller = self.caller()?;
-        let permitted = |store: &mut Store, _| self.cluster.permit(caller, &keys).and_then(|()| change(store));
-        let (revision, result) = self.cluster.propose(self.member, permitted).await?;
+        let permitted =
+            |store: &mut Store, _| self.cluster.check_permission(caller, &keys).and_then(|()| change(store));
+        let (revision, result) = self.cluster.propose(self.index, permitted).await?;
         Ok((revision, result?))
     }
 
@@ -158,15 +159,15 @@ impl Member {
     }
 
     fn caller(&self) -> Result<Caller, RpcError> {
-        self.cluster.identify(self.member, self.token.as_deref())
+        self.cluster.identify(self.index, self.token.as_deref())
     }
 
     /// The revision to read at: a serializable read takes what this member has applied.
     async fn read_revision(&self, serializable: bool) -> Result<i64, RpcError> {
         if serializable {
-            Ok(*self.cluster.applied(self.member).borrow())
+            Ok(*self.cluster.subscribe_applied_revision(self.index).borrow())
         } else {
-            self.cluster.catch_up(self.member).await
+            self.cluster.catch_up(self.index).await
         }
     }
 
@@ -178,16 +179,16 @@ impl Member {
             return Err(rpc_error::EMPTY_KEY);
         }
         let revision = self.read_revision(request.serializable).await?;
-        self.cluster.permit(self.caller()?, &request.ranges())?;
+        self.cluster.check_permission(self.caller()?, &request.ranges())?;
         Ok((revision, self.cluster.store(|store| store.range(request, revision))?))
     }
 
     async fn txn(&self, request: &PbTxnRequest) -> Result<(i64, etcd_client::proto::PbTxnResponse), RpcError> {
-        if Store::writes(request) {
+        if Store::may_write(request) {
             return self.change_unless_full(request.ranges(), |store| store.txn(request, 0)).await;
         }
         let revision = self.read_revision(false).await?;
-        self.cluster.permit(self.caller()?, &request.ranges())?;
+        self.cluster.check_permission(self.caller()?, &request.ranges())?;
         // This transaction only reads, so it needs no proposal.
         Ok((revision, self.cluster.read_txn(request, revision)?))
     }
@@ -196,7 +197,7 @@ impl Member {
         let ended = loop {
             let request = tokio::select! {
                 biased;
-                () = self.cluster.wait_until_leaderless_timeout(self.member) => break Err(rpc_error::NO_LEADER),
+                () = self.cluster.wait_until_leaderless_timeout(self.index) => break Err(rpc_error::NO_LEADER),
                 request = requests.next::<PbLeaseKeepAliveRequest>() => request,
             };
             let id = match request {
@@ -208,9 +209,9 @@ impl Member {
                 break Err(rpc_error);
             }
             // Renewals need the leader, but no proposal.
-            match self.cluster.renew(self.member, id).await {
+            match self.cluster.renew(self.index, id).await {
                 Ok((revision, ttl)) => {
-                    let header = Some(self.cluster.header(self.member, revision));
+                    let header = Some(self.cluster.header(self.index, revision));
                     responses.send(&PbLeaseKeepAliveResponse { header, id, ttl })?;
                 }
                 Err(rpc_error) => break Err(rpc_error),

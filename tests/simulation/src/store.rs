@@ -39,7 +39,7 @@ impl Store {
         self.revision
     }
 
-    pub(crate) fn compacted(&self) -> i64 {
+    pub(crate) fn compact_revision(&self) -> i64 {
         self.compacted
     }
 

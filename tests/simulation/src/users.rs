@@ -118,30 +118,30 @@ fn prefix_end(prefix: &[u8]) -> Vec<u8> {
 pub(crate) struct KeyRange(pub(crate) Vec<u8>, pub(crate) Vec<u8>);
 
 /// A request for keys.
-pub(crate) trait Keys {
+pub(crate) trait HasKeyRanges {
     /// The keys that it reads or writes.
     fn ranges(&self) -> Vec<KeyRange>;
 }
 
-impl Keys for PbRangeRequest {
+impl HasKeyRanges for PbRangeRequest {
     fn ranges(&self) -> Vec<KeyRange> {
         vec![KeyRange(self.key.clone(), self.range_end.clone())]
     }
 }
 
-impl Keys for PbPutRequest {
+impl HasKeyRanges for PbPutRequest {
     fn ranges(&self) -> Vec<KeyRange> {
         vec![KeyRange(self.key.clone(), Vec::new())]
     }
 }
 
-impl Keys for PbDeleteRequest {
+impl HasKeyRanges for PbDeleteRequest {
     fn ranges(&self) -> Vec<KeyRange> {
         vec![KeyRange(self.key.clone(), self.range_end.clone())]
     }
 }
 
-impl Keys for PbTxnRequest {
+impl HasKeyRanges for PbTxnRequest {
     fn ranges(&self) -> Vec<KeyRange> {
         let compared = self.compare.iter().map(|compare| KeyRange(compare.key.clone(), compare.range_end.clone()));
         let operations = self.success.iter().chain(&self.failure).filter_map(|operation| operation.request.as_ref());

@@ -79,7 +79,7 @@ impl World {
 
     /// As [`config`](Self::config), but etcd does not know who the client is.
     pub fn config_without_user(&self, name: &str) -> ClientConfig {
-        ClientConfig::new((0..self.cluster.members()).map(|member| format!("m{member}.{name}:2379")))
+        ClientConfig::new((0..self.cluster.member_count()).map(|member| format!("m{member}.{name}:2379")))
     }
 
     /// Connects the client `name`, and tries again until it succeeds.
@@ -155,7 +155,7 @@ fn run_on_this_thread<F: Future<Output = ()> + Send + 'static>(
             }
         }
     });
-    let duration = Duration::from_nanos(machine::nanos());
+    let duration = Duration::from_nanos(machine::elapsed_nanos());
     let log = log::take();
     let violation = VIOLATION.with_borrow(|sender| sender.borrow().clone());
     // The tasks end here. What they still log is not part of the run.
@@ -169,7 +169,7 @@ fn catch_panics() {
     static ONCE: Once = Once::new();
     ONCE.call_once(|| {
         let default_hook = panic::take_hook();
-        panic::set_hook(Box::new(move |info| match machine::simulates() {
+        panic::set_hook(Box::new(move |info| match machine::is_simulation_thread() {
             true => report_violation(format!("panic: {info}")),
             false => default_hook(info),
         }));

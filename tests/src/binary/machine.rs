@@ -4,7 +4,7 @@ use std::env;
 use std::ffi::OsString;
 use std::path::PathBuf;
 
-use super::{ETCD_BIN, Etcd, OLDEST, Origin, fetch, target};
+use super::{ETCD_BIN, Etcd, OLDEST_SUPPORTED_VERSION, Origin, fetch, target};
 use crate::launch::find_program;
 use crate::python::Python;
 
@@ -59,7 +59,7 @@ impl Machine {
         }
         Err(format!(
             "No etcd on this machine, and none could be installed:\n  {}\n\
-             One of these helps: install etcd >= {OLDEST} (https://etcd.io/docs/latest/install) so that it is on PATH; \
+             One of these helps: install etcd >= {OLDEST_SUPPORTED_VERSION} (https://etcd.io/docs/latest/install) so that it is on PATH; \
              set {ETCD_BIN}=/path/to/etcd; install Go (it builds etcd {}); \
              give python3 `venv` or `pip` and a way to PyPI (it fetches etcd {}).",
             tried.join("\n  "),

@@ -104,7 +104,7 @@ impl Server {
     ///
     /// # Panics
     /// If authentication is off, or the server does not answer.
-    pub async fn grant(&self, permission: Permission) {
+    pub async fn grant_permission(&self, permission: Permission) {
         let role = self.auth().expect("authentication is on").user.as_str();
         self.client()
             .await

@@ -110,7 +110,7 @@ impl ServerOptions {
     }
 
     /// Uses etcd's default timing for a single server too.
-    pub fn etcd_timing(mut self) -> Self {
+    pub fn default_etcd_timing(mut self) -> Self {
         self.timing = Some(Timing::ETCD);
         self
     }

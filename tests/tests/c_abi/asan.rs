@@ -9,7 +9,7 @@ use std::process::Command;
 
 use gocore_etcd_tests::cargo::remove_package_env;
 use gocore_etcd_tests::skip::skips_long_test;
-use gocore_etcd_tests::{Server, not_run};
+use gocore_etcd_tests::{Server, skip_or_fail_in_ci};
 
 use crate::fixtures::{compile_with, root, run, run_successfully};
 use crate::misuse;
@@ -60,7 +60,7 @@ async fn address_sanitizer_finds_nothing_in_the_programs_and_in_the_library() {
         return;
     }
     if let Some(why) = skip_reason() {
-        return not_run("AddressSanitizer over the C programs", why);
+        return skip_or_fail_in_ci("AddressSanitizer over the C programs", why);
     }
     let dir = tokio::task::spawn_blocking(build_instrumented_library).await.expect("builds");
     let misuse = misuse::source();

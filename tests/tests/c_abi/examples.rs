@@ -115,7 +115,7 @@ async fn the_examples_of_watches_show_each_flag_and_report_when_etcd_is_unavaila
         proxy.cut();
         expect_lines(&mut program, &["etcd is unavailable: changes will come later"]).await;
         client.kv_client().delete("/go-core/flags/dark", None).await.expect("delete");
-        proxy.pass();
+        proxy.end_fault();
         let mut last = [line(&mut program).await, line(&mut program).await].map(|line| line.expect("it goes on"));
         last.sort();
         assert_eq!(last, ["/go-core/flags/dark is gone", "up to date"], "{example}");

@@ -9,7 +9,7 @@ use std::{env, fs};
 use gocore_etcd_tests::build_cache::build_if_changed;
 use gocore_etcd_tests::c::{self, Library};
 pub(crate) use gocore_etcd_tests::c::{built_for_tests as library, compiler};
-use gocore_etcd_tests::not_run;
+use gocore_etcd_tests::skip_or_fail_in_ci;
 
 /// The workspace's root.
 pub(crate) fn root() -> &'static Path {
@@ -45,7 +45,7 @@ pub(crate) fn check_unless_cached(name: &str, test: &str, check: impl FnOnce()) 
         let output = Command::new(compiler).arg("--version").output();
         output.map(|output| String::from_utf8_lossy(&output.stdout).into_owned()).unwrap_or_default()
     });
-    let settings = format!("{versions:?} {:?}", env::var_os(gocore_etcd_tests::skip::ALL));
+    let settings = format!("{versions:?} {:?}", env::var_os(gocore_etcd_tests::skip::RUN_ALL_ENV_VAR));
     let (passed, header_tests) = (programs_dir().join(name), "tests/tests/c_abi/header.rs");
     let result = build_if_changed(&passed, &["include", "tests/src/c.rs", header_tests, test], &settings, || {
         check();
@@ -58,7 +58,7 @@ pub(crate) fn check_unless_cached(name: &str, test: &str, check: impl FnOnce()) 
 pub(crate) fn has_cplusplus() -> bool {
     let has = c::has_compiler("g++");
     if !has {
-        not_run("the programs in C++", "there is no g++");
+        skip_or_fail_in_ci("the programs in C++", "there is no g++");
     }
     has
 }

@@ -3,9 +3,9 @@
 use std::path::Path;
 use std::process::Command;
 
-use gocore_etcd_tests::not_run;
 use gocore_etcd_tests::python::Python;
 use gocore_etcd_tests::skip::is_left_to_ci;
+use gocore_etcd_tests::skip_or_fail_in_ci;
 
 use crate::fixtures::{check_unless_cached, compiler, has_cplusplus, library, root, run_successfully};
 
@@ -145,7 +145,10 @@ fn it_compiles_as_c23() {
         return;
     }
     let Some(program) = system.or_else(|| zig_cc_command().filter(|program| supports_c23(dir.path(), program))) else {
-        return not_run("the C header as C23", "no compiler here has it, and PyPI's ziglang could not be installed");
+        return skip_or_fail_in_ci(
+            "the C header as C23",
+            "no compiler here has it, and PyPI's ziglang could not be installed",
+        );
     };
     let mut compiler = compiler(&program[0], "c23");
     if let [_, args @ ..] = &program[..] {

@@ -11,7 +11,7 @@ use gocore_etcd_release::library::Library;
 use gocore_etcd_release::platform::host;
 use gocore_etcd_tests::c::compile_if_changed;
 use gocore_etcd_tests::skip::skips_long_test;
-use gocore_etcd_tests::{Server, not_run};
+use gocore_etcd_tests::{Server, skip_or_fail_in_ci};
 
 use crate::fixtures::{
     compiler, library, program_path, programs_dir, root, run, run_successfully, run_under_memcheck, write_source,
@@ -60,7 +60,7 @@ impl Installation {
         tool.args(["--static", "--cflags", "--libs", "gocore_etcd"]);
         tool.env("PKG_CONFIG_PATH", self.prefix.join("lib/pkgconfig"));
         let Ok(output) = tool.output() else {
-            not_run("a program with the static C library", "there is no pkg-config");
+            skip_or_fail_in_ci("a program with the static C library", "there is no pkg-config");
             return None;
         };
         assert!(output.status.success(), "{tool:?}: {}", String::from_utf8_lossy(&output.stderr));
@@ -129,7 +129,7 @@ fn cmake_refuses_the_library_only_to_programs_that_need_a_newer_one() {
     for (needed, compatible) in [("0.1", "TRUE\n"), ("99.0", "FALSE\n")] {
         let mut cmake = Command::new("cmake");
         let Ok(output) = cmake.arg(format!("-DPACKAGE_FIND_VERSION={needed}")).arg("-P").arg(&script).output() else {
-            return not_run("the version in the CMake package", "there is no cmake");
+            return skip_or_fail_in_ci("the version in the CMake package", "there is no cmake");
         };
         assert_eq!(String::from_utf8_lossy(&output.stderr), compatible, "{needed}");
     }
@@ -208,7 +208,7 @@ async fn memcheck_finds_nothing_in_the_library_with_its_suppressions() {
     let args = vec![format!("--suppressions={}", suppressions.display())];
     let server = Server::plain().await;
     if !run_under_memcheck(program, vec![server.endpoint()], args).await {
-        not_run("memcheck with the suppressions that are installed", "there is no valgrind");
+        skip_or_fail_in_ci("memcheck with the suppressions that are installed", "there is no valgrind");
     }
 }
 

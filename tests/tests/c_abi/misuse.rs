@@ -134,6 +134,8 @@ impl Generator {
     fn scalar_cases(&self, c_type: &str, name: &str, variable: &str) -> Vec<Case> {
         let set = |value: &str| format!("{variable} = {value};");
         match c_type {
+            // The reason of a failed run may have any encoding.
+            "const char *" if name == "failure" => Vec::new(),
             "const char *" => ["\"\\xff\"", "\"a\\xc3\\x28\""].map(|text| refused(name, set(text))).into(),
             // -1 turns it off.
             "int32_t" if name == "save_defaults" => {

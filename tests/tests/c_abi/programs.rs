@@ -7,7 +7,7 @@ use std::time::Duration;
 use gocore_etcd_core::ErrorKind;
 use gocore_etcd_tests::c::compile_if_changed;
 use gocore_etcd_tests::skip::skips_long_test;
-use gocore_etcd_tests::{Agent, Pki, Proxy, Server, ServerOptions, not_run};
+use gocore_etcd_tests::{Agent, Pki, Proxy, Server, ServerOptions, skip_or_fail_in_ci};
 use serde_json::json;
 
 use crate::fixtures::{
@@ -99,7 +99,7 @@ async fn pem_text_is_accepted_in_place_of_a_path() {
 #[tokio::test]
 async fn a_panic_inside_is_a_status_and_the_process_continues() {
     if !cfg!(debug_assertions) {
-        return not_run("a panic inside the C library", "a release build has no hook for it");
+        return skip_or_fail_in_ci("a panic inside the C library", "a release build has no hook for it");
     }
     let server = Server::plain().await;
     let program = compile("panic.c");
@@ -283,7 +283,7 @@ async fn memcheck_finds_no_error_and_nothing_lost_in_the_c_programs() {
         // Each program gets an empty etcd, as in its own test.
         let server = Server::plain().await;
         if !run_under_memcheck(compile(program), vec![server.endpoint()], leak_flags.to_vec()).await {
-            return not_run("memcheck over the C programs", "there is no valgrind");
+            return skip_or_fail_in_ci("memcheck over the C programs", "there is no valgrind");
         }
     }
 }

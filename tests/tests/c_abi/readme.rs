@@ -1,6 +1,6 @@
 //! The programs in the Markdown documents compile without a warning and do what they say.
 
-use gocore_etcd_tests::{Server, debian, documents, not_run};
+use gocore_etcd_tests::{Server, debian, documents, skip_or_fail_in_ci};
 
 use crate::fixtures::{compile, compile_with, has_cplusplus, run, write_source};
 
@@ -20,7 +20,7 @@ async fn the_documents_programs_compile_without_a_warning_and_do_what_they_say()
                 match debian::unpack_package("nlohmann-json3-dev", "./usr/include/nlohmann") {
                     Ok(package) => include = Some(format!("-isystem{}", package.join("usr/include").display())),
                     Err(why) => {
-                        not_run("the program with nlohmann/json", &format!("{why:#}"));
+                        skip_or_fail_in_ci("the program with nlohmann/json", &format!("{why:#}"));
                         continue;
                     }
                 }

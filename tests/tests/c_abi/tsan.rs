@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use gocore_etcd_tests::{Server, not_run};
+use gocore_etcd_tests::{Server, skip_or_fail_in_ci};
 
 use crate::fixtures::{compile_with, has_cplusplus, root};
 
@@ -11,7 +11,7 @@ async fn thread_sanitizer_sees_in_which_order_handlers_and_calls_run() {
     // Without the library, gcc prints the name without a path.
     let found = Command::new("gcc").arg("-print-file-name=libtsan.so").output();
     if !has_cplusplus() || !found.is_ok_and(|output| output.stdout.contains(&b'/')) {
-        return not_run("ThreadSanitizer over a program in C++", "gcc has no libtsan");
+        return skip_or_fail_in_ci("ThreadSanitizer over a program in C++", "gcc has no libtsan");
     }
     let server = Server::plain().await;
     let program = compile_with("races.cpp", &["-fsanitize=thread"]);

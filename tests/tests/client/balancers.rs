@@ -6,7 +6,7 @@ use std::time::Duration;
 use gocore_etcd_core::{Client, ClientConfig, Descriptor, KvWatch, Lock, Registration, WatchUpdate};
 use gocore_etcd_tests::balancer::{Balancer, Setup, round_robin};
 use gocore_etcd_tests::skip::skips_long_test;
-use gocore_etcd_tests::{Cluster, Proxy, Server, eventually, not_run};
+use gocore_etcd_tests::{Cluster, Proxy, Server, eventually, skip_or_fail_in_ci};
 use tokio::time::{sleep, timeout};
 
 use crate::fixtures::{WAIT_TIMEOUT, client, connect_with};
@@ -108,7 +108,7 @@ async fn behind_nginx_and_haproxy_one_bad_member_costs_no_lock_and_no_instance()
     for (setup, members) in Setup::ALL.map(|setup| (setup, members)).into_iter().chain(nginx_per_member) {
         match Balancer::start(setup, members).await {
             Ok(balancer) => balancers.push(balancer),
-            Err(why) => return not_run(TEST_NAME, &format!("{why:#}")),
+            Err(why) => return skip_or_fail_in_ci(TEST_NAME, &format!("{why:#}")),
         }
     }
     let endpoints: Vec<_> = balancers.iter().map(Balancer::endpoint).collect();
@@ -152,7 +152,7 @@ async fn behind_nginx_and_haproxy_a_learner_keeps_no_client_from_starting_and_co
     for setup in Setup::ALL {
         match Balancer::start(setup, [&learner, &voter, &voter].map(Server::address)).await {
             Ok(balancer) => balancers.push((setup, balancer)),
-            Err(why) => return not_run(TEST_NAME, &format!("{why:#}")),
+            Err(why) => return skip_or_fail_in_ci(TEST_NAME, &format!("{why:#}")),
         }
     }
     for (setup, balancer) in &balancers {

@@ -86,7 +86,7 @@ async fn a_member_that_comes_back_as_its_own_cluster_gets_no_write_also_while_th
     let kv = client.kv().with_timeout(Duration::from_secs(3));
     assert_eq!(kv.get("/k").await.expect_err("ours is unavailable").kind(), ErrorKind::Unavailable);
     kv.put("/k", "").await.expect_err("ours is unavailable");
-    other.pass();
+    other.end_fault();
     write_often(&client).await;
     assert!(lock.is_held());
     assert_eq!(stray.metrics().await.requests_of("Put"), 0);

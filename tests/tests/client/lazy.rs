@@ -21,7 +21,7 @@ async fn a_lazy_client_starts_before_etcd_and_works_once_etcd_is_available() {
     let error = client.kv().get("/k").await.expect_err("etcd is unavailable");
     assert!(error.is_retryable(), "{error}");
     log.until(WAIT_TIMEOUT, &["WARN", "not connected yet"]).await;
-    proxy.pass();
+    proxy.end_fault();
     log.until(WAIT_TIMEOUT, &["INFO", "connected", "/go-core"]).await;
     client.kv().put(client.key(["k"]), "v").await.expect("put");
     client.close().await.expect("close");

@@ -53,7 +53,7 @@ async fn each_change_of_state_is_logged_once_and_no_event_or_value_is_logged() {
     let lock = ours.lock("late", 4 * TTL).await.expect("lock");
     proxy.hold_responses();
     let late = lease_in_line(&log.until(WAIT_TIMEOUT, &["WARN", "session is suspect"]).await);
-    proxy.pass();
+    proxy.end_fault();
     log.until(WAIT_TIMEOUT, &["INFO", "session is held", &late]).await;
     assert_eq!(log.lines(&["session is suspect", &late]).len(), 1);
     assert!(lock.is_held() && log.lines(&["session was lost"]).is_empty());
@@ -79,7 +79,7 @@ async fn each_change_of_state_is_logged_once_and_no_event_or_value_is_logged() {
     log.until(WAIT_TIMEOUT, &["DEBUG", "retrying", "kv.get"]).await;
     let revision = other.kv().put("/w/missed", SECRET).await.expect("put");
     etcd.kv_client().compact(revision, None).await.expect("compact");
-    proxy.pass();
+    proxy.end_fault();
     get.await.expect("no panic").expect("get");
     log.until(WAIT_TIMEOUT, &["INFO", "an endpoint works again", &proxy.endpoint()]).await;
     until_revision(&mut watch, revision).await;

@@ -43,7 +43,7 @@ impl Fault {
             Fault::Freeze => cluster.thaw(victim),
             Fault::BlackHole => cluster.heal(victim),
         }
-        cluster.proxy(victim).pass();
+        cluster.proxy(victim).end_fault();
     }
 }
 

@@ -77,6 +77,6 @@ async fn raw_fails_over_to_working_members_and_never_fails_for_a_dead_one() {
             }
         }
         assert_raw_calls_work(&client, "/k").await;
-        cluster.proxy(0).pass();
+        cluster.proxy(0).end_fault();
     }
 }

@@ -31,7 +31,7 @@ async fn a_save_whose_response_was_lost_reports_it_and_is_never_sent_again() {
         let applied = eventually(WAIT_TIMEOUT, "the save was applied", applied).await;
         assert_eq!(applied.len(), 3 * round, "whole");
         proxy.drop_connections();
-        proxy.pass();
+        proxy.end_fault();
         let error = save.await.expect("no panic").expect_err("its answer was lost");
         assert!(error.maybe_applied(), "{error}");
         assert!(matches!(error.kind(), ErrorKind::Unavailable | ErrorKind::DeadlineExceeded), "{error}");
@@ -61,7 +61,7 @@ async fn after_a_lost_save_the_next_one_is_right_whatever_became_of_it() {
         let error = save.save(&json(r#"{"a": 2, "c": 2}"#)).await.expect_err("no answer");
         assert!(error.maybe_applied(), "{error}");
         proxy.drop_connections();
-        proxy.pass();
+        proxy.end_fault();
         client.kv().get("/other").await.expect("a read finds the connection broken, and makes another");
         source.save(&json(r#"{"a": 3, "b": 1}"#)).await.expect("save");
         let stored = stored(&observer).await;

@@ -194,7 +194,7 @@ async fn a_save_whose_response_was_lost_has_one_version_and_a_late_rollback_is_a
     let is_applied = async || (history_keys(&observer, "log/").await.len() == 2).then_some(());
     eventually(WAIT_TIMEOUT, "it is applied", is_applied).await;
     proxy.drop_connections();
-    proxy.pass();
+    proxy.end_fault();
     assert!(save.await.expect("no panic").expect_err("its answer was lost").maybe_applied());
     source.load().await.expect("a read connects again");
     source.save(&document_with_leaves(3, 2)).await.expect("the program tries again");
@@ -205,14 +205,14 @@ async fn a_save_whose_response_was_lost_has_one_version_and_a_late_rollback_is_a
 #[tokio::test]
 async fn without_the_permission_a_save_is_not_recorded_and_with_it_the_etcd_user_is() {
     let server = Server::with_restricted_user().await;
-    server.grant(Permission::write(PREFIX).with_prefix()).await;
+    server.grant_permission(Permission::write(PREFIX).with_prefix()).await;
     let source = source_with_history(&client_of_user(&server).await);
     source.save(&document_with_leaves(1, 1)).await.expect("a user who may only write");
-    server.grant(Permission::read_write(PREFIX).with_prefix()).await;
-    server.grant(Permission::read(HISTORY).with_prefix()).await;
+    server.grant_permission(Permission::read_write(PREFIX).with_prefix()).await;
+    server.grant_permission(Permission::read(HISTORY).with_prefix()).await;
     source.save(&document_with_leaves(1, 2)).await.expect("a user who may only read the history");
     assert_eq!(actions(&source).await, [""; 0]);
-    server.grant(Permission::read_write(HISTORY).with_prefix()).await;
+    server.grant_permission(Permission::read_write(HISTORY).with_prefix()).await;
     source.save(&document_with_leaves(1, 3)).await.expect("save");
     let users: Vec<_> = source.history().await.expect("history").into_iter().map(|it| it.user).collect();
     assert_eq!(users, ["", &server.auth().expect("a user").user]);

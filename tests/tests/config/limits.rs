@@ -4,7 +4,7 @@ use etcd_client::Permission;
 use gocore_etcd_core::config::{Document, Map, Value};
 use gocore_etcd_core::{Error, ErrorKind};
 use gocore_etcd_tests::fixtures::{client_of, client_of_user};
-use gocore_etcd_tests::{Etcd, Server, ServerOptions, not_run};
+use gocore_etcd_tests::{Etcd, Server, ServerOptions, skip_or_fail_in_ci};
 
 use crate::fixtures::{PREFIX, document_with_leaves, expect_error, json, server_with_source, stored};
 
@@ -62,7 +62,7 @@ async fn a_server_with_a_higher_limit_accepts_larger_documents() {
 async fn an_old_server_takes_as_many_values() {
     let etcd = match Etcd::old() {
         Ok(etcd) => etcd,
-        Err(why) => return not_run("large configurations on an old server", &why),
+        Err(why) => return skip_or_fail_in_ci("large configurations on an old server", &why),
     };
     let server = Server::start(ServerOptions::new().etcd(etcd)).await;
     let client = client_of(&server).await;
@@ -79,7 +79,7 @@ async fn an_old_server_takes_as_many_values() {
 #[tokio::test]
 async fn a_user_needs_permissions_for_the_keys_of_the_configuration_alone() {
     let server = Server::with_restricted_user().await;
-    server.grant(Permission::read_write(PREFIX).with_prefix()).await;
+    server.grant_permission(Permission::read_write(PREFIX).with_prefix()).await;
     let client = client_of_user(&server).await;
 
     let source = client.config_source("app").expect("source");

@@ -92,7 +92,7 @@ async fn a_save_by_a_go_program_is_one_change_also_when_etcd_is_unavailable_in_b
     saver.write(&document_with_leaves(3, 1)).await;
     let reported = timeout(ABSENCE_DELAY * 3, watch.next()).await;
     assert!(reported.is_err(), "{reported:?}");
-    proxy.pass();
+    proxy.end_fault();
     let change = next(&mut watch).await;
     assert_eq!(change.document.expect("a document").flat(), document_with_leaves(3, 1).flat());
 }
@@ -154,7 +154,7 @@ async fn a_restart_and_a_compaction_lose_nothing_and_report_nothing_new() {
         server.client().await.kv_client().compact(last, None).await.expect("compact");
         server.restart().await;
         other.kv().get("/other").await.expect("the writer has a connection again");
-        proxy.pass();
+        proxy.end_fault();
         if changes {
             let change = next(&mut watch).await;
             assert_eq!(

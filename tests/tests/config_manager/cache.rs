@@ -144,7 +144,7 @@ async fn a_source_starts_with_its_last_document_and_follows_a_deletion() {
     assert!(source(&client).load().await.expect_err("damaged").is_retryable());
     log.until(WAIT_TIMEOUT, &["WARN", "damaged or incomplete"]).await;
 
-    proxy.pass();
+    proxy.end_fault();
     direct.kv().delete(Range::prefix(PREFIX)).await.expect("delete");
     assert_eq!(watch.next().await.expect("deleted").document, None);
     assert_eq!(source(&client).load().await.expect_err("deleted").kind(), ErrorKind::NotFound);

@@ -169,7 +169,7 @@ async fn a_manager_that_starts_while_etcd_is_unavailable_follows_it_later() {
     // `age` says for how long the configuration may have been out of date. None: nothing was read yet.
     assert_eq!((manager.age(), manager.get().server.port), (None, 80));
     assert!(manager.last_error().is_some());
-    proxy.pass();
+    proxy.end_fault();
     assert_eq!(reported.next().await, "80 -> 2");
     assert!(manager.last_error().is_none());
 
@@ -178,7 +178,7 @@ async fn a_manager_that_starts_while_etcd_is_unavailable_follows_it_later() {
     let waiting = etcd_manager(&client, settings("a", 80)).await;
     let end_outage = async {
         tokio::time::sleep(Duration::from_secs(1)).await;
-        proxy.pass();
+        proxy.end_fault();
     };
     let (watched, ()) = tokio::join!(waiting.start_watch_when_available(), end_outage);
     watched.expect("watch");
@@ -200,7 +200,7 @@ async fn a_lost_connection_is_an_error_until_it_is_back() {
     assert!(error.kind() == ErrorKind::Unavailable && error.to_string().contains("no connection"), "{error}");
     // The delay before the error counts from the request to reread the keys, `age` from the last read.
     assert!(manager.age() >= Some(Duration::from_secs(1)));
-    proxy.pass();
+    proxy.end_fault();
     gocore_etcd_tests::eventually(WAIT_TIMEOUT, "the watch is connected again", is_current).await;
     assert!(manager.last_error().is_none());
 }

@@ -27,7 +27,7 @@ async fn a_program_starts_while_etcd_is_unavailable_and_adds_the_overlay_later()
     // Each change is reported as "old port -> new port".
     assert_eq!(reported.next().await, "80 -> 1");
     assert!(manager.last_error().expect("the overlay is missing").is_retryable());
-    proxy.pass();
+    proxy.end_fault();
     assert_eq!(reported.next().await, "1 -> 2");
     assert!(manager.last_error().is_none());
     // `write` does not store the overlay's values in the file.

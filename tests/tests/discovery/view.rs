@@ -67,7 +67,7 @@ async fn while_etcd_is_unavailable_the_last_instances_stay_and_age() {
     eventually(WAIT_TIMEOUT, "its age increases", aged).await;
     assert_eq!((view.instances(), view.pick()), (vec![one.clone()], Some(one.clone())));
     assert!(timeout(WAIT_TIMEOUT, view.wait_synced(1)).await.expect("at once").is_ok(), "it has what it needs");
-    proxy.pass();
+    proxy.end_fault();
     timeout(WAIT_TIMEOUT, view.wait_synced(2)).await.expect("back").expect("open");
     assert_eq!(view.instances(), [one, two]);
     until_current(&view).await;

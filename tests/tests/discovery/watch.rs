@@ -66,7 +66,7 @@ async fn a_watch_and_a_view_stay_correct_amid_500_changes_a_second_over_lost_con
                     etcd.clone().compact(revision, None).await.ok()
                 };
                 eventually(WAIT_TIMEOUT, "compacted", compact).await;
-                proxy.pass();
+                proxy.end_fault();
             }
         }
     }
@@ -97,7 +97,7 @@ async fn a_watch_without_permission_reports_that_once_and_starts_when_it_is_gran
     let again = async { tokio::join!(watch.next(), changes.next()) };
     assert!(timeout(Duration::from_millis(300), again).await.is_err(), "reported once");
 
-    server.grant(Permission::read_write("/go-core/").with_prefix()).await;
+    server.grant_permission(Permission::read_write("/go-core/").with_prefix()).await;
     let one = instance("a", "1", "h");
     eventually(WAIT_TIMEOUT, "it may write", async || client.kv().put("/go-core/noise", "").await.ok()).await;
     put(&client, &one).await;

@@ -144,7 +144,7 @@ async fn a_candidacy_that_is_cut_off_reports_lost_within_its_ttl_and_leads_as_so
     let abandoned = ours.candidacy("given up", "me", TTL).expect("it begins too");
     abandoned.resign().await.expect("there is nothing to resign, so nothing asks etcd");
     etcd.kv_client().delete("/go-core/elections/other/x", None).await.expect("delete");
-    proxy.pass();
+    proxy.end_fault();
     assert!(until_leading(&mut leads).await > first_token);
     until_leading(&mut waits).await;
     until_leading(&mut started).await;

@@ -48,7 +48,7 @@ async fn an_observer_reports_whether_it_is_current() {
     };
     proxy.cut();
     becomes(false).await;
-    proxy.pass();
+    proxy.end_fault();
     becomes(true).await;
     leadership.resign().await.expect("resign");
     assert!(next_leader(&mut observation).await.is_none() && observation.is_current());
@@ -84,7 +84,7 @@ async fn an_observer_that_was_cut_off_sees_all_it_has_missed() {
         leadership.proclaim(&format!("turn {turn} again")).await.expect("proclaim");
         leadership.resign().await.expect("resign");
     }
-    proxy.pass();
+    proxy.end_fault();
     // All leaders according to etcd's own events. Nothing writes to the key "/journal" in this test.
     let leaders = History::replay(&server.client().await, "/go-core/elections/k/", "/journal").await.leaders;
     while observed.len() < leaders.len() {

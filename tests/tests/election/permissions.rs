@@ -30,7 +30,7 @@ async fn a_missing_permission_is_reported_once_and_the_client_continues_when_it_
     reported.sort_by_key(Result::is_ok);
     assert_eq!(reported, [Err(ErrorKind::PermissionDenied), Ok(CandidacyState::Waiting { place: None })], "once each");
 
-    server.grant(Permission::read_write("/go-core/").with_prefix()).await;
+    server.grant_permission(Permission::read_write("/go-core/").with_prefix()).await;
     let token = until_leading(&mut candidacy).await;
     let mut leader = next_leader(&mut observation).await;
     if leader.is_none() {

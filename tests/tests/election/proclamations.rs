@@ -78,7 +78,7 @@ async fn a_proclamation_whose_response_is_lost_is_resolved_by_itself_or_by_the_n
         wait_for_identity("second").await;
         sleep(Duration::from_millis(300)).await;
         proxy.drop_connections();
-        proxy.pass();
+        proxy.end_fault();
     });
     proclaimed.expect("settled: it is what was wanted");
     assert_eq!(&*leadership.identity(), "second");
@@ -88,7 +88,7 @@ async fn a_proclamation_whose_response_is_lost_is_resolved_by_itself_or_by_the_n
     assert_eq!((error.kind(), error.maybe_applied()), (ErrorKind::DeadlineExceeded, true), "{error}");
     wait_for_identity("third").await;
     proxy.drop_connections();
-    proxy.pass();
+    proxy.end_fault();
     eventually(WAIT_TIMEOUT, "the next proclamation", async || leadership.proclaim("fourth").await.ok()).await;
     wait_for_identity("fourth").await;
     assert!(leadership.is_leader());

@@ -133,7 +133,7 @@ async fn restarted_work_does_not_queue_behind_itself_when_it_could_not_resign() 
             async || kept.lock().expect("not poisoned").first().is_some_and(|first| !first.is_leader()).then_some(());
         eventually(WAIT_TIMEOUT, "it resigns", released).await;
         tokio::time::sleep(Duration::from_millis(700)).await;
-        proxy.pass();
+        proxy.end_fault();
         std::future::pending().await
     };
     tokio::select! {

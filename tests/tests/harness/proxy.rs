@@ -70,7 +70,7 @@ async fn refusing_affects_only_new_connections() {
     assert_eq!(TcpStream::connect(proxy.address()).await.unwrap_err().kind(), ErrorKind::ConnectionRefused);
     send(&mut old, 1).await;
     receive(&mut old, 1).await;
-    proxy.pass();
+    proxy.end_fault();
     send(&mut connect(&proxy).await, 1).await;
 }
 
@@ -86,7 +86,7 @@ async fn a_black_hole_is_silent_and_forwards_the_held_bytes_afterwards() {
     receives_nothing(&mut old).await;
     assert!(timeout(SHORT_WAIT, TcpStream::connect(proxy.address())).await.is_err(), "a black hole answered a SYN");
     assert_eq!(proxy.traffic(), before);
-    proxy.pass();
+    proxy.end_fault();
     receive(&mut old, 2).await;
     let mut new = connect(&proxy).await;
     send(&mut new, 3).await;
@@ -105,7 +105,7 @@ async fn a_cut_resets_all_and_refuses() {
     let reset = timeout(WAIT_TIMEOUT, old.read_u8()).await.expect("at once").unwrap_err();
     assert_eq!(reset.kind(), ErrorKind::ConnectionReset);
     assert_eq!(TcpStream::connect(proxy.address()).await.unwrap_err().kind(), ErrorKind::ConnectionRefused);
-    proxy.pass();
+    proxy.end_fault();
     let mut new = connect(&proxy).await;
     send(&mut new, 2).await;
     receive(&mut new, 2).await;
@@ -127,7 +127,7 @@ async fn one_direction_can_be_held() {
     receive(&mut stream, 1).await;
     send(&mut stream, 2).await;
     receives_nothing(&mut stream).await;
-    proxy.pass();
+    proxy.end_fault();
     receive(&mut stream, 2).await;
 }
 

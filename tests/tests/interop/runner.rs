@@ -13,7 +13,9 @@ use futures_util::{FutureExt, StreamExt};
 use gocore_etcd_tests::agents::{Artifacts, Language, Program, Programs};
 use gocore_etcd_tests::c::built_for_tests;
 use gocore_etcd_tests::process::{Event, LastLines};
-use gocore_etcd_tests::{Agent, Etcd, Server, ServerOptions, eventually, fixtures, not_run, skip_unsupported};
+use gocore_etcd_tests::{
+    Agent, Etcd, Server, ServerOptions, eventually, fixtures, skip_or_fail_in_ci, skip_unsupported,
+};
 use serde_json::{Value, json};
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
@@ -147,10 +149,10 @@ fn panic_message(panic: &(dyn Any + Send)) -> String {
 fn programs() -> Option<&'static [Program; 2]> {
     static PROGRAMS: LazyLock<Option<[Program; 2]>> = LazyLock::new(|| {
         let (agent, library) = (env!("CARGO_BIN_EXE_agent").into(), built_for_tests("libgocore_etcd.so"));
-        let programs = Programs::of(&[Language::Go, Language::Rust], &Artifacts { agent, library });
+        let programs = Programs::build_for_languages(&[Language::Go, Language::Rust], &Artifacts { agent, library });
         let programs = programs.unwrap_or_else(|why| panic!("{why:#}"));
         for (_, why) in &programs.missing {
-            not_run("locks, elections, services and configuration shared with the Go package", why);
+            skip_or_fail_in_ci("locks, elections, services and configuration shared with the Go package", why);
         }
         programs.available.try_into().ok()
     });
@@ -163,7 +165,7 @@ static ETCDS: LazyLock<Vec<Etcd>> = LazyLock::new(|| {
     for line in ["3.6", "3.5"] {
         match Etcd::of_release_line(line) {
             Ok(etcd) => etcds.push(etcd),
-            Err(why) => not_run(&format!("the library on etcd {line}"), &why),
+            Err(why) => skip_or_fail_in_ci(&format!("the library on etcd {line}"), &why),
         }
     }
     match Etcd::of_release_line("3.4") {

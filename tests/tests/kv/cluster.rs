@@ -95,7 +95,7 @@ async fn a_raw_call_has_the_token_of_the_user_and_the_errors_of_the_library() {
     let server = Server::with_restricted_user().await;
     let client = client_of_user(&server).await;
     let key = client.key(["raw"]);
-    server.grant(Permission::read_write(key.as_str())).await;
+    server.grant_permission(Permission::read_write(key.as_str())).await;
     client.raw_call(PUT, put_request(&key)).await.expect("put");
     // A `RangeRequest` has its key in the same field.
     let response = client.raw_call("etcdserverpb.KV/Range", &put_request(&key)[..2 + key.len()]).await.expect("get");
@@ -121,7 +121,7 @@ async fn a_raw_call_whose_response_is_lost_is_not_sent_again() {
     let lose_response = async {
         eventually(WAIT_TIMEOUT, "it is applied", async || direct.kv().get("/k").await.expect("get")).await;
         proxy.drop_connections();
-        proxy.pass();
+        proxy.end_fault();
     };
     let (result, ()) = tokio::join!(client.raw_call_within(PUT, put_request("/k"), WAIT_TIMEOUT), lose_response);
     assert!(result.expect_err("no response").maybe_applied());

@@ -88,7 +88,7 @@ async fn with_lost_response<T>(
     let breaking = async {
         eventually(WAIT_TIMEOUT, "etcd has answered", async || (answers().await > before).then_some(())).await;
         proxy.drop_connections();
-        proxy.pass();
+        proxy.end_fault();
     };
     timeout(2 * WAIT_TIMEOUT, async { tokio::join!(call, breaking).0 }).await.expect("it ends")
 }

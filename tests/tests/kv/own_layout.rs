@@ -25,7 +25,7 @@ async fn a_published_key_comes_back_after_an_outage_with_its_newest_value() {
     assert_eq!((worker.key(), worker.state()), (key.as_slice(), RegistrationState::Registered));
     proxy.cut();
     other.leases().revoke(worker.lease_id()).await.expect("as if it had expired");
-    let (updated, ()) = tokio::join!(worker.update("busy"), async { proxy.pass() });
+    let (updated, ()) = tokio::join!(worker.update("busy"), async { proxy.end_fault() });
     drop(updated);
     assert_eq!(other.kv().wait_for(key.clone(), WAIT_TIMEOUT).await.expect("it is back").value, b"busy");
     ours.close().await.expect("close");
@@ -73,7 +73,7 @@ async fn a_view_keeps_its_keys_during_an_outage_and_catches_up_after_a_compactio
     let last = put_keys(&other, &["/w/3", "/x"]).await[1];
     server.client().await.kv_client().compact(last, None).await.expect("compact");
     assert_eq!(key_names(&view.list()), ["/w/1", "/w/2"]);
-    proxy.pass();
+    proxy.end_fault();
     wait_for_view_keys(&view, &["/w/2", "/w/3"]).await;
     eventually(WAIT_TIMEOUT, "it is current", async || view.age().is_zero().then_some(())).await;
     expect_error(ErrorKind::InvalidArgument, ours.kv().view(Range::prefix("/w/").limit(1)));

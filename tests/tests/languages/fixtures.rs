@@ -6,7 +6,7 @@ use std::time::Duration;
 use gocore_etcd_tests::agents::{Artifacts, Program, Programs};
 use gocore_etcd_tests::c::built_for_tests;
 use gocore_etcd_tests::process::Event;
-use gocore_etcd_tests::{Agent, not_run};
+use gocore_etcd_tests::{Agent, skip_or_fail_in_ci};
 use serde_json::{Value, json};
 
 /// The timeout for things that normally happen at once, on a machine that is busy with other tests.
@@ -17,9 +17,9 @@ pub(crate) const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 pub(crate) fn agent_programs() -> &'static [Program] {
     static PROGRAMS: LazyLock<Vec<Program>> = LazyLock::new(|| {
         let (agent, library) = (env!("CARGO_BIN_EXE_agent").into(), built_for_tests("libgocore_etcd.so"));
-        let programs = Programs::make(&Artifacts { agent, library }).unwrap_or_else(|why| panic!("{why:#}"));
+        let programs = Programs::build_all(&Artifacts { agent, library }).unwrap_or_else(|why| panic!("{why:#}"));
         for (language, why) in &programs.missing {
-            not_run(&format!("the agent in {}", language.name()), why);
+            skip_or_fail_in_ci(&format!("the agent in {}", language.name()), why);
         }
         programs.available
     });

@@ -148,7 +148,7 @@ async fn there_are_never_two_leaders_and_an_observer_sees_each_despite_faults() 
     }
 
     let (mut claimed_terms, mut next_faults) = (ClaimedTerms::default(), Vec::new());
-    for round in 0..seed::faults(FAULTS.len() as u32) {
+    for round in 0..seed::fault_count(FAULTS.len() as u32) {
         if next_faults.is_empty() {
             next_faults = FAULTS.to_vec();
             rng.shuffle(&mut next_faults);
@@ -183,12 +183,12 @@ async fn there_are_never_two_leaders_and_an_observer_sees_each_despite_faults() 
             Fault::BlackHoleProcess => {
                 candidates[leader].proxies.iter().for_each(Proxy::black_hole);
                 sleep(duration * 2).await;
-                candidates[leader].proxies.iter().for_each(Proxy::pass);
+                candidates[leader].proxies.iter().for_each(Proxy::end_fault);
             }
             Fault::DisconnectObserver => {
                 network.iter().for_each(Proxy::cut);
                 sleep(duration).await;
-                network.iter().for_each(Proxy::pass);
+                network.iter().for_each(Proxy::end_fault);
             }
         }
         for candidate in &mut candidates {

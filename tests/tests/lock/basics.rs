@@ -29,7 +29,10 @@ async fn what_was_acquired_is_held_until_it_is_released_or_dropped() {
         assert!(!owned.is_held());
         assert_eq!(kind.contenders(&etcd, "jobs/cleanup").await, Vec::<String>::new());
         owned.release().await.expect("a second call gives the result of the first");
-        assert!(!timeout(WAIT_TIMEOUT, owned.loss()).await.expect("held no longer"), "released, not lost");
+        assert!(
+            !timeout(WAIT_TIMEOUT, owned.wait_and_check_lost()).await.expect("held no longer"),
+            "released, not lost"
+        );
         assert_eq!(owned.loss_reason(), None);
 
         drop(kind.acquire(&client, "k", TTL).await.expect("free"));

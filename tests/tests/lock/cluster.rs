@@ -55,7 +55,7 @@ async fn client_preferring(cluster: &Cluster, near: usize, far: usize) -> Client
     cluster.proxy(far).refuse();
     let ours = client([near, far].map(|i| cluster.endpoints()[i].clone())).await;
     ours.lock("a warm session", TTL).await.expect("lock").unlock().await.expect("unlock");
-    cluster.proxy(far).pass();
+    cluster.proxy(far).end_fault();
     let reads = async || cluster.server(far).metrics().await.requests_of("Range");
     let mut went_to_far = Vec::new();
     while !went_to_far.ends_with(&[true, false, true, false, true]) {

@@ -33,7 +33,7 @@ async fn contenders_acquire_in_order_of_arrival_with_increasing_fencing_tokens_a
         }
         kind.until_contenders(&etcd, "k", queue.len() + 1).await;
         // Give the waiters time to acquire it by mistake.
-        assert!(timeout(SHORT_WAIT, owned.loss()).await.is_err());
+        assert!(timeout(SHORT_WAIT, owned.wait_and_check_lost()).await.is_err());
         assert!(queue.iter().all(|waiter| !waiter.is_finished()), "the owner still holds it");
         for (turn, waiter) in queue.into_iter().enumerate() {
             let before = owned.token();

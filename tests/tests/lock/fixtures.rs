@@ -46,7 +46,7 @@ pub(crate) async fn compact(etcd: &etcd_client::Client, revision: i64) {
 /// Checks that the same owner still holds the lock or leadership, both locally and in etcd.
 pub(crate) async fn assert_still_owns(owned: &Ownership, fencing_token: i64) {
     assert!(owned.is_held(), "it was lost: {:?}", owned.loss_reason());
-    assert!(timeout(Duration::ZERO, owned.loss()).await.is_err(), "no loss was reported");
+    assert!(timeout(Duration::ZERO, owned.wait_and_check_lost()).await.is_err(), "no loss was reported");
     assert_eq!(owned.token(), fencing_token);
     loop {
         match owned.put("/data", "mine").await {

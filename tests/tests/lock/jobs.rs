@@ -138,7 +138,7 @@ async fn a_claim_and_a_result_whose_responses_are_lost_are_recognized() {
             async || other.jobs().await.expect("jobs").first().is_some_and(|job| job.state == wanted).then_some(());
         eventually(WAIT_TIMEOUT, "the write is applied", is_applied).await;
         proxy.drop_connections();
-        proxy.pass();
+        proxy.end_fault();
     };
     ours.lock("warm", Duration::ZERO).await.expect("lock").unlock().await.expect("unlock");
     // The delay leaves time to drop the connection before the response arrives.
@@ -162,7 +162,7 @@ async fn a_finish_that_times_out_releases_the_lock_and_warns_of_the_result() {
     timeout(Duration::from_millis(50), run.finish()).await.expect_err("no answer");
     assert!(!run.is_held());
     assert_eq!(log.lines(&["WARN", "result may not be recorded"]).len(), 1);
-    proxy.pass();
+    proxy.end_fault();
     let is_released = async || Kind::Lock.contenders(&etcd, "job").await.is_empty().then_some(());
     eventually(WAIT_TIMEOUT, "the lock is released while the run exists", is_released).await;
     drop(run);

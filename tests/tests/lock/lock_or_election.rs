@@ -120,7 +120,7 @@ impl Ownership {
     }
 
     /// Waits until the lock or leadership is no longer held. Returns whether it was lost.
-    pub(crate) async fn loss(&self) -> bool {
+    pub(crate) async fn wait_and_check_lost(&self) -> bool {
         either!(self, it => {
             it.lost().await;
             it.loss().await

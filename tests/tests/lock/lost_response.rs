@@ -36,7 +36,7 @@ async fn requests_with_lost_responses_are_resolved_and_abandoned_attempts_leave_
         sleep(RESPONSE_DELAY).await;
         // The responses never arrive, because their connections are dropped.
         proxy.drop_connections();
-        proxy.pass();
+        proxy.end_fault();
 
         let owned = acquisition_result(acquires).await.expect("it finds out that it is the owner");
         assert_eq!(kind.contenders(&etcd, "free").await.len(), 1, "one contender, not a second one");
@@ -63,7 +63,7 @@ async fn an_attempt_that_joins_a_failing_session_keeps_its_own_timeout() {
     sleep(request_timeout / 2).await;
     let second = Kind::Election.spawn_acquire(&ours, "k", TTL);
     acquisition_result(first).await.expect_err("etcd was unavailable for its whole time");
-    proxy.pass();
+    proxy.end_fault();
     assert!(acquisition_result(second).await.expect("etcd is back within its time").is_held());
 }
 
@@ -78,7 +78,7 @@ async fn an_attempt_whose_lease_expires_while_its_session_starts_gets_another_se
     let attempt = Kind::Lock.spawn_acquire(&ours, "k", Duration::from_secs(2));
     let put = async || (now().await.requests_of("Put") > before.requests_of("Put")).then_some(());
     eventually(WAIT_TIMEOUT, "the record has come", put).await;
-    proxy.pass();
+    proxy.end_fault();
     assert!(acquisition_result(attempt).await.expect("in another session").is_held());
     assert!(now().await.requests_of("LeaseGrant") > before.requests_of("LeaseGrant") + 1);
 }
@@ -87,12 +87,12 @@ async fn an_attempt_whose_lease_expires_while_its_session_starts_gets_another_se
 #[tokio::test]
 async fn a_key_that_cannot_be_deleted_ends_the_session_rather_than_being_kept_alive() {
     let server = Server::with_restricted_user().await;
-    server.grant(Permission::read_write("/go-core/locks/").with_prefix()).await;
+    server.grant_permission(Permission::read_write("/go-core/locks/").with_prefix()).await;
     let ours = client_of_user(&server).await;
     let ttl = Duration::from_secs(4);
     let (kept, neighbour) = (ours.lock("kept", ttl).await.expect("lock"), ours.lock("k", ttl).await.expect("lock"));
     // Write permission is enough to renew the lease. The delete has a condition, so it also needs read permission.
-    server.grant(Permission::write("/go-core/locks/").with_prefix()).await;
+    server.grant_permission(Permission::write("/go-core/locks/").with_prefix()).await;
     drop(kept);
     assert!(timeout(ttl / 2, neighbour.lost()).await.is_err(), "it is tried for a TTL");
     timeout(WAIT_TIMEOUT, neighbour.lost()).await.expect("then the session is abandoned");

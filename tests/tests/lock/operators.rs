@@ -26,7 +26,7 @@ const SHORT_TIMEOUT: Duration = Duration::from_secs(2);
 /// Waits until the lock or leadership is lost, and checks that every call reports the loss. Returns the time since
 /// `since`.
 async fn expect_loss_at_once(what: &str, owned: &Ownership, since: Instant) -> Duration {
-    let lost = timeout(SHORT_TIMEOUT, owned.loss()).await;
+    let lost = timeout(SHORT_TIMEOUT, owned.wait_and_check_lost()).await;
     let took = since.elapsed();
     println!("{what}: lost after {took:?}");
     assert!(lost.unwrap_or_else(|_| panic!("{what}: not noticed within {SHORT_TIMEOUT:?}")), "not released");
@@ -121,7 +121,7 @@ async fn a_waiter_whose_key_is_deleted_right_after_its_predecessor_does_not_acqu
         held.release().await.expect("release");
         etcd.kv_client().delete(kind.contenders(&etcd, "k").await.remove(0), None).await.expect("delete");
     }
-    proxy.pass();
+    proxy.end_fault();
     for (kind, _, waiter) in contending {
         let error = acquisition_result(waiter).await.expect_err("its place is gone");
         assert_eq!(error.kind(), ErrorKind::Lost, "{kind:?}: {error}");
@@ -141,7 +141,7 @@ async fn a_loss_is_signalled_before_it_is_logged() {
                 let (owned, lines, too_early) = (owned.clone(), lines.clone(), too_early.clone());
                 move || {
                     lines.fetch_add(1, Ordering::Relaxed);
-                    if owned.is_held() || owned.loss().now_or_never().is_none() {
+                    if owned.is_held() || owned.wait_and_check_lost().now_or_never().is_none() {
                         too_early.lock().expect("not poisoned").push(lines.load(Ordering::Relaxed));
                     }
                     io::sink()
@@ -151,7 +151,7 @@ async fn a_loss_is_signalled_before_it_is_logged() {
             let _log = set_default(log);
             let everything = Some(DeleteOptions::new().with_prefix());
             etcd.kv_client().delete(prefix.as_str(), everything).await.expect("delete");
-            timeout(WAIT_TIMEOUT, owned.loss()).await.expect("lost");
+            timeout(WAIT_TIMEOUT, owned.wait_and_check_lost()).await.expect("lost");
             let logged = async || (lines.load(Ordering::Relaxed) > 0).then_some(());
             eventually(WAIT_TIMEOUT, "the loss is logged", logged).await;
             assert_eq!(*too_early.lock().expect("not poisoned"), Vec::<u32>::new(), "{prefix}: logged first");

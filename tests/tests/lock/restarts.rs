@@ -70,7 +70,7 @@ async fn a_waiter_learns_of_a_release_that_was_compacted_away_although_the_same_
     }
     let newest = holder.kv().put("/noise", "").await.expect("put");
     compact(&etcd, newest).await;
-    proxy.pass();
+    proxy.end_fault();
     for (waiter, requeued_holder) in waiting {
         let owned = acquisition_result(waiter).await.expect("its turn: the other came back behind it");
         assert!(!requeued_holder.is_finished());

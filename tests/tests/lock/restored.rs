@@ -20,7 +20,7 @@ async fn acquire_when_available(kind: Kind, client: &Client, key: &str) -> Owner
 }
 
 async fn assert_lost(owned: &Ownership) {
-    assert!(timeout(WAIT_TIMEOUT, owned.loss()).await.expect("it is noticed"), "not released");
+    assert!(timeout(WAIT_TIMEOUT, owned.wait_and_check_lost()).await.expect("it is noticed"), "not released");
     assert!(!owned.is_held());
     assert_eq!(owned.put("/data", "stale").await.expect_err("lost").kind(), ErrorKind::Lost);
     assert_eq!(owned.release().await.expect_err("lost").kind(), ErrorKind::Lost);

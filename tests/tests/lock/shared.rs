@@ -191,7 +191,7 @@ async fn a_lost_response_takes_one_permit_and_a_cancelled_call_none() {
     let third = enqueue(&ours, &etcd, permit(2)).await;
     enqueue(&ours, &etcd, reader()).await.abort();
     proxy.drop_connections();
-    proxy.pass();
+    proxy.end_fault();
     let second = until_acquired(second).await;
     Kind::Lock.until_contenders(&etcd, "k", 3).await;
     assert_still_waits(&third).await;
@@ -225,7 +225,7 @@ async fn contenders_are_listed_in_order_with_their_processes() {
 #[tokio::test]
 async fn the_permissions_for_locks_are_enough_for_readers_jobs_and_their_listings() {
     let server = Server::with_restricted_user().await;
-    server.grant(etcd_client::Permission::read_write("/go-core/locks/").with_prefix()).await;
+    server.grant_permission(etcd_client::Permission::read_write("/go-core/locks/").with_prefix()).await;
     let client = client_of_user(&server).await;
     let _reader = try_lock(&client, reader()).await.expect("free");
     assert_eq!(client.contenders("k").await.expect("list").len(), 1);

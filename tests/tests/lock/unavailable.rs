@@ -64,7 +64,7 @@ async fn while_etcd_is_unavailable_release_and_close_time_out_and_the_release_co
     tokio::join!(join_all(releases), close);
     owned.retain(|(_, key, _)| *key != "dropped");
 
-    proxy.pass();
+    proxy.end_fault();
     for (kind, _, owned) in owned.iter().filter(|(_, key, _)| *key == "released again") {
         while let Err(error) = owned.release().await {
             assert!(error.is_retryable(), "{error}");

@@ -109,7 +109,7 @@ async fn a_registration_can_start_in_the_background_while_etcd_is_unavailable() 
     let error =
         ours.register_with(Descriptor::new("other", "1", "h:1"), LONG_TTL, options).await.expect_err("it waits");
     assert!(!error.maybe_applied() && error.to_string().contains("refused"), "it names the cause: {error}");
-    proxy.pass();
+    proxy.end_fault();
     until_state(&registration, RegistrationState::Registered).await;
     assert!(stored_value_and_lease(&server.client().await).await.is_some());
 }

@@ -90,7 +90,7 @@ async fn while_etcd_is_unavailable_a_pause_is_remembered() {
     let soon = Duration::from_millis(300);
     timeout(soon, registration.pause()).await.expect_err("etcd is unavailable");
     assert!(stored_value_and_lease(&etcd).await.is_some());
-    proxy.pass();
+    proxy.end_fault();
     until_gone(&etcd).await;
     until_state(&registration, RegistrationState::Paused).await;
     ours.close().await.expect("close");

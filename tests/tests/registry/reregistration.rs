@@ -29,7 +29,7 @@ async fn an_instance_whose_key_is_deleted_or_whose_lease_is_revoked_is_back_unde
                 etcd.kv_client().delete(KEY, None).await.expect("delete");
                 let put = etcd.kv_client().put("/other", "", None).await.expect("put");
                 etcd.kv_client().compact(put.header().expect("a header").revision(), None).await.expect("compact");
-                proxy.pass();
+                proxy.end_fault();
             }
         }
         let new = until_registered_with_other_lease(&etcd, "a:1", lease).await;
@@ -70,7 +70,7 @@ async fn an_instance_that_expired_during_an_outage_is_back_with_its_newest_descr
     assert_eq!(registration.info().address, "b:2", "kept for later");
     eventually(WAIT_TIMEOUT, "it has expired", async || stored_value_and_lease(&etcd).await.is_none().then_some(()))
         .await;
-    proxy.pass();
+    proxy.end_fault();
     until_registered_with_other_lease(&etcd, "b:2", lease).await;
     assert_eq!(next().await, Some(RegistrationState::Registered));
 }
@@ -107,7 +107,7 @@ async fn a_registration_whose_response_was_lost_is_resolved_within_its_timeout_a
         let granted = async || (server.metrics().await.proposals() > before).then_some(());
         eventually(WAIT_TIMEOUT, "a request was applied", granted).await;
         proxy.drop_connections();
-        proxy.pass();
+        proxy.end_fault();
         let registration = registering.await.expect("no panic").expect("settled");
         assert_eq!(stored_value_and_lease(&etcd).await.map(|(_, lease)| lease), Some(registration.lease_id()));
         registration.deregister().await.expect("deregister");

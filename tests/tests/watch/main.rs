@@ -121,7 +121,7 @@ async fn a_watch_without_permission_reports_that_once_and_starts_when_it_is_gran
     assert_eq!(reported.kind(), ErrorKind::PermissionDenied, "{reported}");
     assert!(reported.to_string().contains("kv.watch"), "{reported}");
     assert!(timeout(Duration::from_millis(300), watch.next()).await.is_err(), "reported once");
-    server.grant(Permission::read("/w/").with_prefix()).await;
+    server.grant_permission(Permission::read("/w/").with_prefix()).await;
     assert!(matches!(next(&mut watch).await, WatchUpdate::Snapshot { .. }));
 }
 

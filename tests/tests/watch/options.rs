@@ -37,7 +37,7 @@ async fn a_watch_from_a_revision_reports_all_changes_with_previous_values_across
     assert_eq!(next_changes(&mut watch).await, one_change("/w/a", None, Some("1")));
     proxy.cut();
     kv.put("/w/b", "2").await.expect("put");
-    proxy.pass();
+    proxy.end_fault();
     assert_eq!(next_changes(&mut watch).await, one_change("/w/b", Some("2"), None));
     proxy.drop_connections();
     kv.put("/w/b", "3").await.expect("put");

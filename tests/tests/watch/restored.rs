@@ -38,7 +38,7 @@ async fn a_restore_causes_a_snapshot_also_when_the_store_has_overtaken_the_watch
     server.restore(backup);
     server.restart().await;
     while put(&writing, "/w/new").await <= seen {}
-    proxy.pass();
+    proxy.end_fault();
     put(&writing, "/w/end").await;
     replica.apply_until_key_exists(&mut watch, "/w/end").await;
     replica.assert_matches_etcd(&writing, "/w/").await;
@@ -56,7 +56,7 @@ async fn a_watch_restarts_in_another_cluster_also_if_its_revisions_are_higher() 
     server.restart().await;
     put(&writing, "/w/unseen").await;
     while put(&writing, "/noise").await < seen + 5 {}
-    proxy.pass();
+    proxy.end_fault();
     let update = next(&mut watch).await;
     assert!(matches!(update, WatchUpdate::Snapshot { .. }), "{update:?}");
     replica.update(update);
@@ -85,7 +85,7 @@ async fn a_watch_that_has_only_its_first_snapshot_notices_lower_revisions() {
     server.restore(backup);
     server.restart().await;
     put(&writing, "/w/end").await;
-    proxy.pass();
+    proxy.end_fault();
     replica.apply_until_key_exists(&mut watch, "/w/end").await;
     replica.assert_matches_etcd(&writing, "/w/").await;
 }

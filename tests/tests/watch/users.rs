@@ -1,7 +1,7 @@
 //! Watches with authentication: tokens that expire while the stream is open, and users that are deleted.
 
 use gocore_etcd_tests::fixtures::as_user;
-use gocore_etcd_tests::{Auth, Etcd, ServerOptions, not_run};
+use gocore_etcd_tests::{Auth, Etcd, ServerOptions, skip_or_fail_in_ci};
 
 use super::*;
 
@@ -14,7 +14,7 @@ const TOKEN_EXPIRY_WAIT: Duration = Duration::from_secs(4);
 async fn on_an_old_server_a_watch_starts_also_on_a_stream_that_has_outlived_its_token() {
     let etcd = match Etcd::old() {
         Ok(etcd) => etcd,
-        Err(why) => return not_run("watches on an old server with authentication", &why),
+        Err(why) => return skip_or_fail_in_ci("watches on an old server with authentication", &why),
     };
     let auth = Auth::simple(TOKEN_TTL);
     let server = Server::start(ServerOptions::new().etcd(etcd).auth(auth.clone())).await;

@@ -11,7 +11,7 @@ import threading
 import time
 from typing import TYPE_CHECKING, Any
 
-from protocol import CONCURRENT_GETS, KEY, answer, commands, prefix, repeat
+from protocol import CONCURRENT_GETS, KEY, commands, prefix, print_durations, repeat
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
@@ -24,7 +24,7 @@ async def run_commands(get: Callable[[], Awaitable[object]]) -> None:
         until = time.perf_counter_ns() + number * 1_000_000
         at_once = CONCURRENT_GETS if command == "gets" else 1
         await asyncio.gather(*(repeat(get, until, durations_ns) for _ in range(at_once)))
-        answer(durations_ns)
+        print_durations(durations_ns)
 
 
 async def etcetra(host: str, port: int) -> None:
@@ -88,7 +88,7 @@ def etcd3(host: str, port: int) -> None:
                 ended = time.perf_counter_ns()
                 durations_ns.append(ended - start)
                 start = ended
-        answer(durations_ns)
+        print_durations(durations_ns)
 
 
 def main() -> None:

@@ -37,6 +37,6 @@ async def repeat(work: Callable[[], Awaitable[object]], until: int, durations_ns
         start = ended
 
 
-def answer(durations_ns: list[int]) -> None:
+def print_durations(durations_ns: list[int]) -> None:
     """Print the measured times, in nanoseconds."""
     print(json.dumps(durations_ns), flush=True)

@@ -7,7 +7,7 @@ import threading
 import time
 from typing import TYPE_CHECKING
 
-from protocol import CONCURRENT_GETS, KEY, answer, commands, prefix
+from protocol import CONCURRENT_GETS, KEY, commands, prefix, print_durations
 
 import gocore_etcd
 from gocore_etcd import Changes, Client, Range, Snapshot
@@ -104,7 +104,7 @@ def main() -> None:
                     thread.join()
             else:
                 repeat(operations[what], until, took)
-            answer(took)
+            print_durations(took)
 
 
 main()

@@ -7,7 +7,7 @@ import sys
 import time
 from typing import TYPE_CHECKING
 
-from protocol import CONCURRENT_GETS, KEY, answer, commands, prefix, repeat
+from protocol import CONCURRENT_GETS, KEY, commands, prefix, print_durations, repeat
 
 from gocore_etcd import Changes, Range, Snapshot, aio
 
@@ -50,7 +50,7 @@ async def main() -> None:
                 await asyncio.gather(*(repeat(operations["get"], until, durations_ns) for _ in range(CONCURRENT_GETS)))
             else:
                 await repeat(operations[command], until, durations_ns)
-            answer(durations_ns)
+            print_durations(durations_ns)
 
 
 asyncio.run(main())

@@ -46,7 +46,7 @@ pub(crate) fn python() -> Result<Python> {
 
 /// A Python environment with one of the other packages for etcd ([`OTHER_PYTHON_CLIENTS`]). It is created once and then
 /// reused.
-pub(crate) fn peer(name: &str, requirements: &[&str]) -> Result<Python> {
+pub(crate) fn other_client_venv(name: &str, requirements: &[&str]) -> Result<Python> {
     let venv = directory().join(name);
     let (python, stamp) = (Python::at(&venv.join("bin/python")), venv.join("installed"));
     if !stamp.exists() {

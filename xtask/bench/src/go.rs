@@ -64,7 +64,7 @@ pub(crate) async fn run(options: &Options) -> Result<()> {
     let etcd = Etcd::locate()?;
     let go_program = go::agent()?;
     // With fsync and etcd's default timing, as users run it.
-    let server = Server::start(ServerOptions::new().etcd_timing().flag("--unsafe-no-fsync=false")).await;
+    let server = Server::start(ServerOptions::new().default_etcd_timing().flag("--unsafe-no-fsync=false")).await;
     let endpoint = server.endpoint();
     let plain = PlainClient::connect([endpoint.as_str()], None).await?;
 

@@ -96,7 +96,7 @@ fn runtime() -> Result<Runtime> {
 async fn measure_all(etcd: &Etcd, options: &Options) -> Result<Report> {
     let time = Duration::from_secs(options.seconds);
     // With fsync and etcd's default timing, as users run it.
-    let server = Server::start(ServerOptions::new().etcd_timing().flag("--unsafe-no-fsync=false")).await;
+    let server = Server::start(ServerOptions::new().default_etcd_timing().flag("--unsafe-no-fsync=false")).await;
     let endpoint = server.endpoint();
     let ours = Client::connect(ClientConfig::new([endpoint.as_str()])).await?;
     let other = Client::connect(ClientConfig::new([endpoint.as_str()])).await?;

@@ -84,7 +84,7 @@ impl Workers {
         };
         let python = build::python()?;
         let peer = |(name, requirements): &(&'static str, &[&str])| {
-            start(name, build::python_worker(&build::peer(name, requirements)?, "peer.py"), &[name])
+            start(name, build::python_worker(&build::other_client_venv(name, requirements)?, "peer.py"), &[name])
         };
         Ok(Workers {
             c: start("C", build::c()?, &[])?,

@@ -10,7 +10,7 @@ use gocore_etcd_tests::skip::is_ci;
 /// The programs for all languages that this machine supports. In CI, a missing one is an error.
 pub(crate) fn programs() -> Result<Programs> {
     let [agent, library, _] = cargo_artifacts()?;
-    let programs = Programs::make(&Artifacts { agent, library })?;
+    let programs = Programs::build_all(&Artifacts { agent, library })?;
     if is_ci() && !programs.missing.is_empty() {
         bail!("with CI=true it is an error that these are missing: {}", programs.missing());
     }

@@ -11,7 +11,7 @@ use tempfile::TempDir;
 use super::environment::Environment;
 use super::output::{Actor, Output, PendingLine, print_in_order};
 use super::verdict::Verdict;
-use super::workers::{Workers, number, text, time};
+use super::workers::{Workers, event_time, number, text};
 
 const NAME: &str = "shop";
 
@@ -56,7 +56,7 @@ impl Configuration<'_> {
             // The first change is the one from the defaults to the values that were read.
             self.workers.worker(worker).expect_event("changed").await?;
             let message = format!("has: {}", text(&configured, "settings"));
-            self.output.at(time(&configured), Actor::Worker(worker)).print(message);
+            self.output.at(event_time(&configured), Actor::Worker(worker)).print(message);
         }
         Ok(())
     }
@@ -73,7 +73,7 @@ impl Configuration<'_> {
         self.save(SAVERS[0], json!({"greeting": "never seen", "port": 70000})).await?;
         for worker in WATCHERS {
             let refused = self.workers.worker(worker).expect_event("refused").await?;
-            self.output.at(time(&refused), Actor::Worker(worker)).print("rejects it and keeps its configuration");
+            self.output.at(event_time(&refused), Actor::Worker(worker)).print("rejects it and keeps its configuration");
         }
         self.write_file("greeting: good evening\nport: 8081\n")?;
         self.output.now(Actor::Person).print("changes the file to: good evening, port 8081");
@@ -95,7 +95,7 @@ impl Configuration<'_> {
         document["name"] = NAME.into();
         self.workers.worker(worker).send(document)?;
         let saved = self.workers.worker(worker).expect_event("saved").await?;
-        let line = self.output.at(time(&saved), Actor::Worker(worker)).revision(number(&saved, "revision"));
+        let line = self.output.at(event_time(&saved), Actor::Worker(worker)).revision(number(&saved, "revision"));
         line.print(format!("saves {shown}"));
         Ok(())
     }
@@ -108,7 +108,9 @@ impl Configuration<'_> {
                 let event = self.workers.worker(worker).expect_event("changed").await?;
                 let (old, new) = (text(&event, "old"), text(&event, "new"));
                 lines.push(
-                    self.output.at(time(&event), Actor::Worker(worker)).message(format!("had: {old}; has: {new}")),
+                    self.output
+                        .at(event_time(&event), Actor::Worker(worker))
+                        .message(format!("had: {old}; has: {new}")),
                 );
                 if new.contains("never seen") {
                     return Ok(false);

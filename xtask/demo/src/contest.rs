@@ -10,7 +10,7 @@ pub(crate) struct Contest {
     pub(crate) result: &'static str,
     /// Whether contenders have an identity for observers.
     pub(crate) has_identity: bool,
-    pub(crate) agent: Protocol,
+    pub(crate) protocol: Protocol,
     pub(crate) phrases: Phrases,
     pub(crate) promises: Promises,
 }
@@ -50,7 +50,7 @@ pub(crate) const LOCK: Contest = Contest {
     key: "report",
     result: "result",
     has_identity: false,
-    agent: Protocol {
+    protocol: Protocol {
         contend: "lock",
         contend_event: "waiting",
         won: "acquired",
@@ -74,7 +74,7 @@ pub(crate) const ELECTION: Contest = Contest {
     key: "/leader/scheduler",
     result: "schedule",
     has_identity: true,
-    agent: Protocol {
+    protocol: Protocol {
         contend: "campaign",
         contend_event: "campaigning",
         won: "leading",

@@ -11,7 +11,7 @@ use super::environment::Environment;
 use super::output::{Output, PendingLine, print_in_order};
 use super::scenario::{Scenario, TTL};
 use super::verdict::Verdict;
-use super::workers::{Workers, number, time};
+use super::workers::{Workers, event_time, number};
 
 const KILLED: usize = 0;
 const RESIGNS: usize = 1;
@@ -70,14 +70,14 @@ impl Election<'_> {
         self.observer_sees_leading(RESIGNS, leads).await?;
 
         output.heading("3. The leader resigns");
-        self.scenario.write(RESIGNS).await?;
+        self.scenario.write_guarded_result(RESIGNS).await?;
         let leads = self.scenario.hand_over(RESIGNS, CUT_OFF).await?;
         self.observer_sees_leading(CUT_OFF, leads).await?;
 
         output.heading(&format!("4. {cut} is cut off from etcd, but its connection stays open"));
         let leads = self.scenario.cut_off(CUT_OFF, LAST).await?;
         self.observer_sees_leading(LAST, leads).await?;
-        self.scenario.write(LAST).await?;
+        self.scenario.write_guarded_result(LAST).await?;
         self.scenario.reconnect(CUT_OFF).await
     }
 
@@ -95,7 +95,7 @@ impl Election<'_> {
         self.scenario.verdict.add("a new identity is seen, and the token stays", token_kept, seen);
 
         let resigns = self.scenario.release(LAST)?;
-        self.scenario.workers.worker(LAST).expect_event(ELECTION.agent.released).await?;
+        self.scenario.workers.worker(LAST).expect_event(ELECTION.protocol.released).await?;
         self.observer_sees(None, resigns).await
     }
 
@@ -120,7 +120,7 @@ impl Election<'_> {
 
     async fn next_observation(&mut self) -> Result<PendingLine> {
         let event = self.scenario.workers.worker(OBSERVER).expect_event(OBSERVED).await?;
-        let line = self.scenario.line_at(time(&event), OBSERVER);
+        let line = self.scenario.line_at(event_time(&event), OBSERVER);
         let leader = leader(&event);
         let line = match &leader {
             Some((identity, token)) => {

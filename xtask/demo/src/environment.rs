@@ -57,7 +57,8 @@ impl Environment {
     pub(crate) async fn start(options: &Options) -> Result<Environment> {
         let (endpoints, private) = if options.endpoints.is_empty() {
             // With fsync and etcd's default timing, as users run it.
-            let server = Server::start(ServerOptions::new().etcd_timing().flag("--unsafe-no-fsync=false")).await;
+            let server =
+                Server::start(ServerOptions::new().default_etcd_timing().flag("--unsafe-no-fsync=false")).await;
             (vec![server.address().to_string()], Some(server))
         } else {
             (options.endpoints.clone(), None)
@@ -178,7 +179,7 @@ impl Environment {
             self.restart().await?;
             return Ok((Actor::Etcd, "is started again"));
         }
-        self.proxy.pass();
+        self.proxy.end_fault();
         Ok((Actor::Network, "lets all packets through again"))
     }
 
@@ -228,7 +229,7 @@ impl Environment {
             return Ok(());
         }
         // A worker that was cut off must be able to close too.
-        self.proxy.pass();
+        self.proxy.end_fault();
         workers.send_close();
         // A worker that waits in a queue reads no commands until its key is deleted.
         let deleted = self.delete_all().await;

@@ -7,7 +7,7 @@ use gocore_etcd_tests::clock::boottime;
 
 use super::output::{Actor, PendingLine, millis};
 use super::scenario::Scenario;
-use super::workers::{text, time};
+use super::workers::{event_time, text};
 
 /// How long after its TTL a lease may still exist. etcd looks for expired leases twice a second, and revoking one takes
 /// a proposal; the rest is a margin for busy machines.
@@ -25,8 +25,8 @@ impl Scenario<'_> {
         let expired =
             format!("its lease of {} s expired: {} is deleted", granted.as_secs(), self.shorten_key(&owner.key));
         self.output.at(gone.at, Actor::Etcd).revision(gone.revision).print(expired);
-        let won = self.workers.worker(next).expect_event(self.contest.agent.won).await?;
-        let took = time(&won).saturating_sub(killed);
+        let won = self.workers.worker(next).expect_event(self.contest.protocol.won).await?;
+        let took = event_time(&won).saturating_sub(killed);
         let evidence = format!("after {:.2} s, with a granted TTL of {} s", took.as_secs_f64(), granted.as_secs());
         self.verdict.add(self.contest.promises.expiry, took <= granted + EXPIRY_MARGIN, evidence);
         let message = format!("{}, {:.2} s after the kill", self.contest.phrases.holds, took.as_secs_f64());
@@ -40,10 +40,10 @@ impl Scenario<'_> {
         self.environment.proxy.black_hole();
         let drops = format!("drops every packet between {name} and etcd; no connection breaks");
         self.output.now(Actor::Network).print(drops);
-        let lost = time(&self.workers.worker(worker).expect_event("lost").await?);
+        let lost = event_time(&self.workers.worker(worker).expect_event("lost").await?);
         self.line_at(lost, worker).print(format!("reports that {} is lost", phrases.held_thing));
         let (claims_ownership, asked) = self.ask_if_owner(worker).await?;
-        self.line_at(asked, worker).print(format!("{} returns {claims_ownership}", self.contest.agent.query));
+        self.line_at(asked, worker).print(format!("{} returns {claims_ownership}", self.contest.protocol.query));
         let gone = self.deletions.wait_for_key(&owner.key).await?;
         let expired = format!(
             "its lease expired: {} is deleted, {} later",
@@ -51,12 +51,12 @@ impl Scenario<'_> {
             format_difference(lost, gone.at)
         );
         self.output.at(gone.at, Actor::Etcd).revision(gone.revision).print(expired);
-        let won = self.workers.worker(next).expect_event(self.contest.agent.won).await?;
+        let won = self.workers.worker(next).expect_event(self.contest.protocol.won).await?;
         let until_deleted = format_difference(lost, gone.at);
-        let until_next = format_difference(lost, time(&won));
+        let until_next = format_difference(lost, event_time(&won));
         let still = if claims_ownership { "; but it still claims it" } else { "" };
         let evidence = format!("{until_deleted} before etcd deleted its key, {until_next} before the next one{still}");
-        let in_time = lost < gone.at.min(time(&won)) && !claims_ownership;
+        let in_time = lost < gone.at.min(event_time(&won)) && !claims_ownership;
         self.verdict.add(self.contest.promises.loss, in_time, evidence);
         let message = format!("{}, {until_next} after {name} reported the loss", phrases.holds);
         Ok(self.record_acquisition(next, &won, &message))
@@ -64,7 +64,7 @@ impl Scenario<'_> {
 
     /// Restores the network. The worker then tries a write with its old fencing token, which etcd must refuse.
     pub(crate) async fn reconnect(&mut self, worker: usize) -> Result<()> {
-        self.environment.proxy.pass();
+        self.environment.proxy.end_fault();
         self.output.now(Actor::Network).print("lets all packets through again");
         let before = self.environment.read(&self.result_key).await?;
         let token = self.acquisitions.iter().find(|turn| turn.worker == worker).map_or(0, |turn| turn.token);

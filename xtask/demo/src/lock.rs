@@ -46,15 +46,15 @@ pub(crate) async fn run(
 
     output.heading("3. The others get the lock in order of arrival, and keep it until they unlock");
     for worker in 1..isolated {
-        scenario.write(worker).await?;
+        scenario.write_guarded_result(worker).await?;
         scenario.hand_over(worker, worker + 1).await?.print();
     }
-    scenario.write(isolated).await?;
+    scenario.write_guarded_result(isolated).await?;
     check_still_held(&mut scenario, isolated).await?;
 
     output.heading(&format!("4. {} is cut off from etcd, but its connection stays open", scenario.name(isolated)));
     scenario.cut_off(isolated, last).await?.print();
-    scenario.write(last).await?;
+    scenario.write_guarded_result(last).await?;
     scenario.reconnect(isolated).await?;
     scenario.finish().await?;
     Ok(scenario.verdict)

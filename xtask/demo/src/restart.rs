@@ -10,7 +10,7 @@ use serde_json::json;
 use super::environment::Environment;
 use super::output::{Actor, Output};
 use super::verdict::Verdict;
-use super::workers::{Workers, number, text, time};
+use super::workers::{Workers, event_time, number, text};
 
 const NAME: &str = "shop";
 const INSTANCE: &str = "shop-1 at 10.0.0.1:8080";
@@ -49,7 +49,7 @@ impl Restart<'_> {
             json!({"do": "register", "name": NAME, "id": "shop-1", "address": "10.0.0.1:8080", "ttl_ms": 15000});
         self.workers.worker(SERVER).send(register)?;
         let registered = self.workers.worker(SERVER).expect_event("registered").await?;
-        self.output.at(time(&registered), Actor::Worker(SERVER)).print(format!("registers {INSTANCE}"));
+        self.output.at(event_time(&registered), Actor::Worker(SERVER)).print(format!("registers {INSTANCE}"));
         let Environment { prefix, proxy, cache, .. } = &*self.environment;
         for _ in CALLERS {
             self.workers.start_with_cache(prefix, &[proxy.endpoint()], cache.path());
@@ -67,7 +67,7 @@ impl Restart<'_> {
         let (mut slowest, mut all_serve) = (Duration::ZERO, true);
         for worker in CALLERS {
             let Environment { prefix, proxy, cache, .. } = &*self.environment;
-            self.workers.start_again(worker, prefix, &[proxy.endpoint()], cache.path());
+            self.workers.restart_with_cache(worker, prefix, &[proxy.endpoint()], cache.path());
             self.output.now(Actor::Worker(worker)).print("killed by SIGKILL, and started again");
             self.workers.worker(worker).expect_event("connected").await?;
             let connected = boottime();
@@ -87,7 +87,9 @@ impl Restart<'_> {
         for worker in CALLERS {
             loop {
                 let changed = self.workers.worker(worker).expect_event("changed").await?;
-                self.output.at(time(&changed), Actor::Worker(worker)).print(format!("has: {}", text(&changed, "new")));
+                self.output
+                    .at(event_time(&changed), Actor::Worker(worker))
+                    .print(format!("has: {}", text(&changed, "new")));
                 if text(&changed, "new").ends_with("port 9091") {
                     break;
                 }
@@ -100,7 +102,7 @@ impl Restart<'_> {
     async fn save(&mut self, port: u16) -> Result<()> {
         self.workers.worker(SERVER).send(json!({"do": "save_config", "name": NAME, "port": port}))?;
         let saved = self.workers.worker(SERVER).expect_event("saved").await?;
-        let line = self.output.at(time(&saved), Actor::Worker(SERVER)).revision(number(&saved, "revision"));
+        let line = self.output.at(event_time(&saved), Actor::Worker(SERVER)).revision(number(&saved, "revision"));
         line.print(format!("saves port {port}"));
         Ok(())
     }
@@ -116,7 +118,7 @@ impl Restart<'_> {
         let picked = self.workers.worker(worker).expect_event("picked").await?;
         let instance = format!("{} at {}", text(&picked, "id"), text(&picked, "address"));
         let settings = text(&configured, "settings");
-        self.output.at(time(&picked), Actor::Worker(worker)).print(format!("has: {settings}; calls {instance}"));
+        self.output.at(event_time(&picked), Actor::Worker(worker)).print(format!("has: {settings}; calls {instance}"));
         Ok(settings.ends_with(&format!("port {port}")) && instance == INSTANCE)
     }
 

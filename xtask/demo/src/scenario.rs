@@ -13,7 +13,7 @@ use super::contest::Contest;
 use super::environment::{Contender, Deletions, Environment};
 use super::output::{Actor, Line, Output, PendingLine, millis};
 use super::verdict::Verdict;
-use super::workers::{Workers, number, time};
+use super::workers::{Workers, event_time, number};
 
 /// The shortest TTL that etcd grants with its default timing. It keeps the demo short.
 pub(crate) const TTL: Duration = Duration::from_secs(2);
@@ -103,7 +103,7 @@ impl<'a> Scenario<'a> {
     /// The first contender acquires at once.
     pub(crate) async fn acquire_first(&mut self, worker: usize) -> Result<PendingLine> {
         self.contend(worker)?;
-        let won = self.workers.worker(worker).expect_event(self.contest.agent.won).await?;
+        let won = self.workers.worker(worker).expect_event(self.contest.protocol.won).await?;
         let own = self.owner().await?;
         self.arrivals.push((worker, own.revision));
         let message = format!("{}; its key is {}", self.contest.phrases.holds, self.shorten_key(&own.key));
@@ -113,7 +113,7 @@ impl<'a> Scenario<'a> {
     /// Another worker contends and waits. Checks in etcd that it is the last in the queue.
     pub(crate) async fn enqueue(&mut self, worker: usize) -> Result<()> {
         self.contend(worker)?;
-        self.workers.worker(worker).expect_event(self.contest.agent.contend_event).await?;
+        self.workers.worker(worker).expect_event(self.contest.protocol.contend_event).await?;
         let last = self.arrivals.last().map_or(0, |(last, _)| *last);
         let queue = self.until_queued(self.arrivals.len() + 1).await?;
         let [.., before, mine] = &queue[..] else { bail!("the waiter has no predecessor") };
@@ -128,7 +128,7 @@ impl<'a> Scenario<'a> {
     }
 
     fn contend(&mut self, worker: usize) -> Result<()> {
-        let Contest { key, agent, .. } = self.contest;
+        let Contest { key, protocol: agent, .. } = self.contest;
         let mut command = json!({"do": agent.contend, "key": key, "ttl_ms": TTL.as_millis() as u64});
         if self.contest.has_identity {
             command["identity"] = Value::String(self.identity(worker));
@@ -143,20 +143,20 @@ impl<'a> Scenario<'a> {
 
     /// Records an acquisition that a worker has reported.
     pub(crate) fn record_acquisition(&mut self, worker: usize, won: &Event, message: &str) -> PendingLine {
-        let (token, since) = (number(won, "token"), time(won));
+        let (token, since) = (number(won, "token"), event_time(won));
         self.acquisitions.push(Acquisition { worker, token, since });
         self.line_at(since, worker).token(token).message(message)
     }
 
     /// Asks the worker whether it still owns the lock or leads.
     pub(crate) async fn ask_if_owner(&mut self, worker: usize) -> Result<(bool, Duration)> {
-        let Contest { agent, .. } = self.contest;
+        let Contest { protocol: agent, .. } = self.contest;
         self.workers.worker(worker).send(json!({"do": agent.query}))?;
         let answer = self.workers.worker(worker).expect_event(agent.answer).await?;
-        Ok((answer.body[agent.answer].as_bool().unwrap_or_default(), time(&answer)))
+        Ok((answer.body[agent.answer].as_bool().unwrap_or_default(), event_time(&answer)))
     }
 
-    pub(crate) async fn write(&mut self, worker: usize) -> Result<()> {
+    pub(crate) async fn write_guarded_result(&mut self, worker: usize) -> Result<()> {
         let value = format!("by {}", self.name(worker));
         let write = self.put_command(&value);
         self.workers.worker(worker).send(write)?;
@@ -169,16 +169,16 @@ impl<'a> Scenario<'a> {
 
     /// The command to write the result, guarded by the lock or leadership.
     pub(crate) fn put_command(&self, value: &str) -> Value {
-        json!({"do": self.contest.agent.write, "key": self.result_key, "value": value})
+        json!({"do": self.contest.protocol.write, "key": self.result_key, "value": value})
     }
 
     /// The worker releases, and the next one acquires.
     pub(crate) async fn hand_over(&mut self, worker: usize, next: usize) -> Result<PendingLine> {
         let released = boottime();
         self.release(worker)?.print();
-        let Contest { agent, phrases, .. } = self.contest;
+        let Contest { protocol: agent, phrases, .. } = self.contest;
         let won = self.workers.worker(next).expect_event(agent.won).await?;
-        let after = millis(time(&won).saturating_sub(released));
+        let after = millis(event_time(&won).saturating_sub(released));
         let line = self.record_acquisition(next, &won, &format!("{}, {after:.1} ms later", phrases.holds));
         self.workers.worker(worker).expect_event(agent.released).await?;
         Ok(line)
@@ -186,7 +186,7 @@ impl<'a> Scenario<'a> {
 
     /// Asks the worker to release.
     pub(crate) fn release(&mut self, worker: usize) -> Result<PendingLine> {
-        let Contest { agent, phrases, .. } = self.contest;
+        let Contest { protocol: agent, phrases, .. } = self.contest;
         let line = self.output.now(Actor::Worker(worker)).message(phrases.releases);
         self.workers.worker(worker).send(json!({"do": agent.release}))?;
         Ok(line)

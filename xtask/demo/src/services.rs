@@ -12,7 +12,7 @@ use serde_json::json;
 use super::environment::Environment;
 use super::output::{Actor, Output, millis};
 use super::verdict::Verdict;
-use super::workers::{Workers, number, text, time};
+use super::workers::{Workers, event_time, number, text};
 
 const SERVICE: &str = "shop";
 
@@ -74,7 +74,7 @@ impl Services<'_> {
             self.workers.worker(worker).send(register)?;
             let registered = self.workers.worker(worker).expect_event("registered").await?;
             let message = format!("registers {id} at {address}, with a TTL of {} s", ttl.as_secs());
-            self.output.at(time(&registered), Actor::Worker(worker)).print(message);
+            self.output.at(event_time(&registered), Actor::Worker(worker)).print(message);
             self.watcher_sees("added", worker).await?;
         }
         Ok(())
@@ -109,7 +109,7 @@ impl Services<'_> {
         let id = self.id(MOVES);
         self.workers.worker(MOVES).send(json!({"do": "update", "address": "10.0.1.3:8080"}))?;
         let updated = self.workers.worker(MOVES).expect_event("updated").await?;
-        self.output.at(time(&updated), Actor::Worker(MOVES)).print(format!("changes {id} to 10.0.1.3:8080"));
+        self.output.at(event_time(&updated), Actor::Worker(MOVES)).print(format!("changes {id} to 10.0.1.3:8080"));
         // The next event must be this change. So nothing was removed in the meantime, and no event was repeated.
         self.watcher_sees("modified", MOVES).await?;
         self.verdict.add(
@@ -125,7 +125,7 @@ impl Services<'_> {
         let event = self.workers.worker(WATCHER).expect_event("service").await?;
         let (seen, id) = (text(&event, "type").to_owned(), text(&event, "id").to_owned());
         let address = text(&event, "address").to_owned();
-        let line = self.output.at(time(&event), Actor::Worker(WATCHER)).revision(number(&event, "revision"));
+        let line = self.output.at(event_time(&event), Actor::Worker(WATCHER)).revision(number(&event, "revision"));
         line.print(format!("sees: {seen} {id} at {address}"));
         if seen == "removed" {
             self.instances.remove(&id);
@@ -136,7 +136,7 @@ impl Services<'_> {
         if (seen.as_str(), &id) != (kind, &expected) {
             bail!("the watcher should have seen: {kind} {expected}");
         }
-        Ok(time(&event))
+        Ok(event_time(&event))
     }
 
     async fn finish(mut self) -> Result<Verdict> {

@@ -71,7 +71,7 @@ impl Workers {
     }
 
     /// Kills a worker and starts it again.
-    pub(crate) fn start_again(&mut self, index: usize, prefix: &str, endpoints: &[String], cache: &Path) {
+    pub(crate) fn restart_with_cache(&mut self, index: usize, prefix: &str, endpoints: &[String], cache: &Path) {
         self.workers[index].kill();
         self.workers[index] = self.worker_with_cache(index, prefix, endpoints, cache);
     }
@@ -190,7 +190,7 @@ impl Worker {
 }
 
 /// The time of an event as the worker measured it. All processes use the same clock, CLOCK_BOOTTIME.
-pub(crate) fn time(event: &Event) -> Duration {
+pub(crate) fn event_time(event: &Event) -> Duration {
     event.body["at_ns"].as_u64().map_or(event.at, Duration::from_nanos)
 }
 

@@ -57,7 +57,7 @@ pub(crate) fn build_files_with<const N: usize>(
 ) -> Result<[PathBuf; N]> {
     let command_line = format_command(&build);
     let mut files = HashMap::new();
-    for message in messages(&mut build, rustc_args)? {
+    for message in build_and_collect_messages(&mut build, rustc_args)? {
         let paths = message["filenames"].as_array().into_iter().flatten().filter_map(Value::as_str).map(PathBuf::from);
         files.extend(paths.filter_map(|path| Some((path.file_name()?.to_str()?.to_owned(), path))));
     }
@@ -71,7 +71,7 @@ pub(crate) fn build_files_with<const N: usize>(
 ///
 /// # Errors
 /// Why the build failed. The compiler's messages go to stderr.
-pub fn messages(build: &mut Command, rustc_args: &[&str]) -> Result<Vec<Value>> {
+pub fn build_and_collect_messages(build: &mut Command, rustc_args: &[&str]) -> Result<Vec<Value>> {
     let command_line = format_command(build);
     build.arg("--message-format=json-render-diagnostics");
     if !rustc_args.is_empty() {

@@ -44,7 +44,7 @@ fn shared_library_names() -> [String; 3] {
 /// # Errors
 /// If a step fails; the error names it.
 pub fn install(library: &Library, to: &Path, lib: &str) -> Result<Vec<PathBuf>> {
-    let mut target = Target { to: to.to_owned(), lib: lib.to_owned(), installed: Vec::new() };
+    let mut target = Installer { to: to.to_owned(), lib: lib.to_owned(), installed: Vec::new() };
     let [file, soname, linker_name] = shared_library_names();
     target.file(&library.shared, &format!("{lib}/{file}"), 0o755)?;
     target.link(&file, &format!("{lib}/{soname}"))?;
@@ -99,14 +99,14 @@ fn headers(include: &Path) -> Result<Vec<String>> {
     Ok(headers)
 }
 
-struct Target {
+struct Installer {
     to: PathBuf,
     /// The directory for libraries, relative to `to`.
     lib: String,
     installed: Vec<PathBuf>,
 }
 
-impl Target {
+impl Installer {
     fn file(&mut self, from: &Path, name: &str, mode: u32) -> Result<()> {
         self.replace_file(name, |new| {
             fs::copy(from, new)?;

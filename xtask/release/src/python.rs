@@ -15,7 +15,7 @@ use crate::paths::{self, lock};
 
 mod packages;
 
-pub use packages::{portable_wheel, sdist, wheel, wheels};
+pub use packages::{create_wheels_dir, portable_wheel, sdist, wheel};
 
 /// The files that determine the content of the wheel.
 const SOURCES: [&str; 10] = [
@@ -83,7 +83,7 @@ impl Python {
     /// # Errors
     /// If a step fails; the error names it.
     pub fn with_tools() -> Result<Self> {
-        let dir = directory()?;
+        let dir = python_work_dir()?;
         let tools = dir.join("tools");
         let stamp = tools.join("tools.txt");
         let python = Self(tools.join("bin/python"));
@@ -106,7 +106,7 @@ impl Python {
     /// # Errors
     /// If a step fails; the error names it.
     pub fn with_package() -> Result<Self> {
-        let (dir, machine) = (directory()?, Self::of_machine());
+        let (dir, machine) = (python_work_dir()?, Self::of_machine());
         let (venv_dir, out) = (dir.join("package"), dir.join("wheel"));
         let version = machine.output(["-c", "import sys; print(sys.executable, sys.version)"])?;
         build_if_changed(&venv_dir, &SOURCES, &version, || {
@@ -124,7 +124,7 @@ impl Python {
     /// # Errors
     /// If a step fails; the error names it.
     pub fn with_zig() -> Result<Self> {
-        let venv_dir = directory()?.join("zig");
+        let venv_dir = python_work_dir()?.join("zig");
         build_if_changed(&venv_dir, &[""; 0], &ZIG.join(" "), || {
             eprintln!("gocore_etcd: downloading the compiler zig from PyPI, once ...");
             Self::of_machine().run(["-m", "venv", "--clear", &venv_dir.to_string_lossy()])?;
@@ -202,7 +202,7 @@ impl Python {
     }
 }
 
-fn directory() -> Result<PathBuf> {
+fn python_work_dir() -> Result<PathBuf> {
     let dir = paths::target().join("python");
     fs::create_dir_all(&dir).with_context(|| dir.display().to_string())?;
     Ok(dir)

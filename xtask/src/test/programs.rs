@@ -8,7 +8,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-use gocore_etcd_release::cargo::{format_command, messages};
+use gocore_etcd_release::cargo::{build_and_collect_messages, format_command};
 use serde_json::Value;
 
 use super::failures::Failures;
@@ -41,7 +41,8 @@ pub(super) fn selected(test: Command) -> (Result<()>, Failures) {
 /// If the tests do not build.
 pub(super) fn all(with_env: impl Fn(Command) -> Command + Sync) -> Result<(Result<()>, Failures)> {
     let test = |arg: &str| command(&[arg.to_owned()]);
-    let mut programs: Vec<_> = messages(&mut test("--no-run"), &[])?.iter().filter_map(program).collect();
+    let mut programs: Vec<_> =
+        build_and_collect_messages(&mut test("--no-run"), &[])?.iter().filter_map(program).collect();
     let rank = |name: &str| LONGEST.iter().position(|long| name.ends_with(&format!("--test {long}")));
     programs.sort_by_key(|(name, _)| rank(name).unwrap_or(LONGEST.len()));
     programs.push((DOCTESTS.to_owned(), test(DOCTESTS)));

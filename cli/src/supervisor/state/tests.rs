@@ -40,7 +40,11 @@ fn check(events: &[Event]) {
     let count = |wanted| actions.iter().filter(|action| **action == wanted).count();
     let is_stopping = STOP_SIGNALS.iter().any(|stop| events.contains(stop));
     let shutdown = events.iter().position(|event| STOP_SIGNALS.contains(event) || *event == Event::Exited);
-    assert_eq!(count(Action::Kill), usize::from(events.contains(&Event::Revoked)), "a revocation kills at once: {events:?}");
+    assert_eq!(
+        count(Action::Kill),
+        usize::from(events.contains(&Event::Revoked)),
+        "a revocation kills at once: {events:?}"
+    );
     assert_eq!(count(Action::Withdraw), usize::from(shutdown.is_some()), "a stop or an exit withdraws: {events:?}");
 
     // Each signal is passed on once and in order; those since the start of the shutdown only after the withdrawal.

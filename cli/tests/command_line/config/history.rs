@@ -33,7 +33,8 @@ async fn history_actions(shell: &Shell) -> Vec<String> {
 async fn a_wrong_import_is_undone_byte_for_byte_after_a_compaction() {
     // A compaction would disturb the tests that share a server.
     let server = Server::plain().await;
-    let shell = Shell::open().await.set("ETCDCTL_ENDPOINTS", server.endpoint()).set("GOCORE_ETCD_PREFIX", "/go-core");
+    let shell =
+        Shell::open().await.with_env("ETCDCTL_ENDPOINTS", server.endpoint()).with_env("GOCORE_ETCD_PREFIX", "/go-core");
     let kv = client_of(&server).await.kv();
     for (path, value) in [("Zip", "01234 # as printed"), ("password", "!secret hush"), ("broken", "[a")] {
         kv.put(format!("/go-core/config/app/{path}"), value).await.unwrap();
@@ -63,7 +64,7 @@ async fn a_wrong_import_is_undone_byte_for_byte_after_a_compaction() {
 
 #[tokio::test]
 async fn each_change_is_recorded_unless_asked_not_to_and_can_be_forgotten() {
-    let shell = Shell::open().await.set("VISUAL", "").set("EDITOR", "sed -i s/2/3/");
+    let shell = Shell::open().await.with_env("VISUAL", "").with_env("EDITOR", "sed -i s/2/3/");
     config(&shell, &["set", "app", "password", "hush"], 0).await;
     config(&shell, &["set", "app", "port", "2", "--no-history"], 0).await;
     config(&shell, &["edit", "app", "-m", "edited"], 0).await;
@@ -81,10 +82,13 @@ async fn each_change_is_recorded_unless_asked_not_to_and_can_be_forgotten() {
 #[tokio::test]
 async fn a_user_without_the_permission_saves_and_a_warning_names_the_permission() {
     let server = Server::with_restricted_user().await;
-    server.grant(gocore_etcd_core::etcd_client::Permission::read_write("/go-core/config/").with_prefix()).await;
+    server
+        .grant_permission(gocore_etcd_core::etcd_client::Permission::read_write("/go-core/config/").with_prefix())
+        .await;
     let auth = server.auth().unwrap();
-    let shell = Shell::open().await.set("ETCDCTL_ENDPOINTS", server.endpoint()).set("GOCORE_ETCD_PREFIX", "/go-core");
-    let shell = shell.set("ETCDCTL_USER", &auth.user).set("ETCDCTL_PASSWORD", &auth.password);
+    let shell =
+        Shell::open().await.with_env("ETCDCTL_ENDPOINTS", server.endpoint()).with_env("GOCORE_ETCD_PREFIX", "/go-core");
+    let shell = shell.with_env("ETCDCTL_USER", &auth.user).with_env("ETCDCTL_PASSWORD", &auth.password);
     for port in ["1", "2"] {
         let set = config(&shell, &["set", "app", "port", port], 0).await;
         assert!(set.err.contains("readwrite on the prefix /go-core/.gocore-history/app/"), "{set:?}");
@@ -98,7 +102,8 @@ async fn a_user_without_the_permission_saves_and_a_warning_names_the_permission(
 async fn a_rollback_undoes_an_unrecorded_change_that_restored_the_newest_version() {
     // The revisions of other tests would hide the deleted key.
     let server = Server::plain().await;
-    let shell = Shell::open().await.set("ETCDCTL_ENDPOINTS", server.endpoint()).set("GOCORE_ETCD_PREFIX", "/go-core");
+    let shell =
+        Shell::open().await.with_env("ETCDCTL_ENDPOINTS", server.endpoint()).with_env("GOCORE_ETCD_PREFIX", "/go-core");
     let kv = client_of(&server).await.kv();
     let roll_back_and_get = async || {
         config(&shell, &["rollback", "app"], 0).await;

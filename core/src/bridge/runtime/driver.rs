@@ -179,7 +179,7 @@ impl Waiter<'_> {
             });
             let has_ended = tokio::select! {
                 biased;
-                ended = deadline.limit(polling) => ended.is_ok(),
+                ended = deadline.run_within(polling) => ended.is_ok(),
                 () = self.driver.turn_over.notified() => false,
             };
             if polls == 1 {

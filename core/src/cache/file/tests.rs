@@ -58,6 +58,6 @@ fn the_age_counts_from_when_the_content_was_last_the_newest() {
         let path = directory.path().join(format!(".{}{name}.tmp", file.name));
         File::create(path).unwrap().set_modified(time).unwrap();
     }
-    file.clean().unwrap();
+    file.remove_stale_temp_files().unwrap();
     assert_eq!(fs::read_dir(directory.path()).unwrap().count(), 2);
 }

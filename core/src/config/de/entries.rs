@@ -174,7 +174,7 @@ impl<'de> Deserializer<'de> for Branch<'_, 'de> {
     }
 
     fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Mismatch> {
-        if self.map.is_cleared { visitor.visit_none() } else { visitor.visit_some(self) }
+        if self.map.is_overridden_by_null { visitor.visit_none() } else { visitor.visit_some(self) }
     }
 
     fn deserialize_newtype_struct<V: Visitor<'de>>(self, _: &'static str, visitor: V) -> Result<V::Value, Mismatch> {

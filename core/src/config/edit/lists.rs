@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use super::leaf_edits;
 use crate::config::json;
 use crate::config::letter_case::normalize_name;
-use crate::config::raw_value::typical_item;
+use crate::config::raw_value::default_for_any_item;
 use crate::config::value::Value;
 
 /// The fields that identify an item, if no two items have the same value there. The first such field is used.
@@ -233,7 +233,7 @@ pub(super) fn hide_unknown_fields(before: &mut [Value], defaults: &[Value], item
         }
     }
     fn hide_in_items(items: &mut [Value], defaults: &[Value], path: &str, known: &BTreeSet<String>) {
-        if let Some(default) = typical_item(defaults) {
+        if let Some(default) = default_for_any_item(defaults) {
             items.iter_mut().for_each(|item| hide(item, &default, path, known));
         }
     }

@@ -100,7 +100,8 @@ fn values_from_an_overriding_layer_are_left_out_of_the_whole_document() {
 fn a_removed_value_that_has_a_default_is_reported_by_its_path() {
     let before = map("{labels: {a: 1}, tls: {cert: x}, port: 1}");
     let restored_default = |wanted: &str, result: &str, upper: &str| {
-        Edit { overriding_layers: map(upper), ..edit(&before, &map(wanted), &before) }.restored_default(&map(result))
+        Edit { overriding_layers: map(upper), ..edit(&before, &map(wanted), &before) }
+            .path_restored_by_defaults(&map(result))
     };
     let all = "{labels: {a: 1}, tls: {cert: x}, port: 1}";
     assert_eq!(restored_default("{labels: {}, tls: {cert: x}, port: 1}", all, "{}").as_deref(), Some("labels.a"));

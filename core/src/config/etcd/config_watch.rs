@@ -59,7 +59,7 @@ impl EtcdSource {
         self.client.check_open(OP)?;
         let watch = self.client.watches().snapshot_and_watch(Range::prefix(&*self.prefix));
         // For a configuration manager, a snapshot counts as current only after the manager has applied it.
-        let watch = if self.known.is_for_config_manager { watch.with_deferred_apply() } else { watch };
+        let watch = if self.known.is_for_config_manager { watch.stale_until_snapshot_applied() } else { watch };
         let tracker = Tracker::new(OP, self.prefix.clone());
         Ok(ConfigWatch {
             source: self.clone(),
@@ -105,7 +105,7 @@ impl ConfigWatch {
             // A manager asks for the next change when it has applied the last one.
             self.watch.staleness().snapshot_applied();
             let check_deletion = async {
-                self.tracker.deletion_due().wait_until_passed().await;
+                self.tracker.deletion_check_deadline().wait_until_passed().await;
                 let source = self.source.clone();
                 let start = || self.source.client.tasks().spawn_with_result(async move { source.is_stored(OP).await });
                 self.deletion_check.result(start).await

@@ -16,8 +16,8 @@ use crate::kv_client::{KvClient, Range};
 
 use self::log::Log;
 pub use self::log::{ConfigVersion, HistoryOptions};
+pub(super) use self::record::HistoryRecorder;
 pub use self::record::RecordResult;
-pub(super) use self::record::Recorder;
 
 mod copy;
 mod keys;
@@ -153,7 +153,7 @@ impl EtcdSource {
     ) -> Result<(i64, String, Option<String>)> {
         const OP: &str = "config.rollback";
         check_version(OP, version)?;
-        self.recorder.check_message(OP)?;
+        self.recorder.check_history_message(OP)?;
         let kv = self.kv(OP);
         let current = match revision {
             Some(revision) => self.stored_at(&kv, revision).await?,

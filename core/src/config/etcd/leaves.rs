@@ -24,7 +24,7 @@ pub(super) struct Leaf {
     /// Warnings about probable mistakes in the text.
     pub(super) warnings: Vec<YamlError>,
     /// The map keys that lead to the value, if a YAML comment in the text lists them: `web # ["labels","k8s.io/app"]`.
-    pub(super) name: Option<Vec<String>>,
+    pub(super) map_keys: Option<Vec<String>>,
     pub(super) mod_revision: i64,
 }
 
@@ -41,7 +41,7 @@ impl Leaf {
             Ok(parsed) => (Ok(parsed.value), parsed.warnings),
             Err(error) => (Err(error), Vec::new()),
         };
-        Self { text: text.into(), value, warnings, name, mod_revision }
+        Self { text: text.into(), value, warnings, map_keys: name, mod_revision }
     }
 }
 
@@ -106,7 +106,7 @@ impl StoredState {
             let problems = leaf.warnings.iter().chain(leaf.value.as_ref().err());
             warnings.extend(problems.map(|problem| format!("{prefix}{}: {problem}", printable(key))));
             if let Ok(value) = &leaf.value
-                && let Some((other, ..)) = flat.insert(path_of(key), (key, leaf.name.clone(), value.clone()))
+                && let Some((other, ..)) = flat.insert(path_of(key), (key, leaf.map_keys.clone(), value.clone()))
             {
                 let (other, key) = (printable(other), printable(key));
                 warnings.push(format!("{prefix}{other}: is ignored, because it differs from {key} only in case"));
@@ -140,7 +140,7 @@ pub(super) fn malformed(op: &'static str, prefix: &str, key: &[u8], error: &Yaml
 /// Whether a key may belong to a nested configuration (`app/worker` below `app`): it contains a slash, and its value
 /// has no comment that lists its map keys.
 pub(super) fn may_be_nested(key: &[u8], leaf: &Leaf) -> bool {
-    key.contains(&b'/') && leaf.name.is_none()
+    key.contains(&b'/') && leaf.map_keys.is_none()
 }
 
 #[cfg(test)]

@@ -118,7 +118,7 @@ pub(super) fn leaves(document: &flatten::Leaves, known: &Leaves) -> Leaves {
         let before = known.get(&key).and_then(|known| Some((known, known.value.as_ref().ok()?)));
         let mut value = leaf.value.clone();
         if let Some((known, before)) = before {
-            if known.name == leaf.name && value.is_stored_as(before) {
+            if known.map_keys == leaf.name && value.is_stored_as(before) {
                 return (key, known.clone());
             }
             value.keep_spellings_of(before);

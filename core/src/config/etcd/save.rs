@@ -41,7 +41,7 @@ impl EtcdSource {
     pub async fn save(&self, document: &Document) -> Result<i64> {
         let kv = self.kv(OP);
         let mut flat = document.leaves(OP)?;
-        self.recorder.check_message(OP)?;
+        self.recorder.check_history_message(OP)?;
         // Values that the program has loaded keep their original text, such as `01234`, even if what this source
         // last saw in etcd (`known`) proves outdated below.
         if let Some(known) = self.known.get() {
@@ -70,7 +70,7 @@ impl EtcdSource {
                 Ok(Some(revision)) if known.as_ref().is_some_and(|known| known.revision >= revision) => known = None,
                 Ok(Some(revision)) => {
                     if self.recorder.is_enabled() {
-                        self.recorder.mark_denied();
+                        self.recorder.warn_save_not_recorded();
                     }
                     return Ok(revision);
                 }
@@ -105,7 +105,7 @@ impl EtcdSource {
         action: &str,
         change: impl Fn(&StoredState) -> Result<(Leaves, T)>,
     ) -> Result<(i64, T)> {
-        self.recorder.check_message(kv.op())?;
+        self.recorder.check_history_message(kv.op())?;
         let mut pause = Backoff::new(MIN_PAUSE, MAX_PAUSE);
         for _ in 0..MAX_ATTEMPTS {
             let stored = self.read_current(kv).await?;
@@ -135,7 +135,7 @@ impl EtcdSource {
     pub async fn save_if(&self, document: &Document, revision: i64) -> Result<i64> {
         let kv = self.kv(OP);
         let flat = document.leaves(OP)?;
-        self.recorder.check_message(OP)?;
+        self.recorder.check_history_message(OP)?;
         let known = self.stored_at(&kv, revision).await?;
         let saved = self.replace_if_unchanged(&kv, &known, plan::leaves(&flat, &known.leaves), "save").await?;
         saved.ok_or_else(|| self.error(ErrorKind::Conflict, OP, "the document has changed"))

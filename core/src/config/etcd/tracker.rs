@@ -117,7 +117,7 @@ impl Tracker {
 
     /// When the caller must read whether something is stored, and call [`Tracker::confirm_deletion`] or
     /// [`Tracker::postpone_deletion`].
-    pub(super) fn deletion_due(&self) -> Deadline {
+    pub(super) fn deletion_check_deadline(&self) -> Deadline {
         self.deletion_due.unwrap_or(Deadline::NEVER)
     }
 

@@ -82,7 +82,7 @@ impl FileWatch {
     }
 
     /// Returns what to report, if anything has changed.
-    fn evaluate(&mut self, found: Result<Document>) -> Option<Result<ConfigChange>> {
+    fn change_to_report(&mut self, found: Result<Document>) -> Option<Result<ConfigChange>> {
         let now = Instant::now();
         let found = match found {
             Err(error) if error.kind() == ErrorKind::NotFound => {
@@ -140,7 +140,7 @@ impl SourceWatch for FileWatch {
                 let read = self.reading.result(start).await;
                 let (interval, found) = read.unwrap_or_else(|error| Err(join_error(LOAD, error)))?;
                 self.next_read_at = Instant::now() + interval;
-                if let Some(report) = self.evaluate(found) {
+                if let Some(report) = self.change_to_report(found) {
                     return report;
                 }
             }

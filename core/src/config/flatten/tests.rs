@@ -7,13 +7,13 @@ use crate::error::ErrorKind;
 /// Returns the document that is read from leaves.
 fn read(leaves: &Leaves) -> Map {
     let leaf = |(path, leaf): (&String, &Leaf)| (path.clone(), leaf.name.clone(), leaf.value.clone());
-    unflatten(leaves.iter().map(leaf)).values()
+    unflatten(leaves.iter().map(leaf)).to_plain_map()
 }
 
 /// As [`read`], for leaves without names. A leaf's name is the list of map keys that lead to it, if splitting its
 /// lower-case dotted path would give other keys.
 fn read_unnamed(leaves: impl IntoIterator<Item = (String, Value)>) -> Map {
-    unflatten(leaves.into_iter().map(|(path, value)| (path, None, (&value).into()))).values()
+    unflatten(leaves.into_iter().map(|(path, value)| (path, None, (&value).into()))).to_plain_map()
 }
 
 /// Documents with few different keys, some of which start with others.
@@ -87,7 +87,7 @@ fn a_path_without_a_name_takes_its_map_keys_from_the_names_of_its_neighbours() {
         (path.to_owned(), Some(name), RawValue::from(&Value::from(1)))
     };
     let unnamed = |path: &str| (path.to_owned(), None, RawValue::from(&Value::from(2)));
-    let read = |leaves: Vec<_>| crate::config::Document::new(unflatten(leaves).values()).to_json();
+    let read = |leaves: Vec<_>| crate::config::Document::new(unflatten(leaves).to_plain_map()).to_json();
     let app = named("labels.k8s.io/app", &["Labels", "k8s.io/app"]);
     assert_eq!(read(vec![unnamed("labels.k8s.io/b"), app.clone()]), r#"{"Labels":{"k8s.io/app":1,"k8s.io/b":2}}"#);
     assert_eq!(read(vec![unnamed("labels.zone"), app]), r#"{"Labels":{"k8s.io/app":1,"zone":2}}"#);
@@ -101,7 +101,7 @@ fn names_that_contradict_each_other_lose_no_value() {
         let name: Vec<_> = name.iter().map(|key| (*key).to_owned()).collect();
         (lower(&name.join(".")), Some(name), RawValue::from(&Value::from(value)))
     };
-    let root = unflatten([leaf(&["a"], 1), leaf(&["a", "b"], 2), leaf(&["A", "b"], 3)]).values();
+    let root = unflatten([leaf(&["a"], 1), leaf(&["a", "b"], 2), leaf(&["A", "b"], 3)]).to_plain_map();
     assert_eq!(root, map([("a", 1.into()), ("a.b", 2.into()), ("A", map([("b", 3.into())]).into())]));
 }
 

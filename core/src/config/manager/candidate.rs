@@ -59,7 +59,7 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
 
     fn check_types(self) -> Result<Self> {
         match self.shared.settings().mismatches(&self.document.raw()).refusal() {
-            Some(why) => self.fall_back(why),
+            Some(why) => self.refuse_or_use_last_accepted(why),
             None => Ok(self),
         }
     }
@@ -67,7 +67,7 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
     fn merge_unchecked(shared: &Arc<SharedState<V>>, layers: &mut Layers, edit: Option<Edit>) -> Result<Self> {
         let mut base = layers.base();
         if let Some(edit) = &edit {
-            let stored = layers.sources()[0].document().map(|document| document.values());
+            let stored = layers.sources()[0].document().map(|document| document.to_plain_map());
             let changes = edit.changes(stored.as_ref())?;
             Arc::make_mut(&mut base).apply(&changes);
         }
@@ -108,14 +108,14 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
         let Self { shared, mut generation, document: merged, base, mut revisions, edit, fallback_cause, .. } = self;
         let saving = match &edit {
             Some(edit) => {
-                if let Some(path) = edit.restored_default(document.nested()) {
+                if let Some(path) = edit.path_restored_by_defaults(document.nested()) {
                     let why = format!("{path:?} has a default, which would apply again: it cannot be left out");
                     return Err(Error::invalid(WRITE, "document", why));
                 }
                 let saving = shared.lock_for_saving().await;
                 let saved = shared.save(edit).await.map_err(|error| error.with_op(WRITE))?;
                 let mut layers = shared.layers();
-                if layers.reset_count() != generation.epoch {
+                if layers.reset_count() != generation.reset_count {
                     // The manager was reset meanwhile.
                     return Ok(());
                 }
@@ -145,14 +145,14 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
     ///
     /// # Errors
     /// That of the refusal if there is no such earlier configuration, or if it may not be used.
-    pub fn fall_back(mut self, why: impl Into<Box<dyn StdError + Send + Sync>>) -> Result<Self> {
+    pub fn refuse_or_use_last_accepted(mut self, why: impl Into<Box<dyn StdError + Send + Sync>>) -> Result<Self> {
         let Some(documents) = self.fallback.take() else { return Err(self.refuse(why)) };
-        let (shared, refused, epoch) = (Arc::clone(&self.shared), self.document.raw(), self.generation.epoch);
+        let (shared, refused, epoch) = (Arc::clone(&self.shared), self.document.raw(), self.generation.reset_count);
         let error = self.refuse(why);
         let next = shared.layers().with_documents(&documents, |layers| Self::merge_unchecked(&shared, layers, None))?;
         let (merged, active) = (next.document.raw(), shared.active());
         let replaces_another = active.base.is_some() && merged != active.merged;
-        if merged == refused || next.generation.epoch != epoch || replaces_another {
+        if merged == refused || next.generation.reset_count != epoch || replaces_another {
             return Err(error);
         }
         let age = documents.iter().flatten().filter_map(Document::age).max().unwrap_or_default();
@@ -209,7 +209,7 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
         let error = Error::new(kind, op).with_key(&self.shared.settings().name).with_detail(detail).with_source(why);
         tracing::warn!(%error, "the active configuration stays");
         let mut layers = self.shared.layers();
-        if layers.reset_count() == self.generation.epoch && self.edit.is_none() {
+        if layers.reset_count() == self.generation.reset_count && self.edit.is_none() {
             layers.on_refusal(error.clone());
         }
         error
@@ -229,6 +229,6 @@ fn warn_of_mistakes<V: Clone>(shared: &SharedState<V>, merged: &RawMap, accepted
         let unknown = paths_without_field(&with_key_spelling_of(&settings.overrides.raw(), &fields.into()), fields);
         warnings.extend(unknown.iter().map(|path| format!("the override {path:?} {effect}")));
     }
-    let warnings = shared.layers().new_warnings(warnings);
+    let warnings = shared.layers().replace_warnings(warnings);
     warnings.iter().for_each(|warning| tracing::warn!(name = settings.name, "{warning}"));
 }

@@ -20,11 +20,19 @@ pub struct Changes<V> {
     shared: Arc<SharedState<V>>,
     updates: watch::Receiver<()>,
     last: Arc<ActiveConfig<V>>,
+    compares_spellings: bool,
 }
 
 impl<V: Clone + Send + Sync + 'static> Changes<V> {
     pub(super) fn new(shared: &Arc<SharedState<V>>) -> Self {
-        Self { shared: Arc::clone(shared), updates: shared.updates(), last: shared.active() }
+        Self { shared: Arc::clone(shared), updates: shared.updates(), last: shared.active(), compares_spellings: false }
+    }
+
+    /// Also reports a change of how a value is written, such as from `1.1` to `1.10`. For a program that can read any
+    /// value as a string.
+    #[must_use]
+    pub fn with_spellings(self) -> Self {
+        Self { compares_spellings: true, ..self }
     }
 
     /// Waits for the next change, without a timeout. Returns None after the manager was reset.
@@ -46,11 +54,12 @@ impl<V: Clone + Send + Sync + 'static> Changes<V> {
     /// Returns a change that has already happened, without waiting.
     pub fn try_next(&mut self) -> Option<Change<V>> {
         let now = self.shared.active();
-        if now.generation.epoch != self.last.generation.epoch || now.generation == self.last.generation {
+        if now.generation.reset_count != self.last.generation.reset_count || now.generation == self.last.generation {
             return None;
         }
         let old = std::mem::replace(&mut self.last, now);
-        let has_changed = old.document != self.last.document;
+        let has_changed = old.document != self.last.document
+            || (self.compares_spellings && old.merged.comparison_form() != self.last.merged.comparison_form());
         has_changed.then(|| Change { old: old.value.clone(), new: self.last.value.clone() })
     }
 
@@ -60,6 +69,6 @@ impl<V: Clone + Send + Sync + 'static> Changes<V> {
 
     /// Whether the manager was reset since this listener was created.
     fn was_reset(&self) -> bool {
-        self.shared.active().generation.epoch != self.last.generation.epoch
+        self.shared.active().generation.reset_count != self.last.generation.reset_count
     }
 }

@@ -94,7 +94,7 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
             flags.iter_mut().for_each(Flag::make_strict);
         }
         // Records that the program uses flags.
-        self.0.layers().flags();
+        self.0.layers().flags_or_init();
         Ok(flags)
     }
 
@@ -104,7 +104,7 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
     /// InvalidArgument if it does not have the type of the default.
     pub fn set_flag(&self, flag: &Flag, value: &str) -> Result<()> {
         let value = flag.value(value)?;
-        self.0.layers().flags().insert(&flag.path, &flag.name, value);
+        self.0.layers().flags_or_init().insert(&flag.path, &flag.name, value);
         Ok(())
     }
 
@@ -120,7 +120,7 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
         let flags = self.flags(options)?;
         let (values, rest) = flags::split(&flags, args)?;
         let mut layers = self.0.layers();
-        values.into_iter().for_each(|(flag, value)| layers.flags().insert(&flag.path, &flag.name, value));
+        values.into_iter().for_each(|(flag, value)| layers.flags_or_init().insert(&flag.path, &flag.name, value));
         Ok(Arguments { rest, help: flags::help(&flags) })
     }
 
@@ -128,7 +128,7 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
     pub(super) fn inherit_flags(&self, earlier: &Self) {
         let mut earlier = earlier.0.layers();
         if earlier.has_flags() {
-            *self.0.layers().flags() = earlier.flags().clone();
+            *self.0.layers().flags_or_init() = earlier.flags_or_init().clone();
         }
     }
 
@@ -216,7 +216,7 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
         };
         loaded.map_err(|error| error.with_op(WRITE))?;
         let (snapshot, settings) = (&snapshot.0, self.settings());
-        let upper = self.0.layers().merged_above_base(&snapshot.merged, &settings.overrides.raw()).values();
+        let upper = self.0.layers().merged_above_base(&snapshot.merged, &settings.overrides.raw()).to_plain_map();
         let wanted = &mut document.nested().clone();
         if !is_strict {
             let paths = self.0.former_values().replace_with_current(wanted, &snapshot.document, &upper)?;
@@ -224,7 +224,7 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
                 tracing::warn!(name = settings.name, ?paths, "former values of an overlay are not stored");
             }
         }
-        let (changes, stored) = (difference(&snapshot.document, wanted), self.0.layers().base().values());
+        let (changes, stored) = (difference(&snapshot.document, wanted), self.0.layers().base().to_plain_map());
         check_no_long_integers(&document.raw(), &changes)?;
         let secrets_check =
             self.0.former_values().check_secrets(settings, &snapshot.document, &changes, &upper, &stored);
@@ -245,7 +245,7 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
                 whole_document = without_defaults(&whole_document, settings.defaults.nested())
             }
         }
-        let last_read_document = snapshot.base.as_ref().map(|base| Arc::new(base.values()));
+        let last_read_document = snapshot.base.as_ref().map(|base| Arc::new(base.to_plain_map()));
         let mut changed = if last_read_document.is_some() {
             leaf_edits(&snapshot.document, wanted)
         } else {

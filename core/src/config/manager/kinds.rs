@@ -4,7 +4,7 @@ use serde::Deserialize;
 
 use super::merge::with_key_spelling_of;
 use crate::config::de::Node;
-use crate::config::raw_value::{RawMap, RawValue, typical_item};
+use crate::config::raw_value::{RawMap, RawValue, default_for_any_item};
 use crate::config::value::{Map, Value};
 
 /// The values whose type differs from that of their default, each as `path: expected …, found …`.
@@ -42,13 +42,13 @@ impl Mismatches {
         let is_float = matches!(value, RawValue::Scalar { value: Value::Float(_), .. });
         let expected = match (value, default) {
             (_, Value::Null) => return,
-            (RawValue::Map(map), Value::Map(defaults)) if !map.is_cleared => {
+            (RawValue::Map(map), Value::Map(defaults)) if !map.is_overridden_by_null => {
                 return self.add_entries(&format!("{path}."), map, defaults, strict);
             }
             // `tls: null` switches an optional part off.
             (_, Value::Map(_)) if !strict && value.kind() == "null" => return,
             (RawValue::List(items), Value::List(defaults)) => {
-                let default = typical_item(defaults).unwrap_or_default();
+                let default = default_for_any_item(defaults).unwrap_or_default();
                 let items = items.iter().enumerate();
                 return items.for_each(|(index, item)| self.add(&format!("{path}[{index}]"), item, &default, strict));
             }
@@ -68,7 +68,7 @@ impl Mismatches {
 
 /// Converts values to the kind of their default where a field of that type would accept them, such as `"80"` for `80`.
 /// Keys get the spelling of the defaults.
-pub(super) fn convert(map: &mut RawMap, defaults: &Map) {
+pub(super) fn convert_to_default_kinds(map: &mut RawMap, defaults: &Map) {
     for (key, default) in defaults {
         if let Some(mut value) = map.key_for_field(key, defaults).and_then(|key| map.entries.remove(&key)) {
             convert_value(&mut value, default);
@@ -79,9 +79,9 @@ pub(super) fn convert(map: &mut RawMap, defaults: &Map) {
 
 fn convert_value(value: &mut RawValue, default: &Value) {
     match (&mut *value, default) {
-        (RawValue::Map(map), Value::Map(defaults)) => convert(map, defaults),
+        (RawValue::Map(map), Value::Map(defaults)) => convert_to_default_kinds(map, defaults),
         (RawValue::List(items), Value::List(defaults)) => {
-            let default = typical_item(defaults).unwrap_or_default();
+            let default = default_for_any_item(defaults).unwrap_or_default();
             items.iter_mut().for_each(|item| convert_value(item, &default));
         }
         (RawValue::Scalar { value: Value::Null, .. }, Value::List(_)) => *value = RawValue::List(Vec::new()),

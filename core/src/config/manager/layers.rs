@@ -20,7 +20,7 @@ use crate::time::SuspendAwareInstant;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Generation {
     /// Incremented by each reset. Results of operations that started before a reset are ignored.
-    pub(super) epoch: u64,
+    pub(super) reset_count: u64,
     /// Incremented with each candidate.
     pub(super) number: u64,
 }
@@ -52,13 +52,13 @@ impl Layers {
 
     /// Forgets everything but the flags. Returns the generation of the defaults, which apply now.
     pub(super) fn reset(&mut self) -> Generation {
-        let generation = Generation { epoch: self.reset_count() + 1, number: self.generation.number + 1 };
+        let generation = Generation { reset_count: self.reset_count() + 1, number: self.generation.number + 1 };
         *self = Self { generation, flags: std::mem::take(&mut self.flags), ..Self::new(self.sources.len()) };
         generation
     }
 
     pub(super) fn reset_count(&self) -> u64 {
-        self.generation.epoch
+        self.generation.reset_count
     }
 
     /// The generation of a new candidate.
@@ -196,7 +196,7 @@ impl Layers {
     }
 
     /// Replaces the warnings about the active configuration. Returns those that are new.
-    pub(super) fn new_warnings(&mut self, warnings: Vec<String>) -> Vec<String> {
+    pub(super) fn replace_warnings(&mut self, warnings: Vec<String>) -> Vec<String> {
         let before = std::mem::replace(&mut self.warnings, warnings);
         self.warnings.iter().filter(|warning| !before.contains(warning)).cloned().collect()
     }
@@ -206,7 +206,7 @@ impl Layers {
     }
 
     /// The values of the flags. The program has flags from now on.
-    pub(super) fn flags(&mut self) -> &mut Environment {
+    pub(super) fn flags_or_init(&mut self) -> &mut Environment {
         self.flags.get_or_insert_default()
     }
 

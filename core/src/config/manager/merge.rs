@@ -22,7 +22,7 @@ pub(super) fn merge<'a>(layers: impl IntoIterator<Item = &'a RawMap>) -> RawMap 
 pub(super) fn merge_into(lower: &mut RawMap, upper: RawMap) {
     lower.drop_replaced_variant(&upper);
     lower.is_from_dotted_key &= upper.is_from_dotted_key;
-    lower.is_cleared = upper.is_cleared;
+    lower.is_overridden_by_null = upper.is_overridden_by_null;
     lower.top_layer_keys = upper.entries.keys().cloned().collect();
     lower.variant = lower.variant.take().or(upper.variant);
     for (key, value) in upper.entries {
@@ -31,7 +31,7 @@ pub(super) fn merge_into(lower: &mut RawMap, upper: RawMap) {
             // An empty text is `server:` with everything below it commented out. It must not remove the server's
             // values.
             (Some(RawValue::Map(lower)), RawValue::Scalar { value: Value::Null, text }) => {
-                lower.is_cleared |= text.as_deref() != Some("");
+                lower.is_overridden_by_null |= text.as_deref() != Some("");
             }
             (_, value) => drop(lower.entries.insert(key, value)),
         }

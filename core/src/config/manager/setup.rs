@@ -123,7 +123,7 @@ impl Settings {
             name: name.to_owned(),
             defaults: Document::from_raw(defaults),
             required: setup.required,
-            fields: fields.values(),
+            fields: fields.to_plain_map(),
             saved_defaults: setup.saved_defaults,
             secret_keys: setup.secret_keys.iter().map(|key| normalize_name(key)).collect(),
             sources: sources.map(|source| source.managed().unwrap_or(source)).collect(),
@@ -155,7 +155,7 @@ impl Settings {
         };
         let mut storable = with_key_spelling_of(&merge([&*public].into_iter().chain(base)), merged);
         self.coerce_to_default_types(&mut storable);
-        without_defaults(&merged.values(), &storable.values())
+        without_defaults(&merged.to_plain_map(), &storable.to_plain_map())
     }
 
     /// Converts values to the type of their default where possible, unless the caller has types of its own.
@@ -164,7 +164,7 @@ impl Settings {
             document.coerce_to_default_strings(self.defaults.nested());
         }
         if self.strict {
-            kinds::convert(document, self.defaults.nested());
+            kinds::convert_to_default_kinds(document, self.defaults.nested());
         }
     }
 

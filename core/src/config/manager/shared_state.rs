@@ -124,7 +124,7 @@ impl<V: Clone> SharedState<V> {
         let mut layers = self.layers();
         let before = self.active();
         let (new, old) = (accepted.generation, before.generation);
-        if new.epoch == old.epoch && new.number > old.number {
+        if new.reset_count == old.reset_count && new.number > old.number {
             layers.forget_refusal();
             if accepted.document != before.document {
                 layers.forget_handler_failure();

@@ -59,7 +59,7 @@ impl SourceState {
 
     /// For how long the watch has not been current; None if it is, or if there is no watch.
     pub(super) fn watch_stale_for(&self) -> Option<Duration> {
-        self.staleness.as_ref().filter(|_| self.is_watched())?.stale_for()
+        self.staleness.as_ref().filter(|_| self.is_watched())?.age_excluding_cache()
     }
 
     /// How old the known document may be. None if it was never read.

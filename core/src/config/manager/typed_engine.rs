@@ -104,7 +104,7 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> TypedEngine<T> {
             let read = typed_value::read::<T>(&raw, &hints).map_err(ConfigRefused::from);
             match read.and_then(|value| self.validate(&value).map(|()| value)) {
                 Ok(value) => break value,
-                Err(why) => candidate = candidate.fall_back(why)?,
+                Err(why) => candidate = candidate.refuse_or_use_last_accepted(why)?,
             }
         };
         candidate.accept(Document::from_serialize(&value)?, Arc::new(value)).await?;

@@ -23,7 +23,7 @@ pub(crate) fn write_leaf_as_written(value: &RawValue) -> String {
 
 /// Writes a human-readable document, with the source text of its scalars.
 pub(crate) fn write_document_as_written(root: &RawMap) -> String {
-    with_source_text(write_document(&root.values()), &RawValue::Map(root.clone()))
+    with_source_text(write_document(&root.to_plain_map()), &RawValue::Map(root.clone()))
 }
 
 fn with_source_text(text: String, wanted: &RawValue) -> String {

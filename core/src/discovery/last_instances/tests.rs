@@ -28,9 +28,9 @@ fn instances_that_expire_one_after_another_are_all_kept() {
 
 #[test]
 fn any_number_of_instances_that_expire_together_are_kept() {
-    let ids = Vec::from_iter((0..MAX_REMOVED + 1_000).map(|id| id.to_string())).join(" ");
+    let ids = Vec::from_iter((0..MAX_REMEMBERED_REMOVALS + 1_000).map(|id| id.to_string())).join(" ");
     let kept = shown(&mut keep_for_100_s(), [(1, &ids), (2, "")]);
-    assert_eq!(kept.split_whitespace().count(), MAX_REMOVED + 1_000);
+    assert_eq!(kept.split_whitespace().count(), MAX_REMEMBERED_REMOVALS + 1_000);
 }
 
 #[test]

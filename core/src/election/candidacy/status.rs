@@ -38,7 +38,7 @@ impl Status {
         self.failure = None;
     }
 
-    pub(super) fn lost(&mut self) -> Option<Arc<Leadership>> {
+    pub(super) fn record_loss(&mut self) -> Option<Arc<Leadership>> {
         self.state = CandidacyState::Lost;
         self.leadership.take()
     }

@@ -16,12 +16,12 @@ pub(super) struct CandidateQueue {
     /// The create revision of each candidate's key.
     created: HashMap<Vec<u8>, i64>,
     /// What the observer has returned last: None before the first result, `Some(None)` for no leader.
-    returned: Option<Option<KeyValue>>,
+    last_reported_leader: Option<Option<KeyValue>>,
 }
 
 impl CandidateQueue {
     pub(super) fn new(prefix: String) -> Self {
-        Self { prefix, candidates: BTreeMap::new(), created: HashMap::new(), returned: None }
+        Self { prefix, candidates: BTreeMap::new(), created: HashMap::new(), last_reported_leader: None }
     }
 
     /// Applies an update of the watch. Returns a changed leader, a changed value of the leader's key, or `Some(None)`
@@ -68,11 +68,11 @@ impl CandidateQueue {
 
     fn changed_leader(&mut self) -> Option<Option<KeyValue>> {
         let leader = self.candidates.values().next();
-        if self.returned.as_ref().is_some_and(|returned| returned.as_ref() == leader) {
+        if self.last_reported_leader.as_ref().is_some_and(|returned| returned.as_ref() == leader) {
             return None;
         }
-        self.returned = Some(leader.cloned());
-        self.returned.clone()
+        self.last_reported_leader = Some(leader.cloned());
+        self.last_reported_leader.clone()
     }
 }
 

@@ -48,9 +48,9 @@ impl Owner {
             self.check_held(op)?;
             let txn = Txn::new()
                 .guarded_by(self.guard())
-                .when(Compare::mod_revision(self.contender.as_str(), Cmp::Equal, *seen))
-                .then(Op::put_under(self.contender.as_str(), value, lease))
-                .otherwise(Op::get(self.contender.as_str()));
+                .when(Compare::mod_revision(self.contender_key.as_str(), Cmp::Equal, *seen))
+                .then(Op::put_under(self.contender_key.as_str(), value, lease))
+                .otherwise(Op::get(self.contender_key.as_str()));
             // This transaction, and any earlier one whose response was lost, can only be applied as long as nothing was
             // written after `seen`. So if the comparison fails, the get in the else branch shows whether an earlier one
             // was applied.
@@ -61,7 +61,7 @@ impl Owner {
                 return Ok(());
             }
             let found = result.results.into_iter().flat_map(OpResult::into_kvs).next();
-            let Some(found) = found.filter(|found| found.create_revision == self.revision) else {
+            let Some(found) = found.filter(|found| found.create_revision == self.create_revision) else {
                 self.mark_key_gone();
                 return Err(self.lost_error(op));
             };

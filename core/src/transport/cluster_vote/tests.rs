@@ -100,7 +100,7 @@ fn one_address_that_reaches_both_clusters_in_turn_stays_with_ours() {
             vote.record_answer(0, OTHER, now);
             assert_eq!(vote.count_votes(now), Outcome::Chosen(OURS));
         }
-        vote.record_our_cluster(0, at(start + connections * pause));
+        vote.record_response_from_our_cluster(0, at(start + connections * pause));
     }
 }
 

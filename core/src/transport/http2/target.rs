@@ -121,7 +121,7 @@ impl ConnectionSettings {
 
 impl Target {
     /// A target for another address of the same host name.
-    pub(in crate::transport) fn with_socket(&self, socket: SocketAddr) -> Arc<Target> {
+    pub(in crate::transport) fn with_socket_addr(&self, socket: SocketAddr) -> Arc<Target> {
         Arc::new(Target {
             common: self.common.clone(),
             uri: self.uri.clone(),
@@ -144,7 +144,7 @@ impl Target {
     }
 
     /// The address that connections go to, once it is known.
-    pub(in crate::transport) fn socket(&self) -> Option<SocketAddr> {
+    pub(in crate::transport) fn socket_addr(&self) -> Option<SocketAddr> {
         if let Location::At(socket) = *self.location.borrow() { Some(socket) } else { None }
     }
 

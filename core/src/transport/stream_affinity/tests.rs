@@ -11,7 +11,7 @@ const WATCH: bool = false;
 
 /// Whether a watch stream at [`HERE`] would move to another endpoint.
 async fn moves(affinity: &StreamAffinity) -> bool {
-    tokio::time::timeout(PAUSE * 2, affinity.wait_until_moved(HERE, PAUSE)).await.is_ok()
+    tokio::time::timeout(MOVE_DELAY * 2, affinity.wait_until_moved(HERE, MOVE_DELAY)).await.is_ok()
 }
 
 #[tokio::test(start_paused = true)]
@@ -60,7 +60,7 @@ async fn watches_stay_if_the_keep_alives_return_within_the_pause() {
     affinity.stream_opened(THERE, KEEP_ALIVE);
     affinity.renewal_answered(THERE);
     let comes_back = async {
-        tokio::time::sleep(PAUSE / 2).await;
+        tokio::time::sleep(MOVE_DELAY / 2).await;
         affinity.stream_opened(HERE, KEEP_ALIVE);
         affinity.renewal_answered(HERE);
     };

@@ -85,9 +85,9 @@ fn only_a_change_of_the_connection_state_is_reported() {
         Some(false),
         Arc::new(Target::new(Range::key("k"), false, Staleness::new(false), WatchMetrics::default())),
     );
-    buffer.connected(false);
+    buffer.set_connected(false);
     assert_eq!(buffer.queue.lock().expect("not poisoned").take(), None);
-    buffer.connected(true);
+    buffer.set_connected(true);
     assert_eq!(buffer.queue.lock().expect("not poisoned").take(), Some(BufferItem::Connected(true)));
 }
 

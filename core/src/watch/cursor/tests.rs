@@ -77,7 +77,7 @@ fn a_watch_from_the_current_revision_reports_missed_changes_and_resumes_without_
     let started_at = |revision| Message { cluster: 1, revision, created: true, ..Message::default() };
     let mut cursor = Cursor::at_current_revision(100);
     assert_eq!(cursor.start_revision(), None);
-    assert_eq!(cursor.step(Message { canceled: true, ..Message::default() }), Step::Resume);
+    assert_eq!(cursor.step(Message { canceled: true, ..Message::default() }), Step::CanceledByServer);
     assert_eq!(cursor.start_revision(), None, "it has not begun");
     assert_eq!(cursor.step(started_at(100)), Step::Deliver(vec![]));
     assert_eq!(cursor.start_revision(), Some(100));
@@ -149,7 +149,7 @@ fn a_start_that_the_store_has_yet_to_reach_is_waited_for_also_after_a_lost_conne
 #[test]
 fn a_cancellation_for_another_reason_resumes() {
     let canceled = Message { canceled: true, ..Message::default() };
-    assert_eq!(Cursor::new(5).step(canceled), Step::Resume);
+    assert_eq!(Cursor::new(5).step(canceled), Step::CanceledByServer);
 }
 
 proptest! {

@@ -37,7 +37,7 @@ pub(super) enum CheckKind {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Server {
     /// Whether it is known not to be the gRPC proxy.
-    pub(super) is_etcd: bool,
+    pub(super) is_known_not_grpc_proxy: bool,
     pub(super) has_watches: bool,
     pub(super) is_creating_watch: bool,
 }
@@ -116,13 +116,14 @@ impl Heartbeat {
             // If this process did not run, the check may have been sent late, or the response may be waiting.
             return if was_suspended { Action::Wait } else { Action::Unanswered(check_kind, sent_at) };
         }
-        let (interval, timeout) = if server.is_etcd { (INTERVAL, TIMEOUT) } else { (PROBE_INTERVAL, PROBE_TIMEOUT) };
+        let (interval, timeout) =
+            if server.is_known_not_grpc_proxy { (INTERVAL, TIMEOUT) } else { (PROBE_INTERVAL, PROBE_TIMEOUT) };
         if now < self.last_activity.plus(interval) {
             self.due = self.last_activity.plus(interval);
             return Action::Wait;
         }
         let check_kind = match server {
-            Server { is_etcd: false, .. } => CheckKind::Probe,
+            Server { is_known_not_grpc_proxy: false, .. } => CheckKind::Probe,
             Server { is_creating_watch: true, .. } => CheckKind::PendingCreation,
             Server { has_watches: true, .. } if self.highest_start_revision <= self.revision => CheckKind::Progress,
             Server { .. } => CheckKind::EmptyWatch,

@@ -88,10 +88,10 @@ impl WatchIds {
         self.server_assigns_ids
     }
 
-    pub(super) fn server(&self) -> Server {
+    pub(super) fn server_state(&self) -> Server {
         let is_creating = !self.creating.is_empty();
         Server {
-            is_etcd: self.server_uses_our_ids,
+            is_known_not_grpc_proxy: self.server_uses_our_ids,
             has_watches: !self.created.is_empty(),
             is_creating_watch: is_creating,
         }

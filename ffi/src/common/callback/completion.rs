@@ -60,7 +60,7 @@ impl Callback<()> for extern "C" fn(*mut c_void, gocore_etcd_status, *mut gocore
 pub(crate) struct AsyncCall<O, W, M> {
     /// The client, or another object whose `Background` runs the work.
     pub(crate) owner: Arc<O>,
-    pub(crate) wait: (Timeout, CancelToken),
+    pub(crate) timeout_and_cancel: (Timeout, CancelToken),
     /// The key for errors that name none.
     pub(crate) key: String,
     /// Whether the call writes that key. If the timeout ends the call, the write may still have been applied.
@@ -96,7 +96,7 @@ where
     let user = UserData::new(user_data, user_free);
     ffi_call(op, err, move || {
         let callback = callback.ok_or_else(|| invalid(op, "callback", "must not be NULL"))?;
-        let AsyncCall { owner, wait: (timeout, cancel), key, writes, work, convert } = prepare(op)?;
+        let AsyncCall { owner, timeout_and_cancel: (timeout, cancel), key, writes, work, convert } = prepare(op)?;
         let background = (*owner).as_ref();
         let (runtime, executor) = (background.runtime(op)?, background.executor.clone());
         let pending = PendingCallback::begin(background, op)?;

@@ -31,13 +31,13 @@ pub(crate) fn subscribe(
     let pending = PendingCallback::begin(background, op)?;
     let subscriber = Subscriber::new(background.executor.clone(), Loss { callback, user, _pending: pending });
     // Its callback runs before other queued callbacks.
-    subscriber.make_urgent();
+    subscriber.prioritize_callbacks();
     out.give(subscriber.clone().into());
     let cancelled = subscriber.cancelled().clone();
     // `background` is abandoned when nobody will run callbacks any more.
-    let work = background.unless_abandoned(op, async move { Ok(loss.await) });
+    let work = background.unless_callbacks_ended(op, async move { Ok(loss.await) });
     let complete = move |lost: Result<bool>| match lost {
-        Ok(true) => subscriber.wake(),
+        Ok(true) => subscriber.schedule_call(),
         // Released, or the subscription has ended: there is nothing to report.
         _ => subscriber.cancel(),
     };

@@ -69,11 +69,11 @@ pub(crate) fn subscribe<E: Send + 'static>(
     let has_event = !stream.request_notification();
     on_subscribed(subscriber.clone());
     if has_event {
-        subscriber.wake();
+        subscriber.schedule_call();
     }
     let subscriber_to_wake = subscriber.clone();
-    let work = background.unless_abandoned(op, async move {
-        stream.notify_loop(|| subscriber_to_wake.wake()).await;
+    let work = background.unless_callbacks_ended(op, async move {
+        stream.notify_loop(|| subscriber_to_wake.schedule_call()).await;
         Ok(())
     });
     // The operation fails when the subscription has ended, or when closing the client abandons the calls in flight.

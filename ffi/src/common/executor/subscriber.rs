@@ -93,12 +93,12 @@ impl Subscriber {
     }
 
     /// Lets its callbacks run before others that are queued, as health checks and reports of a lost lock must.
-    pub(crate) fn make_urgent(&self) {
+    pub(crate) fn prioritize_callbacks(&self) {
         self.lock().is_urgent = true;
     }
 
     /// Schedules a call of the handler, because there is an event.
-    pub(crate) fn wake(self: &Arc<Self>) {
+    pub(crate) fn schedule_call(self: &Arc<Self>) {
         let mut state = self.lock();
         state.woken = true;
         self.schedule(state);
@@ -118,7 +118,7 @@ impl Subscriber {
     /// # Errors
     /// WrongContext where it could wait for itself, or for a callback that waits for it. DeadlineExceeded.
     pub(crate) fn cancel_wait(self: &Arc<Self>, op: &'static str, timeout: Timeout) -> Result<()> {
-        if !self.executor.may_be_waited_for() {
+        if !self.executor.current_thread_may_wait() {
             return Err(new_error(
                 ErrorKind::WrongContext,
                 op,

@@ -55,7 +55,7 @@ pub extern "C" fn gocore_etcd_config_manager_on_change(
 ) -> gocore_etcd_status {
     ffi_subscribe("config.on_change", callback, (user_data, user_free), subscription, err, |op, callback, user, out| {
         let manager = handle(op, "manager", manager)?;
-        let changes = stream::unfold(manager.inner.engine.changes(), |mut changes| async {
+        let changes = stream::unfold(manager.inner.engine.changes().with_spellings(), |mut changes| async {
             Some((Ok(changes.next().await?), changes))
         });
         let inner = Arc::downgrade(&manager.inner);
@@ -257,5 +257,12 @@ fn async_call<W>(
     work: W,
 ) -> AsyncCall<ManagerShared, W, fn((), Arc<ManagerShared>)> {
     let key = manager.inner.name.clone();
-    AsyncCall { owner: manager, wait: (timeout, CancelToken::new()), key, writes, work, convert: |(), _| () }
+    AsyncCall {
+        owner: manager,
+        timeout_and_cancel: (timeout, CancelToken::new()),
+        key,
+        writes,
+        work,
+        convert: |(), _| (),
+    }
 }

@@ -251,7 +251,7 @@ impl ManagerInner {
         // The validator may have forked. The child cannot continue.
         self.created_in.check(op)?;
         if let Err(why) = checked {
-            return self.validate_and_apply(op, timeout, candidate.fall_back(why)?);
+            return self.validate_and_apply(op, timeout, candidate.refuse_or_use_last_accepted(why)?);
         }
         let document = candidate.document().clone();
         self.background.wait(op, timeout, candidate.accept(document, merged))
@@ -309,7 +309,7 @@ impl ManagerInner {
             let merged = Json::from(json(candidate.document()));
             match self.check_async(merged.clone()).await {
                 Ok(()) => break merged,
-                Err(why) => candidate = candidate.fall_back(why)?,
+                Err(why) => candidate = candidate.refuse_or_use_last_accepted(why)?,
             }
         };
         let document = candidate.document().clone();

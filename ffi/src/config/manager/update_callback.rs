@@ -6,7 +6,7 @@ use std::sync::{Arc, Weak};
 use gocore_etcd_core::{Document, Result};
 use tokio::sync::oneshot;
 
-use super::{Change, Json, run_update_callback};
+use super::{ChangeFunction, Json, run_update_callback};
 use crate::common::background::{Background, PendingCallback};
 use crate::common::callback::completion::Callback;
 use crate::common::callback::user_data::UserData;
@@ -16,7 +16,7 @@ use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 /// completion callback have finished. The reference is weak, because the update may end on a thread that must not run
 /// `user_free`.
 pub(crate) struct UpdateCallback {
-    pub(crate) change: Change,
+    pub(crate) change: ChangeFunction,
     pub(crate) user: Weak<UserData>,
 }
 

@@ -121,7 +121,7 @@ pub extern "C" fn gocore_etcd_config_source_load_async(
         let (wait, key) = ((timeout, CancelToken::new()), timed_source.name().to_owned());
         let work = async move { timed_source.load().await };
         let owner = source.background.clone();
-        Ok(AsyncCall { owner, wait, key, writes: false, work, convert: |document, _| document })
+        Ok(AsyncCall { owner, timeout_and_cancel: wait, key, writes: false, work, convert: |document, _| document })
     })
 }
 
@@ -152,7 +152,14 @@ pub extern "C" fn gocore_etcd_config_source_save_async(
         let (save, timeout) = SaveRequest::new(op, &source, options, timeout_ms)?;
         let (wait, key) = ((timeout, CancelToken::new()), save.key());
         let owner = source.background.clone();
-        Ok(AsyncCall { owner, wait, key, writes: true, work: save.run(document), convert: |revision, _| revision })
+        Ok(AsyncCall {
+            owner,
+            timeout_and_cancel: wait,
+            key,
+            writes: true,
+            work: save.run(document),
+            convert: |revision, _| revision,
+        })
     })
 }
 
@@ -184,6 +191,6 @@ pub extern "C" fn gocore_etcd_config_source_save_from_async(
         let timeout = if save_timeout == Timeout::Never { load_timeout } else { save_timeout };
         let (owner, wait, key) = (source.background.clone(), (timeout, CancelToken::new()), save.key());
         let work = async move { save.run(from.load().await?).await };
-        Ok(AsyncCall { owner, wait, key, writes: true, work, convert: |revision, _| revision })
+        Ok(AsyncCall { owner, timeout_and_cancel: wait, key, writes: true, work, convert: |revision, _| revision })
     })
 }

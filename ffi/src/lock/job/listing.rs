@@ -120,7 +120,7 @@ pub extern "C" fn gocore_etcd_jobs_list_async(
         let (work, key) = (checked_jobs(&client.client)?, client.client.prefix().to_owned());
         Ok(AsyncCall {
             owner: client,
-            wait,
+            timeout_and_cancel: wait,
             key,
             writes: false,
             work,

@@ -87,10 +87,12 @@ class ManagerCalls(Generic[T]):
         yield from self._read(RemainingTimeout(request_timeout_ns("config.read", timeout)))
         return self.get()
 
-    def _read(self, time_left: RemainingTimeout, *, watches: bool = False, waits: bool = False) -> CallGenerator[None]:
-        """Read all sources. ``watches``: then start a watch. ``waits``: also try again after a retryable error."""
+    def _read(
+        self, time_left: RemainingTimeout, *, watches: bool = False, retries: bool = False
+    ) -> CallGenerator[None]:
+        """Read all sources. ``watches``: then start a watch. ``retries``: also try again after a retryable error."""
         op, native = "config.read", self._native
-        candidate = yield Call(op, lambda: _native.config_read(native, time_left(), watches, waits), unchanged_result)
+        candidate = yield Call(op, lambda: _native.config_read(native, time_left(), watches, retries), unchanged_result)
         yield from self._accept_or_refuse(candidate, time_left)
 
     def _write_calls(self, settings: T, timeout: Timeout) -> CallGenerator[None]:
@@ -133,7 +135,7 @@ class ManagerCalls(Generic[T]):
             op, lambda: _native.config_write(native, time_left(), written, snapshot, is_strict), unchanged_result
         )
         yield from self._accept_or_refuse(candidate, time_left, _Write(settings, written, snapshot.value.document))
-        self._converter.template = settings
+        self._converter.excluded_fields_source = settings
 
     def _accept_or_refuse(
         self,
@@ -150,7 +152,7 @@ class ManagerCalls(Generic[T]):
         else:
             self._converter.warn_of_aliases(merged, accepted.settings)
             document = accepted.document
-            self._converter.warn_of_placeholders(document)
+            self._converter.warn_of_stored_class_defaults(document)
             yield Call(
                 "config.write",
                 lambda: _native.config_accept(candidate, time_left(), document, accepted),
@@ -174,9 +176,9 @@ class ManagerCalls(Generic[T]):
         stored = None if write.document == merged else self._convert_and_validate(write.document, write.settings)
         accepted, active = self._convert_and_validate(merged, write.settings), self._active()
         before = self._converter.defaults if active.merged is None else active.merged
-        self._converter.check_written(write.settings, active.settings, before, merged)
+        self._converter.check_storable(write.settings, active.settings, before, merged)
         self._converter.check_aliases(write.document, write.before, merged, accepted.settings)
-        self._converter.warn_of_serializers(write.settings, (stored or accepted).settings)
+        self._converter.warn_of_lost_values(write.settings, (stored or accepted).settings, accepted.settings)
         return accepted
 
     def _convert_and_validate(self, document: Document, template: T | None) -> ActiveSettings[T]:

@@ -6,6 +6,7 @@ serializer does.
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias
 
 from gocore_etcd._internal.config.names import aliases, normalize_name
@@ -43,19 +44,37 @@ def shadowed_by_alias(settings: Any, values: Any, path: Path = ()) -> Iterator[S
             yield from shadowed_by_alias(entry, values[used], (*path, used))
 
 
-def changed_by_serializer(settings: Any, reread: Any, path: Path = ()) -> Iterator[Path]:
-    """Yield the fields with a serializer that have another value after the settings were written and read again."""
-    if isinstance(settings, list | tuple) and isinstance(reread, list | tuple):
-        for index, pair in enumerate(zip(settings, reread, strict=False)):
-            yield from changed_by_serializer(*pair, path=(*path, index))
-    infos, after = getattr(type(settings), "model_fields", {}), entries_of(reread)
+def lost_when_stored(settings: Any, reread: Any) -> Iterator[tuple[Path, str]]:
+    """Yield the fields that lose their value when the settings are written and read again, each with the reason."""
+    for path, owner, name, other in _differing_fields(settings, reread):
+        if name not in entries_of(other):
+            if type(owner) is not type(other) and isinstance(owner, type(other)) and not isinstance(owner, Mapping):
+                yield path, f"is lost, because its section is read as {type(other).__name__}: declare a union"
+        elif name in getattr(type(owner), "model_fields", {}) and _has_serializer(type(owner), name):
+            yield path, "the serializer of the field changes its value, also where it is stored"
+
+
+def excluded_and_hidden(written: Any, active: Any) -> Iterator[tuple[Path, str]]:
+    """Yield the fields with ``exclude=True`` whose written value has no effect, each with the reason."""
+    for path, owner, name, _ in _differing_fields(written, active):
+        if getattr(getattr(type(owner), "model_fields", {}).get(name), "exclude", False):
+            yield path, "the written value has no effect: the field is never stored, and a source sets it"
+
+
+def _differing_fields(settings: Any, other: Any, path: Path = ()) -> Iterator[tuple[Path, Any, Any, Any]]:
+    """Yield the fields at any depth that ``other`` lacks or has another value for.
+
+    Each is its path, the object that has it, its name, and that object's counterpart in ``other``.
+    """
+    if isinstance(settings, list | tuple) and isinstance(other, list | tuple):
+        for index, pair in enumerate(zip(settings, other, strict=False)):
+            yield from _differing_fields(*pair, path=(*path, index))
+    infos, others = getattr(type(settings), "model_fields", {}), entries_of(other)
     for name, entry in entries_of(settings).items():
-        if name in after and entry != after[name]:
+        if name not in others or entry != others[name]:
             field_path = (*path, field_key(name, infos[name]) if name in infos else name)
-            if name in infos and _has_serializer(type(settings), name):
-                yield field_path
-            else:
-                yield from changed_by_serializer(entry, after[name], field_path)
+            yield field_path, settings, name, other
+            yield from _differing_fields(entry, others.get(name), field_path)
 
 
 def _has_serializer(model_type: Any, name: str) -> bool:

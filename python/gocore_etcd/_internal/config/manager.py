@@ -196,7 +196,7 @@ class ManagerBase(ManagerCalls[T]):
         """Return to the defaults, stop watching and remove the handlers. Does not change what is stored."""
         self.stop_watch()
         self._native.reset()
-        self._converter.template = self._converter.default_settings
+        self._converter.excluded_fields_source = self._converter.default_settings
         self._undo_in_place_changes()
 
     def __repr__(self) -> str:
@@ -222,7 +222,7 @@ class ManagerBase(ManagerCalls[T]):
         problem = None
         try:
             time_left = RemainingTimeout(request_timeout_ns("config.read", timeout))
-            yield from self._read(time_left, watches=True, waits=timeout is None)
+            yield from self._read(time_left, watches=True, retries=timeout is None)
         except EtcdError as error:
             if not error.retryable:
                 raise

@@ -61,7 +61,7 @@ def match_fields(kinds: Kinds, value: Any, path: str = "") -> Any:
         value_kinds = [kind for each in kinds if _is_map(each) for kind in typing.get_args(each)[1:]]
         for key, entry in join_dotted_keys(value, FieldNames.of(value_kinds), path):
             entries[key] = match_fields(value_kinds, entry, join_path(path, key))
-    return RawMap(entries, value.from_dots, value.is_cleared)
+    return RawMap(entries, value.is_from_dotted_key, value.is_overridden_by_null)
 
 
 def _item_kinds(kinds: Kinds, index: int) -> Kinds:
@@ -106,7 +106,7 @@ def _use_aliases(kind: Any, entries: dict[str, Any]) -> None:
             continue
         value, parent = entries.pop(name), entries
         for key in path[:-1]:
-            parent = parent.setdefault(key, RawMap({}, from_dots=False, is_cleared=False))
+            parent = parent.setdefault(key, RawMap({}, is_from_dotted_key=False, is_overridden_by_null=False))
             if not isinstance(parent, dict):
                 break
         else:
@@ -154,7 +154,7 @@ def join_dotted_keys(entries: dict[str, Any], field_names: FieldNames, path: str
     Logs a warning for a value that the program will not get, because it may belong to the key or to the fields.
     """
     for key, value in entries.items():
-        if not field_names.names or not isinstance(value, RawMap) or not value.from_dots:
+        if not field_names.names or not isinstance(value, RawMap) or not value.is_from_dotted_key:
             yield key, value
         elif field_names.is_name_segment(value):
             yield from join_dotted_keys({f"{key}.{name}": below for name, below in value.items()}, field_names, path)

@@ -83,7 +83,7 @@ def add_excluded_fields(raw: Any, source: Any) -> None:
 
 def _to_plain_values(raw: Any) -> Any:
     if isinstance(raw, RawMap):
-        return None if raw.is_cleared else {key: _to_plain_values(value) for key, value in raw.items()}
+        return None if raw.is_overridden_by_null else {key: _to_plain_values(value) for key, value in raw.items()}
     if isinstance(raw, list):
         return list(map(_to_plain_values, raw))
     return unwrap(raw)
@@ -96,11 +96,11 @@ def _reinterpret(values: Any, detail: dict[str, Any], dotted_keys: dict[str, str
         problem, location = "literal_error", (*location, detail["ctx"]["discriminator"].strip("'"))
     parent, key, path = _find(values, location)
     value = parent[key] if path else None
-    if isinstance(value, RawMap) and value.is_cleared:
+    if isinstance(value, RawMap) and value.is_overridden_by_null:
         # The field must not be None, so a higher configuration layer's null does not replace the lower layers' value.
-        value.is_cleared = False
+        value.is_overridden_by_null = False
         return True
-    if isinstance(value, RawMap) and value.from_dots and problem.endswith("_type"):
+    if isinstance(value, RawMap) and value.is_from_dotted_key and problem.endswith("_type"):
         del parent[key]
         for name, entry in value.items():
             parent[f"{key}.{name}"] = entry

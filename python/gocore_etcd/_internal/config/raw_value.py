@@ -25,22 +25,22 @@ class Variable:
 class RawMap(dict[str, Any]):
     """A map in a configuration."""
 
-    __slots__ = ("from_dots", "is_cleared")
+    __slots__ = ("is_from_dotted_key", "is_overridden_by_null")
 
-    def __init__(self, entries: dict[str, Any], from_dots: bool, is_cleared: bool) -> None:
+    def __init__(self, entries: dict[str, Any], is_from_dotted_key: bool, is_overridden_by_null: bool) -> None:
         """Create the map from its entries.
 
         Args:
             entries: the entries.
-            from_dots: whether the map comes only from dots in a key of etcd, as in ``a.b``. Where the program's type
-                expects no map, the dots are a part of the name of an entry.
-            is_cleared: whether a configuration source of higher precedence has ``null`` in its place. Then it is None,
-                if its field accepts that.
+            is_from_dotted_key: whether the map comes only from dots in a key of etcd, as in ``a.b``. Where the
+                program's type expects no map, the dots are a part of the name of an entry.
+            is_overridden_by_null: whether a configuration source of higher precedence has ``null`` in its place. Then
+                it is None, if its field accepts that.
 
         """
         super().__init__(entries)
-        self.from_dots = from_dots
-        self.is_cleared = is_cleared
+        self.is_from_dotted_key = is_from_dotted_key
+        self.is_overridden_by_null = is_overridden_by_null
 
 
 def unwrap(value: Any) -> Any:
@@ -59,7 +59,7 @@ def as_collection(value: Any) -> Any:
 
 def unwrap_deep(value: Any) -> Any:
     """Return a value and its whole content as new plain values."""
-    if isinstance(value, RawMap) and value.is_cleared:
+    if isinstance(value, RawMap) and value.is_overridden_by_null:
         return None
     if isinstance(value, dict):
         return {key: unwrap_deep(entry) for key, entry in value.items()}

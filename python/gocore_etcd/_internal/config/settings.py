@@ -21,8 +21,9 @@ from gocore_etcd._internal.config.declared import (
 )
 from gocore_etcd._internal.config.lossy_fields import (
     ShadowedValue,
-    changed_by_serializer,
     dotted_path,
+    excluded_and_hidden,
+    lost_when_stored,
     shadowed_by_alias,
     value_at,
 )
@@ -56,7 +57,7 @@ class SettingsConverter(Generic[T]):
         self.is_typed = not isinstance(defaults, Mapping)
         self._settings_type = type(defaults) if self.is_typed else Mapping
         self._read = _reader(defaults)
-        self.template: T = defaults
+        self.excluded_fields_source: T = defaults
         """Has the values of fields that pydantic does not write: the defaults, or the settings last written."""
         shown = self.public_defaults().flat()
         # Secrets and values from the class's own sources: the defaults that are never saved or shown.
@@ -88,7 +89,7 @@ class SettingsConverter(Generic[T]):
         local = ((path, value) for path, value in self._private.items() if isinstance(value, list))
         return [path for path, items in local if converted.get(path) == items != document.get(path)]
 
-    def check_written(self, settings: T, current: T, before: Document, after: Document) -> None:
+    def check_storable(self, settings: T, current: T, before: Document, after: Document) -> None:
         """Raise ValueError if a write sets an unknown field, or would store what pydantic-settings has read itself."""
         for model in (part for part in walk_values(settings) if hasattr(type(part), "model_fields")):
             # `model_copy` accepts any name.
@@ -130,7 +131,7 @@ class SettingsConverter(Generic[T]):
             emit(logging.WARNING, "%s is ignored, because the field is also set as %r", dotted_path(path), alias)
         self._logged_shadowed = found
 
-    def warn_of_placeholders(self, settings: Document) -> None:
+    def warn_of_stored_class_defaults(self, settings: Document) -> None:
         """Log once where a stored default of the class hides the value that pydantic-settings has read itself."""
         for path, value in list(self._class_defaults.items()):
             if settings.get(path) == value:
@@ -145,17 +146,19 @@ class SettingsConverter(Generic[T]):
         # The serializers and default factories of the class may need its required values.
         with suppress(Exception):
             declared = Document(kind.model_construct()).flat().items()
-            return {path: value for path, value in declared if self._private.get(path, value) != value}
+            # A map from the environment may lack entries of the default.
+            defaults = self.defaults.flat()
+            return {
+                path: value
+                for path, value in declared
+                if path not in defaults or self._private.get(path, value) != value
+            }
         return {}
 
-    def warn_of_serializers(self, settings: T, reread: T) -> None:
-        """Log the values that are not stored as they are."""
-        for path in changed_by_serializer(settings, reread):
-            emit(
-                logging.WARNING,
-                "%s: the serializer of the field changes its value, also where it is stored",
-                dotted_path(path),
-            )
+    def warn_of_lost_values(self, written: T, reread: T, active: T) -> None:
+        """Log the written values that are missing when they are read again, or in the settings that become active."""
+        for path, why in [*lost_when_stored(written, reread), *excluded_and_hidden(written, active)]:
+            emit(logging.WARNING, "%s: %s", dotted_path(path), why)
 
     def _shadowed(self, settings: T, merged: Document) -> Iterable[ShadowedValue]:
         return shadowed_by_alias(settings, merged.nested()) if self.is_typed else ()
@@ -190,19 +193,22 @@ class SettingsConverter(Generic[T]):
             settings: Any = self.to_settings(self.defaults)
         except ValueError as error:
             return error_reason(error)
-        self.warn_of_serializers(self.default_settings, settings)
+        self.warn_of_lost_values(self.default_settings, settings, settings)
         self._warn_of_repeated_conversions(Document(settings))
         if hasattr(settings, "model_dump"):
             unread = self.defaults.flat().keys() - Document(dump_model(settings, exclude_unset=True)).flat().keys()
             if unread:
-                return f"{min(unread)}: it is read by another alias than it is written"
+                return (
+                    f"{min(unread)}: is written but not read: the field is read by another alias, or its section is a "
+                    "subclass of the declared type"
+                )
         return ""
 
-    def to_settings(self, document: Document, template: T | None = None) -> T:
+    def to_settings(self, document: Document, excluded_from: T | None = None) -> T:
         """Convert a document to settings. Ignore values without a field. May raise whatever the type raises."""
         raw = document._raw()  # noqa: SLF001 - for this package
         if self.is_typed:
-            add_excluded_fields(raw, self.template if template is None else template)
+            add_excluded_fields(raw, self.excluded_fields_source if excluded_from is None else excluded_from)
         settings: T = self._read(raw)
         return settings
 

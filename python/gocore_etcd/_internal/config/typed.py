@@ -169,8 +169,8 @@ def _union(annotation: Annotation) -> Read:
     is_optional = type(None) in annotation.args
 
     def read(value: Any, path: str) -> Any:
-        # `is_cleared`: a source with higher precedence has set this map to null.
-        if is_optional and isinstance(value, RawMap) and value.is_cleared:
+        # `is_overridden_by_null`: a source with higher precedence has set this map to null.
+        if is_optional and isinstance(value, RawMap) and value.is_overridden_by_null:
             return None
         # Try the value's own type first: for `int | str`, the string "1" stays a string.
         found = type(unwrap(value))
@@ -223,7 +223,7 @@ def _entries(entries: dict[str, Any], read_entry: Read, path: str, name_prefix: 
     """Yield the entries of a dict. Dots in an etcd key are part of the entry's name if its type rejects a map."""
     for key, entry in entries.items():
         name = join_path(name_prefix, key)
-        is_split_at_dots = isinstance(entry, RawMap) and entry.from_dots
+        is_split_at_dots = isinstance(entry, RawMap) and entry.is_from_dotted_key
         try:
             read = read_entry(entry, join_path(path, name))
         except TypeMismatchError:

@@ -64,7 +64,7 @@ class PublishedBase(ReleasableBase):
         if state is lazy.registry.RegistrationState.DEREGISTERED:
             raise ClosedError(f"{op}: closed: {self._end_messages[1]} key={key}", op=op, key=key)
 
-    def _pause(self, timeout: Timeout, *, is_paused: bool) -> Call[None]:
+    def _set_paused(self, timeout: Timeout, *, is_paused: bool) -> Call[None]:
         op = f"{self._op}.pause" if is_paused else f"{self._op}.resume"
         native, nanos = self._native, request_timeout_ns(op, timeout)
         return Call(op, lambda: native.pause(nanos, is_paused), discard_result)

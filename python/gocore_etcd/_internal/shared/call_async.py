@@ -79,7 +79,7 @@ class _Mailbox:
             waiting.pop(number, None)
             batchable.discard(number)
             del arrived[-1]
-        self._inbox.clear_if_empty()
+        self._inbox.clear_fd_if_empty()
 
     def run(self, work: Coroutine[Any, Any, None]) -> None:
         """Run a task. The loop itself refers to its tasks only weakly."""

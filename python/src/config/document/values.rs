@@ -177,7 +177,7 @@ pub(super) fn raw_map_to_py(py: Python<'_>, map: &RawMap) -> PyResult<Py<PyAny>>
     for (key, value) in &map.entries {
         entries.set_item(key, raw_to_py(py, value)?)?;
     }
-    class(py, &RAW_MAP, "RawMap")?.call1((entries, map.is_from_dotted_key, map.is_cleared))?.into_py_any(py)
+    class(py, &RAW_MAP, "RawMap")?.call1((entries, map.is_from_dotted_key, map.is_overridden_by_null))?.into_py_any(py)
 }
 
 /// Returns the class `name` of `gocore_etcd._internal.config.raw_value`, cached in `class`.

@@ -65,7 +65,7 @@ impl ConfigCandidate {
         let op = "config.refuse";
         let (next, pending) = catch_errors(py, op, || {
             let pending = self.0.get(op)?;
-            let next = pending.take(op)?.fall_back(why);
+            let next = pending.take(op)?.refuse_or_use_last_accepted(why);
             if let (Err(error), true) = (&next, pending.watched) {
                 pending.shared.report(error.clone());
             }

@@ -120,7 +120,7 @@ impl Exclusion {
 
     /// Call this before the owner does something that only an owner may do. Reports a violation if it still believes
     /// that it is the owner after etcd has deleted its key.
-    pub fn check_action(&self, owned: &impl Ownership) {
+    pub fn assert_not_stale_owner(&self, owned: &impl Ownership) {
         for owner in locked(&self.0).iter().filter(|owner| owner.is_key_deleted && owner.token == owned.token()) {
             if owned.is_owned() {
                 report_violation(format!(

@@ -83,7 +83,7 @@ impl WatchCheck {
     }
 
     /// The revision up to which it has reported everything; 0 before its first snapshot.
-    pub fn seen(&self) -> i64 {
+    pub fn reported_revision(&self) -> i64 {
         self.seen
     }
 
@@ -137,7 +137,7 @@ impl WatchCheck {
     }
 
     /// Checks at the end, when etcd has been healthy for a while, that the watch has reported everything.
-    pub fn end(&self) {
+    pub fn assert_all_reported(&self) {
         let now = self.history.state(&self.prefix, i64::MAX);
         if self.state != now {
             let differ = |(key, value): &(&Vec<u8>, &Vec<u8>)| self.state.get(*key) != Some(*value);

@@ -16,10 +16,13 @@ pub async fn assert_none_after_ttl(world: &World) {
     // A lease that could not be revoked because etcd was unavailable expires after its TTL of at most 15 s, or later if
     // the leader has changed.
     tokio::time::sleep(QUIET_PERIOD).await;
-    let messages = log::messages();
+    let messages = log::message_count();
     tokio::time::sleep(QUIET_PERIOD).await;
-    if log::messages() > messages {
-        report_violation(format!("all clients have closed, but there were {} messages", log::messages() - messages));
+    if log::message_count() > messages {
+        report_violation(format!(
+            "all clients have closed, but there were {} messages",
+            log::message_count() - messages
+        ));
     }
     assert_none(world);
 }

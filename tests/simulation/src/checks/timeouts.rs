@@ -11,7 +11,7 @@ use crate::world::report_violation;
 const TOLERANCE: Duration = Duration::from_millis(20);
 
 /// Waits for a call that must return within `timeout`.
-pub async fn within<T>(timeout: Duration, what: &str, call: impl Future<Output = T>) -> T {
+pub async fn assert_returns_within<T>(timeout: Duration, what: &str, call: impl Future<Output = T>) -> T {
     let start_time = Instant::now();
     let result = call.await;
     let took = start_time.elapsed();

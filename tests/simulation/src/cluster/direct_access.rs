@@ -7,7 +7,7 @@ use crate::store::{Store, contains};
 
 impl Cluster {
     /// Deletes the key that was created at this revision.
-    pub(crate) fn delete_created_at(&self, revision: i64) {
+    pub(crate) fn delete_by_create_revision(&self, revision: i64) {
         let everything = PbRangeRequest { key: vec![0], range_end: vec![0], ..Default::default() };
         let kvs = self.store(|store| store.range(&everything, store.revision()).map(|range| range.kvs));
         if let Some(kv) = kvs.unwrap_or_default().into_iter().find(|kv| kv.create_revision == revision) {

@@ -135,7 +135,7 @@ impl Cluster {
 
     /// Forgets the history up to what every member has applied.
     pub(crate) async fn compact(&self) {
-        let applied = (0..self.members()).map(|member| *self.applied(member).borrow());
+        let applied = (0..self.member_count()).map(|member| *self.subscribe_applied_revision(member).borrow());
         let revision = applied.min().unwrap_or(0);
         // Gives watches time to receive the changes up to this revision.
         sleep(Duration::from_millis(2)).await;
@@ -148,20 +148,20 @@ impl Cluster {
     /// Moves the leadership to another member, as an operator does.
     pub(crate) fn move_leader(&self) {
         let reachable = self.reachable();
-        if 2 * reachable.len() > self.members() {
+        if 2 * reachable.len() > self.member_count() {
             self.start_term(Some(reachable[random::number(0..reachable.len())]));
         }
     }
 
     fn reachable(&self) -> Vec<usize> {
-        (0..self.members()).filter(|member| self.isolated_until(*member).is_none()).collect()
+        (0..self.member_count()).filter(|member| self.isolated_until(*member).is_none()).collect()
     }
 
     /// Elects another leader if the current one cannot reach the others.
     async fn elect_if_needed(self) {
         let Term { number, leader } = *self.0.term.borrow();
         let reachable = self.reachable();
-        if leader.is_none_or(|leader| reachable.contains(&leader) && 2 * reachable.len() > self.members()) {
+        if leader.is_none_or(|leader| reachable.contains(&leader) && 2 * reachable.len() > self.member_count()) {
             return;
         }
         sleep(random::millis(1000..2000)).await;
@@ -172,7 +172,7 @@ impl Cluster {
         loop {
             sleep(random::millis(20..1000)).await;
             let reachable = self.reachable();
-            if 2 * reachable.len() > self.members() {
+            if 2 * reachable.len() > self.member_count() {
                 return self.start_term(Some(reachable[random::number(0..reachable.len())]));
             }
         }

@@ -29,7 +29,7 @@ impl Cluster {
         let issue = |_: &mut _, _| {
             let users = &mut locked(&self.0.users);
             users.issued_token_count += 1;
-            (0..self.members()).for_each(|member| {
+            (0..self.member_count()).for_each(|member| {
                 drop(tokio::spawn(self.clone().replicate_token(member, users.issued_token_count, ttl)))
             });
             users.issued_token_count
@@ -63,7 +63,7 @@ impl Cluster {
     }
 
     /// Refuses a request for keys for which the caller has no permission.
-    pub(crate) fn permit(&self, caller: Caller, keys: &[KeyRange]) -> Result<(), RpcError> {
+    pub(crate) fn check_permission(&self, caller: Caller, keys: &[KeyRange]) -> Result<(), RpcError> {
         locked(&self.0.users).permit(caller, keys)
     }
 

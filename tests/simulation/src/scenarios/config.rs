@@ -8,7 +8,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::checks::leftovers;
-use crate::checks::timeouts::within;
+use crate::checks::timeouts::assert_returns_within;
 use crate::world::{World, report_violation};
 use crate::{faults, random, trace};
 
@@ -55,7 +55,7 @@ async fn save(world: World, name: String, value_count: usize, end: Instant) {
     let source = client.config_source(NAME).expect("the client is open");
     while Instant::now() < end {
         sleep(random::millis(1..2000)).await;
-        let (number, revision) = match within(2 * REQUEST_TIMEOUT, "load", source.load()).await {
+        let (number, revision) = match assert_returns_within(2 * REQUEST_TIMEOUT, "load", source.load()).await {
             Ok(document) => (number_of(&name, &document, value_count), document.revision()),
             Err(error) if error.kind() == ErrorKind::NotFound => (0, 0),
             Err(error) => {
@@ -65,7 +65,7 @@ async fn save(world: World, name: String, value_count: usize, end: Instant) {
         };
         sleep(random::millis(1..200)).await;
         let next = document(value_count, number + 1);
-        match within(2 * REQUEST_TIMEOUT, "save_if", source.save_if(&next, revision)).await {
+        match assert_returns_within(2 * REQUEST_TIMEOUT, "save_if", source.save_if(&next, revision)).await {
             Ok(saved) => {
                 trace!("{name} saves {} at {saved}, after {revision}", number + 1);
                 if world.cluster.changed_between("/go-core/config/", revision, saved) {
@@ -75,7 +75,7 @@ async fn save(world: World, name: String, value_count: usize, end: Instant) {
             Err(error) => trace!("{name}: {error}"),
         }
     }
-    within(Duration::from_secs(6), "close", client.close()).await.ok();
+    assert_returns_within(Duration::from_secs(6), "close", client.close()).await.ok();
 }
 
 async fn read(world: World, name: String, value_count: usize, end: Instant) {

@@ -108,7 +108,7 @@ async fn take_over(world: &World, server: &Client, history: &History) {
     let successor = world.client("successor").await;
     let first = server.register(instance("first"), TTL).await.expect("etcd is healthy");
     let resets_connections = false;
-    for member in 0..world.cluster.members() {
+    for member in 0..world.cluster.member_count() {
         world.cluster.silence("server", member, Direction::ToClient, Duration::from_secs(2), resets_connections);
     }
     let _second = successor.register(instance("second"), TTL).await.expect("etcd is healthy");

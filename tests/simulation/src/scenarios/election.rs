@@ -8,7 +8,7 @@ use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use crate::checks::exclusion::Exclusion;
 use crate::checks::leftovers;
-use crate::checks::timeouts::within;
+use crate::checks::timeouts::assert_returns_within;
 use crate::world::{World, report_violation};
 use crate::{faults, random, trace};
 
@@ -56,15 +56,16 @@ async fn campaign(world: World, name: String, exclusion: Exclusion, ttl: Duratio
                 () = leadership.lost() => break,
                 () = sleep(random::millis(1..5000)) => {}
             }
-            exclusion.check_action(&*leadership);
+            exclusion.assert_not_stale_owner(&*leadership);
             let proclaimed =
-                within(REQUEST_TIMEOUT, "proclaim", leadership.proclaim(&format!("{name} {number}"))).await;
+                assert_returns_within(REQUEST_TIMEOUT, "proclaim", leadership.proclaim(&format!("{name} {number}")))
+                    .await;
             trace!("{name} proclaims: {proclaimed:?}");
         }
-        let resigned = within(REQUEST_TIMEOUT, "resign", leadership.resign()).await;
+        let resigned = assert_returns_within(REQUEST_TIMEOUT, "resign", leadership.resign()).await;
         trace!("{name} resigns: {resigned:?}");
     }
-    within(Duration::from_secs(6), "close", client.close()).await.ok();
+    assert_returns_within(Duration::from_secs(6), "close", client.close()).await.ok();
 }
 
 /// Checks that an observer sees the leaders in the order in which they led, and no leader at the end.

@@ -8,7 +8,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use crate::checks::exclusion::Exclusion;
 use crate::checks::leftovers;
-use crate::checks::timeouts::within;
+use crate::checks::timeouts::assert_returns_within;
 use crate::world::{World, report_violation};
 use crate::{machine, random, trace};
 
@@ -45,7 +45,7 @@ pub(super) async fn run(world: World) {
     trace!("alice releases it");
     let since = Instant::now();
     if random::happens(0.5) {
-        within(OP_TIMEOUT, "unlock", owned.unlock()).await.expect("etcd is healthy");
+        assert_returns_within(OP_TIMEOUT, "unlock", owned.unlock()).await.expect("etcd is healthy");
     }
     drop(owned);
     let owned = Arc::new(third.await.expect("no panic"));
@@ -87,13 +87,13 @@ pub(super) async fn run(world: World) {
         report_violation(format!("a lock was lost, but nothing was wrong: {:?}", alices_own_lock.loss_reason()));
     }
     for (client, _) in &clients {
-        within(OP_TIMEOUT, "close", client.close()).await.expect("etcd is healthy");
+        assert_returns_within(OP_TIMEOUT, "close", client.close()).await.expect("etcd is healthy");
     }
     leftovers::assert_none(&world);
 }
 
 async fn lock(client: &Client, key: &str) -> Lock {
-    within(OP_TIMEOUT, "a free lock", client.lock(key, TTL)).await.expect("etcd is healthy")
+    assert_returns_within(OP_TIMEOUT, "a free lock", client.lock(key, TTL)).await.expect("etcd is healthy")
 }
 
 fn wait_for_lock(client: &Client, key: &'static str) -> impl Future<Output = Lock> + Send + 'static {
@@ -103,5 +103,5 @@ fn wait_for_lock(client: &Client, key: &'static str) -> impl Future<Output = Loc
 
 /// Deletes the owner's key, as `etcdctl del` does.
 fn delete_as_operator(world: &World, lock: &Lock) {
-    world.cluster.delete_created_at(lock.token());
+    world.cluster.delete_by_create_revision(lock.token());
 }

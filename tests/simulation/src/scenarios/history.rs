@@ -11,7 +11,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
 use crate::checks::leftovers;
-use crate::checks::timeouts::within;
+use crate::checks::timeouts::assert_returns_within;
 use crate::world::{World, report_violation};
 use crate::{faults, random, trace};
 
@@ -79,7 +79,7 @@ async fn save(world: World, name: String, (value_count, padding): (usize, usize)
         trace!("{message}: {:?}", saved.as_ref().map_err(ToString::to_string));
         confirmed.extend(saved.ok().flatten().map(|revision| (revision, message)));
     }
-    within(Duration::from_secs(6), "close", client.close()).await.ok();
+    assert_returns_within(Duration::from_secs(6), "close", client.close()).await.ok();
     confirmed
 }
 
@@ -89,12 +89,12 @@ async fn change_with_history(source: &EtcdSource, document: &Document) -> Result
     // A pause between two attempts may end after the timeout.
     let call_timeout = TIMEOUT + Duration::from_secs(1);
     if random::happens(0.2) {
-        within(call_timeout, "rollback", source.rollback(None)).await.map(|_| None)
+        assert_returns_within(call_timeout, "rollback", source.rollback(None)).await.map(|_| None)
     } else if random::happens(0.5) {
-        within(call_timeout, "save", source.save(document)).await.map(Some)
+        assert_returns_within(call_timeout, "save", source.save(document)).await.map(Some)
     } else {
         let revision = source.load().await?.revision();
-        within(call_timeout, "save_if", source.save_if(document, revision)).await.map(Some)
+        assert_returns_within(call_timeout, "save_if", source.save_if(document, revision)).await.map(Some)
     }
 }
 

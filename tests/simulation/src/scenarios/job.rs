@@ -8,7 +8,7 @@ use tokio::time::sleep;
 
 use super::lock::{REQUEST_TIMEOUT, Worker, contend};
 use crate::checks::periods::Periods;
-use crate::checks::timeouts::within;
+use crate::checks::timeouts::assert_returns_within;
 use crate::world::World;
 use crate::{random, trace};
 
@@ -29,7 +29,12 @@ async fn work(worker: Worker, periods: Periods) {
         sleep(Duration::from_millis(PERIOD_MS - now() % PERIOD_MS) + random::millis(1..50)).await;
         let (job, retry) = if random::happens(0.7) { ("a", false) } else { ("b", true) };
         let due = UNIX_EPOCH + Duration::from_millis(now() / PERIOD_MS * PERIOD_MS);
-        match within(REQUEST_TIMEOUT, "once", client.once_with(job, OnceOptions::due(due).ttl(*ttl).retry(retry))).await
+        match assert_returns_within(
+            REQUEST_TIMEOUT,
+            "once",
+            client.once_with(job, OnceOptions::due(due).ttl(*ttl).retry(retry)),
+        )
+        .await
         {
             Ok(Some(run)) => execute_run(Arc::new(run), retry, &worker, &periods).await,
             Ok(None) => trace!("{name} does not start {job}"),
@@ -47,14 +52,14 @@ async fn execute_run(run: Arc<Run>, is_retried: bool, worker: &Worker, periods: 
         () = run.lost() => {}
         () = sleep(random::millis(1..2 * PERIOD_MS)) => {}
     }
-    exclusion.check_action(&*run);
+    exclusion.assert_not_stale_owner(&*run);
     match random::number(0..5) {
         0 => trace!("{name} drops its run"),
         1 => {
-            let failed = within(2 * REQUEST_TIMEOUT, "fail", run.fail("a random failure")).await;
+            let failed = assert_returns_within(2 * REQUEST_TIMEOUT, "fail", run.fail("a random failure")).await;
             trace!("{name} fails: {failed:?}");
         }
-        _ => match within(2 * REQUEST_TIMEOUT, "finish", run.finish()).await {
+        _ => match assert_returns_within(2 * REQUEST_TIMEOUT, "finish", run.finish()).await {
             Ok(()) => periods.record_success(name, &run),
             Err(error) => trace!("{name}: {error}"),
         },

@@ -7,7 +7,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
 use crate::checks::leftovers;
-use crate::checks::timeouts::within;
+use crate::checks::timeouts::assert_returns_within;
 use crate::world::{World, report_violation};
 use crate::{faults, random, trace};
 
@@ -58,7 +58,7 @@ async fn write(client: Client, name: String, end: Instant) -> Vec<(String, Outco
         let key = format!("{name}/{}", written.len());
         let call_timeout = if random::happens(0.2) { random::millis(10..5000) } else { REQUEST_TIMEOUT };
         let kv = client.kv().with_timeout(call_timeout);
-        let outcome = match within(call_timeout, "put", kv.put(key.as_str(), "once")).await {
+        let outcome = match assert_returns_within(call_timeout, "put", kv.put(key.as_str(), "once")).await {
             Ok(_) => Outcome::Written,
             Err(error) => {
                 trace!("{key}: {error}");
@@ -66,7 +66,7 @@ async fn write(client: Client, name: String, end: Instant) -> Vec<(String, Outco
             }
         };
         if outcome == Outcome::Written {
-            match within(call_timeout, "get", kv.get(key.as_str())).await {
+            match assert_returns_within(call_timeout, "get", kv.get(key.as_str())).await {
                 Ok(None) => report_violation(format!("{key} was written, but the same client does not see it")),
                 Ok(Some(_)) => {}
                 Err(error) => trace!("{key}: {error}"),
@@ -75,6 +75,6 @@ async fn write(client: Client, name: String, end: Instant) -> Vec<(String, Outco
         written.push((key, outcome));
         sleep(random::millis(1..2000)).await;
     }
-    within(Duration::from_secs(6), "close", client.close()).await.ok();
+    assert_returns_within(Duration::from_secs(6), "close", client.close()).await.ok();
     written
 }

@@ -27,7 +27,7 @@ pub(super) async fn run(world: World) {
         true => Some(alice.campaign("chair", "0", TTL).await.expect("etcd is healthy")),
         false => None,
     };
-    let (member, duration) = (random::number(0..world.cluster.members()), random::millis(1000..9000));
+    let (member, duration) = (random::number(0..world.cluster.member_count()), random::millis(1000..9000));
     match random::happens(0.5) {
         true => world.cluster.silence("alice", member, Direction::ToMember, duration, false),
         false => world.cluster.freeze(member, duration),

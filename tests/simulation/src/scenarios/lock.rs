@@ -9,7 +9,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use crate::checks::exclusion::{Exclusion, Sharing};
 use crate::checks::leftovers;
-use crate::checks::timeouts::within;
+use crate::checks::timeouts::assert_returns_within;
 use crate::world::{World, report_violation};
 use crate::{faults, random, trace};
 
@@ -99,7 +99,7 @@ async fn run_client_process<F>(
         } else {
             while workers.join_next().await.is_some() {}
         }
-        let closed = within(CLOSE_TIMEOUT, "close", client.close()).await;
+        let closed = assert_returns_within(CLOSE_TIMEOUT, "close", client.close()).await;
         trace!("{name} has closed its client: {closed:?}");
         while workers.join_next().await.is_some() {}
     }
@@ -119,7 +119,7 @@ async fn work(worker: Worker) {
 pub(super) async fn acquire(worker: &Worker, key: &str, options: LockOptions) -> Option<Lock> {
     let Worker { client, name, ttl, end, .. } = worker;
     let lock = match random::number(0..4) {
-        0 => within(REQUEST_TIMEOUT, "try_lock", client.try_lock_with(key, *ttl, options)).await,
+        0 => assert_returns_within(REQUEST_TIMEOUT, "try_lock", client.try_lock_with(key, *ttl, options)).await,
         1 => match timeout(random::millis(1..5000), client.lock_with(key, *ttl, options)).await {
             Ok(locked) => locked.map(Some),
             Err(_) => Ok(None),
@@ -148,11 +148,11 @@ pub(super) async fn hold(lock: Arc<Lock>, sharing: Sharing, worker: &Worker) {
         () = lock.lost() => trace!("{name} has lost {}: {:?}", lock.key(), lock.loss_reason()),
         () = sleep(random::millis(1..2 * ttl.as_millis() as u64)) => {}
     }
-    exclusion.check_action(&*lock);
+    exclusion.assert_not_stale_owner(&*lock);
     if random::happens(0.2) {
         trace!("{name} drops {}", lock.key());
         return;
     }
-    let unlocked = within(REQUEST_TIMEOUT, "unlock", lock.unlock()).await;
+    let unlocked = assert_returns_within(REQUEST_TIMEOUT, "unlock", lock.unlock()).await;
     trace!("{name} unlocks {}: {unlocked:?}", lock.key());
 }

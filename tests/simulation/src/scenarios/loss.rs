@@ -30,7 +30,7 @@ pub(super) async fn run(world: World) {
     sleep(random::millis(1..20_000)).await;
     if random::happens(0.5) {
         let delay = random::millis(1..ttl.as_millis() as u64 / 4);
-        for member in 0..world.cluster.members() {
+        for member in 0..world.cluster.member_count() {
             world.cluster.delay("alice", member, delay, Duration::from_secs(3600));
         }
         sleep(ttl.mul_f64(0.7)).await;

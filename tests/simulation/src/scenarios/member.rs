@@ -48,7 +48,7 @@ pub(super) async fn run(world: World) {
     for _ in 0..3 {
         // All members are in use again before the next one fails.
         sleep(Duration::from_secs(15) + random::millis(1..5000)).await;
-        let (member, duration) = (random::number(0..world.cluster.members()), random::millis(3000..30_000));
+        let (member, duration) = (random::number(0..world.cluster.member_count()), random::millis(3000..30_000));
         deadline_sender.send_replace(Instant::now() + DETECTION_TIME + ELECTION_TIME);
         match random::number(0..5) {
             0 => world.cluster.freeze(member, duration),

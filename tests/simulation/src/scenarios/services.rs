@@ -42,7 +42,7 @@ pub(super) async fn run(world: World) {
         // The leases expire meanwhile.
         world.cluster.cut_off("server", outage);
     } else {
-        for member in 0..world.cluster.members() {
+        for member in 0..world.cluster.member_count() {
             match random::happens(0.5) {
                 true => world.cluster.freeze(member, outage),
                 false => world.cluster.kill(member, outage),

@@ -34,7 +34,7 @@ pub(super) async fn run(world: World) {
             tokio::select! {
                 biased;
                 update = watch.next() => watch_check.update(update.expect("the user may read")),
-                () = sleep(TRANSIT_TIME) => staleness.check(&watcher.status().watches[0], watch_check.seen()),
+                () = sleep(TRANSIT_TIME) => staleness.check(&watcher.status().watches[0], watch_check.reported_revision()),
             }
         }
     };
@@ -63,7 +63,7 @@ pub(super) async fn run(world: World) {
         () = inject_faults => {}
         () = watching => {}
     }
-    watch_check.end();
+    watch_check.assert_all_reported();
     for client in [watcher, idle] {
         client.close().await.expect("etcd is healthy");
         if client.status().connected {
@@ -76,7 +76,7 @@ pub(super) async fn run(world: World) {
 
 /// Holds back the traffic of one member or of all, in one direction. Returns whether all members are affected.
 fn silence(world: &World, duration: Duration) -> bool {
-    let members = world.cluster.members();
+    let members = world.cluster.member_count();
     let silent: Vec<_> = if random::happens(0.5) { (0..members).collect() } else { vec![random::number(0..members)] };
     let direction = if random::happens(0.5) { Direction::ToClient } else { Direction::ToMember };
     for (client, member) in

@@ -59,7 +59,7 @@ async fn observe(world: World, client: String, name: String, history: History, e
             },
             () = sleep_until(end) => break,
             () = sleep(Duration::from_millis(250)) => {
-                staleness.check(&client.status().watches[0], watch_check.seen());
+                staleness.check(&client.status().watches[0], watch_check.reported_revision());
                 continue;
             }
         }
@@ -67,6 +67,6 @@ async fn observe(world: World, client: String, name: String, history: History, e
             sleep(random::millis(1..5000)).await;
         }
     }
-    watch_check.end();
+    watch_check.assert_all_reported();
     client.close().await.ok();
 }

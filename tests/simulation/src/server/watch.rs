@@ -32,11 +32,11 @@ pub(super) async fn serve(
     mut requests: Requests,
     mut responses: Responses,
 ) -> Result<(), Disconnected> {
-    if member.cluster.has_lost_leader(member.member) {
+    if member.cluster.has_lost_leader(member.index) {
         return responses.finish(Err(rpc_error::NO_LEADER));
     }
-    let mut without_leader = pin!(member.cluster.wait_until_leaderless_timeout(member.member));
-    let mut applied = member.cluster.applied(member.member);
+    let mut without_leader = pin!(member.cluster.wait_until_leaderless_timeout(member.index));
+    let mut applied = member.cluster.subscribe_applied_revision(member.index);
     let mut watches: BTreeMap<i64, Watch> = BTreeMap::new();
     let ended = loop {
         let revision = *applied.borrow_and_update();
@@ -53,7 +53,7 @@ pub(super) async fn serve(
                 let created = PbWatchResponse { created: true, ..member.response(*id, revision) };
                 responses.send(&created)?;
             }
-            if watch.seen + 1 < member.cluster.store(Store::compacted) {
+            if watch.seen + 1 < member.cluster.store(Store::compact_revision) {
                 cancelled.push(*id);
                 continue;
             }
@@ -69,7 +69,7 @@ pub(super) async fn serve(
         }
         for id in cancelled {
             watches.remove(&id);
-            let compact_revision = member.cluster.store(Store::compacted);
+            let compact_revision = member.cluster.store(Store::compact_revision);
             let reason = rpc_error::COMPACTED.message.to_owned();
             let mut end = PbWatchResponse { canceled: true, compact_revision, ..member.response(id, 0) };
             end.cancel_reason = reason;
@@ -88,7 +88,8 @@ pub(super) async fn serve(
             Some(Ok(PbWatchRequest { request_union: Some(request) })) => match request {
                 PbWatchRequestUnion::CreateRequest(create) => {
                     let range = KeyRange(create.key.clone(), create.range_end.clone());
-                    let permitted = member.caller().and_then(|caller| member.cluster.permit(caller, &[range]));
+                    let permitted =
+                        member.caller().and_then(|caller| member.cluster.check_permission(caller, &[range]));
                     let is_empty = !matches!(create.range_end[..], [] | [0]) && create.key >= create.range_end;
                     if permitted.is_err() || is_empty {
                         let mut refused =
@@ -165,6 +166,6 @@ impl Watch {
 
 impl Member {
     fn response(&self, watch_id: i64, revision: i64) -> PbWatchResponse {
-        PbWatchResponse { header: Some(self.cluster.header(self.member, revision)), watch_id, ..Default::default() }
+        PbWatchResponse { header: Some(self.cluster.header(self.index, revision)), watch_id, ..Default::default() }
     }
 }

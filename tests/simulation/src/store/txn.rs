@@ -15,10 +15,10 @@ const MAX_OPERATIONS: usize = 128;
 
 impl Store {
     /// Whether a transaction could write. If not, it is a read.
-    pub(crate) fn writes(request: &PbTxnRequest) -> bool {
+    pub(crate) fn may_write(request: &PbTxnRequest) -> bool {
         request.success.iter().chain(&request.failure).any(|operation| match &operation.request {
             Some(PbTxnOpRequest::RequestRange(_)) | None => false,
-            Some(PbTxnOpRequest::RequestTxn(inner)) => Self::writes(inner),
+            Some(PbTxnOpRequest::RequestTxn(inner)) => Self::may_write(inner),
             Some(_) => true,
         })
     }
@@ -28,7 +28,7 @@ impl Store {
         check_size(request, MAX_OPERATIONS)?;
         check_keys(&request.success)?;
         check_keys(&request.failure)?;
-        if !Self::writes(request) {
+        if !Self::may_write(request) {
             return self.run(request, read_revision);
         }
         self.check_chosen_branches(request)?;

@@ -34,7 +34,7 @@
     } while (0)
 
 /* Checks a status that is neither OK nor an error, such as NOT_ACQUIRED. */
-#define NO_ERROR(expected, call)                                                                                       \
+#define EXPECT_WITHOUT_ERROR(expected, call)                                                                                       \
     do {                                                                                                               \
         gocore_etcd_error *err = (gocore_etcd_error *)&output_sentinel;                                                \
         CHECK(call == GOCORE_ETCD_STATUS_##expected);                                                                  \

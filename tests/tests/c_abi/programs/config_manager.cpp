@@ -177,6 +177,20 @@ static void an_update_fails_with_its_function()
     CHECK(manager.update(with_failed_call, error) && !error && manager.get() == R"({"host":"b","port":80})");
 }
 
+static void another_spelling_of_a_number_is_a_change()
+{
+    const Directory directory;
+    const auto manager = etcd::ConfigManager::create(settings_of(directory));
+    directory.write("version: 1.1");
+    manager.read();
+    Recorder<std::string> versions;
+    const auto changes =
+        manager.on_change([&](auto, auto) { versions.add(manager.snapshot().get<std::string>("version")); });
+    directory.write("version: 1.10");
+    manager.read();
+    CHECK(versions.nth(0) == "1.10");
+}
+
 static void an_override_for_a_string_stays_as_it_was_written()
 {
     etcd::ConfigManagerSettings settings;
@@ -268,6 +282,7 @@ int main(int argc, char **argv)
     test_start_with_last_accepted(argv);
     test_update();
     an_update_fails_with_its_function();
+    another_spelling_of_a_number_is_a_change();
     an_override_for_a_string_stays_as_it_was_written();
     test_async_calls();
     destroyed_while_it_validates();

@@ -126,7 +126,7 @@ static void test_lead_and_lose(gocore_etcd_client *client)
 
     record_init(&resigned);
     EXPECT(OK, gocore_etcd_election_try_campaign(client, "c/lead", "one", NULL, 0, &leadership, &err));
-    NO_ERROR(NOT_ACQUIRED, gocore_etcd_election_try_campaign(client, "c/lead", "two", NULL, 0, &second, &err));
+    EXPECT_WITHOUT_ERROR(NOT_ACQUIRED, gocore_etcd_election_try_campaign(client, "c/lead", "two", NULL, 0, &second, &err));
     CHECK(second == NULL);
     EXPECT(DEADLINE_EXCEEDED, gocore_etcd_election_campaign(client, "c/lead", "two", NULL, 100, NULL, &second, &err));
     gocore_etcd_cancel_token_cancel(token);
@@ -150,7 +150,7 @@ static void test_lead_and_lose(gocore_etcd_client *client)
     gocore_etcd_txn_result_free(result);
 
     EXPECT(OK, gocore_etcd_leadership_on_lost(leadership, on_lost, &record, on_free, &subscription, &err));
-    NO_ERROR(DEADLINE_EXCEEDED, gocore_etcd_leadership_wait_lost(leadership, 50, NULL, &err));
+    EXPECT_WITHOUT_ERROR(DEADLINE_EXCEEDED, gocore_etcd_leadership_wait_lost(leadership, 50, NULL, &err));
     delete_leader_key(client, CONTENDER_PREFIX("c/lead"));
     EXPECT(OK, gocore_etcd_leadership_wait_lost(leadership, 20000, NULL, &err));
     CHECK(gocore_etcd_leadership_loss_reason(leadership) == GOCORE_ETCD_LOSS_DELETED);

@@ -88,7 +88,7 @@ static void in_the_child(void)
     gocore_etcd_config_source_free(file_source);
     /* A new client has its own callbacks, whatever the parent's threads were doing during the fork. */
     child_client = connect_to(arguments);
-    NO_ERROR(NOT_ACQUIRED, gocore_etcd_lock_try_acquire(child_client, "f", NULL, 0, &other, &err));
+    EXPECT_WITHOUT_ERROR(NOT_ACQUIRED, gocore_etcd_lock_try_acquire(child_client, "f", NULL, 0, &other, &err));
     EXPECT(OK, gocore_etcd_kv_watch(child_client, "/fork", 5, NULL, on_update, NULL, NULL, &child_watch, &err));
     until_updated(updates_before);
     gocore_etcd_subscription_free(child_watch);

@@ -28,7 +28,7 @@ static void test_keep_alive_and_release(gocore_etcd_client *client)
     EXPECT(OK, gocore_etcd_lease_grant(client, 60000, 0, &lease, &err));
     CHECK(gocore_etcd_lease_is_alive(lease) && gocore_etcd_lease_id(lease) > 0);
     put_with_lease(client, "/lease/kept", gocore_etcd_lease_id(lease));
-    NO_ERROR(DEADLINE_EXCEEDED, gocore_etcd_lease_wait_lost(lease, 50, NULL, &err));
+    EXPECT_WITHOUT_ERROR(DEADLINE_EXCEEDED, gocore_etcd_lease_wait_lost(lease, 50, NULL, &err));
     gocore_etcd_cancel_token_cancel(token);
     EXPECT(CANCELLED, gocore_etcd_lease_wait_lost(lease, 0, token, &err));
     gocore_etcd_cancel_token_free(token);

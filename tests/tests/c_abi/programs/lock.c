@@ -37,11 +37,11 @@ static void held_and_released(gocore_etcd_client *client)
     int64_t revision = 0;
 
     CHECK(strcmp(gocore_etcd_lock_key(lock), "/go-core/locks/c/held") == 0);
-    NO_ERROR(NOT_ACQUIRED, gocore_etcd_lock_try_acquire(client, "c/held", NULL, 0, &second, &err));
+    EXPECT_WITHOUT_ERROR(NOT_ACQUIRED, gocore_etcd_lock_try_acquire(client, "c/held", NULL, 0, &second, &err));
     CHECK(second == NULL);
     EXPECT(DEADLINE_EXCEEDED, gocore_etcd_lock_acquire(client, "c/held", NULL, 100, NULL, &second, &err));
     CHECK(second == NULL);
-    NO_ERROR(DEADLINE_EXCEEDED, gocore_etcd_lock_wait_lost(lock, 50, NULL, &err));
+    EXPECT_WITHOUT_ERROR(DEADLINE_EXCEEDED, gocore_etcd_lock_wait_lost(lock, 50, NULL, &err));
     EXPECT(OK, gocore_etcd_lock_put(lock, "/l/guarded", 10, "1", 1, NULL, 0, &revision, &err));
     CHECK(revision > gocore_etcd_lock_token(lock));
     leased.lease = 77;
@@ -111,7 +111,7 @@ static void test_key_deleted(gocore_etcd_client *client)
     CHECK(wait_until_freed(&cancelled) == 0);
     gocore_etcd_subscription_free(second);
     /* The library watches a lock's own key only after the lock was held for 20 ms. */
-    NO_ERROR(DEADLINE_EXCEEDED, gocore_etcd_lock_wait_lost(lock, 300, NULL, &err));
+    EXPECT_WITHOUT_ERROR(DEADLINE_EXCEEDED, gocore_etcd_lock_wait_lost(lock, 300, NULL, &err));
     CHECK(gocore_etcd_lock_loss_reason(lock) == 0 && delete_prefix(client, CONTENDER_PREFIX("c/taken")) == 1);
     EXPECT(OK, gocore_etcd_lock_wait_lost(lock, 20000, NULL, &err));
     CHECK(!gocore_etcd_lock_is_held(lock) && gocore_etcd_lock_loss_reason(lock) == GOCORE_ETCD_LOSS_DELETED);

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Result;
 
-use super::Target;
+use super::Installer;
 use crate::platform::Platform;
 use crate::program::NAME;
 
@@ -24,7 +24,7 @@ const COMPLETIONS: [(&str, &str); 3] = [
 /// # Errors
 /// If a step fails; the error names it.
 pub(crate) fn install_program(program: &Path, platform: Platform, to: &Path) -> Result<Vec<PathBuf>> {
-    let mut target = Target { to: to.to_owned(), lib: String::new(), installed: Vec::new() };
+    let mut target = Installer { to: to.to_owned(), lib: String::new(), installed: Vec::new() };
     target.file(program, &format!("bin/{NAME}"), 0o755)?;
     for (name, text) in COMPLETIONS {
         target.text(text, &format!("share/{name}"))?;

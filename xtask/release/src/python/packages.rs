@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 
-use super::{Python, directory};
+use super::{Python, python_work_dir};
 use crate::cargo::{cargo, output_of, remove_package_env};
 use crate::licences;
 use crate::paths::{self, lock};
@@ -48,7 +48,7 @@ pub fn sdist(out: &Path) -> Result<PathBuf> {
 ///
 /// # Errors
 /// If it cannot be created.
-pub fn wheels() -> Result<PathBuf> {
+pub fn create_wheels_dir() -> Result<PathBuf> {
     let dir = paths::target().join("wheels");
     fs::create_dir_all(&dir).with_context(|| dir.display().to_string())?;
     Ok(dir)
@@ -60,7 +60,7 @@ fn package(suffix: &str, out: &Path, args: &[&str], zig: Option<(&Zig, Platform)
     eprintln!("gocore_etcd: running maturin {} ...", args[0]);
     let source = paths::workspace().join("python");
     // Only one build may run at a time: the licences and the module are written to the same place for every platform.
-    let _lock = lock(&directory()?.join("maturin.lock"))?;
+    let _lock = lock(&python_work_dir()?.join("maturin.lock"))?;
     write_licences(&source, &zig.map_or_else(host, |(_, platform)| Ok(platform.triple()))?)?;
     let mut maturin = Python::with_tools()?.command();
     maturin.current_dir(source).args(["-m", "maturin"]).args(args).arg("--out").arg(out);

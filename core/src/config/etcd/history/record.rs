@@ -47,7 +47,7 @@ pub enum RecordResult {
 
 /// The history settings of a source, and what it knows about the history. Clones share that knowledge.
 #[derive(Clone)]
-pub(in crate::config::etcd) struct Recorder {
+pub(in crate::config::etcd) struct HistoryRecorder {
     pub(super) keys: HistoryKeys,
     /// None if saves are not recorded.
     pub(super) options: Option<HistoryOptions>,
@@ -63,7 +63,7 @@ struct State {
     author: Option<(String, String)>,
 }
 
-impl Recorder {
+impl HistoryRecorder {
     pub(in crate::config::etcd) fn new(keyspace: &Keyspace, name: &str) -> Self {
         Self { keys: HistoryKeys::new(keyspace, name), options: None, message: Arc::default(), state: Arc::default() }
     }
@@ -77,7 +77,7 @@ impl Recorder {
     }
 
     /// Refuses a message that cannot be recorded.
-    pub(in crate::config::etcd) fn check_message(&self, op: &'static str) -> Result<()> {
+    pub(in crate::config::etcd) fn check_history_message(&self, op: &'static str) -> Result<()> {
         if self.message.len() > MAX_MESSAGE_BYTES {
             return Err(Error::invalid(
                 op,
@@ -92,7 +92,7 @@ impl Recorder {
     }
 
     /// Notes that a save was not recorded, and logs a warning unless the previous save was denied too.
-    pub(in crate::config::etcd) fn mark_denied(&self) {
+    pub(in crate::config::etcd) fn warn_save_not_recorded(&self) {
         let why = format!(
             "saved, but not recorded: the history needs the permission readwrite on the prefix {}",
             self.keys.prefix()
@@ -155,7 +155,7 @@ impl EtcdSource {
         }
         let saved = self.commit(kv, SavePlan::storing(&self.prefix, known, leaves, Vec::new(), Vec::new())).await?;
         if saved.is_some() && self.recorder.is_enabled() {
-            self.recorder.mark_denied();
+            self.recorder.warn_save_not_recorded();
         }
         Ok(saved)
     }

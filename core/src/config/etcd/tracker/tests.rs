@@ -86,13 +86,13 @@ async fn states_that_never_existed_are_not_reported() {
 async fn a_save_by_a_go_program_is_one_change() {
     let mut tracker = tracker(snapshot(5, &[("a", "1"), ("b", "1")]));
     assert_reports(&mut tracker, &[r#"5 {"a":1,"b":1} a b"#]);
-    assert_eq!(tracker.deletion_due(), Deadline::NEVER);
+    assert_eq!(tracker.deletion_check_deadline(), Deadline::NEVER);
     tracker.update(events(6, true, &[("a", ""), ("b", "")]));
     assert_reports(&mut tracker, &[]);
-    assert_eq!(tracker.deletion_due(), Deadline::after(DELETION_DELAY));
+    assert_eq!(tracker.deletion_check_deadline(), Deadline::after(DELETION_DELAY));
     tracker.update(events(7, true, &[("b", "2")]));
     assert_reports(&mut tracker, &[r#"7 {"b":2} a b"#]);
-    assert_eq!(tracker.deletion_due(), Deadline::NEVER);
+    assert_eq!(tracker.deletion_check_deadline(), Deadline::NEVER);
 }
 
 #[tokio::test(start_paused = true)]
@@ -100,14 +100,14 @@ async fn a_missing_document_is_reported_once_after_a_delay() {
     let mut tracker = tracker(snapshot(5, &[]));
     for (revision, paths) in [(5, vec![]), (7, vec!["a".to_owned()])] {
         let due = Deadline::after(DELETION_DELAY);
-        assert_eq!(tracker.deletion_due(), due);
+        assert_eq!(tracker.deletion_check_deadline(), due);
         tokio::time::advance(DELETION_DELAY / 2).await;
         tracker.update(Update::Connected(false));
-        assert_eq!(tracker.deletion_due(), due, "other updates do not postpone it");
+        assert_eq!(tracker.deletion_check_deadline(), due, "other updates do not postpone it");
         assert_reports(&mut tracker, &[]);
         let expected = ConfigChange { document: None, revision, changed: paths };
         assert_eq!(tracker.confirm_deletion(), expected);
-        assert_eq!(tracker.deletion_due(), Deadline::NEVER);
+        assert_eq!(tracker.deletion_check_deadline(), Deadline::NEVER);
         if revision == 5 {
             tracker.update(events(6, true, &[("a", "1")]));
             assert_reports(&mut tracker, &[r#"6 {"a":1} a"#]);
@@ -116,7 +116,7 @@ async fn a_missing_document_is_reported_once_after_a_delay() {
     }
     tracker.update(events(8, true, &[("a", "1")]));
     tracker.update(events(9, true, &[("a", "")]));
-    assert_eq!(tracker.deletion_due(), Deadline::NEVER, "that was reported already");
+    assert_eq!(tracker.deletion_check_deadline(), Deadline::NEVER, "that was reported already");
     assert_reports(&mut tracker, &[]);
 }
 
@@ -132,10 +132,10 @@ async fn after_a_watch_error_the_present_state_is_reported_although_it_has_not_c
     tracker.confirm_deletion();
     tracker.on_watch_error();
     tracker.update(snapshot(6, &[]));
-    assert_eq!(tracker.deletion_due(), Deadline::after(DELETION_DELAY));
+    assert_eq!(tracker.deletion_check_deadline(), Deadline::after(DELETION_DELAY));
     tracker.confirm_deletion();
     tracker.update(snapshot(6, &[]));
-    assert_eq!(tracker.deletion_due(), Deadline::NEVER);
+    assert_eq!(tracker.deletion_check_deadline(), Deadline::NEVER);
 }
 
 #[tokio::test(start_paused = true)]

@@ -21,41 +21,41 @@ fn failed(kind: ErrorKind) -> Result<Document> {
 #[tokio::test(start_paused = true)]
 async fn only_what_differs_is_reported_and_an_error_once() {
     let mut watch = watch();
-    let first = watch.evaluate(with_port(1)).unwrap().unwrap();
+    let first = watch.change_to_report(with_port(1)).unwrap().unwrap();
     assert_eq!(first.document.unwrap(), with_port(1).unwrap());
     assert_eq!(first.changed, ["server.port"]);
-    assert!(watch.evaluate(with_port(1)).is_none());
-    assert_eq!(watch.evaluate(failed(ErrorKind::Malformed)).unwrap().unwrap_err().kind(), ErrorKind::Malformed);
-    assert!(watch.evaluate(failed(ErrorKind::Malformed)).is_none());
+    assert!(watch.change_to_report(with_port(1)).is_none());
+    assert_eq!(watch.change_to_report(failed(ErrorKind::Malformed)).unwrap().unwrap_err().kind(), ErrorKind::Malformed);
+    assert!(watch.change_to_report(failed(ErrorKind::Malformed)).is_none());
     // The document from before the error is reported again, because it is valid again.
-    assert_eq!(watch.evaluate(with_port(1)).unwrap().unwrap().changed, [""; 0]);
-    assert_eq!(watch.evaluate(with_port(2)).unwrap().unwrap().changed, ["server.port"]);
+    assert_eq!(watch.change_to_report(with_port(1)).unwrap().unwrap().changed, [""; 0]);
+    assert_eq!(watch.change_to_report(with_port(2)).unwrap().unwrap().changed, ["server.port"]);
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_value_with_another_yaml_spelling_counts_as_changed() {
     let mut watch = watch();
-    assert!(watch.evaluate(Document::from_yaml("{v: 1.10, l: [01], same: NO}")).is_some());
-    let change = watch.evaluate(Document::from_yaml("{v: 1.1, l: [1], same: NO}"));
+    assert!(watch.change_to_report(Document::from_yaml("{v: 1.10, l: [01], same: NO}")).is_some());
+    let change = watch.change_to_report(Document::from_yaml("{v: 1.1, l: [1], same: NO}"));
     assert_eq!(change.unwrap().unwrap().changed, ["l", "v"]);
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_file_counts_as_deleted_only_if_it_stays_missing() {
     let mut watch = watch();
-    assert!(watch.evaluate(with_port(1)).is_some());
-    assert!(watch.evaluate(failed(ErrorKind::NotFound)).is_none());
+    assert!(watch.change_to_report(with_port(1)).is_some());
+    assert!(watch.change_to_report(failed(ErrorKind::NotFound)).is_none());
     assert!(watch.next_read_at <= Instant::now() + DELETION_DELAY, "it is read again soon");
     tokio::time::advance(DELETION_DELAY / 2).await;
-    assert!(watch.evaluate(with_port(1)).is_none(), "it was being replaced");
-    assert!(watch.evaluate(failed(ErrorKind::NotFound)).is_none());
+    assert!(watch.change_to_report(with_port(1)).is_none(), "it was being replaced");
+    assert!(watch.change_to_report(failed(ErrorKind::NotFound)).is_none());
     tokio::time::advance(DELETION_DELAY + Duration::from_millis(1)).await;
-    let gone = watch.evaluate(failed(ErrorKind::NotFound)).unwrap().unwrap();
+    let gone = watch.change_to_report(failed(ErrorKind::NotFound)).unwrap().unwrap();
     assert_eq!((gone.document, gone.changed), (None, vec!["server.port".to_owned()]));
-    assert!(watch.evaluate(failed(ErrorKind::NotFound)).is_none());
+    assert!(watch.change_to_report(failed(ErrorKind::NotFound)).is_none());
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_file_that_is_not_there_yet_is_reported_at_once() {
-    assert_eq!(watch().evaluate(failed(ErrorKind::NotFound)).unwrap().unwrap(), ConfigChange::default());
+    assert_eq!(watch().change_to_report(failed(ErrorKind::NotFound)).unwrap().unwrap(), ConfigChange::default());
 }

@@ -5,7 +5,7 @@ const DEFAULTS: &str = "{server: {port: 1, log-level: info, tls: false}, ratio: 
                         maxConnections: 1, note: null, big: 18446744073709551615}";
 
 fn read(prefix: &str, defaults: &Map, look_up: &dyn Fn(&str) -> Option<OsString>) -> Result<Map> {
-    super::read(prefix, defaults, look_up).map(|found| found.values.values())
+    super::read(prefix, defaults, look_up).map(|found| found.values.to_plain_map())
 }
 
 fn read_with(variables: &[(&str, &str)]) -> Result<Map> {

@@ -9,7 +9,7 @@ fn mismatches(yaml: &str, strict: bool) -> (Vec<String>, Vec<String>) {
     let mut document = (*Document::from_yaml(yaml).unwrap().raw()).clone();
     document.coerce_to_default_strings(defaults.nested());
     if strict {
-        convert(&mut document, defaults.nested());
+        convert_to_default_kinds(&mut document, defaults.nested());
     }
     let Mismatches { refused, tolerated } = Mismatches::of(&document, defaults.nested(), strict);
     (refused, tolerated)

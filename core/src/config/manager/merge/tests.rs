@@ -26,7 +26,7 @@ pub(in crate::config::manager) fn map(text: &str) -> Map {
 #[track_caller]
 fn assert_merged(layers: &[&str], expected: &str) {
     let layers: Vec<RawMap> = layers.iter().map(|layer| raw(layer)).collect();
-    assert_eq!(merge(&layers).values(), map(expected));
+    assert_eq!(merge(&layers).to_plain_map(), map(expected));
 }
 
 #[test]
@@ -62,7 +62,7 @@ fn another_variant_does_not_have_the_values_of_the_default_one() {
     defaults.mark_as_variant(&["store".to_owned()], Variant::new("kind".to_owned(), vec!["disk".to_owned()]));
     let merged = |layers: &[&str]| {
         let layers: Vec<_> = layers.iter().map(|layer| raw(layer)).collect();
-        merge([&defaults].into_iter().chain(&layers)).values()
+        merge([&defaults].into_iter().chain(&layers)).to_plain_map()
     };
     assert_eq!(merged(&["{store: {size: 2}}"]), map("{store: {kind: disk, path: /data, size: 2}}"));
     assert_eq!(merged(&["{store: {Kind: DISK}}"]), map("{store: {kind: DISK, path: /data, size: 1}}"));
@@ -106,7 +106,7 @@ proptest! {
             }
         }
         let mut found = BTreeMap::new();
-        for (section, fields) in merge(&documents).values() {
+        for (section, fields) in merge(&documents).to_plain_map() {
             for (field, value) in fields.as_map().unwrap() {
                 prop_assert!(found.insert((normalize_name(&section), normalize_name(field)), value.as_i64().unwrap()).is_none());
             }

@@ -23,9 +23,9 @@ fn a_load_does_not_replace_a_change_that_arrived_during_it() {
     let version = state.version();
     state.on_change(change("{a: 3}", 7), KEEP_IF_DELETED);
     assert!(state.on_load(version, document("{a: 2}", 6)), "it is older, and that is known");
-    assert_eq!(state.document().map(|document| document.values()), Some(map("{a: 3}")));
+    assert_eq!(state.document().map(|document| document.to_plain_map()), Some(map("{a: 3}")));
     assert!(state.on_load(version, document("{a: 4}", 8)));
-    assert_eq!(state.document().map(|document| document.values()), Some(map("{a: 4}")));
+    assert_eq!(state.document().map(|document| document.to_plain_map()), Some(map("{a: 4}")));
     assert!(!state.on_load(version, None), "it is unknown which is newer");
 }
 
@@ -35,10 +35,10 @@ fn a_late_change_does_not_undo_a_save_unless_the_store_was_restored() {
     state.on_change(change("{a: 1}", 5), KEEP_IF_DELETED);
     state.on_save(&document("{a: 3}", 7).unwrap());
     state.on_change(change("{a: 2}", 6), KEEP_IF_DELETED);
-    assert_eq!(state.document().map(|document| document.values()), Some(map("{a: 3}")));
+    assert_eq!(state.document().map(|document| document.to_plain_map()), Some(map("{a: 3}")));
     state.on_change(change("{a: 3}", 7), KEEP_IF_DELETED);
     state.on_change(change("{a: 0}", 2), KEEP_IF_DELETED);
-    assert_eq!(state.document().map(|document| document.values()), Some(map("{a: 0}")));
+    assert_eq!(state.document().map(|document| document.to_plain_map()), Some(map("{a: 0}")));
 }
 
 /// The base is the main source of a configuration. An overlay is a source whose values override those of the base.
@@ -48,5 +48,5 @@ fn a_deleted_base_is_kept_and_a_deleted_overlay_is_dropped() {
     let (mut base, mut overlay) = (loaded_state("{a: 1}", 5), loaded_state("{a: 2}", 5));
     base.on_change(gone(), KEEP_IF_DELETED);
     overlay.on_change(gone(), !KEEP_IF_DELETED);
-    assert_eq!((base.document().map(|base| base.values()), overlay.document()), (Some(map("{a: 1}")), None));
+    assert_eq!((base.document().map(|base| base.to_plain_map()), overlay.document()), (Some(map("{a: 1}")), None));
 }

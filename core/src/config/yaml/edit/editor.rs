@@ -124,13 +124,13 @@ impl<'a> Editor<'a> {
     fn edit_map(&mut self, map: &Node, start: usize, old: &Map, new: &Map) -> Option<()> {
         let slots = slots(self.tree, map, start)?;
         let mut added = new.clone();
-        let has_merge_key = slots.iter().any(|slot| slot.name.is_none());
-        let written: BTreeSet<&String> = slots.iter().filter_map(|slot| slot.name.as_ref()).collect();
+        let has_merge_key = slots.iter().any(|slot| slot.map_key.is_none());
+        let written: BTreeSet<&String> = slots.iter().filter_map(|slot| slot.map_key.as_ref()).collect();
         let is_gone = |name| !new.contains_key(name) && !written.contains(name);
         let expands = has_merge_key && (self.expands_merge_keys || old.keys().any(is_gone));
         let mut edits = Vec::with_capacity(slots.len());
         for slot in &slots {
-            edits.push(match &slot.name {
+            edits.push(match &slot.map_key {
                 None if expands => EntryEdit::Remove(slot),
                 None => EntryEdit::Change(slot, &Value::Null, &Value::Null),
                 Some(name) => {

@@ -28,7 +28,7 @@ impl Editor<'_> {
         let (first, below) = text.split_once('\n').unwrap_or((&text, ""));
         let (place, lines) = self.extent(slot, start, !first.is_empty() && below.is_empty());
         // The blanks before a value stay, unless its further lines must be in the column of its first one.
-        let is_collection_after_dash = slot.name.is_none() && new.as_str().is_none() && !below.is_empty();
+        let is_collection_after_dash = slot.map_key.is_none() && new.as_str().is_none() && !below.is_empty();
         if place.is_empty() || first.is_empty() || is_collection_after_dash {
             let blanks = self.text[slot.after_indicator..place.start].trim_end_matches(BLANK).len();
             self.replace_range(slot.after_indicator + blanks..place.end, first);
@@ -71,7 +71,7 @@ impl Editor<'_> {
                 return format!(" {}\n", self.layout.format_string(text, written, false));
             }
         }
-        self.layout.format_value(new, column, slot.name.is_none())
+        self.layout.format_value(new, column, slot.map_key.is_none())
     }
 
     /// The column of the lines of a block scalar, if it has any.

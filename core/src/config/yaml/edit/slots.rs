@@ -7,7 +7,7 @@ use crate::config::yaml::read::{Kind, Node, Tree, skip_whitespace};
 /// The place of one entry or item.
 pub(super) struct Slot<'a> {
     /// Its key; None for an item, and for the `<<` that merges another map.
-    pub(super) name: Option<String>,
+    pub(super) map_key: Option<String>,
     /// The position of its key, or of the `-` before an item. In brackets, that of the item itself.
     pub(super) start: usize,
     /// The position after the `:` or `-`.
@@ -52,7 +52,7 @@ pub(super) fn slots<'a>(tree: &'a Tree<'_>, collection: &'a Node, start: usize) 
         let value_start =
             Some(skip_whitespace(text, after_indicator)).filter(|value| *value < end).unwrap_or(after_indicator);
         let content_start = content_start(text, value_start, if is_block(node) { node.start } else { end });
-        found.push(Slot { name, start, after_indicator, node, value_start, content_start, end });
+        found.push(Slot { map_key: name, start, after_indicator, node, value_start, content_start, end });
         at = end;
         if collection.is_flow {
             let comma = skip_whitespace(text, at);

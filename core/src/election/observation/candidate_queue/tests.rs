@@ -69,7 +69,7 @@ fn a_leader_whose_key_is_recreated_moves_to_the_end_of_the_queue() {
 #[test]
 fn keys_of_longer_names_are_never_candidates() {
     let mut candidates = candidates(vec![kv("1/x", 1, 1), kv("", 2, 2), kv("/", 3, 3)]);
-    assert_eq!(candidates.returned, Some(None));
+    assert_eq!(candidates.last_reported_leader, Some(None));
     assert_eq!(
         candidates.update(events(vec![put("1/y", 101, 101), put("c", 101, 101)])),
         Some(Some(kv("c", 101, 101)))

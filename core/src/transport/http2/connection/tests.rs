@@ -235,8 +235,8 @@ async fn a_ping_that_comes_with_a_response_is_acknowledged_with_the_next_request
         let mut peer = Peer::accept(&listener).await;
         peer.next(DATA).await;
         for stream in [1, 3] {
-            let ping = encoded(PING, 0, 0, &[7; 8]);
-            let response = encoded(HEADERS, END_HEADERS | END_STREAM, stream, &[0x88]);
+            let ping = encode_http2_frame(PING, 0, 0, &[7; 8]);
+            let response = encode_http2_frame(HEADERS, END_HEADERS | END_STREAM, stream, &[0x88]);
             peer.io.write_all(&[ping, response].concat()).await.unwrap();
             let ack = peer.next(PING).await;
             assert_eq!((ack.flags, ack.bytes), (ACK, vec![7; 8]));

@@ -1,6 +1,6 @@
 use super::*;
 
-const ETCD: Server = Server { is_etcd: true, has_watches: true, is_creating_watch: false };
+const ETCD: Server = Server { is_known_not_grpc_proxy: true, has_watches: true, is_creating_watch: false };
 
 fn at_ms(millis: u64) -> SuspendAwareInstant {
     SuspendAwareInstant::ZERO.plus(Duration::from_millis(millis))
@@ -40,7 +40,7 @@ fn no_progress_is_requested_that_etcd_would_not_report() {
         (ETCD, CheckKind::Progress),
         (Server { is_creating_watch: true, ..ETCD }, CheckKind::PendingCreation),
         (Server { has_watches: false, ..ETCD }, CheckKind::EmptyWatch),
-        (Server { is_etcd: false, ..ETCD }, CheckKind::Probe),
+        (Server { is_known_not_grpc_proxy: false, ..ETCD }, CheckKind::Probe),
     ] {
         let (action, now) = next_action(&mut heartbeat, server);
         assert_eq!(action, Action::Check(check_kind));

@@ -52,7 +52,7 @@ async fn a_request_that_is_dropped_ends_its_stream() {
     let (listener, address) = listener().await;
     let connection = connection(&address, |config| config);
     let (sender, receiver) = tokio::sync::mpsc::channel(1);
-    let message = messages(receiver);
+    let message = streamed_messages(receiver);
     let mut request = Box::pin(connection.send(request_head(), &message));
     let mut peer = tokio::select! {
         _ = &mut request => panic!("the server has not responded"),
@@ -73,7 +73,7 @@ async fn at_most_two_messages_are_buffered_under_backpressure() {
     let (listener, address) = listener().await;
     let connection = connection(&address, |config| config);
     let (sender, receiver) = tokio::sync::mpsc::channel(1);
-    let message = messages(receiver);
+    let message = streamed_messages(receiver);
     let mut request = Box::pin(connection.send(request_head(), &message));
     let large = Bytes::from(vec![7; 65_535]);
     let mut peer = tokio::select! {
@@ -219,7 +219,7 @@ async fn a_sender_learns_that_its_stream_was_reset() {
     let (listener, address) = listener().await;
     let connection = connection(&address, |config| config);
     let (sender, receiver) = tokio::sync::mpsc::channel(1);
-    let message = messages(receiver);
+    let message = streamed_messages(receiver);
     let peer = async {
         let mut peer = Peer::accept(&listener).await;
         peer.next(HEADERS).await;

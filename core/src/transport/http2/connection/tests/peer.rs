@@ -52,7 +52,7 @@ impl Peer {
     }
 
     pub(in crate::transport) async fn send(&mut self, kind: u8, flags: u8, stream: u32, bytes: &[u8]) {
-        self.io.write_all(&encoded(kind, flags, stream, bytes)).await.unwrap();
+        self.io.write_all(&encode_http2_frame(kind, flags, stream, bytes)).await.unwrap();
     }
 
     /// Sends a response that consists only of headers with status 200.
@@ -100,7 +100,7 @@ impl Peer {
     }
 }
 
-pub(in crate::transport) fn encoded(kind: u8, flags: u8, stream: u32, bytes: &[u8]) -> Vec<u8> {
+pub(in crate::transport) fn encode_http2_frame(kind: u8, flags: u8, stream: u32, bytes: &[u8]) -> Vec<u8> {
     let mut frame = (bytes.len() as u32).to_be_bytes()[1..].to_vec();
     frame.extend([kind, flags]);
     frame.extend(stream.to_be_bytes());
@@ -127,7 +127,7 @@ pub(in crate::transport) fn request_head() -> Request<()> {
 }
 
 /// A streaming request that sends each message as soon as the channel has it.
-pub(in crate::transport) fn messages(messages: tokio::sync::mpsc::Receiver<Bytes>) -> UnsentMessage {
+pub(in crate::transport) fn streamed_messages(messages: tokio::sync::mpsc::Receiver<Bytes>) -> UnsentMessage {
     let frames = futures_util::stream::unfold(messages, |mut messages| async {
         let message = messages.recv().await?;
         Some((Ok::<_, tonic::Status>(http_body::Frame::data(message)), messages))
