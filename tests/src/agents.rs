@@ -155,10 +155,10 @@ impl Programs {
         Programs::build_for_languages(&Language::ALL, built)
     }
 
-    /// Like [`make`](Programs::make), for these languages.
+    /// Like [`Programs::build_all`], for these languages.
     ///
     /// # Errors
-    /// Those of [`make`](Programs::make).
+    /// Those of [`Programs::build_all`].
     pub fn build_for_languages(languages: &[Language], built: &Artifacts) -> Result<Programs> {
         let mut programs = Programs { available: Vec::new(), missing: Vec::new() };
         for &language in languages {

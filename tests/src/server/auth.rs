@@ -90,7 +90,7 @@ impl Auth {
 }
 
 impl Server {
-    /// Starts a server whose user has only the permissions that are needed to connect. [`grant`](Server::grant) adds
+    /// Starts a server whose user has only the permissions that are needed to connect. [`Server::grant_permission`] adds
     /// others.
     ///
     /// # Panics
