@@ -23,11 +23,6 @@ const MAX_AWAITED_WRITES: u32 = 256;
 /// clients recover at once.
 const MAX_RECOVERY_WRITES: u32 = 32;
 
-/// How many contenders (calls that acquire a lock or leadership) of a client enter their queues at the same time. If a
-/// slow etcd got more, it would answer them too late. Then each would invalidate the transactions in flight of the
-/// session that they share (see [`crate::lock_session`]), and all other contenders would have to start again.
-const MAX_ENTERING_CONTENDERS: u32 = 32;
-
 /// The tasks of one client. Clones share them.
 ///
 /// Closing has two steps. `closing` stops all tasks that wait or repeat. Tasks that release something (an unlock, a
@@ -45,8 +40,6 @@ struct Inner {
     awaited: ConcurrencyLimit,
     /// For requests that restore or clean up after an outage.
     recoveries: ConcurrencyLimit,
-    /// For contenders that enter a queue.
-    entering: ConcurrencyLimit,
 }
 
 impl Tasks {
@@ -60,18 +53,12 @@ impl Tasks {
             terminated: CancellationToken::new(),
             awaited: ConcurrencyLimit::new(MAX_AWAITED_WRITES),
             recoveries: ConcurrencyLimit::new(MAX_RECOVERY_WRITES),
-            entering: ConcurrencyLimit::new(MAX_ENTERING_CONTENDERS),
         }))
     }
 
     /// Limits the writes of background tasks in flight. `awaited` says whether a caller waits for this one.
     pub(crate) fn background_concurrency_limit(&self, awaited: bool) -> &ConcurrencyLimit {
         if awaited { &self.0.awaited } else { &self.0.recoveries }
-    }
-
-    /// Limits the contenders that enter their queues at the same time.
-    pub(crate) fn queue_entry_limit(&self) -> &ConcurrencyLimit {
-        &self.0.entering
     }
 
     /// Runs `task` until it ends or the client closes.

@@ -26,12 +26,6 @@ inline const gocore_etcd_cancel_token *handle_of(const CancelToken *token) noexc
     return token == nullptr ? nullptr : token->get();
 }
 
-/// The timeout for a C function that waits for a lock or a leadership. Zero if the options say to try only `once`.
-template <typename Options> int64_t acquire_timeout_ms(const Options &c_options, const Timeout &timeout) noexcept
-{
-    return c_options.once != 0 ? 0 : timeout.for_wait();
-}
-
 } // namespace detail
 
 GOCORE_ETCD_END

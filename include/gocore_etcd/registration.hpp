@@ -63,7 +63,12 @@ template <typename Handler> void report_state(void *data, int32_t state) noexcep
 /// Waits for a running health check and frees the handle. Inside a handler, waiting fails at once.
 inline void stop_and_free_registration(gocore_etcd_registration *registration) noexcept
 {
-    gocore_etcd_registration_cancel_wait(registration, GOCORE_ETCD_WAIT_FOREVER, nullptr);
+    constexpr int64_t brief_ms = 100;
+    if (gocore_etcd_registration_cancel_wait(registration, brief_ms, nullptr) == GOCORE_ETCD_STATUS_DEADLINE_EXCEEDED) {
+        // The instance must not stay listed while its check hangs. After the timeout, this continues in the background.
+        gocore_etcd_registration_deregister(registration, brief_ms, nullptr);
+        gocore_etcd_registration_cancel_wait(registration, GOCORE_ETCD_WAIT_FOREVER, nullptr);
+    }
     gocore_etcd_registration_free(registration);
 }
 

@@ -317,18 +317,13 @@ async fn delete(source: &EtcdSource, name: &str, nested: NestedPolicy) -> CliRes
 
 async fn import(source: &EtcdSource, name: &str, file: &str, recursive: bool) -> CliResult<()> {
     let document = file::read(file)?;
-    let revision = if recursive {
-        source.save(&document).await?
-    } else {
-        let (revision, nested) = Editor(source).save_keeping_nested(&document).await?;
-        warn_of_kept_keys(nested.kept);
-        if let Some(key) = nested.replaced {
-            print_message(&format!(
-                "warning: keys such as {key} were changed or deleted, and may belong to a nested configuration"
-            ));
-        }
-        revision
-    };
+    let (revision, nested) = Editor(source).import(&document, !recursive).await?;
+    warn_of_kept_keys(nested.kept);
+    if let Some(key) = nested.replaced.filter(|_| !recursive) {
+        print_message(&format!(
+            "warning: keys such as {key} were changed or deleted, and may belong to a nested configuration"
+        ));
+    }
     print_message(&format!("{name} was saved at revision {revision}"));
     Ok(())
 }
@@ -361,7 +356,11 @@ async fn diff(
     let diff = similar::TextDiff::from_lines(&old_text, &new_text);
     print_text(&diff.unified_diff().header(&format!("{name} in etcd"), label).to_string())?;
     // The lines do not show the YAML tags that the warnings name.
-    Ok(old_text != new_text || (!stored.warnings().is_empty() && stored.warnings() != new.warnings()))
+    let has_ignored_parts = !stored.warnings().is_empty() && stored.warnings() != new.warnings();
+    if has_ignored_parts && old_text == new_text {
+        print_message("the values are the same, but the ignored parts that the warnings name are not");
+    }
+    Ok(old_text != new_text || has_ignored_parts)
 }
 
 async fn diff_version(source: &EtcdSource, name: &str, version: Option<i64>) -> CliResult<bool> {

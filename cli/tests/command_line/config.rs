@@ -336,6 +336,25 @@ async fn set_keeps_or_protects_what_it_does_not_name() {
 }
 
 #[tokio::test]
+async fn ignored_parts_of_a_value_survive_a_set_of_another_one_and_are_replaced_by_an_import() {
+    let shell = Shell::open().await;
+    let (kv, key) = (shell.client.kv(), |name| shell.client.key(["config", "app", name]));
+    let stored = [("map", "{password: !vault a, port: 1}"), ("scalar", "!vault b")];
+    for (name, value) in stored {
+        kv.put(key(name), value).await.unwrap();
+    }
+    assert_success(&shell.run(&["config", "set", "app", "other", "2"]).await);
+    assert_eq!(kv.get(key("map")).await.unwrap().unwrap().value, stored[0].1.as_bytes());
+    assert!(kv.get(key("map.port")).await.unwrap().is_none());
+
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("app.yaml").display().to_string();
+    for (command, code) in [("export", 0), ("diff", 1), ("import", 0), ("diff", 0)] {
+        assert_eq!(shell.run(&["config", command, "app", &file]).await.code, code, "{command}");
+    }
+}
+
+#[tokio::test]
 async fn a_watch_prints_a_value_that_is_written_in_another_way() {
     let shell = Shell::open().await;
     assert_success(&shell.run(&["config", "set", "app", "version", "1.10"]).await);

@@ -3,7 +3,7 @@
 //! The runtime never calls into another language. So each load and each save is a [`SourceRequest`], which that
 //! language takes from a stream on a thread of its own, and answers.
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
@@ -14,10 +14,11 @@ use tokio::sync::{mpsc, oneshot, watch};
 use super::document::Document;
 use super::flatten::leaves_unchecked;
 use super::json;
-use super::raw_value::RawValue;
+use super::raw_value::{RawMap, RawValue};
 use super::source::{ConfigChange, PendingLoad, Source, SourceWatch, changed_paths};
 use super::value::Map;
 use crate::error::{Error, ErrorKind, Result};
+use crate::sync::locked;
 use crate::time::{Backoff, Deadline};
 
 /// How long a request may take by default. A program must be able to start while an overlay (a read-only source
@@ -56,6 +57,8 @@ struct Inner {
     notifier: SourceNotifier,
     /// How often the document was loaded or saved outside of watches.
     calls_outside_of_watches: AtomicU64,
+    /// The document that was loaded or saved last. A save keeps how its unchanged values were written.
+    last: Mutex<Arc<RawMap>>,
 }
 
 /// Makes the watches of a source load the document now. It does not keep the source alive.
@@ -160,7 +163,7 @@ impl CustomSource {
         let (requests, mut received) = mpsc::channel(MAX_QUEUED_REQUESTS);
         let name = options.name.as_str().into();
         let notifier = SourceNotifier { name, watches: watch::Sender::default(), has_warned: Arc::default() };
-        let inner = Inner { options, requests, notifier, calls_outside_of_watches: AtomicU64::new(0) };
+        let inner = Inner { options, requests, notifier, calls_outside_of_watches: AtomicU64::new(0), last: Mutex::default() };
         (Self(Arc::new(inner)), stream::poll_fn(move |cx| received.poll_recv(cx)).map(Ok))
     }
 
@@ -172,6 +175,7 @@ impl CustomSource {
     /// Loads, or saves `document`.
     async fn call(&self, document: Option<Document>) -> Result<Document> {
         let (op, saves) = (operation_name(document.as_ref()), document.is_some());
+        let saved = document.as_ref().map(Document::raw);
         let (reply, replied) = oneshot::channel();
         let request = async {
             self.0.requests.send(SourceRequest { document, reply }).await.ok()?;
@@ -185,6 +189,9 @@ impl CustomSource {
             Ok(None) => Err(Error::new(ErrorKind::Closed, op).with_detail("the source answers no requests any more")),
             Err(_) => Err(Error::new(ErrorKind::DeadlineExceeded, op).with_detail("the source did not answer in time")),
         };
+        if let Ok(loaded) = &answer {
+            *locked(&self.0.last) = saved.unwrap_or_else(|| loaded.raw());
+        }
         // With a revision, the manager would assume that the source supports conditional saves.
         answer.map(|document| document.with_revision(0)).map_err(|error| {
             let maybe_applied = saves && error.is_retryable();
@@ -205,7 +212,7 @@ async fn restore_notation(document: Document, original: &dyn Source) -> Document
     // The program may be able to read what `original` cannot, such as an encrypted file.
     let Ok(original) = original.load().await else { return document };
     let mut raw = (*document.raw()).clone();
-    raw.keep_spellings_of(&original.raw());
+    raw.keep_source_text_of(&original.raw());
     Document::from_raw(raw).with_warnings(document.warnings().to_vec())
 }
 
@@ -231,7 +238,10 @@ impl Source for CustomSource {
             if !self.0.options.is_writable {
                 return Err(Error::new(ErrorKind::ReadOnly, "config.save").with_key(self.name()));
             }
-            self.call_outside_of_watches(Some(document.clone())).await.map(|_| 0)
+            let mut raw = (*document.raw()).clone();
+            raw.keep_source_text_of(&locked(&self.0.last));
+            let document = Document::from_raw(raw).with_revision(document.revision()).with_warnings(document.warnings().to_vec());
+            self.call_outside_of_watches(Some(document)).await.map(|_| 0)
         }
         .boxed()
     }

@@ -164,7 +164,7 @@ impl Document {
         // YAML can read nearly all JSON, and keeps the original text of each scalar.
         let Ok(original) = Self::from_yaml(json) else { return self };
         let mut raw = RawMap::from(&self.root);
-        raw.keep_spellings_of(&original.raw());
+        raw.keep_source_text_of(&original.raw());
         Self::from_raw(raw).with_warnings(original.warnings)
     }
 

@@ -24,7 +24,7 @@ pub(crate) type Leaves = BTreeMap<String, Leaf>;
 pub(crate) struct Leaf {
     pub(crate) value: RawValue,
     /// The keys that lead to the value, if splitting its path would give different keys.
-    pub(crate) name: Option<Vec<String>>,
+    pub(crate) map_keys: Option<Vec<String>>,
 }
 
 /// Refuses a document that is nested too deeply to be read again.
@@ -42,7 +42,7 @@ pub(crate) fn check_depth(op: &'static str, root: &Map) -> Result<()> {
 /// that have the same path, or nested too deeply. `raw` is the same document with the text of its scalars.
 pub(crate) fn flatten(op: &'static str, root: &Map, raw: Option<&RawMap>) -> Result<Leaves> {
     if root.is_empty() {
-        return Ok([(String::new(), Leaf { value: RawValue::Map(RawMap::default()), name: None })].into());
+        return Ok([(String::new(), Leaf { value: RawValue::Map(RawMap::default()), map_keys: None })].into());
     }
     let mut flat: BTreeMap<String, LeafRef<'_>> = BTreeMap::new();
     for leaf in leaves(root) {
@@ -72,7 +72,7 @@ pub(crate) fn flatten(op: &'static str, root: &Map, raw: Option<&RawMap>) -> Res
     let leaf = |((path, found), is_named): ((String, LeafRef<'_>), bool)| {
         let name = is_named.then(|| found.name());
         let value = raw.and_then(|raw| raw.value_at(&found.keys)).cloned();
-        (path, Leaf { value: value.unwrap_or_else(|| found.value.into()), name })
+        (path, Leaf { value: value.unwrap_or_else(|| found.value.into()), map_keys: name })
     };
     Ok(flat.into_iter().zip(is_named).map(leaf).collect())
 }

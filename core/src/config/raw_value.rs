@@ -100,18 +100,18 @@ impl RawValue {
 
     /// Takes the text of each scalar that has none from `before`, if that has the same value in the same place. So a
     /// program that knows only the value 668 does not replace `01234`.
-    pub(crate) fn keep_spellings_of(&mut self, before: &Self) {
+    pub(crate) fn keep_source_text_of(&mut self, before: &Self) {
         match (self, before) {
             (Self::Scalar { value, text: text @ None }, Self::Scalar { value: old, text: kept }) if value == old => {
                 text.clone_from(kept);
             }
-            (Self::Map(map), Self::Map(before)) => map.keep_spellings_of(before),
+            (Self::Map(map), Self::Map(before)) => map.keep_source_text_of(before),
             (Self::List(items), Self::List(before)) => {
                 // Maps may have moved, and changed too. In a long list, searching for each would take too long.
                 if before.len() <= MAX_SEARCHED_ITEMS {
                     let old: Vec<Value> = before.iter().map(Self::value).collect();
                     for (at, item) in items.iter_mut().enumerate().filter(|(_, item)| matches!(item, Self::Map(_))) {
-                        most_similar(&item.value(), at, &old).inspect(|from| item.keep_spellings_of(&before[*from]));
+                        most_similar(&item.value(), at, &old).inspect(|from| item.keep_source_text_of(&before[*from]));
                     }
                 }
                 keep_texts_of_reordered_scalars(items, before);
@@ -122,7 +122,7 @@ impl RawValue {
                 };
                 let (first, rest) = items.split_at_mut(start);
                 let pairs = first.iter_mut().zip(before).chain(rest.iter_mut().rev().zip(before[start..].iter().rev()));
-                pairs.for_each(|(item, before)| item.keep_spellings_of(before));
+                pairs.for_each(|(item, before)| item.keep_source_text_of(before));
                 keep_texts_of_moved_scalars(items, before);
             }
             _ => {}
@@ -130,15 +130,15 @@ impl RawValue {
     }
 
     /// Whether `stored` has the same values, and the same text for each scalar that has one here.
-    pub(crate) fn is_stored_as(&self, stored: &Self) -> bool {
+    pub(crate) fn has_same_value_and_text(&self, stored: &Self) -> bool {
         match (self, stored) {
             (Self::Scalar { value, text }, Self::Scalar { value: found, text: found_text }) => {
                 value == found && (text.is_none() || text == found_text)
             }
             (Self::List(items), Self::List(found)) => {
-                items.len() == found.len() && items.iter().zip(found).all(|(item, found)| item.is_stored_as(found))
+                items.len() == found.len() && items.iter().zip(found).all(|(item, found)| item.has_same_value_and_text(found))
             }
-            (Self::Map(map), Self::Map(found)) if !map.is_overridden_by_null => map.is_stored_as(found),
+            (Self::Map(map), Self::Map(found)) if !map.is_overridden_by_null => map.has_same_value_and_text(found),
             _ => self.value() == stored.value(),
         }
     }
@@ -222,11 +222,11 @@ impl RawMap {
         self.entries.iter().map(|(key, value)| (key.clone(), value.value())).collect()
     }
 
-    /// See [`RawValue::keep_spellings_of`].
-    pub(crate) fn keep_spellings_of(&mut self, before: &Self) {
+    /// See [`RawValue::keep_source_text_of`].
+    pub(crate) fn keep_source_text_of(&mut self, before: &Self) {
         for (key, value) in &mut self.entries {
             if let Some(before) = before.entries.get(key) {
-                value.keep_spellings_of(before);
+                value.keep_source_text_of(before);
             }
         }
     }
@@ -236,10 +236,10 @@ impl RawMap {
         self.entries.iter().map(|(key, value)| (key.clone(), value.comparison_form())).collect()
     }
 
-    /// See [`RawValue::is_stored_as`].
-    pub(crate) fn is_stored_as(&self, stored: &Self) -> bool {
+    /// See [`RawValue::has_same_value_and_text`].
+    pub(crate) fn has_same_value_and_text(&self, stored: &Self) -> bool {
         self.entries.keys().eq(stored.entries.keys())
-            && self.entries.values().zip(stored.entries.values()).all(|(value, found)| value.is_stored_as(found))
+            && self.entries.values().zip(stored.entries.values()).all(|(value, found)| value.has_same_value_and_text(found))
     }
 
     /// The value that exactly these keys lead to.
@@ -324,7 +324,7 @@ impl RawMap {
         match (self.entries.get_mut(key), value) {
             (before, Some(value)) if rest.is_empty() => {
                 let mut value = RawValue::from(value);
-                before.inspect(|before| value.keep_spellings_of(before));
+                before.inspect(|before| value.keep_source_text_of(before));
                 self.entries.insert(key.clone(), value);
             }
             (_, None) if rest.is_empty() => drop(self.entries.remove(key)),
@@ -379,7 +379,7 @@ fn keep_texts_of_reordered_scalars(items: &mut [RawValue], before: &[RawValue]) 
         }
     }
     for (new, old) in groups.into_values().filter(|(new, old)| new.len() == old.len()) {
-        new.into_iter().zip(old).for_each(|(item, old)| item.keep_spellings_of(old));
+        new.into_iter().zip(old).for_each(|(item, old)| item.keep_source_text_of(old));
     }
 }
 

@@ -22,9 +22,9 @@ pub(crate) use edit::edit_document;
 #[cfg(test)]
 pub(crate) use layout::write_document;
 pub(crate) use read::MAX_BYTES;
-pub(crate) use spelling::{restore_written_form, write_document_as_written, write_leaf_as_written};
+pub(crate) use spelling::{restore_written_form, write_document_as_written, write_inline_as_written};
 #[cfg(test)]
-pub(crate) use write::write_leaf;
+pub(crate) use write::write_inline;
 
 use std::fmt;
 

@@ -222,6 +222,7 @@ impl Kv {
     /// # async fn example(client: gocore_etcd_core::Client) -> gocore_etcd_core::Result<()> {
     /// use gocore_etcd_core::WatchOptions;
     ///
+    /// // `below` is the range of keys with the prefix "jobs/", under the client's prefix.
     /// // What has been seen up to the listing's revision is not reported again.
     /// let jobs = client.kv().list(client.below(["jobs"])).await?;
     /// let options = WatchOptions::new().start_revision(jobs.revision + 1);

@@ -12,6 +12,7 @@ use tokio::sync::{Notify, watch};
 
 use super::names::KeyReservations;
 use super::{Process, Session, State, put_record};
+use crate::concurrency_limit::ConcurrencyLimit;
 use crate::error::{Error, ErrorKind, Result};
 use crate::keyspace::Keyspace;
 use crate::kv_client::KvClient;
@@ -36,7 +37,13 @@ struct Inner {
     watches: Watches,
     keyspace: Keyspace,
     current: Mutex<HashMap<Ttl, Slot>>,
+    entering: ConcurrencyLimit,
 }
+
+/// How many contenders (calls that acquire a lock or leadership) of a client enter their queues at the same time. If a
+/// slow etcd got more, it would answer them too late. Then each would invalidate the transactions in flight of the
+/// session that they share, and all other contenders would have to start again.
+const MAX_ENTERING_CONTENDERS: u32 = 32;
 
 /// A session that has started or is starting. All callers that wait for it share this future.
 type PendingSession = Shared<BoxFuture<'static, Result<Arc<State>>>>;
@@ -56,7 +63,13 @@ impl Sessions {
         keyspace: Keyspace,
     ) -> Self {
         let current = Mutex::new(HashMap::new());
-        Self(Arc::new(Inner { kv_client, tasks, leases, watches, keyspace, current }))
+        let entering = ConcurrencyLimit::new(MAX_ENTERING_CONTENDERS);
+        Self(Arc::new(Inner { kv_client, tasks, leases, watches, keyspace, current, entering }))
+    }
+
+    /// Limits the contenders that enter their queues at the same time.
+    pub(crate) fn queue_entry_limit(&self) -> &ConcurrencyLimit {
+        &self.0.entering
     }
 
     /// Joins the session with this TTL if its renewals are confirmed in time, otherwise starts a new one.

@@ -146,6 +146,7 @@ def test_a_section_with_the_default_of_its_settings_class_is_saved(make_manager,
 
 class Account(pydantic.BaseModel):
     name: str = "a"
+    limit: int = 1
     token: str = pydantic.Field("", exclude=True)
 
 
@@ -165,6 +166,8 @@ def test_an_excluded_field_keeps_its_value_and_is_not_stored(make_manager, confi
     assert "hush" not in repr(FileSource(config_dir.path, "app").load())
     config_dir.write("main: {Token: stored}")
     assert settings.read().main == Account(token="stored")
+    config_dir.write("others: [{name: c}, {name: b, limit: 2}]")
+    assert [account.token for account in settings.read().others] == ["", "hush too"]
 
 
 @dataclasses.dataclass

@@ -90,8 +90,8 @@ impl Auth {
 }
 
 impl Server {
-    /// Starts a server whose user has only the permissions that are needed to connect. [`Server::grant_permission`] adds
-    /// others.
+    /// Starts a server whose user has only the permissions that are needed to connect. [`Server::grant_permission`]
+    /// adds others.
     ///
     /// # Panics
     /// If it does not start.

@@ -85,7 +85,7 @@ async fn an_observer_that_was_cut_off_sees_all_it_has_missed() {
         leadership.resign().await.expect("resign");
     }
     proxy.end_fault();
-    // All leaders according to etcd's own events. Nothing writes to the key "/journal" in this test.
+    // All leaders according to etcd's own events. "/journal" would hold their guarded writes; there are none.
     let leaders = History::replay(&server.client().await, "/go-core/elections/k/", "/journal").await.leaders;
     while observed.len() < leaders.len() {
         observed.push(next_token_and_identity(&mut observation).await);

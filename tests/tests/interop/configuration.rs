@@ -8,14 +8,14 @@ use gocore_etcd_core::{Client, ClientConfig};
 use gocore_etcd_tests::Agent;
 use serde_json::{Value, json};
 
-use crate::runner::{self, Pair, Scenario, WAIT_TIMEOUT, is_go, request, send, until_idle};
+use crate::runner::{self, Setup, Scenario, WAIT_TIMEOUT, is_go, request, send, until_idle};
 
 const SCENARIOS: &[Scenario] = &[
-    ("every kind of value", |pair| every_kind_of_value(pair).boxed_local()),
-    ("more than 128 values", |pair| many_values(pair).boxed_local()),
-    ("a watch", |pair| watch_changes(pair).boxed_local()),
-    ("settings from a file and from etcd", |pair| file_with_overlay(pair).boxed_local()),
-    ("a rollback", |pair| rollback(pair).boxed_local()),
+    ("every kind of value", |setup| every_kind_of_value(setup).boxed_local()),
+    ("more than 128 values", |setup| many_values(setup).boxed_local()),
+    ("a watch", |setup| watch_changes(setup).boxed_local()),
+    ("settings from a file and from etcd", |setup| file_with_overlay(setup).boxed_local()),
+    ("a rollback", |setup| rollback(setup).boxed_local()),
 ];
 
 /// Values that other YAML readers might take for another type, or write differently.
@@ -143,12 +143,12 @@ async fn file_with_overlay(pair: Pair) {
     save(&mut first, r#"{"greeting": "\"yes\"", "port": 82}"#).await;
     expect_change(&mut second, "greeting file, port 81", "greeting \"yes\", port 82").await;
     save(&mut first, r#"{"port": 70000}"#).await;
-    if !is_go(pair.second) {
+    if !is_go(setup.second) {
         second.expect("refused", WAIT_TIMEOUT).await;
     }
     save(&mut first, r#"{"port": 83}"#).await;
     expect_change(&mut second, "greeting \"yes\", port 82", "greeting file, port 83").await;
-    if is_go(pair.second) {
+    if is_go(setup.second) {
         // An empty map in etcd hides the values that the file has in this map.
         assert_eq!(configured.body["labels"], json!({}), "a defect of the Go package has gone");
     }
@@ -156,16 +156,16 @@ async fn file_with_overlay(pair: Pair) {
 
 /// One program saves a document. A mistaken save replaces it and records it in the history. Another program must see
 /// the rollback as one change.
-async fn rollback(pair: Pair) {
+async fn rollback(setup: Setup) {
     let dir = tempfile::tempdir().expect("a directory");
     fs::write(dir.path().join("app.yaml"), "greeting: file\nport: 80\n").expect("written");
-    let (mut first, mut second) = (pair.start(pair.first).await, pair.start(pair.second).await);
+    let (mut first, mut second) = (setup.start(setup.first).await, setup.start(setup.second).await);
     save(&mut first, r#"{"port": 81}"#).await;
     request(&mut second, json!({"do": "configure", "name": "app", "path": dir.path()}), "configured").await;
     expect_change(&mut second, "greeting hello, port 80", "greeting file, port 81").await;
     until_idle(&mut second).await;
     let client =
-        Client::connect(ClientConfig::new([pair.server.endpoint()]).prefix(&pair.prefix)).await.expect("connect");
+        Client::connect(ClientConfig::new([setup.server.endpoint()]).prefix(&setup.prefix)).await.expect("connect");
     let source =
         client.config_source("app").and_then(|source| source.with_history(HistoryOptions::default())).expect("source");
     source.save(&Document::from_yaml("{greeting: wrong, port: 1}").expect("YAML")).await.expect("save");

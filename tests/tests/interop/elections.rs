@@ -6,12 +6,12 @@ use futures_util::FutureExt;
 use gocore_etcd_tests::{Agent, clock, fixtures};
 use serde_json::{Value, json};
 
-use crate::runner::{self, EXPIRY_TIMEOUT, LONG_TTL, Pair, SHORT_TTL, Scenario, WAIT_TIMEOUT, is_go, request, send};
+use crate::runner::{self, EXPIRY_TIMEOUT, LONG_TTL, Setup, SHORT_TTL, Scenario, WAIT_TIMEOUT, is_go, request, send};
 
 const SCENARIOS: &[Scenario] = &[
-    ("they lead in turn", |pair| in_turn(pair).boxed_local()),
-    ("the leader is killed", |pair| leader_killed(pair).boxed_local()),
-    ("the leader's key is deleted", |pair| key_deleted(pair).boxed_local()),
+    ("they lead in turn", |setup| in_turn(setup).boxed_local()),
+    ("the leader is killed", |setup| leader_killed(setup).boxed_local()),
+    ("the leader's key is deleted", |setup| key_deleted(setup).boxed_local()),
 ];
 
 #[tokio::test]
@@ -37,19 +37,19 @@ async fn next_observed_leader(observer: &mut Agent) -> Value {
 }
 
 /// Each candidate leads after its predecessor has resigned. An observer reports each leader, and a query returns it.
-async fn in_turn(pair: Pair) {
-    let mut observer = pair.start(pair.ours()).await;
+async fn in_turn(setup: Setup) {
+    let mut observer = setup.start(setup.ours()).await;
     send(&mut observer, json!({"do": "observe", "key": "k"}));
     assert_eq!(next_observed_leader(&mut observer).await, Value::Null);
 
     let identities = ["first \"1\" <&>", "second é \u{2028}", "third", "fourth"];
     let mut agents = Vec::new();
-    for program in [pair.first, pair.second, pair.first, pair.second] {
-        agents.push(pair.start(program).await);
+    for program in [setup.first, setup.second, setup.first, setup.second] {
+        agents.push(setup.start(program).await);
     }
     for (index, (agent, identity)) in agents.iter_mut().zip(identities).enumerate() {
         campaign(agent, identity, LONG_TTL);
-        pair.wait_for_key_count("elections/k", index + 1).await;
+        setup.wait_for_key_count("elections/k", index + 1).await;
     }
     let mut resigned = Duration::ZERO;
     for (agent, identity) in agents.iter_mut().zip(identities) {
@@ -65,12 +65,12 @@ async fn in_turn(pair: Pair) {
 }
 
 /// The next candidate leads once the killed leader's lease has expired.
-async fn leader_killed(pair: Pair) {
-    let (mut first, mut second) = (pair.start(pair.first).await, pair.start(pair.second).await);
+async fn leader_killed(setup: Setup) {
+    let (mut first, mut second) = (setup.start(setup.first).await, setup.start(setup.second).await);
     campaign(&mut first, "first", SHORT_TTL);
     first.expect("leading", WAIT_TIMEOUT).await;
     campaign(&mut second, "second", LONG_TTL);
-    pair.wait_for_key_count("elections/k", 2).await;
+    setup.wait_for_key_count("elections/k", 2).await;
     let killed = clock::boottime();
     first.kill();
     assert!(fixtures::event_time(&second.expect("leading", EXPIRY_TIMEOUT).await) > killed);
@@ -79,22 +79,22 @@ async fn leader_killed(pair: Pair) {
 
 /// The next candidate leads, and the former leader observes that. A program that uses the Go package go-core/etcd can
 /// observe other leaders only in this way, because it must have led itself.
-async fn key_deleted(pair: Pair) {
-    let (mut first, mut second) = (pair.start(pair.first).await, pair.start(pair.second).await);
+async fn key_deleted(setup: Setup) {
+    let (mut first, mut second) = (setup.start(setup.first).await, setup.start(setup.second).await);
     campaign(&mut first, "first", LONG_TTL);
     let leading = first.expect("leading", WAIT_TIMEOUT).await;
-    assert!(leading.body["key"].as_str().expect("a key").starts_with(&format!("{}/elections/k", pair.prefix)));
+    assert!(leading.body["key"].as_str().expect("a key").starts_with(&format!("{}/elections/k", setup.prefix)));
     send(&mut first, json!({"do": "observe", "key": "k"}));
     assert_eq!(next_observed_leader(&mut first).await, "first");
     campaign(&mut second, "second", LONG_TTL);
-    pair.wait_for_key_count("elections/k", 2).await;
+    setup.wait_for_key_count("elections/k", 2).await;
 
-    let etcd = pair.server.client().await;
-    let oldest = fixtures::keys(&etcd, &format!("{}/elections/k/", pair.prefix)).await.remove(0);
+    let etcd = setup.server.client().await;
+    let oldest = fixtures::keys(&etcd, &format!("{}/elections/k/", setup.prefix)).await.remove(0);
     etcd.kv_client().delete(oldest, None).await.expect("a deletion");
     second.expect("leading", WAIT_TIMEOUT).await;
     assert_eq!((next_observed_leader(&mut first).await, leader(&mut first).await), (json!("second"), json!("second")));
-    if !is_go(pair.first) {
+    if !is_go(setup.first) {
         // The observer may see the next leader before the leader itself notices its loss.
         first.expect("lost", WAIT_TIMEOUT).await;
     }
@@ -103,7 +103,7 @@ async fn key_deleted(pair: Pair) {
     resign(&mut second).await;
     campaign(&mut second, "again", LONG_TTL);
     let next = next_observed_leader(&mut first).await;
-    if is_go(pair.first) {
+    if is_go(setup.first) {
         // The Go package does not notice that its key was deleted, and never reports to an observer that there is no
         // leader.
         assert_eq!((leads, next), (json!(true), json!("again")), "a defect of the Go package has gone");

@@ -35,10 +35,10 @@ const TIMEOUT: Duration = Duration::from_secs(180);
 static SCENARIO_PERMITS: Semaphore = Semaphore::const_new(8);
 
 /// The name of a guarantee, and its test.
-pub(crate) type Scenario = (&'static str, fn(Pair) -> LocalBoxFuture<'static, ()>);
+pub(crate) type Scenario = (&'static str, fn(Setup) -> LocalBoxFuture<'static, ()>);
 
 /// The two programs of a scenario, their server and their prefix in etcd.
-pub(crate) struct Pair {
+pub(crate) struct Setup {
     pub(crate) first: &'static Program,
     pub(crate) second: &'static Program,
     pub(crate) server: Arc<Server>,
@@ -47,7 +47,7 @@ pub(crate) struct Pair {
     output: Arc<Mutex<Vec<(Language, LastLines)>>>,
 }
 
-impl Pair {
+impl Setup {
     /// Starts a program in its own process.
     pub(crate) async fn start(&self, program: &Program) -> Agent {
         self.start_at(program, self.server.endpoint()).await
@@ -116,11 +116,11 @@ pub(crate) async fn run(scenarios: &[Scenario]) {
             for &(name, scenario) in scenarios {
                 let prefix = format!("/interop{}", PREFIX.fetch_add(1, Relaxed));
                 let output = Arc::default();
-                let pair = Pair { first, second, server: server.clone(), prefix, output: Arc::clone(&output) };
+                let setup = Setup { first, second, server: server.clone(), prefix, output: Arc::clone(&output) };
                 running.push(async move {
                     let _permit = SCENARIO_PERMITS.acquire().await.expect("it is never closed");
-                    let pair_name = pair.name();
-                    let why = match timeout(TIMEOUT, AssertUnwindSafe(scenario(pair)).catch_unwind()).await {
+                    let pair_name = setup.name();
+                    let why = match timeout(TIMEOUT, AssertUnwindSafe(scenario(setup)).catch_unwind()).await {
                         Ok(Ok(())) => return None,
                         Ok(Err(panic)) => panic_message(&*panic),
                         Err(_) => format!("not ended after {TIMEOUT:?}"),

@@ -7,13 +7,13 @@ use gocore_etcd_tests::{Agent, clock, fixtures};
 use serde_json::{Value, json};
 
 use crate::runner::{
-    self, EXPIRY_TIMEOUT, LONG_TTL, Pair, SHORT_TTL, Scenario, WAIT_TIMEOUT, is_go, request, send, until_idle,
+    self, EXPIRY_TIMEOUT, LONG_TTL, Setup, SHORT_TTL, Scenario, WAIT_TIMEOUT, is_go, request, send, until_idle,
 };
 
 const SCENARIOS: &[Scenario] = &[
-    ("an instance is registered, changed, deregistered", |pair| lifecycle(pair).boxed_local()),
-    ("an instance expires", |pair| expiry(pair).boxed_local()),
-    ("a longer name is another service", |pair| longer_name(pair).boxed_local()),
+    ("an instance is registered, changed, deregistered", |setup| lifecycle(setup).boxed_local()),
+    ("an instance expires", |setup| expiry(setup).boxed_local()),
+    ("a longer name is another service", |setup| longer_name(setup).boxed_local()),
 ];
 
 #[tokio::test]
@@ -38,8 +38,8 @@ async fn discover(agent: &mut Agent) -> Value {
 }
 
 /// The second program sees each step, and every character of the instance's metadata.
-async fn lifecycle(pair: Pair) {
-    let (mut first, mut second) = (pair.start(pair.first).await, pair.start(pair.second).await);
+async fn lifecycle(setup: Setup) {
+    let (mut first, mut second) = (setup.start(setup.first).await, setup.start(setup.second).await);
     watch(&mut second).await;
 
     let special = "\"quotes\" 'too' \\ / <b>&amp;</b> \u{2028}\u{2029} 🦀 é \u{1}\u{8}\u{c}\n\r\t\u{1f}\u{7f} end";
@@ -64,8 +64,8 @@ async fn lifecycle(pair: Pair) {
 }
 
 /// The instance is removed once the killed program's lease has expired.
-async fn expiry(pair: Pair) {
-    let (mut first, mut second) = (pair.start(pair.first).await, pair.start(pair.second).await);
+async fn expiry(setup: Setup) {
+    let (mut first, mut second) = (setup.start(setup.first).await, setup.start(setup.second).await);
     register(&mut first, "shop", SHORT_TTL, json!({})).await;
     assert_eq!(discover(&mut second).await, "one=10.0.0.5:80");
     watch(&mut second).await;
@@ -82,9 +82,9 @@ async fn expiry(pair: Pair) {
 }
 
 /// The Go package go-core/etcd lists the instances of `shop/eu` among those of `shop`.
-async fn longer_name(pair: Pair) {
-    let (mut first, mut second) = (pair.start(pair.first).await, pair.start(pair.second).await);
+async fn longer_name(setup: Setup) {
+    let (mut first, mut second) = (setup.start(setup.first).await, setup.start(setup.second).await);
     register(&mut first, "shop/eu", LONG_TTL, json!({})).await;
-    let expected = if is_go(pair.second) { "one=10.0.0.5:80" } else { "" };
+    let expected = if is_go(setup.second) { "one=10.0.0.5:80" } else { "" };
     assert_eq!(discover(&mut second).await, expected);
 }

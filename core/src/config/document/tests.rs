@@ -126,6 +126,6 @@ fn json_keeps_the_digits_of_a_long_integer() {
 #[test]
 fn equal_numbers_that_move_in_a_list_each_keep_one_original_spelling() {
     let mut moved = (*Document::from_json(r#"{"l": [1.2, 1.1, 1.1]}"#).unwrap().raw()).clone();
-    moved.keep_spellings_of(&Document::from_yaml("l: [1.1, 1.10, 1.20]").unwrap().raw());
+    moved.keep_source_text_of(&Document::from_yaml("l: [1.1, 1.10, 1.20]").unwrap().raw());
     assert_eq!(Document::from_raw(moved).to_yaml(), Document::from_yaml("l: [1.20, 1.1, 1.10]").unwrap().to_yaml());
 }

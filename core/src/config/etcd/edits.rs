@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 
-use super::leaves::{Leaf, Leaves, StoredState, malformed, may_be_nested, path_of};
+use super::leaves::{Leaf, Leaves, StoredState, malformed, may_belong_to_nested_config, path_of};
 use super::{EtcdSource, RecordResult, read};
 use super::{name, plan};
 use crate::config::document::Document;
@@ -36,7 +36,7 @@ pub enum NestedPolicy {
     Delete,
 }
 
-/// Examples of the keys that [`Editor::save_keeping_nested`] has found and that may belong to a nested configuration.
+/// Examples of the keys that [`Editor::import`] has found and that may belong to a nested configuration.
 #[derive(Debug, Default)]
 pub struct NestedKeys {
     /// One that stays.
@@ -53,7 +53,7 @@ impl Editor<'_> {
     /// As [`EtcdSource::load`], but leaves out values that are not valid YAML, which the warnings then name. If nothing
     /// is stored, the document is empty. Also returns those values, as one comment line each.
     ///
-    /// With `replacement`, it also leaves out what [`Editor::save_keeping_nested`] would keep, and returns one such
+    /// With `replacement`, it also leaves out what [`Editor::import`] would keep, and returns one such
     /// key.
     pub async fn load_readable(&self, replacement: Option<&Document>) -> Result<(Document, String, Option<String>)> {
         let mut stored = read(&self.0.kv("config.load"), &self.0.prefix, 0).await?;
@@ -83,29 +83,34 @@ impl Editor<'_> {
         self.0.rollback_with_details(version, None).await
     }
 
-    /// As [`EtcdSource::save`], but keeps the keys of nested configurations that `document` lacks.
-    pub async fn save_keeping_nested(&self, document: &Document) -> Result<(i64, NestedKeys)> {
+    /// As [`EtcdSource::save`], but also replaces unchanged values that have an ignored part, such as a tag. With
+    /// `keeps_nested`, it keeps the keys of nested configurations that `document` lacks.
+    pub async fn import(&self, document: &Document, keeps_nested: bool) -> Result<(i64, NestedKeys)> {
         const OP: &str = "config.save";
         let (kv, flat) = (self.0.kv(OP), document.leaves(OP)?);
         let change = |stored: &StoredState| {
-            let (mut leaves, nested) = (plan::leaves(&flat, &stored.leaves), nested_leaves(stored, document));
+            let mut reusable = (*stored.leaves).clone();
+            reusable.retain(|key, leaf| leaf.warnings.is_empty() || may_belong_to_nested_config(key, leaf));
+            let mut leaves = plan::leaves(&flat, &reusable);
+            let nested = if keeps_nested { nested_leaves(stored, document) } else { Leaves::new() };
             let kept = nested.keys().next().map(|key| printable(key));
             leaves.extend(nested);
             let is_replaced = |(key, old): &(&Vec<u8>, &Leaf)| {
-                may_be_nested(key, old)
+                may_belong_to_nested_config(key, old)
                     && leaves.get(*key).is_none_or(|new| starts_with_config_name(key) && new.text != old.text)
             };
             let replaced = stored.leaves.iter().find(is_replaced).map(|(key, _)| printable(key));
             Ok((leaves, NestedKeys { kept, replaced }))
         };
-        let nested = match read(&kv, &self.0.prefix, 0).await {
+        let (nested, has_ignored_parts) = match read(&kv, &self.0.prefix, 0).await {
             // A user who may only write can still save.
-            Err(error) if error.kind() == ErrorKind::PermissionDenied => NestedKeys::default(),
-            stored => change(&stored?)?.1,
+            Err(error) if error.kind() == ErrorKind::PermissionDenied => (NestedKeys::default(), false),
+            Err(error) => return Err(error),
+            Ok(stored) => (change(&stored)?.1, stored.leaves.values().any(|leaf| !leaf.warnings.is_empty())),
         };
-        match nested.kept {
-            None => Ok((self.0.save(document).await?, nested)),
-            Some(_) => self.0.modify(&kv, "save", change).await,
+        match nested.kept.is_some() || has_ignored_parts {
+            true => self.0.modify(&kv, "save", change).await,
+            false => Ok((self.0.save(document).await?, nested)),
         }
     }
 
@@ -169,7 +174,7 @@ impl Editor<'_> {
         const OP: &str = "config.delete";
         let change = |stored: &StoredState| {
             let mut kept = (*stored.leaves).clone();
-            kept.retain(|key, leaf| nested != NestedPolicy::Delete && may_be_nested(key, leaf));
+            kept.retain(|key, leaf| nested != NestedPolicy::Delete && may_belong_to_nested_config(key, leaf));
             if let Some(key) = kept.keys().next().filter(|_| nested == NestedPolicy::Refuse) {
                 let why = format!("keys such as {} may belong to a nested configuration", printable(key));
                 return Err(self.0.error(ErrorKind::InvalidArgument, OP, why));
@@ -210,13 +215,14 @@ impl Editor<'_> {
         let mut root = (*stored.readable_document(&self.0.prefix).raw()).clone();
         let result = change(&mut root)?;
         let mut leaves = plan::leaves(&Document::from_raw(root).leaves(op)?, &stored.leaves);
-        // Keys with capitals, which other clients have written, are not renamed or deleted either.
+        // Other clients may have written keys with capitals, or a whole map in one key. These stay as they are too.
         for (key, leaf) in stored.leaves.iter() {
             let other = path_of(key);
-            if other.as_bytes() != key && other != path && !is_inside(&other, &path) && !is_inside(&path, &other) {
-                if !stored.leaves.contains_key(other.as_bytes()) {
-                    leaves.remove(other.as_bytes());
-                }
+            let is_map = !other.is_empty() && matches!(&leaf.value, Ok(RawValue::Map(map)) if !map.entries.is_empty());
+            let is_unrelated = other != path && !is_inside(&other, &path) && !is_inside(&path, &other);
+            if is_unrelated && (is_map || other.as_bytes() != key) {
+                let is_from_this_leaf = |new: &[u8]| new == other.as_bytes() || is_inside(&path_of(new), &other);
+                leaves.retain(|new, _| stored.leaves.contains_key(new) || !is_from_this_leaf(new));
                 leaves.insert(key.clone(), leaf.clone());
             }
         }
@@ -254,7 +260,7 @@ fn with_null_for_malformed(stored: &StoredState) -> StoredState {
 fn nested_leaves(stored: &StoredState, document: &Document) -> Leaves {
     let own = document.flat();
     let is_nested = |key: &[u8], leaf: &Leaf| {
-        may_be_nested(key, leaf) && starts_with_config_name(key) && !own.contains_key(&path_of(key))
+        may_belong_to_nested_config(key, leaf) && starts_with_config_name(key) && !own.contains_key(&path_of(key))
     };
     stored
         .leaves

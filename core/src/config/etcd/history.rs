@@ -9,7 +9,7 @@
 use std::sync::Arc;
 
 use super::EtcdSource;
-use super::leaves::{Leaves, StoredState, may_be_nested};
+use super::leaves::{Leaves, StoredState, may_belong_to_nested_config};
 use crate::config::document::Document;
 use crate::error::{Error, ErrorKind, Result, printable};
 use crate::kv_client::{KvClient, Range};
@@ -166,7 +166,7 @@ impl EtcdSource {
         let nested = current
             .leaves
             .iter()
-            .find(|(key, leaf)| may_be_nested(key, leaf) && leaves.get(*key).is_none_or(|new| new.text != leaf.text));
+            .find(|(key, leaf)| may_belong_to_nested_config(key, leaf) && leaves.get(*key).is_none_or(|new| new.text != leaf.text));
         let nested = nested.map(|(key, _)| printable(key));
         let saved = self.replace_if_unchanged(&kv, &current, leaves, &format!("rollback to {name}")).await?;
         let saved = saved.ok_or_else(|| self.error(ErrorKind::Conflict, OP, "somebody else has saved meanwhile"))?;

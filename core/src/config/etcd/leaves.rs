@@ -139,7 +139,7 @@ pub(super) fn malformed(op: &'static str, prefix: &str, key: &[u8], error: &Yaml
 
 /// Whether a key may belong to a nested configuration (`app/worker` below `app`): it contains a slash, and its value
 /// has no comment that lists its map keys.
-pub(super) fn may_be_nested(key: &[u8], leaf: &Leaf) -> bool {
+pub(super) fn may_belong_to_nested_config(key: &[u8], leaf: &Leaf) -> bool {
     key.contains(&b'/') && leaf.map_keys.is_none()
 }
 

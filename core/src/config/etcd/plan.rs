@@ -3,10 +3,10 @@
 //! Every save puts at least one key. Other clients detect a save by comparing mod revisions, which do not change
 //! when a key is only deleted.
 
-use super::leaves::{Leaf, Leaves, StoredState, may_be_nested, path_of};
+use super::leaves::{Leaf, Leaves, StoredState, may_belong_to_nested_config, path_of};
 use super::name;
 use crate::config::flatten;
-use crate::config::yaml::write_leaf_as_written;
+use crate::config::yaml::write_inline_as_written;
 use crate::keyspace::prefix_end;
 use crate::kv_client::{Cmp, Compare, Op, Range, Txn};
 
@@ -118,24 +118,25 @@ pub(super) fn leaves(document: &flatten::Leaves, known: &Leaves) -> Leaves {
         let before = known.get(&key).and_then(|known| Some((known, known.value.as_ref().ok()?)));
         let mut value = leaf.value.clone();
         if let Some((known, before)) = before {
-            if known.map_keys == leaf.name && value.is_stored_as(before) {
+            if known.map_keys == leaf.map_keys && value.has_same_value_and_text(before) {
                 return (key, known.clone());
             }
-            value.keep_spellings_of(before);
+            value.keep_source_text_of(before);
         }
-        // `leaf.name` lists the map keys that lead to the value, if its path is ambiguous. It is stored as a comment.
-        let text = write_leaf_as_written(&value) + &leaf.name.as_deref().map(name::comment).unwrap_or_default();
+        // `leaf.map_keys` lists the map keys that lead to the value, if its path is ambiguous. It is stored as a
+        // comment.
+        let text = write_inline_as_written(&value) + &leaf.map_keys.as_deref().map(name::comment).unwrap_or_default();
         let leaf = Leaf::new(&key, text.as_bytes(), PUT);
         (key, leaf)
     };
     let mut leaves: Leaves = document.iter().map(leaf).collect();
     // The case of a nested configuration's name matters: `EU/host` must not move to `eu/host`. Of several keys with one
     // path, readers use the last, so that one gets the value.
-    for (key, old) in known.iter().rev().filter(|(key, old)| may_be_nested(key, old)) {
+    for (key, old) in known.iter().rev().filter(|(key, old)| may_belong_to_nested_config(key, old)) {
         let path = path_of(key);
         if path.as_bytes() != key && document.contains_key(&path) {
             let new = if known.contains_key(path.as_bytes()) { None } else { leaves.remove(path.as_bytes()) };
-            let is_changed = !old.value.as_ref().is_ok_and(|old| document[&path].value.is_stored_as(old));
+            let is_changed = !old.value.as_ref().is_ok_and(|old| document[&path].value.has_same_value_and_text(old));
             leaves.insert(key.clone(), new.filter(|_| is_changed).unwrap_or_else(|| old.clone()));
         }
     }

@@ -47,7 +47,7 @@ impl EtcdSource {
         if let Some(known) = self.known.get() {
             for (path, leaf) in &mut flat {
                 if let Some(Ok(before)) = known.leaves.get(path.as_bytes()).map(|known| &known.value) {
-                    leaf.value.keep_spellings_of(before);
+                    leaf.value.keep_source_text_of(before);
                 }
             }
         }

@@ -67,11 +67,11 @@ impl FileState {
             let before = stored.as_ref().ok().and_then(Option::as_ref).map(Document::raw).unwrap_or_default();
             let mut wanted = whole_document.unwrap_or(&before).clone();
             match whole_document {
-                Some(_) => wanted.keep_spellings_of(&before),
+                Some(_) => wanted.keep_source_text_of(&before),
                 None => wanted.apply(&changes),
             }
             if let Ok(Some(stored)) = &stored
-                && wanted.is_stored_as(&before)
+                && wanted.has_same_value_and_text(&before)
             {
                 return Ok(stored.clone());
             }

@@ -6,7 +6,7 @@ use crate::error::ErrorKind;
 
 /// Returns the document that is read from leaves.
 fn read(leaves: &Leaves) -> Map {
-    let leaf = |(path, leaf): (&String, &Leaf)| (path.clone(), leaf.name.clone(), leaf.value.clone());
+    let leaf = |(path, leaf): (&String, &Leaf)| (path.clone(), leaf.map_keys.clone(), leaf.value.clone());
     unflatten(leaves.iter().map(leaf)).to_plain_map()
 }
 
@@ -76,8 +76,8 @@ fn leaves_are_stored_under_lower_case_dotted_paths() {
     ]);
     let leaves = flatten("test", &root, None).unwrap();
     assert_eq!(leaves.keys().collect::<Vec<_>>(), ["hosts", "server.port", "server.tls"]);
-    assert_eq!(leaves["hosts"], Leaf { value: (&root["hosts"]).into(), name: None });
-    assert_eq!(leaves["server.port"].name, Some(vec!["Server".to_owned(), "Port".to_owned()]));
+    assert_eq!(leaves["hosts"], Leaf { value: (&root["hosts"]).into(), map_keys: None });
+    assert_eq!(leaves["server.port"].map_keys, Some(vec!["Server".to_owned(), "Port".to_owned()]));
 }
 
 #[test]
@@ -108,7 +108,7 @@ fn names_that_contradict_each_other_lose_no_value() {
 #[test]
 fn an_empty_document_is_one_leaf() {
     let leaves = flatten("test", &Map::new(), None).unwrap();
-    assert_eq!(leaves[""], Leaf { value: RawValue::Map(RawMap::default()), name: None });
+    assert_eq!(leaves[""], Leaf { value: RawValue::Map(RawMap::default()), map_keys: None });
     assert_eq!(read(&leaves), Map::new());
 }
 

@@ -51,7 +51,8 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
         candidate.check_types()
     }
 
-    /// As [`Candidate::merge`] without an edit. `fallback` is what [`Candidate::fall_back`] offers after a refusal.
+    /// As [`Candidate::merge`] without an edit. `fallback` is what [`Candidate::refuse_or_use_last_accepted`] offers
+    /// after a refusal.
     pub(super) fn read(shared: &Arc<SharedState<V>>, fallback: Option<LastAccepted>) -> Result<Self> {
         let candidate = Self::merge_unchecked(shared, &mut shared.layers(), None)?;
         Self { fallback, ..candidate }.check_types()

@@ -55,7 +55,7 @@ impl<V> Snapshot<V> {
     /// The configuration as a document, which keeps the original text of its scalars, such as `01234`.
     pub fn document(&self) -> Document {
         let mut raw = RawMap::from(&self.0.document);
-        raw.keep_spellings_of(&self.0.merged);
+        raw.keep_source_text_of(&self.0.merged);
         Document::from_raw(raw)
     }
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::YamlError;
 use super::read::{Kind, MAX_NODES, Node, Tree};
 use super::resolve;
-use super::write::write_leaf;
+use super::write::write_inline;
 use crate::config::flatten::MAX_DEPTH;
 use crate::config::raw_value::{Entries, RawValue};
 use crate::config::value::Value;
@@ -117,7 +117,7 @@ impl<'a> Decoder<'a> {
             Value::Text(_) => None,
             _ if resolve::plain(text) == *value => Some(text.to_owned()),
             Value::Null => None,
-            _ => Some(write_leaf(value)),
+            _ => Some(write_inline(value)),
         }
     }
 

@@ -2,7 +2,7 @@
 
 use super::resolve;
 use super::text::{self, BlockScalar};
-use super::write::{quoted, write_key, write_leaf};
+use super::write::{quoted, write_key, write_inline};
 use crate::config::value::{Map, Value};
 
 /// How the blocks of a file are written.
@@ -89,7 +89,7 @@ impl Layout {
                     None => out.push_str(&format!(" {}\n", quoted(value))),
                 }
             }
-            leaf => out.push_str(&format!(" {}\n", write_leaf(leaf))),
+            leaf => out.push_str(&format!(" {}\n", write_inline(leaf))),
         }
     }
 
@@ -115,7 +115,7 @@ impl Layout {
                 format!("'{}'", value.replace('\'', "''"))
             }
             Some(first) if !matches!(first, '\'' | '[' | '{') && is_plain(value, in_brackets) => value.to_owned(),
-            _ => write_leaf(&value.into()),
+            _ => write_inline(&value.into()),
         }
     }
 

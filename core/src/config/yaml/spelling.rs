@@ -8,16 +8,16 @@ use std::ops::Range;
 use super::decode;
 use super::layout::write_document;
 use super::read::{Kind, MAX_NODES, Tree};
-use super::write::write_leaf;
+use super::write::write_inline;
 use crate::config::raw_value::{RawMap, RawValue};
 use crate::config::value::Value;
 
 /// Writes one value on one line, with the source text of its scalars.
-pub(crate) fn write_leaf_as_written(value: &RawValue) -> String {
+pub(crate) fn write_inline_as_written(value: &RawValue) -> String {
     match value {
         RawValue::Scalar { text: Some(text), .. } => text.clone(),
-        RawValue::Scalar { value, text: None } => write_leaf(value),
-        _ => with_source_text(write_leaf(&value.value()), value),
+        RawValue::Scalar { value, text: None } => write_inline(value),
+        _ => with_source_text(write_inline(&value.value()), value),
     }
 }
 
@@ -30,10 +30,10 @@ fn with_source_text(text: String, wanted: &RawValue) -> String {
     if has_own_spelling(wanted) { restore_written_form(&text, wanted).unwrap_or(text) } else { text }
 }
 
-/// Whether a scalar was written differently than [`write_leaf`] would write it.
+/// Whether a scalar was written differently than [`write_inline`] would write it.
 fn has_own_spelling(value: &RawValue) -> bool {
     match value {
-        RawValue::Scalar { value, text } => text.as_ref().is_some_and(|text| *text != write_leaf(value)),
+        RawValue::Scalar { value, text } => text.as_ref().is_some_and(|text| *text != write_inline(value)),
         RawValue::List(items) => items.iter().any(has_own_spelling),
         RawValue::Map(map) => map.entries.values().any(has_own_spelling),
         RawValue::EnvVariable { .. } => false,
@@ -69,7 +69,7 @@ fn respell(text: &str, wanted: &RawValue, required: &RawValue) -> Option<String>
     let found = decode::read(&edited).ok()?.value;
     // A text without a document is an empty map.
     let is_empty = found.value().is_null() && wanted.value().as_map().is_some_and(|map| map.is_empty());
-    (is_empty || required.is_stored_as(&found)).then_some(edited)
+    (is_empty || required.has_same_value_and_text(&found)).then_some(edited)
 }
 
 /// A null without any text cannot be written everywhere, so `null` is accepted in its place.

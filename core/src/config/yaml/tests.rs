@@ -66,7 +66,7 @@ fn every_text_is_read_as_yaml_v2_reads_it() {
 proptest! {
     #[test]
     fn a_leaf_round_trips_through_its_line(value in any_value()) {
-        let line = write_leaf(&value);
+        let line = write_inline(&value);
         prop_assert!(!line.contains('\n'));
         prop_assert_eq!(parse(&line), Ok(value), "{}", line);
     }

@@ -8,7 +8,7 @@ use crate::config::value::Value;
 const LONGEST_SIMPLE_KEY: usize = 1000;
 
 /// Writes one value on one line.
-pub(crate) fn write_leaf(value: &Value) -> String {
+pub(crate) fn write_inline(value: &Value) -> String {
     let mut out = String::new();
     push_value(&mut out, value);
     out

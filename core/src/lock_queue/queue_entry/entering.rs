@@ -19,10 +19,10 @@ const MAX_LOST_RESPONSES: u32 = 4;
 impl QueueEntry {
     /// Puts the key, or finds that an earlier attempt whose response was lost has put it.
     pub(crate) async fn enter(&mut self, request: AcquireRequest<'_>) -> Result<EnterResult> {
-        let tasks = self.contenders.tasks.clone();
+        let sessions = self.contenders.sessions.clone();
         let kv_client = self.contenders.kv_client.clone().with_op(request.op).with_deadline(request.deadline);
         let (_slot, deadline) =
-            kv_client.acquire_slot(tasks.queue_entry_limit()).await.map_err(|error| error.with_key(request.key))?;
+            kv_client.acquire_slot(sessions.queue_entry_limit()).await.map_err(|error| error.with_key(request.key))?;
         // Only the first attempt has the short timeout, so that a slow cluster gets the full time afterwards.
         let mut attempt = kv_client.clone().with_deadline(deadline.min(Deadline::after(WRITE_RESPONSE_TIMEOUT)));
         let mut lost_responses = 0;

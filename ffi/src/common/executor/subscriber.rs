@@ -27,7 +27,7 @@ pub(crate) trait Handler: Send {
 pub(crate) enum NextStep {
     /// Another call: there are more events.
     More,
-    /// Nothing, until [`Subscriber::wake`].
+    /// Nothing, until [`Subscriber::schedule_call`].
     Idle,
     /// The end of the subscription.
     End,
@@ -50,7 +50,7 @@ struct State {
     handler: Option<Box<dyn Handler>>,
     /// Whether a job that runs the handler is queued.
     scheduled: bool,
-    /// Whether [`Subscriber::wake`] was called since the last callback began.
+    /// Whether [`Subscriber::schedule_call`] was called since the last callback began.
     woken: bool,
     cancelled: bool,
     /// Whether its callbacks run before others that are queued.

@@ -54,7 +54,7 @@ enum Phase {
 }
 
 impl RunState {
-    /// Creates the state. Also returns the work, which is the handler of the run's subscription.
+    /// Creates the state. Also returns the work, which the callback executor calls for each new term.
     pub(super) fn new(start: Start, stop: Stop, user_data: UserData, pending: PendingCallback) -> (Arc<Self>, Work) {
         let user_data = Arc::new(user_data);
         let (state, changed, created_in) = (Mutex::default(), Condvar::new(), ForkGeneration::current());
@@ -175,7 +175,7 @@ impl Drop for LeadershipTerm {
     }
 }
 
-/// The handler of the run's subscription. Calls the work when there is a new term.
+/// What the callback executor runs. Calls the work when there is a new term.
 pub(super) struct Work {
     run: Arc<RunState>,
     start: Start,

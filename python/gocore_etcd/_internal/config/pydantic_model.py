@@ -14,7 +14,7 @@ from typing import Any, Final
 from gocore_etcd._internal.config.names import match_fields, normalize_name
 from gocore_etcd._internal.config.notation import parse_value
 from gocore_etcd._internal.config.raw_value import RawMap, RawScalar, Variable, unwrap
-from gocore_etcd._internal.config.serialize import dump_model, field_key
+from gocore_etcd._internal.config.serialize import dump_model, entries_of, field_key
 from gocore_etcd._native import Document
 
 _NEEDS_STRING: Final = ("string_", "literal_", "enum", "path_", "bytes_", "url_", "uuid_", "ip_")
@@ -63,8 +63,7 @@ def add_excluded_fields(raw: Any, source: Any) -> None:
     if isinstance(raw, list) and isinstance(source, list | tuple):
         models = [(dump_model(item), item) for item in source if hasattr(type(item), "model_fields")]
         for item in raw if models else ():
-            values = _to_plain_values(item)
-            add_excluded_fields(item, next((model for dumped, model in models if dumped == values), None))
+            add_excluded_fields(item, _same_item(_to_plain_values(item), models))
     elif isinstance(raw, RawMap) and isinstance(source, Mapping):
         for key, entry in source.items():
             add_excluded_fields(raw.get(key), entry)
@@ -79,6 +78,20 @@ def add_excluded_fields(raw: Any, source: Any) -> None:
                 add_excluded_fields(raw.get(key), getattr(source, name, None))
             elif not {normalize_name(key), normalize_name(name)} & set(map(normalize_name, raw)):
                 raw[key] = getattr(source, name, None)
+
+
+def _same_item(values: Any, models: list[tuple[Any, Any]]) -> Any:
+    """Return the model that has these values, or else the only one whose strings they have; None if there is none.
+
+    Items with other strings never match, so that the token of one host does not go to another.
+    """
+
+    def has_same_strings(dumped: Any) -> bool:
+        strings = {key: value for key, value in entries_of(dumped).items() if isinstance(value, str)}
+        return bool(strings) and all(entries_of(values).get(key) == value for key, value in strings.items())
+
+    similar = [model for dumped, model in models if has_same_strings(dumped)]
+    return next((model for dumped, model in models if dumped == values), similar[0] if len(similar) == 1 else None)
 
 
 def _to_plain_values(raw: Any) -> Any:

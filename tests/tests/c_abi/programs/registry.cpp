@@ -155,6 +155,30 @@ static void test_invalid_descriptors(etcd::Client &client)
     }
 }
 
+static void test_destructor_deregisters_while_a_check_hangs(etcd::Client &client)
+{
+    Counter hanging, released;
+    std::atomic<bool> hangs{false};
+    etcd::HealthCheck health{[&] {
+        if (hangs) {
+            hanging.add();
+            released.wait_until(1);
+        }
+        return true;
+    }};
+    health.interval = 10ms;
+    health.timeout = 600s;
+    std::optional registration = client.register_service({"cpp/hanging", "one", "10.0.0.5:80"}, {0s, 60s}, health);
+    const std::string key(registration->key());
+    hangs = true;
+    hanging.wait_until(1);
+    std::thread destructor([&] { registration.reset(); });
+    while (client.kv().get(key))
+        std::this_thread::sleep_for(10ms);
+    released.add();
+    destructor.join();
+}
+
 int main(int argc, char **argv)
 {
     CHECK(argc > 1);
@@ -163,6 +187,7 @@ int main(int argc, char **argv)
     test_conflict(argv, client);
     test_async_calls(client);
     test_health_check(client);
+    test_destructor_deregisters_while_a_check_hangs(client);
     test_invalid_descriptors(client);
     client.close();
     return 0;

@@ -128,6 +128,16 @@ static void only_load_is_required()
     CHECK(thrown_by([&] { source.save("{}"); }) == GOCORE_ETCD_STATUS_READ_ONLY);
 }
 
+static void a_save_keeps_the_spelling_of_unchanged_numbers()
+{
+    const auto store = std::make_shared<Store>(R"({"n":1,"version":1.10})");
+    const auto source = etcd::ConfigSource::custom(store);
+    CHECK(source.load().json == R"({"n":1,"version":1.1})");
+    source.save(R"({"n":2,"version":1.1})");
+    etcd::Error error;
+    CHECK(store->load(error) == R"({"n":2,"version":1.10})");
+}
+
 static void a_failed_lookup_in_load_does_not_mean_that_nothing_is_stored()
 {
     struct WithoutToken : etcd::CustomSource {
@@ -155,6 +165,7 @@ int main(int, char **argv)
     flags_override_and_are_not_stored();
     a_custom_source_is_followed_through_an_outage_and_destroyed();
     only_load_is_required();
+    a_save_keeps_the_spelling_of_unchanged_numbers();
     a_failed_lookup_in_load_does_not_mean_that_nothing_is_stored();
     an_exception_in_a_change_handler_is_an_error();
     const auto client = etcd::Client::connect(config_of(argv));

@@ -3,14 +3,14 @@ use proptest::prelude::*;
 use super::*;
 use crate::config::value::Value;
 use crate::config::value::tests::{any_text, any_value};
-use crate::config::yaml::write_leaf;
+use crate::config::yaml::write_inline;
 
 proptest! {
     /// A name is the list of map keys that lead to a value, in their original letter case.
     #[test]
     fn names_round_trip_and_the_value_is_unchanged(value in any_value(), name in prop::collection::vec(any_text(), 1..4)) {
         let path = lower(&name.join("."));
-        let text = write_leaf(&value) + &comment(&name);
+        let text = write_inline(&value) + &comment(&name);
         let read_value = yaml::read(&text).unwrap().value;
         prop_assert_eq!(read_value.value(), value);
         prop_assert_eq!(read(&path, &text, &read_value), Some(name));

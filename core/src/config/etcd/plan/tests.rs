@@ -5,7 +5,7 @@ use proptest::prelude::*;
 use super::*;
 use crate::config::value::tests::any_value;
 use crate::config::value::{Map, Value};
-use crate::config::yaml::write_leaf;
+use crate::config::yaml::write_inline;
 use crate::kv_client::KeyValue;
 use crate::wire::{self, CompareResult, CompareTarget, CompareValue, Operation, TxnRequest};
 
@@ -135,7 +135,7 @@ fn store(leaves: &Map) -> Store {
         store.put(key.as_bytes(), "1");
     }
     for (path, value) in leaves {
-        store.put(format!("{PREFIX}{path}").as_bytes(), &write_leaf(value));
+        store.put(format!("{PREFIX}{path}").as_bytes(), &write_inline(value));
     }
     store
 }
@@ -150,7 +150,7 @@ fn any_leaves() -> impl Strategy<Value = Map> {
 
 /// Leaves without a `name`, the list of map keys that is stored as a YAML comment behind the value.
 fn to_leaves(leaves: &Map) -> flatten::Leaves {
-    let leaf = |value: &Value| flatten::Leaf { value: value.into(), name: None };
+    let leaf = |value: &Value| flatten::Leaf { value: value.into(), map_keys: None };
     leaves.iter().map(|(path, value)| (path.clone(), leaf(value))).collect()
 }
 
@@ -300,14 +300,14 @@ fn an_unchanged_value_keeps_its_text_and_a_new_name_is_a_change() {
     store.put(format!("{PREFIX}zip").as_bytes(), "08523 # as printed");
     let known = store.stored();
     let mut new = to_leaves(&numbered_leaves(200, 1));
-    new.insert("zip".to_owned(), flatten::Leaf { value: (&Value::from(8523.0)).into(), name: None });
+    new.insert("zip".to_owned(), flatten::Leaf { value: (&Value::from(8523.0)).into(), map_keys: None });
     let zip = |store: &Store| String::from_utf8(store.keys[format!("{PREFIX}zip").as_bytes()].0.clone()).unwrap();
     assert!(store.commit(SavePlan::replacing(PREFIX, &known, &new).txn));
     assert_eq!(zip(&store), "08523 # as printed");
     let known = store.stored();
     new.insert(
         "zip".to_owned(),
-        flatten::Leaf { value: (&Value::from(8523.0)).into(), name: Some(vec!["ZIP".to_owned()]) },
+        flatten::Leaf { value: (&Value::from(8523.0)).into(), map_keys: Some(vec!["ZIP".to_owned()]) },
     );
     assert!(store.commit(SavePlan::replacing(PREFIX, &known, &new).txn));
     assert_eq!(zip(&store), r#"08523 # ["ZIP"]"#);

@@ -4,7 +4,7 @@ use super::editor::{Editor, EntryEdit};
 use super::slots::Slot;
 use crate::config::value::Value;
 use crate::config::yaml::read::{Node, skip_whitespace};
-use crate::config::yaml::write::{write_key, write_leaf};
+use crate::config::yaml::write::{write_key, write_inline};
 
 impl Editor<'_> {
     pub(super) fn edit_in_brackets(
@@ -93,7 +93,7 @@ impl Editor<'_> {
 
     /// Writes a value on one line.
     pub(super) fn format_inline(&self, value: &Value) -> String {
-        if self.is_json { json(value) } else { write_leaf(value) }
+        if self.is_json { json(value) } else { write_inline(value) }
     }
 
     /// The position of the comma after an entry.
@@ -126,6 +126,6 @@ fn json(value: &Value) -> String {
             let entry = |(name, value): (&String, &Value)| format!("{}: {}", json(&name.as_str().into()), json(value));
             format!("{{{}}}", list(entries.iter().map(entry).collect()))
         }
-        scalar => write_leaf(scalar),
+        scalar => write_inline(scalar),
     }
 }

@@ -9,7 +9,7 @@ use crate::config::value::{Map, Value};
 use crate::config::yaml::decode;
 use crate::config::yaml::layout::Layout;
 use crate::config::yaml::read::{Kind, MAX_BYTES, Node, Tree};
-use crate::config::yaml::write::write_leaf;
+use crate::config::yaml::write::write_inline;
 
 pub(super) struct Editor<'a> {
     pub(super) tree: &'a Tree<'a>,
@@ -84,7 +84,7 @@ impl<'a> Editor<'a> {
             let Kind::Alias(target) = alias.kind else { continue };
             let anchor = self.tree.anchors.get(&target)?;
             if is_removed(*anchor) && !is_removed(alias.start) {
-                let value = write_leaf(&decode::value_at(self.tree, target).ok()?.value());
+                let value = write_inline(&decode::value_at(self.tree, target).ok()?.value());
                 length += value.len();
                 written.push((alias.start..alias.end, value));
             }

@@ -3,7 +3,7 @@ use proptest::prelude::*;
 use super::*;
 use crate::config::value::tests::any_text;
 use crate::config::yaml::parse;
-use crate::config::yaml::write::write_leaf;
+use crate::config::yaml::write::write_inline;
 
 fn map(text: &str) -> Map {
     match parse(text) {
@@ -175,13 +175,13 @@ fn handwritten_value(value: &Value, indent: usize, list_indent: usize, counter: 
             format!("{comment}\n{}", items.iter().map(item).collect::<String>())
         }
         Value::List(items) if !items.is_empty() && style.is_multiple_of(8) => {
-            let item = |item: &Value| format!("{:indent$}  {}, # item\n", "", write_leaf(item));
+            let item = |item: &Value| format!("{:indent$}  {}, # item\n", "", write_inline(item));
             format!(" [{comment}\n{}{:indent$} ]\n", items.iter().map(item).collect::<String>(), "")
         }
         Value::Text(text) if style.is_multiple_of(2) => Layout::DEFAULT
             .format_block_scalar(text, if style.is_multiple_of(4) { ">" } else { "|" })
-            .map_or_else(|| format!(" {}{comment}\n", write_leaf(value)), |lines| lines.format_with_header(indent + 2)),
-        leaf => format!(" {}{comment}\n", write_leaf(leaf)),
+            .map_or_else(|| format!(" {}{comment}\n", write_inline(value)), |lines| lines.format_with_header(indent + 2)),
+        leaf => format!(" {}{comment}\n", write_inline(leaf)),
     }
 }
 
