@@ -3,8 +3,8 @@
 //! The runtime never calls into another language. So each load and each save is a [`SourceRequest`], which that
 //! language takes from a stream on a thread of its own, and answers.
 
-use std::sync::{Arc, Mutex};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures_util::future::{BoxFuture, FutureExt, pending};
@@ -163,7 +163,8 @@ impl CustomSource {
         let (requests, mut received) = mpsc::channel(MAX_QUEUED_REQUESTS);
         let name = options.name.as_str().into();
         let notifier = SourceNotifier { name, watches: watch::Sender::default(), has_warned: Arc::default() };
-        let inner = Inner { options, requests, notifier, calls_outside_of_watches: AtomicU64::new(0), last: Mutex::default() };
+        let inner =
+            Inner { options, requests, notifier, calls_outside_of_watches: AtomicU64::new(0), last: Mutex::default() };
         (Self(Arc::new(inner)), stream::poll_fn(move |cx| received.poll_recv(cx)).map(Ok))
     }
 
@@ -240,7 +241,8 @@ impl Source for CustomSource {
             }
             let mut raw = (*document.raw()).clone();
             raw.keep_source_text_of(&locked(&self.0.last));
-            let document = Document::from_raw(raw).with_revision(document.revision()).with_warnings(document.warnings().to_vec());
+            let document =
+                Document::from_raw(raw).with_revision(document.revision()).with_warnings(document.warnings().to_vec());
             self.call_outside_of_watches(Some(document)).await.map(|_| 0)
         }
         .boxed()

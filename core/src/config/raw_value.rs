@@ -136,7 +136,8 @@ impl RawValue {
                 value == found && (text.is_none() || text == found_text)
             }
             (Self::List(items), Self::List(found)) => {
-                items.len() == found.len() && items.iter().zip(found).all(|(item, found)| item.has_same_value_and_text(found))
+                items.len() == found.len()
+                    && items.iter().zip(found).all(|(item, found)| item.has_same_value_and_text(found))
             }
             (Self::Map(map), Self::Map(found)) if !map.is_overridden_by_null => map.has_same_value_and_text(found),
             _ => self.value() == stored.value(),
@@ -239,7 +240,11 @@ impl RawMap {
     /// See [`RawValue::has_same_value_and_text`].
     pub(crate) fn has_same_value_and_text(&self, stored: &Self) -> bool {
         self.entries.keys().eq(stored.entries.keys())
-            && self.entries.values().zip(stored.entries.values()).all(|(value, found)| value.has_same_value_and_text(found))
+            && self
+                .entries
+                .values()
+                .zip(stored.entries.values())
+                .all(|(value, found)| value.has_same_value_and_text(found))
     }
 
     /// The value that exactly these keys lead to.

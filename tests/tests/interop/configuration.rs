@@ -8,7 +8,7 @@ use gocore_etcd_core::{Client, ClientConfig};
 use gocore_etcd_tests::Agent;
 use serde_json::{Value, json};
 
-use crate::runner::{self, Setup, Scenario, WAIT_TIMEOUT, is_go, request, send, until_idle};
+use crate::runner::{self, Scenario, Setup, WAIT_TIMEOUT, is_go, request, send, until_idle};
 
 const SCENARIOS: &[Scenario] = &[
     ("every kind of value", |setup| every_kind_of_value(setup).boxed_local()),
@@ -59,14 +59,14 @@ fn flat(document: &Value) -> Map {
 
 /// Each value comes back with its type. Both programs read the same, also for the values that the
 /// Go package has changed.
-async fn every_kind_of_value(pair: Pair) {
-    let (mut first, mut second) = (pair.start(pair.first).await, pair.start(pair.second).await);
+async fn every_kind_of_value(setup: Setup) {
+    let (mut first, mut second) = (setup.start(setup.first).await, setup.start(setup.second).await);
     // An old document of the other program. The next save must remove all of it.
     save(&mut second, r#"{"old": 1, "words": "old"}"#).await;
     save(&mut first, VALUES).await;
     let (mut own, mut loaded) = (load(&mut first).await, load(&mut second).await);
     let mut expected = flat(&VALUES.into());
-    if is_go(pair.first) {
+    if is_go(setup.first) {
         for path in CHANGED_BY_GO {
             let (expected, own, loaded) = (expected.remove(path), own.remove(path), loaded.remove(path));
             assert_eq!(loaded, own, "{path}: ours reads what the Go package reads");
@@ -89,12 +89,12 @@ async fn every_kind_of_value(pair: Pair) {
 
 /// More values than the 128 operations that etcd accepts in one transaction without nesting. The Go package deletes the
 /// old document, and then cannot save the new one.
-async fn many_values(pair: Pair) {
-    let (mut first, mut second) = (pair.start(pair.first).await, pair.start(pair.second).await);
+async fn many_values(setup: Setup) {
+    let (mut first, mut second) = (setup.start(setup.first).await, setup.start(setup.second).await);
     save(&mut first, r#"{"old": 1}"#).await;
     let values: Vec<_> = (0..200).map(|n| format!(r#""k{n}":{n}"#)).collect();
     let document = format!("{{{}}}", values.join(","));
-    if is_go(pair.first) {
+    if is_go(setup.first) {
         request(&mut first, json!({"do": "save_config", "name": "app", "document": document}), "failed").await;
         let nothing = request(&mut second, json!({"do": "load_config", "name": "app"}), "failed").await;
         assert_eq!(nothing.body["kind"], "NotFound", "a defect of the Go package has gone");
@@ -105,8 +105,8 @@ async fn many_values(pair: Pair) {
 }
 
 /// A watch reports only whole documents, in their order and up to the last one, and never that there is none.
-async fn watch_changes(pair: Pair) {
-    let (mut first, mut second) = (pair.start(pair.first).await, pair.start(pair.second).await);
+async fn watch_changes(setup: Setup) {
+    let (mut first, mut second) = (setup.start(setup.first).await, setup.start(setup.second).await);
     let document = |n: u32| format!(r#"{{"a": {n}, "b": {{"c": {n}, "d": [{n}]}}}}"#);
     save(&mut first, &document(0)).await;
     send(&mut second, json!({"do": "watch_config", "name": "app"}));
@@ -130,10 +130,10 @@ async fn expect_change(agent: &mut Agent, old: &str, new: &str) {
 
 /// A program follows the settings that another program saves on top of its file. It reports each change once, and never
 /// applies an invalid document.
-async fn file_with_overlay(pair: Pair) {
+async fn file_with_overlay(setup: Setup) {
     let dir = tempfile::tempdir().expect("a directory");
     fs::write(dir.path().join("app.yaml"), "greeting: file\nport: 80\nlabels:\n  zone: a\n").expect("written");
-    let (mut first, mut second) = (pair.start(pair.first).await, pair.start(pair.second).await);
+    let (mut first, mut second) = (setup.start(setup.first).await, setup.start(setup.second).await);
     save(&mut first, r#"{"port": 81, "labels": {}}"#).await;
     let configured =
         request(&mut second, json!({"do": "configure", "name": "app", "path": dir.path()}), "configured").await;

@@ -6,7 +6,7 @@ use futures_util::FutureExt;
 use gocore_etcd_tests::{Agent, clock, fixtures};
 use serde_json::{Value, json};
 
-use crate::runner::{self, EXPIRY_TIMEOUT, LONG_TTL, Setup, SHORT_TTL, Scenario, WAIT_TIMEOUT, is_go, request, send};
+use crate::runner::{self, EXPIRY_TIMEOUT, LONG_TTL, SHORT_TTL, Scenario, Setup, WAIT_TIMEOUT, is_go, request, send};
 
 const SCENARIOS: &[Scenario] = &[
     ("they lead in turn", |setup| in_turn(setup).boxed_local()),

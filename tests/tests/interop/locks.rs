@@ -11,7 +11,7 @@ use gocore_etcd_tests::{Agent, Proxy, clock, fixtures, not_checked};
 use serde_json::json;
 use tokio::time::timeout;
 
-use crate::runner::{self, EXPIRY_TIMEOUT, LONG_TTL, Setup, SHORT_TTL, Scenario, WAIT_TIMEOUT, is_go, request, send};
+use crate::runner::{self, EXPIRY_TIMEOUT, LONG_TTL, SHORT_TTL, Scenario, Setup, WAIT_TIMEOUT, is_go, request, send};
 
 const SCENARIOS: &[Scenario] = &[
     ("they come in turn", |setup| acquire_in_arrival_order(setup).boxed_local()),

@@ -72,7 +72,7 @@ impl Setup {
         if is_go(self.first) { self.second } else { self.first }
     }
 
-    /// The name of this pair in messages.
+    /// The name of this setup in messages.
     fn name(&self) -> String {
         let version = self.server.etcd().version;
         format!("etcd {version}, {} → {}", self.first.language.name(), self.second.language.name())

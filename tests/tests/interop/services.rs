@@ -7,7 +7,7 @@ use gocore_etcd_tests::{Agent, clock, fixtures};
 use serde_json::{Value, json};
 
 use crate::runner::{
-    self, EXPIRY_TIMEOUT, LONG_TTL, Setup, SHORT_TTL, Scenario, WAIT_TIMEOUT, is_go, request, send, until_idle,
+    self, EXPIRY_TIMEOUT, LONG_TTL, SHORT_TTL, Scenario, Setup, WAIT_TIMEOUT, is_go, request, send, until_idle,
 };
 
 const SCENARIOS: &[Scenario] = &[

@@ -163,10 +163,9 @@ impl EtcdSource {
             Some(version) => self.read_version(&kv, &self.read_log(&kv).await?, version).await?,
             None => self.state_before_last_change(&kv, &current).await?,
         };
-        let nested = current
-            .leaves
-            .iter()
-            .find(|(key, leaf)| may_belong_to_nested_config(key, leaf) && leaves.get(*key).is_none_or(|new| new.text != leaf.text));
+        let nested = current.leaves.iter().find(|(key, leaf)| {
+            may_belong_to_nested_config(key, leaf) && leaves.get(*key).is_none_or(|new| new.text != leaf.text)
+        });
         let nested = nested.map(|(key, _)| printable(key));
         let saved = self.replace_if_unchanged(&kv, &current, leaves, &format!("rollback to {name}")).await?;
         let saved = saved.ok_or_else(|| self.error(ErrorKind::Conflict, OP, "somebody else has saved meanwhile"))?;

@@ -2,7 +2,7 @@
 
 use super::resolve;
 use super::text::{self, BlockScalar};
-use super::write::{quoted, write_key, write_inline};
+use super::write::{quoted, write_inline, write_key};
 use crate::config::value::{Map, Value};
 
 /// How the blocks of a file are written.

@@ -4,7 +4,7 @@ use super::editor::{Editor, EntryEdit};
 use super::slots::Slot;
 use crate::config::value::Value;
 use crate::config::yaml::read::{Node, skip_whitespace};
-use crate::config::yaml::write::{write_key, write_inline};
+use crate::config::yaml::write::{write_inline, write_key};
 
 impl Editor<'_> {
     pub(super) fn edit_in_brackets(

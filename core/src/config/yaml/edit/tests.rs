@@ -178,9 +178,12 @@ fn handwritten_value(value: &Value, indent: usize, list_indent: usize, counter: 
             let item = |item: &Value| format!("{:indent$}  {}, # item\n", "", write_inline(item));
             format!(" [{comment}\n{}{:indent$} ]\n", items.iter().map(item).collect::<String>(), "")
         }
-        Value::Text(text) if style.is_multiple_of(2) => Layout::DEFAULT
-            .format_block_scalar(text, if style.is_multiple_of(4) { ">" } else { "|" })
-            .map_or_else(|| format!(" {}{comment}\n", write_inline(value)), |lines| lines.format_with_header(indent + 2)),
+        Value::Text(text) if style.is_multiple_of(2) => {
+            Layout::DEFAULT.format_block_scalar(text, if style.is_multiple_of(4) { ">" } else { "|" }).map_or_else(
+                || format!(" {}{comment}\n", write_inline(value)),
+                |lines| lines.format_with_header(indent + 2),
+            )
+        }
         leaf => format!(" {}{comment}\n", write_inline(leaf)),
     }
 }
