@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Self
 
 from ._errors import DeadlineExceededError
-from ._internal.shared import dispatch, lazy
+from ._internal.shared import dispatch, lazy_imports
 from ._internal.shared.block_exit import BlockExit
 from ._internal.shared.call import run_sync
 from ._time import DEFAULT, Timeout
@@ -92,7 +92,7 @@ class Client(
     @property
     def kv(self) -> Kv:
         """Access to keys and values. Keys are absolute; :meth:`key` builds one below the prefix."""
-        return lazy.kv.Kv(self)
+        return lazy_imports.kv.Kv(self)
 
     def close(self, *, timeout: Timeout = DEFAULT) -> None:
         """Release locks and leaderships, deregister instances, and end all background tasks. Idempotent.

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from ._internal.client import ClientBase
 from ._internal.lease import calls
-from ._internal.shared import lazy
+from ._internal.shared import lazy_imports
 from ._internal.shared.call import run_sync
 from ._internal.shared.lock_like_sync import Losable
 from ._time import DEFAULT, Seconds, Timeout
@@ -44,7 +44,7 @@ class WithLeases(ClientBase):
     @property
     def leases(self) -> Leases:
         """Access to leases by their id, which are not renewed automatically. :meth:`lease` grants one that is."""
-        return lazy.leases.Leases(self)
+        return lazy_imports.leases.Leases(self)
 
     def lease(self, ttl: Seconds, *, timeout: Timeout = DEFAULT) -> Lease:
         """Grant a lease, and keep it alive.

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from ._internal.client import ClientBase
 from ._internal.kv.publication import keep_alive_in_client
 from ._internal.registry import calls
-from ._internal.shared import lazy
+from ._internal.shared import lazy_imports
 from ._internal.shared.call import run_sync
 from ._internal.shared.handlers import THREAD_RUNNER, is_async
 from ._internal.shared.releasable_sync import Releasable
@@ -150,7 +150,7 @@ class WithRegistry(ClientBase):
         interrupts it, whatever was written is removed from etcd.
 
         """
-        health = lazy.health_check.HealthCheck(check, check_interval, check_timeout, check_failures)
+        health = lazy_imports.health_check.HealthCheck(check, check_interval, check_timeout, check_failures)
         if check is not None and is_async(check):
             raise TypeError("check must be a plain function: an async one needs gocore_etcd.aio")
         start = partial(health.start, self, THREAD_RUNNER)

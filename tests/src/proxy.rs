@@ -171,7 +171,7 @@ impl Proxy {
     }
 
     /// Sets [`Mode::Cut`].
-    pub fn cut(&self) {
+    pub fn reset_and_refuse_connections(&self) {
         self.set(Mode::Cut);
     }
 

@@ -31,7 +31,7 @@ enum Command {
     Test(ForwardedArgs),
     /// Run the library in simulated time, with faults: many random sequences of faults, or that of one seed
     Simulate(ForwardedArgs),
-    /// Repeat the random scenarios with new seeds
+    /// Repeat the integration tests, each time with another seed
     Soak(soak::Options),
     /// Install the C library, its headers and the files for pkg-config and CMake
     Install(install::Options),

@@ -86,7 +86,7 @@ impl State {
             },
             Event::Revoked => vec![Action::Kill],
             Event::Exited => self.withdraw(),
-            // The watchdog, the process that starts and kills the command, knows whether that or the exit came
+            // The watchdog, the process that starts and kills the command, knows whether the termination or the exit came
             // first.
             Event::Ended(CommandEnd { was_terminated: true, .. }) => {
                 vec![Action::Finish(Outcome::Terminated { is_stopping: self.is_stopping })]

@@ -157,7 +157,7 @@ async fn waiting_continues_after_an_outage_that_is_longer_than_the_ttl() {
     // its lease, and the owner's key.
     let is_waiting = async || (shell.server.metrics().await.watchers() >= 2).then_some(());
     eventually(WAIT_TIMEOUT, "it waits", is_waiting).await;
-    proxy.cut();
+    proxy.reset_and_refuse_connections();
     // First the place in the queue is lost, then etcd is still unavailable.
     for _ in 0..2 {
         let message = job.stderr_line().await;

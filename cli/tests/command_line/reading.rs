@@ -102,7 +102,7 @@ async fn a_watch_reports_when_it_is_behind_and_when_it_is_current_again() {
     let (shell, proxy) = Shell::open().await.behind_proxy();
     let mut watch = shell.start(&["leader", "boss", "--watch"]);
     assert_eq!(watch.line().await, "nobody leads");
-    proxy.cut();
+    proxy.reset_and_refuse_connections();
     assert!(watch.stderr_line().await.contains("the watch is behind"));
     proxy.end_fault();
     assert!(watch.stderr_line().await.contains("the watch is current again"));

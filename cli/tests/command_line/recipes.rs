@@ -29,7 +29,7 @@ async fn the_unit_for_systemd_registers_the_program_while_it_runs() {
     let arguments: Vec<_> = command.split(' ').map(|word| word.replace("%H", "machine")).collect();
     assert_eq!(arguments[0], program);
     let arguments: Vec<_> = arguments[1..].iter().map(String::as_str).collect();
-    proxy.cut();
+    proxy.reset_and_refuse_connections();
     let mut job = shell.start(&[&arguments[..], &["-c", "echo started; exec sleep 1000"]].concat());
     assert_eq!(job.line().await, "started", "while etcd is unavailable");
     proxy.end_fault();

@@ -13,7 +13,7 @@ const EXIT_UNAVAILABLE: i32 = 69;
 #[tokio::test]
 async fn commands_wait_for_an_etcd_that_starts_later() {
     let (shell, proxy) = Shell::open().await.with_env("ETCDCTL_DIAL_TIMEOUT", "300ms").behind_proxy();
-    proxy.cut();
+    proxy.reset_and_refuse_connections();
     let commands = [
         &["lock", "a"][..],
         &["lock", "b", "--timeout", "0"],
@@ -42,7 +42,7 @@ async fn commands_wait_for_an_etcd_that_starts_later() {
 #[tokio::test]
 async fn a_lazy_service_starts_at_once_and_is_registered_later() {
     let (shell, proxy) = Shell::open().await.behind_proxy();
-    proxy.cut();
+    proxy.reset_and_refuse_connections();
     let script = "echo ready; exec sleep 1000";
     let mut job = shell.start(&["register", "api", "one", "10.0.0.1:80", "--lazy", "--", "sh", "-c", script]);
     assert_eq!(job.line().await, "ready");
@@ -67,8 +67,8 @@ async fn a_timeout_that_passes_while_etcd_does_not_answer_exits_as_unavailable()
 async fn a_check_that_fails_prints_json_with_every_endpoint() {
     let (shell, first) = Shell::open().await.with_env("ETCDCTL_DIAL_TIMEOUT", "300ms").behind_proxy();
     let (shell, second) = shell.behind_proxy();
-    first.cut();
-    second.cut();
+    first.reset_and_refuse_connections();
+    second.reset_and_refuse_connections();
     let (first, second) = (first.endpoint(), second.endpoint());
     let finished = shell.run(&["--endpoints", &first, "check", "--json", &format!("--endpoints={second}")]).await;
     let report: Value = serde_json::from_str(&finished.out).unwrap();

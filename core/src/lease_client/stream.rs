@@ -89,7 +89,8 @@ impl KeepAliveTask {
     /// Runs until all handles are dropped, or until the client closes and stops its tasks.
     pub(super) async fn run(mut self) {
         loop {
-            // If the cluster is replaced, the client does not use the new one before this guard is dropped.
+            // If the cluster is replaced, the client does not use the new one before `epoch`, the guard of the
+            // present cluster, is dropped.
             let mut epoch = self.transport.cluster_epoch();
             tokio::select! {
                 biased;

@@ -6,8 +6,7 @@ from typing import TYPE_CHECKING
 
 from gocore_etcd import _native
 from gocore_etcd._errors import ClosedError, WrongContextError
-from gocore_etcd._internal.shared import dispatch, lifetime
-from gocore_etcd._internal.shared import lazy as _lazy
+from gocore_etcd._internal.shared import dispatch, lazy_imports, lifetime
 from gocore_etcd._internal.shared.arguments import check_str
 from gocore_etcd._internal.shared.block_exit import OutageWaitTime
 from gocore_etcd._internal.shared.call import Call, unchanged_result
@@ -49,7 +48,7 @@ class ClientBase:
         metric_labels: Mapping[str, str] | None = None,
     ) -> None:
         # Only the types are checked here. The Rust core checks the values, all at once.
-        config = _lazy.config
+        config = lazy_imports.config
         self._settings = config.Settings(
             endpoints=config.endpoint_list(endpoints),
             prefix=config.check_type("prefix", prefix, str, "str"),
@@ -86,7 +85,7 @@ class ClientBase:
         ``below("user", "1")`` contains the keys below ``user/1/``, but none of ``user/10``. Without parts it contains
         every key below the prefix. To add options to the range, use ``dataclasses.replace(below, limit=100)``.
         """
-        return _lazy.txn.Range.prefix(self.key(*parts) + "/")
+        return lazy_imports.txn.Range.prefix(self.key(*parts) + "/")
 
     def status(self) -> ClientStatus:
         """Return the state of the client: its connection, the last error, and what it holds, such as locks.
@@ -114,7 +113,7 @@ class ClientBase:
 
         """
         self._native_client("client.set_password").set_password(
-            _lazy.config.check_type("password", password, str, "str")
+            lazy_imports.config.check_type("password", password, str, "str")
         )
 
     def __repr__(self) -> str:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from gocore_etcd import _native
-from gocore_etcd._internal.shared import lazy
+from gocore_etcd._internal.shared import lazy_imports
 from gocore_etcd._internal.shared.arguments import check_str
 from gocore_etcd._internal.shared.call import Call, discard_result, unchanged_result
 from gocore_etcd._time import Timeout, request_timeout_ns
@@ -40,7 +40,7 @@ class ClusterBase:
 
     def _compact(self, revision: int, timeout: Timeout) -> Call[None]:
         op, native = "cluster.compact", self._native
-        nanos, number = request_timeout_ns(op, timeout), lazy.txn.check_revision(op, "revision", revision)
+        nanos, number = request_timeout_ns(op, timeout), lazy_imports.txn.check_revision(op, "revision", revision)
         return Call(op, lambda: _native.cluster_compact(native, nanos, number), discard_result)
 
 
@@ -55,8 +55,10 @@ def raw_call(client: ClientBase, method: str, request: bytes | bytearray | memor
 
 
 def _read_members(answer: list[Any]) -> list[Member]:
-    return [lazy.cluster.Member(*fields) for fields in answer]
+    return [lazy_imports.cluster.Member(*fields) for fields in answer]
 
 
 def _read_status(answer: list[Any]) -> list[MemberStatus]:
-    return [lazy.cluster.MemberStatus(lazy.cluster.Member(*member), *fields) for member, *fields in answer]
+    return [
+        lazy_imports.cluster.MemberStatus(lazy_imports.cluster.Member(*member), *fields) for member, *fields in answer
+    ]

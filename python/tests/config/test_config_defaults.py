@@ -6,6 +6,7 @@ Values that contain "hush" stand for secrets.
 import copy
 import dataclasses
 import pickle
+from collections import deque
 
 import pytest
 
@@ -96,6 +97,16 @@ def test_what_pydantic_settings_has_read_into_a_section_is_not_saved(make_manage
     database = Shop().database
     assert "hush" in repr(make_manager({"db": database} if is_wrapped else database).read())
     assert FileSource(config_dir.path, "app").load().flat() == {"db.host" if is_wrapped else "host": "localhost"}
+
+
+@pytest.mark.parametrize("kind", [pydantic.RootModel[dict[str, Shop]], pydantic.RootModel[list[Shop]], deque[Shop]])
+@pytest.mark.parametrize("in_dict", [False, True])
+def test_settings_in_a_root_model_or_a_deque_are_not_saved(make_manager, config_dir, monkeypatch, kind, in_dict):
+    monkeypatch.setenv("SHOP_TOKEN", "hush")
+    outer = pydantic.create_model("Shops", shops=(kind, ...), port=(int, 1))
+    defaults = outer(shops={"a": Shop()} if "dict" in str(kind) else [Shop()])
+    assert "hush" in repr(make_manager(dict(defaults) if in_dict else defaults).read())
+    assert FileSource(config_dir.path, "app").load().flat() == {"port": 1}
 
 
 class WithFieldSerializer(BaseSettings, env_prefix="APP_"):

@@ -112,7 +112,7 @@ async fn the_examples_of_watches_show_each_flag_and_report_when_etcd_is_unavaila
         client.kv_client().put("/go-core/flags/dark", "on", None).await.expect("put");
         let mut program = Agent::spawn(compile(&root().join(&example).to_string_lossy()), [proxy.endpoint()]);
         expect_lines(&mut program, &["1 flags:", "/go-core/flags/dark = on", "up to date"]).await;
-        proxy.cut();
+        proxy.reset_and_refuse_connections();
         expect_lines(&mut program, &["etcd is unavailable: changes will come later"]).await;
         client.kv_client().delete("/go-core/flags/dark", None).await.expect("delete");
         proxy.end_fault();

@@ -314,7 +314,7 @@ async fn closing_waits_for_callbacks_also_when_etcd_is_unavailable() {
     let mut agent = Agent::spawn(compile("close_agent.c"), [proxy.endpoint()]);
     let event_timeout = Duration::from_secs(30);
     agent.expect("leading", event_timeout).await;
-    proxy.cut();
+    proxy.reset_and_refuse_connections();
     agent.send(&json!({"do": "close"})).expect("the program listens");
     let closed = agent.expect("closed", event_timeout).await;
     assert_eq!(closed.body["returned"], 2, "the work has returned, and user_free has run: {closed:?}");

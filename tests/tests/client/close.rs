@@ -130,7 +130,7 @@ async fn close_returns_at_once_while_etcd_is_unavailable_if_there_is_nothing_to_
     let server = Server::plain().await;
     let proxy = Proxy::start(server.address());
     let ours = client([proxy.endpoint()]).await;
-    proxy.cut();
+    proxy.reset_and_refuse_connections();
     // The read notices that the connection is gone. No later request can be sent, so none can leave a lease.
     ours.kv().with_timeout(Duration::from_millis(300)).get("/k").await.expect_err("etcd is unavailable");
     let instance = Descriptor::new("search", "1", "10.0.0.7:9200");

@@ -82,7 +82,7 @@ async fn a_member_that_comes_back_as_its_own_cluster_gets_no_write_also_while_th
     until_cluster_refused(&client, &cluster_id(&stray).await).await;
     write_often(&client).await;
 
-    other.cut();
+    other.reset_and_refuse_connections();
     let kv = client.kv().with_timeout(Duration::from_secs(3));
     assert_eq!(kv.get("/k").await.expect_err("ours is unavailable").kind(), ErrorKind::Unavailable);
     kv.put("/k", "").await.expect_err("ours is unavailable");

@@ -91,7 +91,7 @@ async fn each_address_has_its_own_health_and_the_name_is_looked_up_again_after_f
     // The only address changes, while a read waits.
     resolve_to(&[11]);
     members[0].end_fault();
-    members[1..].iter().for_each(Proxy::cut);
+    members[1..].iter().for_each(Proxy::reset_and_refuse_connections);
     until_states(&client, &[("127.0.0.11", "healthy")]).await;
 }
 

@@ -71,7 +71,7 @@ async fn each_change_of_state_is_logged_once_and_no_event_or_value_is_logged() {
 
     // The connections break, and the changes that the watch misses are compacted.
     let resumed = log.lines(&["watches resumed"]).len();
-    proxy.cut();
+    proxy.reset_and_refuse_connections();
     let get = tokio::spawn({
         let ours = ours.clone();
         async move { ours.kv().get("/w/begin").await }

@@ -26,7 +26,7 @@ impl Fault {
         match self {
             Fault::Kill => {
                 // Refuse connections, as a machine does when the process has died. The proxy would still accept them.
-                cluster.proxy(victim).cut();
+                cluster.proxy(victim).reset_and_refuse_connections();
                 cluster.kill(victim);
             }
             Fault::Freeze => cluster.freeze(victim),

@@ -67,7 +67,7 @@ async fn raw_fails_over_to_working_members_and_never_fails_for_a_dead_one() {
             (puts().await > before).then_some(())
         };
         eventually(WAIT_TIMEOUT, "the member is used", used).await;
-        cluster.proxy(0).cut();
+        cluster.proxy(0).reset_and_refuse_connections();
         let closed = async || (cluster.proxy(0).traffic().open == 0).then_some(());
         eventually(WAIT_TIMEOUT, "its connections are closed", closed).await;
         for _ in 0..2 * cluster.size() {

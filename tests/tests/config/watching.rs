@@ -142,7 +142,7 @@ async fn a_restart_and_a_compaction_lose_nothing_and_report_nothing_new() {
     let mut watch = source.watch().expect("watch");
     next(&mut watch).await;
     for round in 1..=2 {
-        proxy.cut();
+        proxy.reset_and_refuse_connections();
         let changes = round == 1;
         if changes {
             writer.save(&document_with_leaves(3, round - 10)).await.expect("save");

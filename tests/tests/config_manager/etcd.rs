@@ -195,7 +195,7 @@ async fn a_lost_connection_is_an_error_until_it_is_back() {
     let is_current = async || (manager.age() == Some(Duration::ZERO)).then_some(());
     gocore_etcd_tests::eventually(WAIT_TIMEOUT, "the watch is connected", is_current).await;
     assert!(manager.last_error().is_none());
-    proxy.cut();
+    proxy.reset_and_refuse_connections();
     let error = gocore_etcd_tests::eventually(WAIT_TIMEOUT, "an error", async || manager.last_error()).await;
     assert!(error.kind() == ErrorKind::Unavailable && error.to_string().contains("no connection"), "{error}");
     // The delay before the error counts from the request to reread the keys, `age` from the last read.

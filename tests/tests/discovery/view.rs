@@ -61,7 +61,7 @@ async fn while_etcd_is_unavailable_the_last_instances_stay_and_age() {
     put(&other, &one).await;
     let view = view_of(&ours, 1).await;
     until_current(&view).await;
-    proxy.cut();
+    proxy.reset_and_refuse_connections();
     put(&other, &two).await;
     let aged = async || (view.age() > Duration::from_millis(200)).then_some(());
     eventually(WAIT_TIMEOUT, "its age increases", aged).await;

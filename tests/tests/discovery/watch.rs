@@ -59,7 +59,7 @@ async fn a_watch_and_a_view_stay_correct_amid_500_changes_a_second_over_lost_con
             "restart" => server.restart().await,
             _ => {
                 // The changes from here on are compacted before the watch can read them.
-                proxy.cut();
+                proxy.reset_and_refuse_connections();
                 let etcd = server.client().await;
                 let compact = async || {
                     let revision = other.kv().put("/noise", "").await.ok()?;

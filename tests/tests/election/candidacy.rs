@@ -130,7 +130,7 @@ async fn a_candidacy_that_is_cut_off_reports_lost_within_its_ttl_and_leads_as_so
     let mut resigns = ours.candidacy("resigned", "me", TTL).expect("candidacy");
     until_leading(&mut resigns).await;
 
-    proxy.cut();
+    proxy.reset_and_refuse_connections();
     let resigned = timeout(Duration::from_secs(3), resigns.resign()).await.expect("within the request timeout");
     let error = resigned.expect_err("etcd is unavailable");
     assert!(matches!(error.kind(), ErrorKind::Unavailable | ErrorKind::DeadlineExceeded), "{error}");

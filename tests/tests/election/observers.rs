@@ -46,7 +46,7 @@ async fn an_observer_reports_whether_it_is_current() {
     let becomes = async |current| {
         eventually(WAIT_TIMEOUT, "noticed", async || (observation.is_current() == current).then_some(())).await;
     };
-    proxy.cut();
+    proxy.reset_and_refuse_connections();
     becomes(false).await;
     proxy.end_fault();
     becomes(true).await;
@@ -78,7 +78,7 @@ async fn an_observer_that_was_cut_off_sees_all_it_has_missed() {
     let (ours, observer) = (client_of(&server).await, client([proxy.endpoint()]).await);
     let mut observation = observer.observe("k").expect("observe");
     let mut observed = vec![next_token_and_identity(&mut observation).await];
-    proxy.cut();
+    proxy.reset_and_refuse_connections();
     for turn in 0..3 {
         let leadership = ours.campaign("k", &format!("turn {turn}"), TTL).await.expect("campaign");
         leadership.proclaim(&format!("turn {turn} again")).await.expect("proclaim");

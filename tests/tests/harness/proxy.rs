@@ -101,7 +101,7 @@ async fn a_cut_resets_all_and_refuses() {
     let mut old = connect(&proxy).await;
     send(&mut old, 1).await;
     receive(&mut old, 1).await;
-    proxy.cut();
+    proxy.reset_and_refuse_connections();
     let reset = timeout(WAIT_TIMEOUT, old.read_u8()).await.expect("at once").unwrap_err();
     assert_eq!(reset.kind(), ErrorKind::ConnectionReset);
     assert_eq!(TcpStream::connect(proxy.address()).await.unwrap_err().kind(), ErrorKind::ConnectionRefused);

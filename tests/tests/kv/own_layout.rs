@@ -23,7 +23,7 @@ async fn a_published_key_comes_back_after_an_outage_with_its_newest_value() {
     let (ours, key) = (client([proxy.endpoint()]).await, b"/workers/\xff\0".to_vec());
     let worker = ours.kv().publish(key.clone(), "idle", LONG_TTL).await.expect("publish");
     assert_eq!((worker.key(), worker.state()), (key.as_slice(), RegistrationState::Registered));
-    proxy.cut();
+    proxy.reset_and_refuse_connections();
     other.leases().revoke(worker.lease_id()).await.expect("as if it had expired");
     let (updated, ()) = tokio::join!(worker.update("busy"), async { proxy.end_fault() });
     drop(updated);
@@ -66,7 +66,7 @@ async fn a_view_keeps_its_keys_during_an_outage_and_catches_up_after_a_compactio
     assert_eq!(changes.next().await.expect("a change"), revision);
     assert_eq!((view.get("/w/1").expect("shown").value, view.get("/x"), view.len()), (b"new".to_vec(), None, 2));
 
-    proxy.cut();
+    proxy.reset_and_refuse_connections();
     // The age is how long changes may have been missing from the view.
     eventually(WAIT_TIMEOUT, "the age grows", async || (!view.age().is_zero()).then_some(())).await;
     other.kv().delete("/w/1").await.expect("delete");

@@ -186,7 +186,7 @@ async fn there_are_never_two_leaders_and_an_observer_sees_each_despite_faults() 
                 candidates[leader].proxies.iter().for_each(Proxy::end_fault);
             }
             Fault::DisconnectObserver => {
-                network.iter().for_each(Proxy::cut);
+                network.iter().for_each(Proxy::reset_and_refuse_connections);
                 sleep(duration).await;
                 network.iter().for_each(Proxy::end_fault);
             }

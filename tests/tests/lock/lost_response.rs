@@ -57,7 +57,7 @@ async fn an_attempt_that_joins_a_failing_session_keeps_its_own_timeout() {
     let proxy = Proxy::start(server.address());
     let request_timeout = Duration::from_secs(3);
     let ours = client_with_short_timeout(&proxy, request_timeout).await;
-    proxy.cut();
+    proxy.reset_and_refuse_connections();
     let first = Kind::Lock.spawn_acquire(&ours, "k", TTL);
     // A fixed sleep, so that the second attempt joins a session that soon fails to begin.
     sleep(request_timeout / 2).await;

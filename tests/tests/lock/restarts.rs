@@ -57,7 +57,7 @@ async fn a_waiter_learns_of_a_release_that_was_compacted_away_although_the_same_
     // Six keys are watched: two session records (keys that describe the process behind a lease), the two owners' keys,
     // and the predecessors of the two waiters.
     wait_for_watch_count(&server, 6).await;
-    proxy.cut();
+    proxy.reset_and_refuse_connections();
     let mut waiting = Vec::new();
     for (kind, held, waiter) in contending {
         let name = kind.contenders(&etcd, "k").await.remove(0);

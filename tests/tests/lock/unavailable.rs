@@ -100,7 +100,7 @@ async fn many_new_locks_fail_together_and_not_one_group_after_the_other() {
     let proxy = Proxy::start(server.address());
     let ours = client_with_short_timeout(&proxy, REQUEST_TIMEOUT).await;
     let _session = ours.lock("first", TTL).await.expect("lock");
-    proxy.cut();
+    proxy.reset_and_refuse_connections();
     // If the calls failed in groups of 32, one group after the other, this would take twenty request timeouts.
     let keys: Vec<_> = (0..640).map(|number| format!("order/{number}")).collect();
     let locks =

@@ -86,7 +86,7 @@ async fn while_etcd_is_unavailable_a_pause_is_remembered() {
     let proxy = Proxy::start(server.address());
     let (ours, etcd) = (client([proxy.endpoint()]).await, server.client().await);
     let registration = ours.register(billing_descriptor("a:1"), LONG_TTL).await.expect("register");
-    proxy.cut();
+    proxy.reset_and_refuse_connections();
     let soon = Duration::from_millis(300);
     timeout(soon, registration.pause()).await.expect_err("etcd is unavailable");
     assert!(stored_value_and_lease(&etcd).await.is_some());

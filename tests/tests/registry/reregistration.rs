@@ -25,7 +25,7 @@ async fn an_instance_whose_key_is_deleted_or_whose_lease_is_revoked_is_back_unde
             "deleted" => drop(etcd.kv_client().delete(KEY, None).await.expect("delete")),
             _ => {
                 // Cuts the connection, so that the watch of the key misses the deletion.
-                proxy.cut();
+                proxy.reset_and_refuse_connections();
                 etcd.kv_client().delete(KEY, None).await.expect("delete");
                 let put = etcd.kv_client().put("/other", "", None).await.expect("put");
                 etcd.kv_client().compact(put.header().expect("a header").revision(), None).await.expect("compact");

@@ -35,7 +35,7 @@ async fn a_watch_from_a_revision_reports_all_changes_with_previous_values_across
     let mut watch = watching.kv().watch_with(Range::prefix("/w/"), options).expect("watch");
     assert_eq!(next_changes(&mut watch).await, one_change("/w/a", Some("1"), Some("0")));
     assert_eq!(next_changes(&mut watch).await, one_change("/w/a", None, Some("1")));
-    proxy.cut();
+    proxy.reset_and_refuse_connections();
     kv.put("/w/b", "2").await.expect("put");
     proxy.end_fault();
     assert_eq!(next_changes(&mut watch).await, one_change("/w/b", Some("2"), None));

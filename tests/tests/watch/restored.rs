@@ -34,7 +34,7 @@ async fn a_restore_causes_a_snapshot_also_when_the_store_has_overtaken_the_watch
     server.restart().await;
     server.restart().await;
     let (mut watch, mut replica, seen) = watch_after_five_changes(&watching, &writing).await;
-    proxy.cut();
+    proxy.reset_and_refuse_connections();
     server.restore(backup);
     server.restart().await;
     while put(&writing, "/w/new").await <= seen {}
@@ -51,7 +51,7 @@ async fn a_watch_restarts_in_another_cluster_also_if_its_revisions_are_higher() 
     let proxy = Proxy::start(server.address());
     let (watching, writing) = (client([proxy.endpoint()]).await, client_of(&server).await);
     let (mut watch, mut replica, seen) = watch_after_five_changes(&watching, &writing).await;
-    proxy.cut();
+    proxy.reset_and_refuse_connections();
     server.reset_as_new_cluster();
     server.restart().await;
     put(&writing, "/w/unseen").await;

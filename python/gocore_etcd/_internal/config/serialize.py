@@ -7,12 +7,16 @@ import enum
 import os
 import sys
 import typing
+from collections import deque
 from collections.abc import Iterator, Mapping
 from collections.abc import Set as AbstractSet
 from datetime import timedelta
-from typing import Any, ClassVar, Protocol, TypeAlias
+from typing import Any, ClassVar, Final, Protocol, TypeAlias
 
 from gocore_etcd._internal.config.notation import format_value
+
+_COLLECTIONS: Final = (list, tuple, set, frozenset, deque)
+"""The types that become a list in a document."""
 
 
 class Dataclass(Protocol):
@@ -45,8 +49,8 @@ def to_document_value(value: object, path: str) -> object:
         return dump_model(value)
     if isinstance(value, os.PathLike):
         return os.fspath(value)
-    if isinstance(value, AbstractSet):
-        return sorted(value, key=repr)
+    if isinstance(value, AbstractSet | deque):
+        return list(value) if isinstance(value, deque) else sorted(value, key=repr)
     if (string := format_value(value)) is not None:
         return string
     raise TypeError(f"{path}: a configuration cannot hold {type(value).__name__}: use a plain value, such as a string")
@@ -73,7 +77,7 @@ def field_key(name: str, info: Any) -> str:
 
 def _environment_fields(value: Any, *, is_in_settings: bool = False) -> Any:
     """Return what may come from the environment of this process, in the form of ``exclude`` of ``model_dump``."""
-    if isinstance(value, list | tuple | set | frozenset):
+    if isinstance(value, _COLLECTIONS):
         # A list is saved or left out as a whole.
         return any(_environment_fields(item, is_in_settings=is_in_settings) for item in value)
     fields, kind = entries_of(value), type(value)
@@ -88,6 +92,9 @@ def _environment_fields(value: Any, *, is_in_settings: bool = False) -> Any:
         # The model does not remember which settings source set a field, and validators may derive others from it.
         excluded |= {name: True for name, entry in fields.items() if not _has_class_default(value, name, entry)}
     if hasattr(kind, "model_fields") and (excluded or any(map(_is_secret, fields.values()))):
+        if getattr(kind, "__pydantic_root_model__", False):
+            # It is written without its field, so it is left out as a whole.
+            return True
         # A serializer that is a method can write the values that are left out, for example as a connection string.
         decorators = kind.__pydantic_decorators__
         names = {name for each in decorators.field_serializers.values() for name in each.info.fields}
@@ -124,16 +131,16 @@ def _without_secrets(values: Any) -> Any:
 
 
 def _is_secret(value: Any) -> bool:
-    if isinstance(value, list | tuple | set):
+    if isinstance(value, _COLLECTIONS):
         # A list is saved or left out as a whole.
         return any(hasattr(part, "get_secret_value") for part in walk_values(value)) or _environment_fields(value)
-    return hasattr(value, "get_secret_value")
+    return hasattr(value, "get_secret_value") or _environment_fields(value) is True
 
 
 def walk_values(value: Any) -> Iterator[Any]:
     """Yield a value and everything inside it."""
     yield value
-    for entry in value if isinstance(value, list | tuple | set | frozenset) else entries_of(value).values():
+    for entry in value if isinstance(value, _COLLECTIONS) else entries_of(value).values():
         yield from walk_values(entry)
 
 
@@ -153,7 +160,7 @@ def dump_model(model: Any, *, secrets: bool = True, **options: Any) -> Any:
     from pydantic_core import to_jsonable_python  # noqa: PLC0415 - installed wherever there are pydantic models
 
     values = model.model_dump(round_trip=True, by_alias=True, **options)
-    return to_jsonable_python(_prepare_for_json(values if secrets else _without_secrets(values)))
+    return to_jsonable_python(_prepare_for_json(values if secrets else without_secrets_and_env(values)))
 
 
 def _prepare_for_json(value: Any) -> Any:
@@ -167,6 +174,6 @@ def _prepare_for_json(value: Any) -> Any:
         return {key: _prepare_for_json(item) for key, item in value.items()}
     if isinstance(value, set | frozenset):
         return sorted(map(_prepare_for_json, value), key=repr)
-    if isinstance(value, list | tuple):
+    if isinstance(value, _COLLECTIONS):
         return list(map(_prepare_for_json, value))
     return _prepare_for_json(value.get_secret_value()) if hasattr(value, "get_secret_value") else value

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, TypeAlias
 
 from gocore_etcd import _native
 from gocore_etcd._errors import invalid
-from gocore_etcd._internal.shared import lazy
+from gocore_etcd._internal.shared import lazy_imports
 from gocore_etcd._internal.shared.arguments import check_str, check_str_map
 from gocore_etcd._internal.shared.call import Call, discard_result, unchanged_result
 from gocore_etcd._internal.shared.events import Events
@@ -29,7 +29,9 @@ def discover(client: ClientBase, name: str, timeout: Timeout) -> Call[Instances]
     """List the instances of a service."""
     op = "discovery.discover"
     native, service, nanos = client._native_client(op), check_str(op, "name", name), request_timeout_ns(op, timeout)  # noqa: SLF001
-    return Call(op, lambda: _native.discovery_discover(native, nanos, service), lazy.discovery.convert_instances)
+    return Call(
+        op, lambda: _native.discovery_discover(native, nanos, service), lazy_imports.discovery.convert_instances
+    )
 
 
 def services(client: ClientBase, timeout: Timeout) -> Call[list[str]]:
@@ -43,7 +45,7 @@ def watch(client: ClientBase, name: str) -> Events[ServiceEvent]:
     """Start watching a service."""
     op = "discovery.watch"
     native, service = client._native_client(op), check_str(op, "name", name)  # noqa: SLF001
-    return Events(client, op, lambda: _native.discovery_watch(native, service), lazy.discovery.convert_event)
+    return Events(client, op, lambda: _native.discovery_watch(native, service), lazy_imports.discovery.convert_event)
 
 
 def _checked_predicate(where: Callable[[Descriptor], object]) -> Callable[[Descriptor], object]:
@@ -129,7 +131,7 @@ class ServiceViewBase:
             UnavailableError: there is no instance. The block does not run.
 
         """
-        return lazy.service_call.ServiceCall(
+        return lazy_imports.service_call.ServiceCall(
             self, lambda: self._begin_call(where, prefer, key, weighted=weighted), failure_if
         )
 
@@ -167,7 +169,7 @@ class ServiceViewBase:
         self._report(instance, succeeded=True)
 
     def _report(self, instance: Descriptor, *, succeeded: bool) -> None:
-        if not isinstance(instance, lazy.registry.Descriptor):
+        if not isinstance(instance, lazy_imports.registry.Descriptor):
             raise TypeError(f"instance must be a Descriptor, not {type(instance).__name__}")
         self._native.report(instance.name, instance.id, instance.address, succeeded)
 

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, TypeVar
 
 from gocore_etcd._errors import EtcdError, LostError
 from gocore_etcd._internal.election.run import Backoff, should_retry, was_lost
-from gocore_etcd._internal.shared import lazy
+from gocore_etcd._internal.shared import lazy_imports
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -37,7 +37,7 @@ def lead_until_done(campaign: Callable[[], Leadership], work: Callable[[Leadersh
             _resign(leadership, error)
             raise
         else:
-            if isinstance(value, lazy.election.Again):
+            if isinstance(value, lazy_imports.election.Again):
                 # Retry until the leadership is released. Otherwise its key would block the next campaign for as long as
                 # the session lives.
                 _retry(partial(_release, leadership))

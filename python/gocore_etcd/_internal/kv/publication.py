@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, ClassVar, TypeVar
 
 from gocore_etcd._errors import ClosedError, ConflictError, WrongContextError
-from gocore_etcd._internal.shared import lazy
+from gocore_etcd._internal.shared import lazy_imports
 from gocore_etcd._internal.shared.arguments import Value, value_bytes
 from gocore_etcd._internal.shared.call import Call, discard_result
 from gocore_etcd._internal.shared.events import Events
@@ -39,7 +39,7 @@ class PublishedBase(ReleasableBase):
     @property
     def state(self) -> RegistrationState:
         """The current state. Compares clocks, sends nothing and never waits."""
-        return lazy.registry.RegistrationState(self._native.state)
+        return lazy_imports.registry.RegistrationState(self._native.state)
 
     def on_state(self, handler: Callable[[RegistrationState], object]) -> Subscription:
         """Call ``handler(state)`` with the current state and then with each new one. DEREGISTERED is the last.
@@ -47,7 +47,9 @@ class PublishedBase(ReleasableBase):
         The blocking API calls it on a daemon thread, where it may block. asyncio calls it in the running loop, where it
         may be ``async def``. Exceptions are logged. A slow handler may miss states, but never the newest.
         """
-        states = Events(self._client, f"{self._op}.on_state", self._native.changes, lazy.registry.RegistrationState)
+        states = Events(
+            self._client, f"{self._op}.on_state", self._native.changes, lazy_imports.registry.RegistrationState
+        )
         return Subscription(states, handler, self._handler_runner()).begin()
 
     def _describe(self) -> str:
@@ -59,9 +61,9 @@ class PublishedBase(ReleasableBase):
     def _check_held_on_enter(self) -> None:
         op, state, key = f"{self._op}.enter", self.state, self._native.key
         key = key if isinstance(key, str) else key.decode(errors="replace")
-        if state is lazy.registry.RegistrationState.CONFLICT:
+        if state is lazy_imports.registry.RegistrationState.CONFLICT:
             raise ConflictError(f"{op}: conflict: {self._end_messages[0]} key={key}", op=op, key=key)
-        if state is lazy.registry.RegistrationState.DEREGISTERED:
+        if state is lazy_imports.registry.RegistrationState.DEREGISTERED:
             raise ClosedError(f"{op}: closed: {self._end_messages[1]} key={key}", op=op, key=key)
 
     def _set_paused(self, timeout: Timeout, *, is_paused: bool) -> Call[None]:

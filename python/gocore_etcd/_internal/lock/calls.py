@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 from gocore_etcd import _native
 from gocore_etcd._errors import invalid
-from gocore_etcd._internal.shared import lazy
+from gocore_etcd._internal.shared import lazy_imports
 from gocore_etcd._internal.shared.arguments import check_str
 from gocore_etcd._internal.shared.call import Call
 from gocore_etcd._internal.shared.lock_like import LockLikeBase, raise_if_taken
@@ -111,4 +111,6 @@ def contenders(client: ClientBase, name: str, timeout: Timeout) -> Call[list[Con
 def _contender(fields: tuple[Any, ...]) -> Contender:
     kind, holds, shared, holders, identity, token, lease, host, program, pid, since = fields
     since = None if since is None else from_unix_millis(since)
-    return lazy.contender.Contender(kind, holds, shared, holders, identity, token, lease, host, program, pid, since)
+    return lazy_imports.contender.Contender(
+        kind, holds, shared, holders, identity, token, lease, host, program, pid, since
+    )

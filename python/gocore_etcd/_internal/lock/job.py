@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 from gocore_etcd import _native
 from gocore_etcd._errors import invalid
-from gocore_etcd._internal.shared import lazy
+from gocore_etcd._internal.shared import lazy_imports
 from gocore_etcd._internal.shared.arguments import check_str
 from gocore_etcd._internal.shared.call import Call, discard_result
 from gocore_etcd._internal.shared.lock_like import LockLikeBase
@@ -92,4 +92,4 @@ def jobs(client: ClientBase, timeout: Timeout) -> Call[list[Job]]:
 def _to_job(fields: tuple[Any, ...]) -> Job:
     name, due, state, reason, attempt, host, pid, started, duration, token = fields
     due, started = from_unix_millis(due), from_unix_millis(started)
-    return lazy.job.Job(name, due, state, reason, attempt, host, pid, started, duration, token)
+    return lazy_imports.job.Job(name, due, state, reason, attempt, host, pid, started, duration, token)

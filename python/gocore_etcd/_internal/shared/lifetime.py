@@ -12,7 +12,7 @@ from functools import partial
 from time import monotonic
 from typing import TYPE_CHECKING, Protocol
 
-from gocore_etcd._internal.shared import children, dispatch, lazy, threads
+from gocore_etcd._internal.shared import children, dispatch, lazy_imports, threads
 from gocore_etcd._internal.shared import log as _log
 
 if TYPE_CHECKING:
@@ -62,7 +62,7 @@ def start_threads(op: str) -> None:
     state, dispatcher = _state, dispatch.state_unless_exiting(op)
     with state.lock:
         if state.thread is None:
-            lazy.import_all()
+            lazy_imports.import_all()
             # Set only after the thread has started. If that fails, the next call must try again.
             state.thread = threads.start(partial(dispatch.run, dispatcher), "gocore-etcd-dispatch")
             children.before_exit(shut_down)
