@@ -16,7 +16,11 @@ async fn bad_arguments_are_refused_before_anything_is_sent() {
     let (server, client) = server_and_client().await;
     let kv = client.kv();
     kv.put("/k", "v").await.expect("put");
-    let before = server.metrics().await;
+    // The client asks for the server's status in the background, at a time of its own.
+    let requests = async || -> Vec<_> {
+        server.metrics().await.requests().into_iter().filter(|(method, _)| method != "Status").collect()
+    };
+    let before = requests().await;
 
     assert_refused("key", kv.get("").await);
     assert_refused("key", kv.put("", "v").await);
@@ -60,7 +64,6 @@ async fn bad_arguments_are_refused_before_anything_is_sent() {
     }
     assert_refused("key", kv.commit(Txn::new().when(Compare::version("", Cmp::Equal, 1)).then(Op::get("/k"))).await);
 
-    let after = server.metrics().await;
-    assert_eq!(after.requests(), before.requests(), "nothing was sent");
+    assert_eq!(requests().await, before, "nothing was sent");
     assert_eq!(kv.get("/k").await.expect("get").expect("there").version, 1);
 }
