@@ -91,7 +91,9 @@ def _environment_fields(value: Any, *, is_in_settings: bool = False) -> Any:
     if may_read_env and value.model_fields_set:
         # The model does not remember which settings source set a field, and validators may derive others from it.
         excluded |= {name: True for name, entry in fields.items() if not _has_class_default(value, name, entry)}
-    if hasattr(kind, "model_fields") and (excluded or any(map(_is_secret, fields.values()))):
+    if hasattr(kind, "model_fields") and (
+        excluded or any(hasattr(part, "get_secret_value") for part in walk_values(value))
+    ):
         if getattr(kind, "__pydantic_root_model__", False):
             # It is written without its field, so it is left out as a whole.
             return True
@@ -127,14 +129,18 @@ def _has_class_default(model: Any, name: str, value: object) -> bool:
 
 
 def _without_secrets(values: Any) -> Any:
-    return {key: without_secrets_and_env(value) for key, value in values.items() if not _is_secret(value)}
+    return {key: without_secrets_and_env(value) for key, value in values.items() if not _is_left_out(value)}
+
+
+def _is_left_out(value: Any) -> bool:
+    """Return whether no part of a value may be saved."""
+    return _is_secret(value) or _environment_fields(value) is True
 
 
 def _is_secret(value: Any) -> bool:
-    if isinstance(value, _COLLECTIONS):
-        # A list is saved or left out as a whole.
-        return any(hasattr(part, "get_secret_value") for part in walk_values(value)) or _environment_fields(value)
-    return hasattr(value, "get_secret_value") or _environment_fields(value) is True
+    # A list is saved or left out as a whole.
+    parts = walk_values(value) if isinstance(value, _COLLECTIONS) else [value]
+    return any(hasattr(part, "get_secret_value") for part in parts)
 
 
 def walk_values(value: Any) -> Iterator[Any]:
