@@ -84,7 +84,9 @@ async fn a_member_that_comes_back_as_its_own_cluster_gets_no_write_also_while_th
 
     other.reset_and_refuse_connections();
     let kv = client.kv().with_timeout(Duration::from_secs(3));
-    assert_eq!(kv.get("/k").await.expect_err("ours is unavailable").kind(), ErrorKind::Unavailable);
+    // The kind depends on whether the deadline passes between two attempts or during one.
+    let error = kv.get("/k").await.expect_err("ours is unavailable");
+    assert!(matches!(error.kind(), ErrorKind::Unavailable | ErrorKind::DeadlineExceeded), "{error}");
     kv.put("/k", "").await.expect_err("ours is unavailable");
     other.end_fault();
     write_often(&client).await;
