@@ -23,6 +23,28 @@ pub fn compiler(program: &str, standard: &str) -> Command {
     compiler
 }
 
+/// The compiler command with which the tests build `source`. It is C if its name ends in `.c`, otherwise C++.
+fn compiler_for(source: &Path) -> Command {
+    // The GNU standards also provide POSIX functions such as usleep.
+    let is_c = source.extension().is_some_and(|extension| extension == "c");
+    let mut compiler = if is_c { compiler("gcc", "gnu11") } else { compiler("g++", "gnu++17") };
+    // With optimisation, gcc finds more to warn of in the headers, but needs almost twice as long.
+    let optimisation = if skip::runs_slow_tests() { ["-g", "-O1"] } else { ["-g1", "-O0"] };
+    compiler.args(optimisation).arg("-pthread");
+    compiler
+}
+
+/// Precompiles a C++ header for [`Library::compile`]. With the arguments `-include HEADER`, g++ then does not parse it
+/// again.
+///
+/// # Errors
+/// The output of the compiler.
+pub fn precompile(header: &Path) -> Result<()> {
+    let mut compiler = compiler_for(header);
+    compiler.arg(header);
+    compile_if_changed(compiler, &header.with_extension("hpp.gch"), &[header])
+}
+
 /// Runs a compiler to build `product`, unless that was built before with the same arguments and input files. The input
 /// files are `sources`, the library's headers, and the headers in the `-I` directories and beside the first source.
 ///
@@ -94,12 +116,8 @@ impl Library {
     /// # Errors
     /// The output of the compiler.
     pub fn compile(&self, source: &Path, program: &Path, args: &[&str]) -> Result<()> {
-        // The GNU standards also provide POSIX functions such as usleep.
-        let cplusplus = source.extension().is_some_and(|extension| extension == "cpp");
-        let mut compiler = if cplusplus { compiler("g++", "gnu++17") } else { compiler("gcc", "gnu11") };
-        // With optimisation, gcc finds more to warn of in the headers, but needs almost twice as long.
-        let optimisation = if skip::runs_slow_tests() { ["-g", "-O1"] } else { ["-g1", "-O0"] };
-        compiler.args(optimisation).arg("-pthread").args(args).arg(source);
+        let mut compiler = compiler_for(source);
+        compiler.args(args).arg(source);
         compiler.arg("-L").arg(&self.dir).arg("-lgocore_etcd").arg(format!("-Wl,-rpath,{}", self.dir.display()));
         compile_if_changed(compiler, program, &[source, &workspace().join("ffi/abi/symbols.txt")])
     }

@@ -65,10 +65,20 @@ pub(crate) fn has_cplusplus() -> bool {
 
 /// Compiles a program of `programs/` (or at an absolute path), and returns the path of the result.
 pub(crate) fn compile(source: &str) -> PathBuf {
-    compile_with(source, &[])
+    // Parsing `gocore_etcd.hpp` is about half of the time that g++ needs for a program.
+    static PRECOMPILED: LazyLock<String> = LazyLock::new(|| {
+        let header = write_source("precompiled.hpp", "#include <gocore_etcd.hpp>\n");
+        c::precompile(&header).unwrap_or_else(|why| panic!("{why:#}"));
+        header.display().to_string()
+    });
+    if source.ends_with(".cpp") {
+        compile_with(source, &["-include", &PRECOMPILED, "-Winvalid-pch"])
+    } else {
+        compile_with(source, &[])
+    }
 }
 
-/// Like [`compile`], with additional arguments.
+/// Like [`compile`], with additional arguments and without the precompiled header.
 pub(crate) fn compile_with(source: &str, args: &[&str]) -> PathBuf {
     let programs = root().join("tests/tests/c_abi/programs");
     let source = programs.join(source);

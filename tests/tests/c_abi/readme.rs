@@ -2,7 +2,7 @@
 
 use gocore_etcd_tests::{Server, debian, documents, skip_or_fail_in_ci};
 
-use crate::fixtures::{compile, compile_with, has_cplusplus, run, write_source};
+use crate::fixtures::{compile_with, has_cplusplus, run, write_source};
 
 /// The keys that the programs leave in etcd, by language.
 const WRITTEN_KEYS: [(&str, &str); 2] = [("c", "/go-core/config/billing/port"), ("cpp", "/apps/billing/cleanup/last")];
@@ -47,6 +47,6 @@ async fn the_documents_programs_compile_without_a_warning_and_do_what_they_say()
         }
         let source =
             write_source(&format!("parts.{language}"), &(all + "#line 1 \"end\"\nint main(void) { return 0; }\n"));
-        compile(source.to_str().expect("text"));
+        compile_with(source.to_str().expect("text"), &[]);
     }
 }

@@ -30,7 +30,7 @@ async fn a_project_elsewhere_uses_the_crate_as_a_git_dependency() {
     run.env("PROTOC", root.join("tools/protoc"));
     // With the versions, profile and folder of the workspace's build, most packages are built already.
     fs::copy(root.join("Cargo.lock"), project.path().join("Cargo.lock")).expect("copied");
-    run.args(["--config", "profile.dev.debug='line-tables-only'", "--config", "profile.dev.package.'*'.debug=false"]);
+    run.args(["--config", "profile.dev.debug=false", "--config", "profile.dev.incremental=false"]);
     let built = env::current_exe().expect("our own path");
     run.env("CARGO_TARGET_DIR", built.ancestors().nth(3).expect("target/debug/deps"));
     let output = tokio::task::spawn_blocking(move || run.output()).await.expect("no panic").expect("cargo runs");

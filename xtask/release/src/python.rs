@@ -96,7 +96,9 @@ impl Python {
         Self::of_machine().run(["-m", "venv", "--clear", path])?;
         let list = paths::workspace().join("python/tools.txt");
         let list = list.to_str().context("the workspace's name is not UTF-8")?;
-        python.run(["-m", "pip", "--quiet", "--disable-pip-version-check", "install", "--no-deps", "-r", list])?;
+        // Most of their modules are never imported, and compiling all takes longer than the installation itself.
+        let install = ["-m", "pip", "--quiet", "--disable-pip-version-check", "install", "--no-deps", "--no-compile"];
+        python.run(install.into_iter().chain(["-r", list]))?;
         fs::write(&stamp, TOOLS)?;
         Ok(python)
     }
@@ -172,10 +174,12 @@ impl Python {
         Ok(python)
     }
 
-    /// A command that runs this interpreter, without the environment variables that change Python's search path.
+    /// A command that runs this interpreter, without the environment variables that change Python's search path or
+    /// turn off its bytecode cache.
     pub fn command(&self) -> Command {
         let mut command = Command::new(&self.0);
-        command.env_remove("PYTHONPATH").env_remove("PYTHONHOME").stdin(Stdio::null());
+        command.env_remove("PYTHONPATH").env_remove("PYTHONHOME").env_remove("PYTHONDONTWRITEBYTECODE");
+        command.stdin(Stdio::null());
         command
     }
 
