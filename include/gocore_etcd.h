@@ -994,7 +994,7 @@ const uint8_t *gocore_etcd_kv_entry_key(const gocore_etcd_kv_entry *entry,
 const uint8_t *gocore_etcd_kv_entry_value(const gocore_etcd_kv_entry *entry,
                                           size_t *len);
 
-/* The revision at which this incarnation of the key was created.
+/* The revision at which the key was last created.
  *
  * Ownership: borrows `entry`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
  */
@@ -6112,7 +6112,7 @@ gocore_etcd_status gocore_etcd_leadership_wait_lost(gocore_etcd_leadership *lead
  * Ownership: borrows `leadership`; the caller frees `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT; LOST if
  * this leadership is no longer held; UNAVAILABLE or DEADLINE_EXCEEDED if etcd is unavailable: if
  * gocore_etcd_error_maybe_applied is true, others may see the new identity now or later, until the next proclamation
- * settles it; CLOSED. Since 0.1.
+ * succeeds; CLOSED. Since 0.1.
  */
 gocore_etcd_status gocore_etcd_leadership_proclaim(gocore_etcd_leadership *leadership,
                                                    const char *identity,

@@ -15,7 +15,7 @@ use gocore_etcd_core::Result;
 use gocore_etcd_core::bridge::{CancelToken, ForkGuarded, Runtime, Timeout};
 
 use crate::client::config::{Settings, gocore_etcd_client_config};
-use crate::common::args::{Handle, array, getter, getter_with_signals_blocked, handle, parse_timeout, string};
+use crate::common::args::{Handle, array, handle, parse_timeout, read_handle_or, read_with_signals_blocked_or, string};
 use crate::common::background::Background;
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, ffi_call, wait};
@@ -91,7 +91,7 @@ pub extern "C" fn gocore_etcd_client_connect(
 /// Ownership: a string that lives as long as `client`; NULL if `client` is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_client_prefix(client: *const gocore_etcd_client) -> *const c_char {
-    getter(client, std::ptr::null(), |client| client.prefix.as_ptr())
+    read_handle_or(client, std::ptr::null(), |client| client.prefix.as_ptr())
 }
 
 /// Builds a key below the prefix from `parts`. Slashes around each part are trimmed, and empty parts are skipped.
@@ -141,7 +141,7 @@ pub extern "C" fn gocore_etcd_client_below(
 /// child. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_client_is_connected(client: *const gocore_etcd_client) -> bool {
-    getter_with_signals_blocked(client, false, |client| {
+    read_with_signals_blocked_or(client, false, |client| {
         client.shared.get("client.status").is_ok_and(|shared| shared.client.is_connected())
     })
 }

@@ -12,7 +12,7 @@ use std::sync::Arc;
 use gocore_etcd_core::bridge::invalid;
 use gocore_etcd_core::{Descriptor, Result};
 
-use crate::common::args::{VersionedStruct, array, getter, string, versioned_struct};
+use crate::common::args::{VersionedStruct, array, read_handle_or, string, versioned_struct};
 use crate::common::entry_point::{OK, ffi_call};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::out::{self, BorrowedString, Out, OutValue};
@@ -135,7 +135,9 @@ fn string_field(
     select: impl FnOnce(&Content) -> Option<&BorrowedString>,
 ) -> *const c_char {
     let len = OutValue::new(len);
-    getter(instance, ptr::null(), |instance| select(&instance.0).map_or(ptr::null(), |text| text.as_ptr_and_len(&len)))
+    read_handle_or(instance, ptr::null(), |instance| {
+        select(&instance.0).map_or(ptr::null(), |text| text.as_ptr_and_len(&len))
+    })
 }
 
 /// The name of the service. `*len` (which may be NULL) is its length.
@@ -188,7 +190,7 @@ pub extern "C" fn gocore_etcd_instance_metadata(
 /// Ownership: borrows `instance`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_instance_metadata_len(instance: *const gocore_etcd_instance) -> usize {
-    getter(instance, 0, |instance| instance.0.metadata.len())
+    read_handle_or(instance, 0, |instance| instance.0.metadata.len())
 }
 
 /// The key of the metadata entry at `index`, or NULL beyond the last. Entries are sorted by key. `*len` (which may be
@@ -222,7 +224,7 @@ pub extern "C" fn gocore_etcd_instance_metadata_value(
 /// Ownership: the caller frees the result with gocore_etcd_instance_free. Threads: any. Errors: none. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_instance_clone(instance: *const gocore_etcd_instance) -> *mut gocore_etcd_instance {
-    getter(instance, ptr::null_mut(), |instance| out::into_raw(gocore_etcd_instance(instance.0.clone())))
+    read_handle_or(instance, ptr::null_mut(), |instance| out::into_raw(gocore_etcd_instance(instance.0.clone())))
 }
 
 /// Frees an instance. Instances that are borrowed from a listing, an event or a callback must not be freed. NULL is

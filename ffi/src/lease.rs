@@ -13,7 +13,7 @@ use gocore_etcd_core::bridge::{ForkGuarded, invalid, with_op_name};
 use gocore_etcd_core::{Lease, Result};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{Handle, getter, handle, milliseconds, parse_timeout};
+use crate::common::args::{Handle, handle, milliseconds, parse_timeout, read_handle_or};
 use crate::common::cancel::gocore_etcd_cancel_token;
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, ffi_call};
@@ -90,7 +90,7 @@ pub extern "C" fn gocore_etcd_lease_grant(
 /// Ownership: borrows `lease`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lease_id(lease: *const gocore_etcd_lease) -> i64 {
-    getter(lease, 0, |lease| lease.id)
+    read_handle_or(lease, 0, |lease| lease.id)
 }
 
 /// Whether the lease is alive. This is a wait-free read that compares clocks itself. Once false, it stays false, and
@@ -100,7 +100,7 @@ pub extern "C" fn gocore_etcd_lease_id(lease: *const gocore_etcd_lease) -> i64 {
 /// child. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lease_is_alive(lease: *const gocore_etcd_lease) -> bool {
-    getter(lease, false, |lease| lease.shared.get("lease.is_alive").is_ok_and(|shared| shared.held.is_alive()))
+    read_handle_or(lease, false, |lease| lease.shared.get("lease.is_alive").is_ok_and(|shared| shared.held.is_alive()))
 }
 
 /// Why the lease was lost: GOCORE_ETCD_LOSS_EXPIRED, _DELETED or _CLOSED. 0 while it is alive, and after it was
@@ -110,7 +110,7 @@ pub extern "C" fn gocore_etcd_lease_is_alive(lease: *const gocore_etcd_lease) ->
 /// Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lease_loss_reason(lease: *const gocore_etcd_lease) -> i32 {
-    getter(lease, 0, |lease| loss::loss_reason("lease.loss_reason", &lease.shared))
+    read_handle_or(lease, 0, |lease| loss::loss_reason("lease.loss_reason", &lease.shared))
 }
 
 /// Waits until the lease is no longer alive, because it was lost or released.

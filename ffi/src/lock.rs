@@ -27,7 +27,7 @@ use gocore_etcd_core::{ErrorKind, Lock, LockOptions, Result};
 
 use crate::client::gocore_etcd_client;
 use crate::common::args::{
-    VersionedStruct, flag, getter, handle, milliseconds, must_be_zero, parse_timeout, string, versioned_struct,
+    VersionedStruct, flag, handle, milliseconds, must_be_zero, parse_timeout, read_handle_or, string, versioned_struct,
 };
 use crate::common::cancel::{cancel_token, gocore_etcd_cancel_token};
 use crate::common::client_shared::ClientShared;
@@ -174,7 +174,7 @@ pub extern "C" fn gocore_etcd_lock_try_acquire(
 /// Ownership: a string that lives as long as `lock`; NULL if `lock` is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lock_key(lock: *const gocore_etcd_lock) -> *const c_char {
-    getter(lock, std::ptr::null(), |lock| lock.0.key.as_ptr())
+    read_handle_or(lock, std::ptr::null(), |lock| lock.0.key.as_ptr())
 }
 
 /// The fencing token. It increases strictly from owner to owner of this lock, until the cluster is restored from a
@@ -184,7 +184,7 @@ pub extern "C" fn gocore_etcd_lock_key(lock: *const gocore_etcd_lock) -> *const 
 /// Ownership: borrows `lock`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lock_token(lock: *const gocore_etcd_lock) -> i64 {
-    getter(lock, 0, |lock| lock.0.token)
+    read_handle_or(lock, 0, |lock| lock.0.token)
 }
 
 /// Whether the lock is held. This is a wait-free read that compares clocks itself. Once false, it stays false.
@@ -193,7 +193,7 @@ pub extern "C" fn gocore_etcd_lock_token(lock: *const gocore_etcd_lock) -> i64 {
 /// child. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lock_is_held(lock: *const gocore_etcd_lock) -> bool {
-    getter(lock, false, |lock| lock.0.is_held("lock.is_held"))
+    read_handle_or(lock, false, |lock| lock.0.is_held("lock.is_held"))
 }
 
 /// For how many milliseconds the lock stays held if etcd confirms no further renewal. 0 once it is no longer held.
@@ -203,7 +203,7 @@ pub extern "C" fn gocore_etcd_lock_is_held(lock: *const gocore_etcd_lock) -> boo
 /// Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lock_remaining(lock: *const gocore_etcd_lock) -> i64 {
-    getter(lock, 0, |lock| lock.0.remaining("lock.remaining"))
+    read_handle_or(lock, 0, |lock| lock.0.remaining("lock.remaining"))
 }
 
 /// Why the lock was lost: GOCORE_ETCD_LOSS_EXPIRED, _DELETED or _CLOSED. 0 while it is held, and after
@@ -213,7 +213,7 @@ pub extern "C" fn gocore_etcd_lock_remaining(lock: *const gocore_etcd_lock) -> i
 /// Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lock_loss_reason(lock: *const gocore_etcd_lock) -> i32 {
-    getter(lock, 0, |lock| loss::loss_reason("lock.loss_reason", &lock.0.shared))
+    read_handle_or(lock, 0, |lock| loss::loss_reason("lock.loss_reason", &lock.0.shared))
 }
 
 /// Waits until the lock is no longer held, because it was lost or released.

@@ -41,7 +41,7 @@ namespace detail {
 inline bool run_check(void *function, char *why, size_t why_len) noexcept
 {
     bool passes = false;
-    const Error thrown = catch_as_error(GOCORE_ETCD_STATUS_INTERNAL, "it", [&] {
+    const Error thrown = catch_as_error(GOCORE_ETCD_STATUS_INTERNAL, /*name=*/"the check", [&] {
         passes = UserData<std::function<bool()>>::of(function)();
         return Error();
     });

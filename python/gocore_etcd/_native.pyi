@@ -473,7 +473,7 @@ class ConfigSnapshot:
 class ConfigCandidate:
     @property
     def document(self) -> Document: ...
-    # Returns the exception for the caller that requested the candidate.
+    # Returns the last accepted configuration as the next candidate, or else the exception for the caller.
     def refuse(self, why: str) -> Any: ...
 
 @final
@@ -524,7 +524,7 @@ class KeyValue:
     value: bytes
     """The value; empty if only keys were requested."""
     create_revision: int
-    """The revision at which this incarnation of the key was created."""
+    """The revision at which the key was last created."""
     mod_revision: int
     """The revision of its last change."""
     version: int

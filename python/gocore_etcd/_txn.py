@@ -201,7 +201,7 @@ class Compare:
 
     @classmethod
     def create_revision(cls, key: Key, cmp: Cmp, revision: int) -> Compare:
-        """Compare the revision at which this incarnation of the key was created."""
+        """Compare the revision at which the key was last created."""
         return cls("create_revision", key_bytes("kv.commit", "key", key), cmp, _check_i64("revision", revision))
 
     @classmethod

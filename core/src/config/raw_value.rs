@@ -201,12 +201,12 @@ impl RawValue {
         }
     }
 
-    fn coerce_to_default_strings(&mut self, default: &Value) {
+    fn stringify_where_default_is_string(&mut self, default: &Value) {
         match (self, default) {
-            (Self::Map(map), Value::Map(defaults)) => map.coerce_to_default_strings(defaults),
+            (Self::Map(map), Value::Map(defaults)) => map.stringify_where_default_is_string(defaults),
             (Self::List(items), Value::List(defaults)) => {
                 if let Some(default) = default_for_any_item(defaults) {
-                    items.iter_mut().for_each(|item| item.coerce_to_default_strings(&default));
+                    items.iter_mut().for_each(|item| item.stringify_where_default_is_string(&default));
                 }
             }
             (Self::Scalar { value, text }, Value::Text(_)) if !value.is_null() => {
@@ -345,10 +345,10 @@ impl RawMap {
 
     /// Makes a string of each value whose default is a string, as it was written. For programs without types of their
     /// own.
-    pub(crate) fn coerce_to_default_strings(&mut self, defaults: &Map) {
+    pub(crate) fn stringify_where_default_is_string(&mut self, defaults: &Map) {
         for (key, default) in defaults {
             if let Some(value) = self.key_for_field(key, defaults).and_then(|key| self.entries.get_mut(&key)) {
-                value.coerce_to_default_strings(default);
+                value.stringify_where_default_is_string(default);
             }
         }
     }

@@ -8,7 +8,7 @@ use gocore_etcd_core::ErrorKind;
 use gocore_etcd_core::bridge::new_error;
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{Handle, getter, handle, parse_timeout};
+use crate::common::args::{Handle, handle, parse_timeout, read_handle_or};
 use crate::common::entry_point::{OK, ffi_call};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::executor::CallbackExecutor;
@@ -54,7 +54,7 @@ pub extern "C" fn gocore_etcd_client_dispatch(
 /// connected without GOCORE_ETCD_CALLBACKS_DISPATCH. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_client_dispatch_fd(client: *const gocore_etcd_client) -> i32 {
-    getter(client, -1, |client| match Handle::shared(client).get_ignoring_fork().executor {
+    read_handle_or(client, -1, |client| match Handle::shared(client).get_ignoring_fork().executor {
         CallbackExecutor::Dispatch(ref queue) => queue.fd(),
         CallbackExecutor::Threads | CallbackExecutor::Dedicated(_) => -1,
     })

@@ -9,7 +9,7 @@ use std::ptr;
 
 use gocore_etcd_core::{Member, MemberStatus};
 
-use crate::common::args::getter;
+use crate::common::args::read_handle_or;
 use crate::common::out::{self, BorrowedString, OutValue};
 
 /// The members of a cluster.
@@ -62,7 +62,7 @@ fn string_or_null(text: Option<&BorrowedString>) -> *const c_char {
 /// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_member_listing_len(listing: *const gocore_etcd_member_listing) -> usize {
-    getter(listing, 0, |listing| listing.0.len())
+    read_handle_or(listing, 0, |listing| listing.0.len())
 }
 
 /// The id of the member at `index`. etcdctl shows it in hexadecimal digits.
@@ -70,7 +70,7 @@ pub extern "C" fn gocore_etcd_member_listing_len(listing: *const gocore_etcd_mem
 /// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_member_listing_id(listing: *const gocore_etcd_member_listing, index: usize) -> u64 {
-    getter(listing, 0, |listing| listing.0.get(index).map_or(0, |it| it.status.member.id))
+    read_handle_or(listing, 0, |listing| listing.0.get(index).map_or(0, |it| it.status.member.id))
 }
 
 /// Its name. Empty if the member was added and has not started yet.
@@ -81,7 +81,7 @@ pub extern "C" fn gocore_etcd_member_listing_name(
     listing: *const gocore_etcd_member_listing,
     index: usize,
 ) -> *const c_char {
-    getter(listing, ptr::null(), |listing| string_or_null(listing.0.get(index).map(|it| &it.name)))
+    read_handle_or(listing, ptr::null(), |listing| string_or_null(listing.0.get(index).map(|it| &it.name)))
 }
 
 /// The URL number `n` that it advertises to clients, or NULL beyond the last.
@@ -93,7 +93,9 @@ pub extern "C" fn gocore_etcd_member_listing_client_url(
     index: usize,
     n: usize,
 ) -> *const c_char {
-    getter(listing, ptr::null(), |listing| string_or_null(listing.0.get(index).and_then(|it| it.client_urls.get(n))))
+    read_handle_or(listing, ptr::null(), |listing| {
+        string_or_null(listing.0.get(index).and_then(|it| it.client_urls.get(n)))
+    })
 }
 
 /// The URL number `n` at which the other members reach it, or NULL beyond the last.
@@ -105,7 +107,9 @@ pub extern "C" fn gocore_etcd_member_listing_peer_url(
     index: usize,
     n: usize,
 ) -> *const c_char {
-    getter(listing, ptr::null(), |listing| string_or_null(listing.0.get(index).and_then(|it| it.peer_urls.get(n))))
+    read_handle_or(listing, ptr::null(), |listing| {
+        string_or_null(listing.0.get(index).and_then(|it| it.peer_urls.get(n)))
+    })
 }
 
 /// Whether it is a learner, which does not vote.
@@ -116,7 +120,7 @@ pub extern "C" fn gocore_etcd_member_listing_is_learner(
     listing: *const gocore_etcd_member_listing,
     index: usize,
 ) -> bool {
-    getter(listing, false, |listing| listing.0.get(index).is_some_and(|it| it.status.member.is_learner))
+    read_handle_or(listing, false, |listing| listing.0.get(index).is_some_and(|it| it.status.member.is_learner))
 }
 
 /// Why it has not reported its status. NULL if it has, or was not asked.
@@ -127,7 +131,9 @@ pub extern "C" fn gocore_etcd_member_listing_error(
     listing: *const gocore_etcd_member_listing,
     index: usize,
 ) -> *const c_char {
-    getter(listing, ptr::null(), |listing| string_or_null(listing.0.get(index).and_then(|it| it.error.as_ref())))
+    read_handle_or(listing, ptr::null(), |listing| {
+        string_or_null(listing.0.get(index).and_then(|it| it.error.as_ref()))
+    })
 }
 
 /// Its version of etcd, such as "3.6.5".
@@ -138,7 +144,7 @@ pub extern "C" fn gocore_etcd_member_listing_version(
     listing: *const gocore_etcd_member_listing,
     index: usize,
 ) -> *const c_char {
-    getter(listing, ptr::null(), |listing| string_or_null(listing.0.get(index).map(|it| &it.version)))
+    read_handle_or(listing, ptr::null(), |listing| string_or_null(listing.0.get(index).map(|it| &it.version)))
 }
 
 /// Whether it is the leader.
@@ -149,7 +155,7 @@ pub extern "C" fn gocore_etcd_member_listing_is_leader(
     listing: *const gocore_etcd_member_listing,
     index: usize,
 ) -> bool {
-    getter(listing, false, |listing| listing.0.get(index).is_some_and(|it| it.status.is_leader))
+    read_handle_or(listing, false, |listing| listing.0.get(index).is_some_and(|it| it.status.is_leader))
 }
 
 /// The id of the leader that it knows. 0 if it knows none.
@@ -157,7 +163,7 @@ pub extern "C" fn gocore_etcd_member_listing_is_leader(
 /// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_member_listing_leader(listing: *const gocore_etcd_member_listing, index: usize) -> u64 {
-    getter(listing, 0, |listing| listing.0.get(index).map_or(0, |it| it.status.leader))
+    read_handle_or(listing, 0, |listing| listing.0.get(index).map_or(0, |it| it.status.leader))
 }
 
 /// The revision that it has applied.
@@ -165,7 +171,7 @@ pub extern "C" fn gocore_etcd_member_listing_leader(listing: *const gocore_etcd_
 /// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_member_listing_revision(listing: *const gocore_etcd_member_listing, index: usize) -> i64 {
-    getter(listing, 0, |listing| listing.0.get(index).map_or(0, |it| it.status.revision))
+    read_handle_or(listing, 0, |listing| listing.0.get(index).map_or(0, |it| it.status.revision))
 }
 
 /// The size of its database file in bytes. The quota applies to it.
@@ -173,7 +179,7 @@ pub extern "C" fn gocore_etcd_member_listing_revision(listing: *const gocore_etc
 /// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_member_listing_db_size(listing: *const gocore_etcd_member_listing, index: usize) -> i64 {
-    getter(listing, 0, |listing| listing.0.get(index).map_or(0, |it| it.status.db_size))
+    read_handle_or(listing, 0, |listing| listing.0.get(index).map_or(0, |it| it.status.db_size))
 }
 
 /// The bytes of that file that are in use. Defragmenting frees the rest.
@@ -184,7 +190,7 @@ pub extern "C" fn gocore_etcd_member_listing_db_size_in_use(
     listing: *const gocore_etcd_member_listing,
     index: usize,
 ) -> i64 {
-    getter(listing, 0, |listing| listing.0.get(index).map_or(0, |it| it.status.db_size_in_use))
+    read_handle_or(listing, 0, |listing| listing.0.get(index).map_or(0, |it| it.status.db_size_in_use))
 }
 
 /// The alarm number `n` that it has raised, "NOSPACE" or "CORRUPT", or NULL beyond the last. Each affects the whole
@@ -197,7 +203,7 @@ pub extern "C" fn gocore_etcd_member_listing_alarm(
     index: usize,
     n: usize,
 ) -> *const c_char {
-    getter(listing, ptr::null(), |listing| string_or_null(listing.0.get(index).and_then(|it| it.alarms.get(n))))
+    read_handle_or(listing, ptr::null(), |listing| string_or_null(listing.0.get(index).and_then(|it| it.alarms.get(n))))
 }
 
 /// Frees `listing`. NULL is allowed.

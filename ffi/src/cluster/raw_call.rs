@@ -9,7 +9,7 @@ use gocore_etcd_core::Result;
 use gocore_etcd_core::bridge::{Timeout, with_op_name};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{bytes, getter, handle, parse_timeout, string};
+use crate::common::args::{bytes, handle, parse_timeout, read_handle_or, string};
 use crate::common::callback::completion::ffi_call_async;
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, ffi_call};
@@ -122,7 +122,7 @@ pub extern "C" fn gocore_etcd_raw_response_data(
 ) -> *const u8 {
     // Sets `*len` to 0, for the case that `response` is NULL.
     OutValue::new(len);
-    getter(response, ptr::null(), |response| borrowed_bytes(&response.0, len))
+    read_handle_or(response, ptr::null(), |response| borrowed_bytes(&response.0, len))
 }
 
 /// Frees `response`. NULL is allowed.

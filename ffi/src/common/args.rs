@@ -42,16 +42,16 @@ pub(crate) fn optional_handle<T: Handle>(op: &'static str, handle: *const T) -> 
 }
 
 /// Reads a value from a handle. Returns `fallback` for NULL and after a panic.
-pub(crate) fn getter<T, R>(handle: *const T, fallback: R, read: impl FnOnce(&T) -> R) -> R {
+pub(crate) fn read_handle_or<T, R>(handle: *const T, fallback: R, read: impl FnOnce(&T) -> R) -> R {
     // SAFETY: by the header's conventions it is NULL or a live handle of this type.
     let Some(handle) = (unsafe { handle.as_ref() }) else { return fallback };
     catch_unwind(AssertUnwindSafe(|| read(handle))).unwrap_or(fallback)
 }
 
-/// As [`getter`], with signals blocked, for a value that the runtime changes under a lock.
-pub(crate) fn getter_with_signals_blocked<T, R>(handle: *const T, fallback: R, read: impl FnOnce(&T) -> R) -> R {
+/// As [`read_handle_or`], with signals blocked, for a value that the runtime changes under a lock.
+pub(crate) fn read_with_signals_blocked_or<T, R>(handle: *const T, fallback: R, read: impl FnOnce(&T) -> R) -> R {
     let _blocked = BlockedSignals::new();
-    getter(handle, fallback, read)
+    read_handle_or(handle, fallback, read)
 }
 
 /// A UTF-8 string that ends with NUL.

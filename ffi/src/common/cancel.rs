@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use gocore_etcd_core::bridge::{CancelToken, ForkGuarded};
 
-use crate::common::args::{Handle, getter_with_signals_blocked, optional_handle};
+use crate::common::args::{Handle, optional_handle, read_with_signals_blocked_or};
 use crate::common::entry_point::ffi_call_without_status;
 use crate::common::out;
 use gocore_etcd_core::Result;
@@ -61,7 +61,7 @@ pub extern "C" fn gocore_etcd_cancel_token_cancel(token: *mut gocore_etcd_cancel
 /// Ownership: borrows `token`; returns false if it is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_cancel_token_is_cancelled(token: *const gocore_etcd_cancel_token) -> bool {
-    getter_with_signals_blocked(token, false, |token| {
+    read_with_signals_blocked_or(token, false, |token| {
         token.0.get("cancel_token.is_cancelled").is_ok_and(|token| token.is_cancelled())
     })
 }

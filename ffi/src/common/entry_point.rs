@@ -1,7 +1,7 @@
 //! The start of every C function, and how a blocking one waits.
 //!
 //! A signal handler must not run while its thread holds a lock that the tokio runtime needs. So signals are blocked in
-//! [`ffi_call`], [`ffi_call_without_status`], `getter_with_signals_blocked` and `free_with_signals_blocked`, and
+//! [`ffi_call`], [`ffi_call_without_status`], `read_with_signals_blocked_or` and `free_with_signals_blocked`, and
 //! allowed again while the thread waits or runs a function of the application. Functions that take no such lock save
 //! the two system calls.
 

@@ -6,7 +6,7 @@ use std::ffi::{CStr, CString, c_char};
 
 use gocore_etcd_core::{Error, ErrorKind};
 
-use crate::common::args::getter;
+use crate::common::args::read_handle_or;
 use crate::common::out;
 
 /// The result of a call. The numbers are fixed. A newer library may return one that is not listed here.
@@ -105,7 +105,7 @@ impl From<Error> for gocore_etcd_error {
 /// Ownership: borrows `error`; returns GOCORE_ETCD_STATUS_OK if it is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_error_status(error: *const gocore_etcd_error) -> gocore_etcd_status {
-    getter(error, Status::GOCORE_ETCD_STATUS_OK, |error| error.error.kind().into())
+    read_handle_or(error, Status::GOCORE_ETCD_STATUS_OK, |error| error.error.kind().into())
 }
 
 /// A human-readable message, with the operation, the kind, the key and the cause. It never contains secrets.
@@ -114,7 +114,7 @@ pub extern "C" fn gocore_etcd_error_status(error: *const gocore_etcd_error) -> g
 /// 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_error_message(error: *const gocore_etcd_error) -> *const c_char {
-    getter(error, std::ptr::null(), |error| error.message.as_ptr())
+    read_handle_or(error, std::ptr::null(), |error| error.message.as_ptr())
 }
 
 /// Whether the same call can succeed later without a change.
@@ -122,7 +122,7 @@ pub extern "C" fn gocore_etcd_error_message(error: *const gocore_etcd_error) -> 
 /// Ownership: borrows `error`; returns false if it is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_error_retryable(error: *const gocore_etcd_error) -> bool {
-    getter(error, false, |error| error.error.is_retryable())
+    read_handle_or(error, false, |error| error.error.is_retryable())
 }
 
 /// Whether the request may have been applied, or may still be, although it failed. False means that it was not and will
@@ -131,7 +131,7 @@ pub extern "C" fn gocore_etcd_error_retryable(error: *const gocore_etcd_error) -
 /// Ownership: borrows `error`; returns false if it is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_error_maybe_applied(error: *const gocore_etcd_error) -> bool {
-    getter(error, false, |error| error.error.maybe_applied())
+    read_handle_or(error, false, |error| error.error.maybe_applied())
 }
 
 /// Copies an error, for a callback that wants to keep one that it borrows. Returns NULL for NULL.
@@ -139,7 +139,7 @@ pub extern "C" fn gocore_etcd_error_maybe_applied(error: *const gocore_etcd_erro
 /// Ownership: the caller frees the result with gocore_etcd_error_free. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_error_clone(error: *const gocore_etcd_error) -> *mut gocore_etcd_error {
-    getter(error, std::ptr::null_mut(), |error| {
+    read_handle_or(error, std::ptr::null_mut(), |error| {
         out::into_raw(gocore_etcd_error { error: error.error.clone(), message: error.message.clone() })
     })
 }

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use gocore_etcd_core::bridge::{CancelToken, Log, LogLevel, LogRecord, invalid};
 
-use crate::common::args::{enum_value, getter, lossy_string};
+use crate::common::args::{enum_value, lossy_string, read_handle_or};
 use crate::common::callback::user_data::UserData;
 use crate::common::entry_point::{OK, ffi_call, ffi_call_without_status};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
@@ -116,7 +116,7 @@ pub extern "C" fn gocore_etcd_log_write(level: i32, message: *const c_char) -> b
 /// Ownership: borrows `record`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_log_record_level(record: *const gocore_etcd_log_record) -> i32 {
-    getter(record, 0, |record| record.level)
+    read_handle_or(record, 0, |record| record.level)
 }
 
 /// The part of the library that wrote the record.
@@ -124,7 +124,7 @@ pub extern "C" fn gocore_etcd_log_record_level(record: *const gocore_etcd_log_re
 /// Ownership: a string that lives as long as `record`; NULL if `record` is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_log_record_target(record: *const gocore_etcd_log_record) -> *const c_char {
-    getter(record, std::ptr::null(), |record| record.target.as_ptr())
+    read_handle_or(record, std::ptr::null(), |record| record.target.as_ptr())
 }
 
 /// The message: a sentence, followed by its details as "name=value".
@@ -132,7 +132,7 @@ pub extern "C" fn gocore_etcd_log_record_target(record: *const gocore_etcd_log_r
 /// Ownership: a string that lives as long as `record`; NULL if `record` is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_log_record_message(record: *const gocore_etcd_log_record) -> *const c_char {
-    getter(record, std::ptr::null(), |record| record.message.as_ptr())
+    read_handle_or(record, std::ptr::null(), |record| record.message.as_ptr())
 }
 
 /// How many records were dropped before this one, because the callback was too slow.
@@ -140,7 +140,7 @@ pub extern "C" fn gocore_etcd_log_record_message(record: *const gocore_etcd_log_
 /// Ownership: borrows `record`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_log_record_dropped(record: *const gocore_etcd_log_record) -> u64 {
-    getter(record, 0, |record| record.dropped)
+    read_handle_or(record, 0, |record| record.dropped)
 }
 
 /// A subscription to the log.

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use gocore_etcd_core::bridge::ForkGuarded;
 
-use crate::common::args::{Handle, getter_with_signals_blocked, handle, optional_handle, parse_timeout};
+use crate::common::args::{Handle, handle, optional_handle, parse_timeout, read_with_signals_blocked_or};
 use crate::common::entry_point::{OK, ffi_call, ffi_call_without_status};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::executor::subscriber::{self, Subscriber};
@@ -76,7 +76,7 @@ impl Drop for gocore_etcd_subscription {
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_subscription_is_current(subscription: *const gocore_etcd_subscription) -> bool {
     let op = "subscription.is_current";
-    getter_with_signals_blocked(subscription, false, |subscription| {
+    read_with_signals_blocked_or(subscription, false, |subscription| {
         let (Ok(subscriber), Some(is_current)) = (subscription.subscriber.get(op), &subscription.is_current) else {
             return false;
         };

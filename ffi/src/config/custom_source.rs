@@ -16,7 +16,7 @@ use gocore_etcd_core::config::engine::{CustomSource, CustomSourceOptions, Source
 use gocore_etcd_core::{Document, ErrorKind, Result};
 
 use crate::common::args::{
-    Handle, VersionedStruct, getter_with_signals_blocked, milliseconds, optional_string, versioned_struct,
+    Handle, VersionedStruct, milliseconds, optional_string, read_with_signals_blocked_or, versioned_struct,
 };
 use crate::common::background::Background;
 use crate::common::callback::stream::subscribe;
@@ -147,7 +147,7 @@ fn run_load(load: impl FnOnce(*mut gocore_etcd_config_draft, *mut c_char, usize)
 /// Ownership: borrows `source`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_source_notify(source: *const gocore_etcd_config_source) {
-    getter_with_signals_blocked(source, (), |source| {
+    read_with_signals_blocked_or(source, (), |source| {
         if let Ok(Location::Custom(source)) = source.shared().get("config.notify").map(|shared| &shared.location) {
             source.notifier().notify();
         }

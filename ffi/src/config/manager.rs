@@ -29,7 +29,7 @@ use self::inner::Validator;
 pub(crate) use self::inner::{ManagerInner, ManagerShared};
 pub(crate) use self::update_callback::{CompletionCallback, UpdateCallback};
 use crate::common::args::{
-    Handle, VersionedStruct, getter_with_signals_blocked, handle, optional_handle, parse_timeout, string,
+    Handle, VersionedStruct, handle, optional_handle, parse_timeout, read_with_signals_blocked_or, string,
 };
 use crate::common::background::{Background, RuntimeGuard};
 use crate::common::callback::user_data::UserData;
@@ -295,7 +295,7 @@ pub extern "C" fn gocore_etcd_config_manager_update(
 /// Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_manager_age(manager: *const gocore_etcd_config_manager) -> i64 {
-    getter_with_signals_blocked(manager, 0, |manager| {
+    read_with_signals_blocked_or(manager, 0, |manager| {
         let age = manager.0.get("config.age").ok().and_then(|shared| shared.inner.engine.age());
         age.map_or(-1, |age| i64::try_from(age.as_millis()).unwrap_or(i64::MAX))
     })
@@ -307,7 +307,7 @@ pub extern "C" fn gocore_etcd_config_manager_age(manager: *const gocore_etcd_con
 /// waits. Errors: none; NULL in a forked child. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_manager_get(manager: *const gocore_etcd_config_manager) -> *mut c_char {
-    getter_with_signals_blocked(manager, ptr::null_mut(), |manager| {
+    read_with_signals_blocked_or(manager, ptr::null_mut(), |manager| {
         let shared = manager.0.get("config.get");
         shared.map_or(ptr::null_mut(), |shared| CStr::to_owned(&shared.inner.engine.get()).into_raw())
     })
@@ -375,7 +375,7 @@ pub extern "C" fn gocore_etcd_config_manager_stop_watch(
 pub extern "C" fn gocore_etcd_config_manager_last_error(
     manager: *const gocore_etcd_config_manager,
 ) -> *mut gocore_etcd_error {
-    getter_with_signals_blocked(manager, ptr::null_mut(), |manager| {
+    read_with_signals_blocked_or(manager, ptr::null_mut(), |manager| {
         let error = manager.0.get("config.last_error").ok().and_then(|shared| shared.inner.engine.last_error());
         error.map_or(ptr::null_mut(), |error| out::into_raw(error.into()))
     })

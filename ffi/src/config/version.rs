@@ -9,7 +9,7 @@ use std::time::SystemTime;
 
 use gocore_etcd_core::config::ConfigVersion;
 
-use crate::common::args::getter;
+use crate::common::args::read_handle_or;
 use crate::common::out;
 
 /// The recorded versions of a configuration, the oldest first. "Changes by others" are those of programs that record
@@ -43,7 +43,9 @@ fn scalar_field<T: Default + Copy>(
     index: usize,
     field: fn(&ConfigVersion) -> T,
 ) -> T {
-    getter(history, T::default(), |history| history.0.get(index).map(|entry| field(&entry.version)).unwrap_or_default())
+    read_handle_or(history, T::default(), |history| {
+        history.0.get(index).map(|entry| field(&entry.version)).unwrap_or_default()
+    })
 }
 
 fn text_field(
@@ -51,7 +53,9 @@ fn text_field(
     index: usize,
     field: fn(&Entry) -> &CString,
 ) -> *const c_char {
-    getter(history, ptr::null(), |history| history.0.get(index).map_or(ptr::null(), |entry| field(entry).as_ptr()))
+    read_handle_or(history, ptr::null(), |history| {
+        history.0.get(index).map_or(ptr::null(), |entry| field(entry).as_ptr())
+    })
 }
 
 /// The number of versions.
@@ -59,7 +63,7 @@ fn text_field(
 /// Ownership: borrows `history`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_history_len(history: *const gocore_etcd_config_history) -> usize {
-    getter(history, 0, |history| history.0.len())
+    read_handle_or(history, 0, |history| history.0.len())
 }
 
 /// The number of the version at `index`. Versions count from 1.

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use gocore_etcd_core::{Error, ServiceEvent};
 
-use crate::common::args::getter;
+use crate::common::args::read_handle_or;
 use crate::common::error::gocore_etcd_error;
 use crate::common::out;
 use crate::descriptor::gocore_etcd_instance;
@@ -51,7 +51,7 @@ impl From<Error> for gocore_etcd_service_event {
 /// Ownership: borrows `event`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_service_event_kind(event: *const gocore_etcd_service_event) -> i32 {
-    getter(event, 0, |event| match &*event.0 {
+    read_handle_or(event, 0, |event| match &*event.0 {
         Event::Change { kind, .. } => *kind,
         Event::Problem(_) => GOCORE_ETCD_SERVICE_PROBLEM,
     })
@@ -65,7 +65,7 @@ pub extern "C" fn gocore_etcd_service_event_kind(event: *const gocore_etcd_servi
 pub extern "C" fn gocore_etcd_service_event_instance(
     event: *const gocore_etcd_service_event,
 ) -> *const gocore_etcd_instance {
-    getter(event, ptr::null(), |event| match &*event.0 {
+    read_handle_or(event, ptr::null(), |event| match &*event.0 {
         Event::Change { instance, .. } => ptr::from_ref(instance),
         Event::Problem(_) => ptr::null(),
     })
@@ -79,7 +79,7 @@ pub extern "C" fn gocore_etcd_service_event_instance(
 pub extern "C" fn gocore_etcd_service_event_previous(
     event: *const gocore_etcd_service_event,
 ) -> *const gocore_etcd_instance {
-    getter(event, ptr::null(), |event| match &*event.0 {
+    read_handle_or(event, ptr::null(), |event| match &*event.0 {
         Event::Change { previous: Some(previous), .. } => ptr::from_ref(previous),
         Event::Change { previous: None, .. } | Event::Problem(_) => ptr::null(),
     })
@@ -90,7 +90,7 @@ pub extern "C" fn gocore_etcd_service_event_previous(
 /// Ownership: borrows `event`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_service_event_revision(event: *const gocore_etcd_service_event) -> i64 {
-    getter(event, 0, |event| match &*event.0 {
+    read_handle_or(event, 0, |event| match &*event.0 {
         Event::Change { revision, .. } => *revision,
         Event::Problem(_) => 0,
     })
@@ -103,7 +103,7 @@ pub extern "C" fn gocore_etcd_service_event_revision(event: *const gocore_etcd_s
 pub extern "C" fn gocore_etcd_service_event_problem(
     event: *const gocore_etcd_service_event,
 ) -> *const gocore_etcd_error {
-    getter(event, ptr::null(), |event| match &*event.0 {
+    read_handle_or(event, ptr::null(), |event| match &*event.0 {
         Event::Problem(error) => ptr::from_ref(error),
         Event::Change { .. } => ptr::null(),
     })
@@ -117,7 +117,7 @@ pub extern "C" fn gocore_etcd_service_event_problem(
 pub extern "C" fn gocore_etcd_service_event_clone(
     event: *const gocore_etcd_service_event,
 ) -> *mut gocore_etcd_service_event {
-    getter(event, ptr::null_mut(), |event| out::into_raw(gocore_etcd_service_event(event.0.clone())))
+    read_handle_or(event, ptr::null_mut(), |event| out::into_raw(gocore_etcd_service_event(event.0.clone())))
 }
 
 /// Frees an event from gocore_etcd_service_event_clone. Events that a callback borrows must not be freed. NULL is

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use gocore_etcd_core::{Descriptor, Instances};
 
-use crate::common::args::getter;
+use crate::common::args::read_handle_or;
 use crate::common::error::gocore_etcd_error;
 use crate::common::out::{self, BorrowedString, OutValue};
 use crate::descriptor::gocore_etcd_instance;
@@ -48,7 +48,7 @@ impl From<Vec<Descriptor>> for gocore_etcd_instance_listing {
 /// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_instance_listing_len(listing: *const gocore_etcd_instance_listing) -> usize {
-    getter(listing, 0, |listing| listing.0.instances.len())
+    read_handle_or(listing, 0, |listing| listing.0.instances.len())
 }
 
 /// The instance at `index`, or NULL beyond the last.
@@ -60,7 +60,7 @@ pub extern "C" fn gocore_etcd_instance_listing_instance(
     listing: *const gocore_etcd_instance_listing,
     index: usize,
 ) -> *const gocore_etcd_instance {
-    getter(listing, ptr::null(), |listing| listing.0.instances.get(index).map_or(ptr::null(), ptr::from_ref))
+    read_handle_or(listing, ptr::null(), |listing| listing.0.instances.get(index).map_or(ptr::null(), ptr::from_ref))
 }
 
 /// The revision of the store at which the instances were read. 0 for the listing of a view, see
@@ -69,7 +69,7 @@ pub extern "C" fn gocore_etcd_instance_listing_instance(
 /// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_instance_listing_revision(listing: *const gocore_etcd_instance_listing) -> i64 {
-    getter(listing, 0, |listing| listing.0.revision)
+    read_handle_or(listing, 0, |listing| listing.0.revision)
 }
 
 /// The number of entries that could not be read, because any client with write access can write any value there. For a
@@ -78,7 +78,7 @@ pub extern "C" fn gocore_etcd_instance_listing_revision(listing: *const gocore_e
 /// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_instance_listing_problems_len(listing: *const gocore_etcd_instance_listing) -> usize {
-    getter(listing, 0, |listing| listing.0.problems.len())
+    read_handle_or(listing, 0, |listing| listing.0.problems.len())
 }
 
 /// Why the entry at `index` of those could not be read (MALFORMED), or NULL beyond the last.
@@ -89,7 +89,7 @@ pub extern "C" fn gocore_etcd_instance_listing_problem(
     listing: *const gocore_etcd_instance_listing,
     index: usize,
 ) -> *const gocore_etcd_error {
-    getter(listing, ptr::null(), |listing| {
+    read_handle_or(listing, ptr::null(), |listing| {
         listing.0.problems.get(index).map_or(ptr::null(), |(_, problem)| ptr::from_ref(problem))
     })
 }
@@ -106,7 +106,7 @@ pub extern "C" fn gocore_etcd_instance_listing_problem_key(
     len: *mut usize,
 ) -> *const c_char {
     let len = OutValue::new(len);
-    getter(listing, ptr::null(), |listing| {
+    read_handle_or(listing, ptr::null(), |listing| {
         listing.0.problems.get(index).map_or(ptr::null(), |(key, _)| key.as_ptr_and_len(&len))
     })
 }
@@ -120,7 +120,7 @@ pub extern "C" fn gocore_etcd_instance_listing_problem_key(
 pub extern "C" fn gocore_etcd_instance_listing_clone(
     listing: *const gocore_etcd_instance_listing,
 ) -> *mut gocore_etcd_instance_listing {
-    getter(listing, ptr::null_mut(), |listing| out::into_raw(gocore_etcd_instance_listing(listing.0.clone())))
+    read_handle_or(listing, ptr::null_mut(), |listing| out::into_raw(gocore_etcd_instance_listing(listing.0.clone())))
 }
 
 /// Frees a listing and its instances. Listings that a callback borrows must not be freed. NULL is allowed.
@@ -147,7 +147,7 @@ impl From<Vec<String>> for gocore_etcd_service_listing {
 /// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_service_listing_len(listing: *const gocore_etcd_service_listing) -> usize {
-    getter(listing, 0, |listing| listing.0.len())
+    read_handle_or(listing, 0, |listing| listing.0.len())
 }
 
 /// The name of the service at `index`, or NULL beyond the last. `*len` (which may be NULL) is its length.
@@ -161,7 +161,9 @@ pub extern "C" fn gocore_etcd_service_listing_name(
     len: *mut usize,
 ) -> *const c_char {
     let len = OutValue::new(len);
-    getter(listing, ptr::null(), |listing| listing.0.get(index).map_or(ptr::null(), |name| name.as_ptr_and_len(&len)))
+    read_handle_or(listing, ptr::null(), |listing| {
+        listing.0.get(index).map_or(ptr::null(), |name| name.as_ptr_and_len(&len))
+    })
 }
 
 /// Frees a listing and its names. NULL is allowed.

@@ -9,8 +9,8 @@ use gocore_etcd_core::bridge::ForkGuarded;
 use gocore_etcd_core::{Descriptor, PickOptions, Result, ServiceCall, ServiceView};
 
 use crate::common::args::{
-    VersionedStruct, array, flag, getter, getter_with_signals_blocked, handle, must_be_zero, optional_string, string,
-    versioned_struct,
+    VersionedStruct, array, flag, handle, must_be_zero, optional_string, read_handle_or, read_with_signals_blocked_or,
+    string, versioned_struct,
 };
 use crate::common::entry_point::{OK, ffi_call};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
@@ -151,7 +151,7 @@ pub extern "C" fn gocore_etcd_service_view_call(
 pub extern "C" fn gocore_etcd_service_call_instance(
     call: *const gocore_etcd_service_call,
 ) -> *const gocore_etcd_instance {
-    getter(call, std::ptr::null(), |call| &raw const call.instance)
+    read_handle_or(call, std::ptr::null(), |call| &raw const call.instance)
 }
 
 /// Reports that the call has succeeded. The instance is no longer avoided, unless a failure of it was reported after
@@ -161,7 +161,7 @@ pub extern "C" fn gocore_etcd_service_call_instance(
 /// does nothing. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_service_call_succeeded(call: *const gocore_etcd_service_call) {
-    getter_with_signals_blocked(call, (), |call| {
+    read_with_signals_blocked_or(call, (), |call| {
         call.call.get("service_call.succeeded").map_or((), ServiceCall::succeeded)
     });
 }
@@ -173,7 +173,7 @@ pub extern "C" fn gocore_etcd_service_call_succeeded(call: *const gocore_etcd_se
 /// does nothing. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_service_call_failed(call: *const gocore_etcd_service_call) {
-    getter_with_signals_blocked(call, (), |call| call.call.get("service_call.failed").map_or((), ServiceCall::failed));
+    read_with_signals_blocked_or(call, (), |call| call.call.get("service_call.failed").map_or((), ServiceCall::failed));
 }
 
 /// Frees a call, which reports nothing. NULL is allowed.
@@ -220,7 +220,7 @@ fn report(
     instance: *const gocore_etcd_instance,
     report: fn(&ServiceView, &Descriptor),
 ) {
-    getter(instance, (), |instance| {
+    read_handle_or(instance, (), |instance| {
         service_view::read_view_or(view, (), |view| report(view, &instance.without_metadata()))
     });
 }

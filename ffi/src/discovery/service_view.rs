@@ -15,7 +15,7 @@ use gocore_etcd_core::{Descriptor, Result, ServiceView, ViewOptions};
 
 use crate::client::gocore_etcd_client;
 use crate::common::args::{
-    Handle, VersionedStruct, getter, getter_with_signals_blocked, handle, milliseconds, parse_timeout, string,
+    Handle, VersionedStruct, handle, milliseconds, parse_timeout, read_handle_or, read_with_signals_blocked_or, string,
     versioned_struct,
 };
 use crate::common::callback::stream::{ffi_subscribe, subscribe};
@@ -113,7 +113,7 @@ pub(crate) fn read_view_or<R: Copy>(
     zero: R,
     select: impl FnOnce(&ServiceView) -> R,
 ) -> R {
-    getter_with_signals_blocked(view, zero, |view| {
+    read_with_signals_blocked_or(view, zero, |view| {
         view.0.get("service_view").map_or(zero, |shared| select(&shared.view))
     })
 }
@@ -137,7 +137,7 @@ pub extern "C" fn gocore_etcd_service_view_instances(
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_service_view_pick(view: *const gocore_etcd_service_view) -> *mut gocore_etcd_instance {
     // It takes no lock, so signals need not be blocked.
-    let picked = getter(view, None, |view| view.0.get("service_view").ok()?.view.pick());
+    let picked = read_handle_or(view, None, |view| view.0.get("service_view").ok()?.view.pick());
     picked.map_or(ptr::null_mut(), |instance| out::into_raw(instance.into()))
 }
 

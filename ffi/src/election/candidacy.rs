@@ -11,7 +11,7 @@ use gocore_etcd_core::bridge::{ForkGuarded, candidacy_states};
 use gocore_etcd_core::{Candidacy, CandidacyState, Result};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{Handle, getter, getter_with_signals_blocked, handle, parse_timeout};
+use crate::common::args::{Handle, handle, parse_timeout, read_handle_or, read_with_signals_blocked_or};
 use crate::common::callback::completion::ffi_call_async;
 use crate::common::callback::stream::subscribe;
 use crate::common::callback::user_data::UserData;
@@ -162,7 +162,7 @@ fn token(state: CandidacyState) -> i64 {
 
 /// Reads the current state. Returns `zero` for NULL and in a forked child.
 fn read_or<T: Copy>(candidacy: *const gocore_etcd_candidacy, zero: T, select: impl FnOnce(&Candidacy) -> T) -> T {
-    getter_with_signals_blocked(candidacy, zero, |candidacy| {
+    read_with_signals_blocked_or(candidacy, zero, |candidacy| {
         candidacy.shared.get("candidacy").map_or(zero, |shared| select(&shared.candidacy))
     })
 }
@@ -174,7 +174,7 @@ fn read_or<T: Copy>(candidacy: *const gocore_etcd_candidacy, zero: T, select: im
 /// Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_candidacy_key(candidacy: *const gocore_etcd_candidacy) -> *const c_char {
-    getter(candidacy, ptr::null(), |candidacy| candidacy.key.as_ptr())
+    read_handle_or(candidacy, ptr::null(), |candidacy| candidacy.key.as_ptr())
 }
 
 /// The current state: one of GOCORE_ETCD_CANDIDACY_…. LEADING is as exact as gocore_etcd_leadership_is_leader.
@@ -225,7 +225,7 @@ pub extern "C" fn gocore_etcd_candidacy_is_leader(candidacy: *const gocore_etcd_
 pub extern "C" fn gocore_etcd_candidacy_leadership(
     candidacy: *const gocore_etcd_candidacy,
 ) -> *mut gocore_etcd_leadership {
-    getter_with_signals_blocked(candidacy, ptr::null_mut(), |candidacy| {
+    read_with_signals_blocked_or(candidacy, ptr::null_mut(), |candidacy| {
         let Ok(shared) = candidacy.shared.get("candidacy.leadership") else { return ptr::null_mut() };
         let leadership = shared.candidacy.leadership();
         leadership.map_or(ptr::null_mut(), |leadership| {

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use gocore_etcd_core::Leader;
 
-use crate::common::args::getter;
+use crate::common::args::read_handle_or;
 use crate::common::out::{self, BorrowedString, OutValue};
 
 /// The leader of an election.
@@ -39,7 +39,7 @@ impl From<Leader> for gocore_etcd_leader {
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leader_identity(leader: *const gocore_etcd_leader, len: *mut usize) -> *const c_char {
     let len = OutValue::new(len);
-    getter(leader, ptr::null(), |leader| leader.0.identity.as_ptr_and_len(&len))
+    read_handle_or(leader, ptr::null(), |leader| leader.0.identity.as_ptr_and_len(&len))
 }
 
 /// The leader's fencing token. It is higher than that of every earlier leader, until the cluster is restored from a
@@ -48,7 +48,7 @@ pub extern "C" fn gocore_etcd_leader_identity(leader: *const gocore_etcd_leader,
 /// Ownership: borrows `leader`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leader_token(leader: *const gocore_etcd_leader) -> i64 {
-    getter(leader, 0, |leader| leader.0.token)
+    read_handle_or(leader, 0, |leader| leader.0.token)
 }
 
 /// The revision at which the identity was written. It equals the token until the leader proclaims another identity.
@@ -56,7 +56,7 @@ pub extern "C" fn gocore_etcd_leader_token(leader: *const gocore_etcd_leader) ->
 /// Ownership: borrows `leader`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leader_revision(leader: *const gocore_etcd_leader) -> i64 {
-    getter(leader, 0, |leader| leader.0.revision)
+    read_handle_or(leader, 0, |leader| leader.0.revision)
 }
 
 /// A second handle of the same leader, for a callback that wants to keep it. The content is shared, not copied. Returns
@@ -65,7 +65,7 @@ pub extern "C" fn gocore_etcd_leader_revision(leader: *const gocore_etcd_leader)
 /// Ownership: the caller frees the result with gocore_etcd_leader_free. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leader_clone(leader: *const gocore_etcd_leader) -> *mut gocore_etcd_leader {
-    getter(leader, ptr::null_mut(), |leader| out::into_raw(gocore_etcd_leader(leader.0.clone())))
+    read_handle_or(leader, ptr::null_mut(), |leader| out::into_raw(gocore_etcd_leader(leader.0.clone())))
 }
 
 /// Frees a leader. Leaders that a callback borrows must not be freed. NULL is allowed.

@@ -7,7 +7,7 @@ use std::ffi::{CString, c_char, c_void};
 
 use gocore_etcd_core::bridge::with_key_if_missing;
 
-use crate::common::args::{getter, handle, parse_timeout, string};
+use crate::common::args::{handle, parse_timeout, read_handle_or, string};
 use crate::common::cancel::gocore_etcd_cancel_token;
 use crate::common::entry_point::{OK, ffi_call};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
@@ -26,7 +26,7 @@ use crate::kv::{Put, gocore_etcd_put_options};
 /// Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leadership_key(leadership: *const gocore_etcd_leadership) -> *const c_char {
-    getter(leadership, std::ptr::null(), |leadership| leadership.0.key.as_ptr())
+    read_handle_or(leadership, std::ptr::null(), |leadership| leadership.0.key.as_ptr())
 }
 
 /// The identity of this leader: what it proclaimed last; before that, the identity it campaigned with. `*identity` is a
@@ -56,7 +56,7 @@ pub extern "C" fn gocore_etcd_leadership_identity(
 /// Ownership: borrows `leadership`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leadership_token(leadership: *const gocore_etcd_leadership) -> i64 {
-    getter(leadership, 0, |leadership| leadership.0.token)
+    read_handle_or(leadership, 0, |leadership| leadership.0.token)
 }
 
 /// Whether this leadership is held. This is a wait-free read that compares clocks itself. Once false, it stays false.
@@ -65,7 +65,7 @@ pub extern "C" fn gocore_etcd_leadership_token(leadership: *const gocore_etcd_le
 /// forked child. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leadership_is_leader(leadership: *const gocore_etcd_leadership) -> bool {
-    getter(leadership, false, |leadership| leadership.0.is_held("leadership.is_leader"))
+    read_handle_or(leadership, false, |leadership| leadership.0.is_held("leadership.is_leader"))
 }
 
 /// For how many milliseconds the leadership stays held if etcd confirms no further renewal. 0 once it is no longer
@@ -75,7 +75,7 @@ pub extern "C" fn gocore_etcd_leadership_is_leader(leadership: *const gocore_etc
 /// child. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leadership_remaining(leadership: *const gocore_etcd_leadership) -> i64 {
-    getter(leadership, 0, |leadership| leadership.0.remaining("leadership.remaining"))
+    read_handle_or(leadership, 0, |leadership| leadership.0.remaining("leadership.remaining"))
 }
 
 /// Why the leadership was lost: GOCORE_ETCD_LOSS_EXPIRED, _DELETED or _CLOSED. 0 while it is held, and after
@@ -85,7 +85,7 @@ pub extern "C" fn gocore_etcd_leadership_remaining(leadership: *const gocore_etc
 /// child. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leadership_loss_reason(leadership: *const gocore_etcd_leadership) -> i32 {
-    getter(leadership, 0, |leadership| loss::loss_reason("leadership.loss_reason", &leadership.0.shared))
+    read_handle_or(leadership, 0, |leadership| loss::loss_reason("leadership.loss_reason", &leadership.0.shared))
 }
 
 /// Waits until this leadership is no longer held, because it was lost or resigned.
@@ -116,7 +116,7 @@ pub extern "C" fn gocore_etcd_leadership_wait_lost(
 /// Ownership: borrows `leadership`; the caller frees `*err`. Threads: any; blocks. Errors: INVALID_ARGUMENT; LOST if
 /// this leadership is no longer held; UNAVAILABLE or DEADLINE_EXCEEDED if etcd is unavailable: if
 /// gocore_etcd_error_maybe_applied is true, others may see the new identity now or later, until the next proclamation
-/// settles it; CLOSED. Since 0.1.
+/// succeeds; CLOSED. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leadership_proclaim(
     leadership: *mut gocore_etcd_leadership,

@@ -7,7 +7,7 @@ use std::ptr;
 
 use gocore_etcd_core::{KeyValue, Listing, Range, Result};
 
-use crate::common::args::getter;
+use crate::common::args::read_handle_or;
 use crate::common::out::borrowed_bytes;
 use crate::common::out::{self, OutValue};
 
@@ -38,7 +38,7 @@ pub(crate) fn entries(kvs: Vec<KeyValue>) -> Vec<gocore_etcd_kv_entry> {
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_entry_key(entry: *const gocore_etcd_kv_entry, len: *mut usize) -> *const u8 {
     OutValue::new(len); // sets `*len` to 0
-    getter(entry, ptr::null(), |entry| borrowed_bytes(&entry.0.key, len))
+    read_handle_or(entry, ptr::null(), |entry| borrowed_bytes(&entry.0.key, len))
 }
 
 /// The value. `*len` (which may be NULL) is its length. Not NUL-terminated.
@@ -47,15 +47,15 @@ pub extern "C" fn gocore_etcd_kv_entry_key(entry: *const gocore_etcd_kv_entry, l
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_entry_value(entry: *const gocore_etcd_kv_entry, len: *mut usize) -> *const u8 {
     OutValue::new(len); // sets `*len` to 0
-    getter(entry, ptr::null(), |entry| borrowed_bytes(&entry.0.value, len))
+    read_handle_or(entry, ptr::null(), |entry| borrowed_bytes(&entry.0.value, len))
 }
 
-/// The revision at which this incarnation of the key was created.
+/// The revision at which the key was last created.
 ///
 /// Ownership: borrows `entry`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_entry_create_revision(entry: *const gocore_etcd_kv_entry) -> i64 {
-    getter(entry, 0, |entry| entry.0.create_revision)
+    read_handle_or(entry, 0, |entry| entry.0.create_revision)
 }
 
 /// The revision of the key's last change.
@@ -63,7 +63,7 @@ pub extern "C" fn gocore_etcd_kv_entry_create_revision(entry: *const gocore_etcd
 /// Ownership: borrows `entry`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_entry_mod_revision(entry: *const gocore_etcd_kv_entry) -> i64 {
-    getter(entry, 0, |entry| entry.0.mod_revision)
+    read_handle_or(entry, 0, |entry| entry.0.mod_revision)
 }
 
 /// How often the key was put since its creation, including the creation.
@@ -71,7 +71,7 @@ pub extern "C" fn gocore_etcd_kv_entry_mod_revision(entry: *const gocore_etcd_kv
 /// Ownership: borrows `entry`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_entry_version(entry: *const gocore_etcd_kv_entry) -> i64 {
-    getter(entry, 0, |entry| entry.0.version)
+    read_handle_or(entry, 0, |entry| entry.0.version)
 }
 
 /// The id of the key's lease. 0 if it has none.
@@ -79,7 +79,7 @@ pub extern "C" fn gocore_etcd_kv_entry_version(entry: *const gocore_etcd_kv_entr
 /// Ownership: borrows `entry`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_entry_lease(entry: *const gocore_etcd_kv_entry) -> i64 {
-    getter(entry, 0, |entry| entry.0.lease)
+    read_handle_or(entry, 0, |entry| entry.0.lease)
 }
 
 /// Frees an entry from gocore_etcd_kv_get. NULL is allowed.
@@ -125,7 +125,7 @@ impl gocore_etcd_kv_listing {
 /// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_listing_len(listing: *const gocore_etcd_kv_listing) -> usize {
-    getter(listing, 0, |listing| listing.entries.len())
+    read_handle_or(listing, 0, |listing| listing.entries.len())
 }
 
 /// The entry at `index`, or NULL beyond the last.
@@ -136,7 +136,7 @@ pub extern "C" fn gocore_etcd_kv_listing_entry(
     listing: *const gocore_etcd_kv_listing,
     index: usize,
 ) -> *const gocore_etcd_kv_entry {
-    getter(listing, ptr::null(), |listing| entry_at(&listing.entries, index))
+    read_handle_or(listing, ptr::null(), |listing| entry_at(&listing.entries, index))
 }
 
 /// The number of keys in the range, regardless of the limit.
@@ -144,7 +144,7 @@ pub extern "C" fn gocore_etcd_kv_listing_entry(
 /// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_listing_count(listing: *const gocore_etcd_kv_listing) -> u64 {
-    getter(listing, 0, |listing| listing.count)
+    read_handle_or(listing, 0, |listing| listing.count)
 }
 
 /// Whether there are more keys than the limit allowed.
@@ -152,7 +152,7 @@ pub extern "C" fn gocore_etcd_kv_listing_count(listing: *const gocore_etcd_kv_li
 /// Ownership: borrows `listing`; returns false if it is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_listing_more(listing: *const gocore_etcd_kv_listing) -> bool {
-    getter(listing, false, |listing| listing.more)
+    read_handle_or(listing, false, |listing| listing.more)
 }
 
 /// The revision of the store at the time of the read.
@@ -160,7 +160,7 @@ pub extern "C" fn gocore_etcd_kv_listing_more(listing: *const gocore_etcd_kv_lis
 /// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_listing_revision(listing: *const gocore_etcd_kv_listing) -> i64 {
-    getter(listing, 0, |listing| listing.revision)
+    read_handle_or(listing, 0, |listing| listing.revision)
 }
 
 /// Frees a listing and its entries. NULL is allowed.

@@ -10,7 +10,7 @@ use gocore_etcd_core::Result;
 use gocore_etcd_core::bridge::{Timeout, invalid, with_op_name};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{getter, handle, parse_timeout};
+use crate::common::args::{handle, parse_timeout, read_handle_or};
 use crate::common::callback::completion::ffi_call_async;
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, ffi_call};
@@ -29,7 +29,7 @@ fn next_page(
     page: *const gocore_etcd_kv_listing,
     timeout_ms: i64,
 ) -> Result<Request<Option<gocore_etcd_kv_listing>>> {
-    let next = getter(page, Err(invalid(op, "page", "must not be NULL")), gocore_etcd_kv_listing::next_page);
+    let next = read_handle_or(page, Err(invalid(op, "page", "must not be NULL")), gocore_etcd_kv_listing::next_page);
     let timeout = parse_timeout(op, timeout_ms)?;
     Ok(match next.map_err(|error| with_op_name(error, op))? {
         None => Box::pin(ready(Ok(None))),

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use gocore_etcd_core::bridge::{ForkGuarded, checked_publication_update, start_publication_pause};
 use gocore_etcd_core::{Publication, Result};
 
-use crate::common::args::{Handle, bytes, getter, getter_with_signals_blocked, handle, parse_timeout};
+use crate::common::args::{Handle, bytes, handle, parse_timeout, read_handle_or, read_with_signals_blocked_or};
 use crate::common::callback::completion::ffi_call_async;
 use crate::common::callback::stream::ffi_subscribe;
 use crate::common::client_shared::ClientShared;
@@ -41,7 +41,7 @@ impl gocore_etcd_publication {
 
 /// Reads from the publication. Returns 0 for NULL and in a forked child.
 fn read<R: Copy + Default>(publication: *const gocore_etcd_publication, select: impl FnOnce(&Publication) -> R) -> R {
-    getter_with_signals_blocked(publication, R::default(), |it| {
+    read_with_signals_blocked_or(publication, R::default(), |it| {
         it.0.get("publication").map_or(R::default(), |shared| select(&shared.held))
     })
 }
@@ -108,7 +108,9 @@ pub extern "C" fn gocore_etcd_publication_key(
     len: *mut usize,
 ) -> *const u8 {
     OutValue::new(len);
-    getter(publication, ptr::null(), |publication| borrowed_bytes(publication.0.get_ignoring_fork().held.key(), len))
+    read_handle_or(publication, ptr::null(), |publication| {
+        borrowed_bytes(publication.0.get_ignoring_fork().held.key(), len)
+    })
 }
 
 /// The id of the key's current lease. It changes whenever the key is restored, and is 0 before the first write.

@@ -12,7 +12,7 @@ use gocore_etcd_core::bridge::{ForkGuarded, with_key_if_missing};
 use gocore_etcd_core::{KvView, Result, WatchOptions};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{Handle, bytes, getter_with_signals_blocked, handle, invalid_argument, parse_timeout};
+use crate::common::args::{Handle, bytes, handle, invalid_argument, parse_timeout, read_with_signals_blocked_or};
 use crate::common::callback::stream::{ffi_subscribe, subscribe};
 use crate::common::cancel::{cancel_token, gocore_etcd_cancel_token};
 use crate::common::client_shared::ClientShared;
@@ -44,7 +44,7 @@ impl Handle for gocore_etcd_kv_view {
 
 /// Reads from the view. Returns `default` for NULL and in a forked child.
 fn read<R: Copy>(view: *const gocore_etcd_kv_view, default: R, select: impl FnOnce(&KvView) -> R) -> R {
-    getter_with_signals_blocked(view, default, |view| {
+    read_with_signals_blocked_or(view, default, |view| {
         view.0.get("kv_view").map_or(default, |shared| select(&shared.view))
     })
 }

@@ -15,7 +15,7 @@ use gocore_etcd_core::{LeaseInfo, Leases, Result};
 
 use crate::client::gocore_etcd_client;
 use crate::common::args::{
-    VersionedStruct, flag, getter, handle, milliseconds, must_be_zero, parse_timeout, versioned_struct,
+    VersionedStruct, flag, handle, milliseconds, must_be_zero, parse_timeout, read_handle_or, versioned_struct,
 };
 use crate::common::callback::completion::ffi_call_async;
 use crate::common::client_shared::ClientShared;
@@ -338,7 +338,7 @@ pub extern "C" fn gocore_etcd_leases_revoke_async(
 /// Ownership: borrows `info`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lease_info_ttl_ms(info: *const gocore_etcd_lease_info) -> i64 {
-    getter(info, 0, |info| as_ms(info.0.ttl))
+    read_handle_or(info, 0, |info| as_ms(info.0.ttl))
 }
 
 /// The TTL that the server has granted, in milliseconds. Each renewal starts it again.
@@ -346,7 +346,7 @@ pub extern "C" fn gocore_etcd_lease_info_ttl_ms(info: *const gocore_etcd_lease_i
 /// Ownership: borrows `info`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lease_info_granted_ttl_ms(info: *const gocore_etcd_lease_info) -> i64 {
-    getter(info, 0, |info| as_ms(info.0.granted_ttl))
+    read_handle_or(info, 0, |info| as_ms(info.0.granted_ttl))
 }
 
 /// The number of keys under the lease. 0 if they were not requested.
@@ -354,7 +354,7 @@ pub extern "C" fn gocore_etcd_lease_info_granted_ttl_ms(info: *const gocore_etcd
 /// Ownership: borrows `info`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lease_info_keys_len(info: *const gocore_etcd_lease_info) -> usize {
-    getter(info, 0, |info| info.0.keys.len())
+    read_handle_or(info, 0, |info| info.0.keys.len())
 }
 
 /// The key at `index`, or NULL beyond the last. `*len` (which may be NULL) is its length. Not NUL-terminated.
@@ -368,7 +368,7 @@ pub extern "C" fn gocore_etcd_lease_info_key(
 ) -> *const u8 {
     // Sets `*len` to 0, for the case that there is no such key.
     OutValue::new(len);
-    getter(info, ptr::null(), |info| info.0.keys.get(index).map_or(ptr::null(), |key| borrowed_bytes(key, len)))
+    read_handle_or(info, ptr::null(), |info| info.0.keys.get(index).map_or(ptr::null(), |key| borrowed_bytes(key, len)))
 }
 
 /// Frees what gocore_etcd_leases_time_to_live returned. NULL is allowed.

@@ -8,7 +8,7 @@ use gocore_etcd_core::Result;
 use gocore_etcd_core::bridge::Timeout;
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{getter, handle};
+use crate::common::args::{handle, read_handle_or};
 use crate::common::callback::completion::ffi_call_async;
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, ffi_call};
@@ -92,7 +92,7 @@ pub extern "C" fn gocore_etcd_leases_list_async(
 /// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lease_listing_len(listing: *const gocore_etcd_lease_listing) -> usize {
-    getter(listing, 0, |listing| listing.0.len())
+    read_handle_or(listing, 0, |listing| listing.0.len())
 }
 
 /// The id at `index`, or 0 beyond the last.
@@ -100,7 +100,7 @@ pub extern "C" fn gocore_etcd_lease_listing_len(listing: *const gocore_etcd_leas
 /// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lease_listing_id(listing: *const gocore_etcd_lease_listing, index: usize) -> i64 {
-    getter(listing, 0, |listing| listing.0.get(index).copied().unwrap_or(0))
+    read_handle_or(listing, 0, |listing| listing.0.get(index).copied().unwrap_or(0))
 }
 
 /// Frees `listing`. NULL is allowed.

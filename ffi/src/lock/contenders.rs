@@ -11,7 +11,7 @@ use gocore_etcd_core::bridge::{CancelToken, checked_contenders, unix_millis};
 use gocore_etcd_core::{Contender, ContenderKind};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{getter, handle, parse_timeout, string};
+use crate::common::args::{handle, parse_timeout, read_handle_or, string};
 use crate::common::callback::completion::{AsyncCall, ffi_call_async};
 use crate::common::entry_point::{OK, ffi_call};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
@@ -114,7 +114,7 @@ pub extern "C" fn gocore_etcd_contenders_list_async(
 /// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_contender_listing_len(listing: *const gocore_etcd_contender_listing) -> usize {
-    getter(listing, 0, |listing| listing.0.len())
+    read_handle_or(listing, 0, |listing| listing.0.len())
 }
 
 /// The contender at `index`, or NULL beyond the last.
@@ -125,7 +125,7 @@ pub extern "C" fn gocore_etcd_contender_listing_contender(
     listing: *const gocore_etcd_contender_listing,
     index: usize,
 ) -> *const gocore_etcd_contender {
-    getter(listing, ptr::null(), |listing| listing.0.get(index).map_or(ptr::null(), ptr::from_ref))
+    read_handle_or(listing, ptr::null(), |listing| listing.0.get(index).map_or(ptr::null(), ptr::from_ref))
 }
 
 /// Frees a listing and its contenders. NULL is allowed.
@@ -141,7 +141,7 @@ pub extern "C" fn gocore_etcd_contender_listing_free(listing: *mut gocore_etcd_c
 /// Ownership: borrows `contender`; returns false if it is NULL. Threads: any. Errors: none. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_contender_is_candidate(contender: *const gocore_etcd_contender) -> bool {
-    getter(contender, false, |contender| contender.value.kind == ContenderKind::Election)
+    read_handle_or(contender, false, |contender| contender.value.kind == ContenderKind::Election)
 }
 
 /// Whether it holds the lock or leads. False if it waits.
@@ -149,7 +149,7 @@ pub extern "C" fn gocore_etcd_contender_is_candidate(contender: *const gocore_et
 /// Ownership: borrows `contender`; returns false if it is NULL. Threads: any. Errors: none. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_contender_holds(contender: *const gocore_etcd_contender) -> bool {
-    getter(contender, false, |contender| contender.value.holds)
+    read_handle_or(contender, false, |contender| contender.value.holds)
 }
 
 /// Whether it shares the lock with other holders: a reader, or a contender whose limit of holders is above 1.
@@ -157,7 +157,7 @@ pub extern "C" fn gocore_etcd_contender_holds(contender: *const gocore_etcd_cont
 /// Ownership: borrows `contender`; returns false if it is NULL. Threads: any. Errors: none. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_contender_shared(contender: *const gocore_etcd_contender) -> bool {
-    getter(contender, false, |contender| contender.value.shared)
+    read_handle_or(contender, false, |contender| contender.value.shared)
 }
 
 /// The limit of simultaneous holders that it has asked for, if that is above 1. Otherwise 0.
@@ -165,7 +165,7 @@ pub extern "C" fn gocore_etcd_contender_shared(contender: *const gocore_etcd_con
 /// Ownership: borrows `contender`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_contender_limit(contender: *const gocore_etcd_contender) -> i64 {
-    getter(contender, 0, |contender| contender.value.limit.map_or(0, i64::from))
+    read_handle_or(contender, 0, |contender| contender.value.limit.map_or(0, i64::from))
 }
 
 /// What a candidate campaigns with. Empty for locks. `*len` (which may be NULL) is its length.
@@ -178,7 +178,7 @@ pub extern "C" fn gocore_etcd_contender_identity(
     len: *mut usize,
 ) -> *const c_char {
     let len = OutValue::new(len);
-    getter(contender, ptr::null(), |contender| contender.identity.as_ptr_and_len(&len))
+    read_handle_or(contender, ptr::null(), |contender| contender.identity.as_ptr_and_len(&len))
 }
 
 /// The fencing token that it has, or will have once it holds.
@@ -186,7 +186,7 @@ pub extern "C" fn gocore_etcd_contender_identity(
 /// Ownership: borrows `contender`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_contender_token(contender: *const gocore_etcd_contender) -> i64 {
-    getter(contender, 0, |contender| contender.value.token)
+    read_handle_or(contender, 0, |contender| contender.value.token)
 }
 
 /// The id of its lease.
@@ -194,7 +194,7 @@ pub extern "C" fn gocore_etcd_contender_token(contender: *const gocore_etcd_cont
 /// Ownership: borrows `contender`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_contender_lease(contender: *const gocore_etcd_contender) -> i64 {
-    getter(contender, 0, |contender| contender.value.lease)
+    read_handle_or(contender, 0, |contender| contender.value.lease)
 }
 
 /// The host name of its process. Empty if it is unknown, as for programs that use the Go package go-core/etcd. `*len`
@@ -208,7 +208,7 @@ pub extern "C" fn gocore_etcd_contender_host(
     len: *mut usize,
 ) -> *const c_char {
     let len = OutValue::new(len);
-    getter(contender, ptr::null(), |contender| contender.host.as_ptr_and_len(&len))
+    read_handle_or(contender, ptr::null(), |contender| contender.host.as_ptr_and_len(&len))
 }
 
 /// The name of its program. Empty if it is unknown. `*len` (which may be NULL) is its length.
@@ -221,7 +221,7 @@ pub extern "C" fn gocore_etcd_contender_program(
     len: *mut usize,
 ) -> *const c_char {
     let len = OutValue::new(len);
-    getter(contender, ptr::null(), |contender| contender.program.as_ptr_and_len(&len))
+    read_handle_or(contender, ptr::null(), |contender| contender.program.as_ptr_and_len(&len))
 }
 
 /// The id of its process. 0 if it is unknown.
@@ -229,7 +229,7 @@ pub extern "C" fn gocore_etcd_contender_program(
 /// Ownership: borrows `contender`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_contender_pid(contender: *const gocore_etcd_contender) -> i64 {
-    getter(contender, 0, |contender| contender.value.pid.into())
+    read_handle_or(contender, 0, |contender| contender.value.pid.into())
 }
 
 /// When its session started, in milliseconds since 1970. 0 if it is unknown.
@@ -237,5 +237,5 @@ pub extern "C" fn gocore_etcd_contender_pid(contender: *const gocore_etcd_conten
 /// Ownership: borrows `contender`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_contender_since_ms(contender: *const gocore_etcd_contender) -> i64 {
-    getter(contender, 0, |contender| contender.value.since.map_or(0, unix_millis))
+    read_handle_or(contender, 0, |contender| contender.value.since.map_or(0, unix_millis))
 }

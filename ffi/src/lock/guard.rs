@@ -7,7 +7,7 @@ use std::ptr;
 
 use gocore_etcd_core::Guard;
 
-use crate::common::args::{Handle, getter};
+use crate::common::args::{Handle, read_handle_or};
 use crate::common::lock_like::{gocore_etcd_leadership, gocore_etcd_lock};
 
 /// The key for a condition with GOCORE_ETCD_TARGET_GUARD, which holds for as long as this lock is held. Its `number`
@@ -17,7 +17,7 @@ use crate::common::lock_like::{gocore_etcd_leadership, gocore_etcd_lock};
 /// waits. Errors: none. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_lock_guard_key(lock: *const gocore_etcd_lock) -> *mut c_char {
-    getter(lock, ptr::null_mut(), |lock| guard_key(lock.shared().get_ignoring_fork().held.guard()))
+    read_handle_or(lock, ptr::null_mut(), |lock| guard_key(lock.shared().get_ignoring_fork().held.guard()))
 }
 
 /// The key for a condition with GOCORE_ETCD_TARGET_GUARD, which holds for as long as this leadership is held. Its
@@ -27,7 +27,9 @@ pub extern "C" fn gocore_etcd_lock_guard_key(lock: *const gocore_etcd_lock) -> *
 /// never waits. Errors: none. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_leadership_guard_key(leadership: *const gocore_etcd_leadership) -> *mut c_char {
-    getter(leadership, ptr::null_mut(), |leadership| guard_key(leadership.shared().get_ignoring_fork().held.guard()))
+    read_handle_or(leadership, ptr::null_mut(), |leadership| {
+        guard_key(leadership.shared().get_ignoring_fork().held.guard())
+    })
 }
 
 fn guard_key(guard: Guard) -> *mut c_char {

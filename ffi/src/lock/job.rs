@@ -19,8 +19,8 @@ use gocore_etcd_core::{ErrorKind, OnceOptions, Result, Run};
 
 use crate::client::gocore_etcd_client;
 use crate::common::args::{
-    Handle, VersionedStruct, flag, getter, handle, lossy_string, milliseconds, must_be_zero, parse_timeout, string,
-    versioned_struct,
+    Handle, VersionedStruct, flag, handle, lossy_string, milliseconds, must_be_zero, parse_timeout, read_handle_or,
+    string, versioned_struct,
 };
 use crate::common::callback::completion::{AsyncCall, Callback, ffi_call_async};
 use crate::common::client_shared::ClientShared;
@@ -191,7 +191,7 @@ pub extern "C" fn gocore_etcd_job_once_async(
 /// Ownership: borrows `run`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_run_due_ms(run: *const gocore_etcd_run) -> i64 {
-    getter(run, 0, |run| unix_millis(run.0.get_ignoring_fork().held.due()))
+    read_handle_or(run, 0, |run| unix_millis(run.0.get_ignoring_fork().held.due()))
 }
 
 /// 1 for the first run of this due time, and more for retries.
@@ -199,7 +199,7 @@ pub extern "C" fn gocore_etcd_run_due_ms(run: *const gocore_etcd_run) -> i64 {
 /// Ownership: borrows `run`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_run_attempt(run: *const gocore_etcd_run) -> i64 {
-    getter(run, 0, |run| run.0.get_ignoring_fork().held.attempt().into())
+    read_handle_or(run, 0, |run| run.0.get_ignoring_fork().held.attempt().into())
 }
 
 /// A handle of the run's lock, for its fencing token, guarded writes and its loss.
@@ -208,7 +208,7 @@ pub extern "C" fn gocore_etcd_run_attempt(run: *const gocore_etcd_run) -> i64 {
 /// both handles are freed. NULL if `run` is NULL. Threads: any. Errors: none; NULL in a forked child. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_run_lock(run: *const gocore_etcd_run) -> *mut gocore_etcd_lock {
-    getter(run, ptr::null_mut(), |run| match run.0.get("job.lock") {
+    read_handle_or(run, ptr::null_mut(), |run| match run.0.get("job.lock") {
         Ok(run) => out::into_raw(gocore_etcd_lock::from_shared(lock_of_run(&run.held), run.client.clone())),
         Err(_) => ptr::null_mut(),
     })

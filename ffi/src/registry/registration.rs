@@ -12,7 +12,7 @@ use gocore_etcd_core::bridge::{ForkGuarded, invalid, start_set_paused};
 use gocore_etcd_core::{DescriptorUpdate, Registration, Result};
 
 use crate::common::args::{
-    Handle, VersionedStruct, getter, getter_with_signals_blocked, handle, optional_string, parse_timeout,
+    Handle, VersionedStruct, handle, optional_string, parse_timeout, read_handle_or, read_with_signals_blocked_or,
     versioned_struct,
 };
 use crate::common::client_shared::ClientShared;
@@ -106,7 +106,7 @@ impl gocore_etcd_registration {
 
 /// Reads from the registration. Returns `zero` for NULL and in a forked child.
 fn read<R: Copy>(registration: *const gocore_etcd_registration, zero: R, select: impl FnOnce(&Registration) -> R) -> R {
-    getter_with_signals_blocked(registration, zero, |registration| {
+    read_with_signals_blocked_or(registration, zero, |registration| {
         registration.shared.get("registration").map_or(zero, |shared| select(&shared.held))
     })
 }
@@ -117,7 +117,7 @@ fn read<R: Copy>(registration: *const gocore_etcd_registration, zero: R, select:
 /// none. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_registration_key(registration: *const gocore_etcd_registration) -> *const c_char {
-    getter(registration, ptr::null(), |registration| registration.key.as_ptr())
+    read_handle_or(registration, ptr::null(), |registration| registration.key.as_ptr())
 }
 
 /// The newest descriptor of the instance (its name, id, address and metadata), even if it is not in etcd yet. The
@@ -271,7 +271,9 @@ pub extern "C" fn gocore_etcd_registration_cancel_wait(
         handle(op, "registration", registration)?;
         let timeout = parse_timeout(op, timeout_ms)?;
         let mut subscriber = None;
-        getter(registration, (), |it| subscriber = it.check.get_ignoring_fork().as_ref().map(|check| check.0.clone()));
+        read_handle_or(registration, (), |it| {
+            subscriber = it.check.get_ignoring_fork().as_ref().map(|check| check.0.clone())
+        });
         subscriber.map_or(Ok(()), |subscriber| subscriber.cancel_wait(op, timeout)).map(|()| OK)
     })
 }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use gocore_etcd_core::{Change, Error, KeyValue, WatchUpdate};
 
-use crate::common::args::getter;
+use crate::common::args::read_handle_or;
 use crate::common::error::gocore_etcd_error;
 use crate::common::out::{self, OutValue, borrowed_bytes};
 use crate::kv::entry::gocore_etcd_kv_entry;
@@ -122,7 +122,7 @@ impl gocore_etcd_kv_update {
 /// Ownership: borrows `update`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_update_kind(update: *const gocore_etcd_kv_update) -> i32 {
-    getter(update, 0, |update| match &*update.0 {
+    read_handle_or(update, 0, |update| match &*update.0 {
         Update::Snapshot { .. } => GOCORE_ETCD_UPDATE_SNAPSHOT,
         Update::Changes { .. } => GOCORE_ETCD_UPDATE_CHANGES,
         Update::Connected(_) => GOCORE_ETCD_UPDATE_CONNECTED,
@@ -139,7 +139,7 @@ pub extern "C" fn gocore_etcd_kv_update_kind(update: *const gocore_etcd_kv_updat
 /// Ownership: borrows `update`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_update_revision(update: *const gocore_etcd_kv_update) -> i64 {
-    getter(update, 0, |update| match &*update.0 {
+    read_handle_or(update, 0, |update| match &*update.0 {
         Update::Snapshot { revision, .. } | Update::Changes { revision, .. } => *revision,
         Update::Connected(_) | Update::Problem(_) => 0,
     })
@@ -151,7 +151,7 @@ pub extern "C" fn gocore_etcd_kv_update_revision(update: *const gocore_etcd_kv_u
 /// Ownership: borrows `update`; returns false if it is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_update_coalesced(update: *const gocore_etcd_kv_update) -> bool {
-    getter(update, false, |update| matches!(&*update.0, Update::Changes { coalesced: true, .. }))
+    read_handle_or(update, false, |update| matches!(&*update.0, Update::Changes { coalesced: true, .. }))
 }
 
 /// For GOCORE_ETCD_UPDATE_CONNECTED: true if changes now arrive as they happen, false if etcd is unavailable.
@@ -159,7 +159,7 @@ pub extern "C" fn gocore_etcd_kv_update_coalesced(update: *const gocore_etcd_kv_
 /// Ownership: borrows `update`; returns false if it is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_update_connected(update: *const gocore_etcd_kv_update) -> bool {
-    getter(update, false, |update| matches!(&*update.0, Update::Connected(true)))
+    read_handle_or(update, false, |update| matches!(&*update.0, Update::Connected(true)))
 }
 
 /// For GOCORE_ETCD_UPDATE_PROBLEM: the error. NULL for the other kinds.
@@ -167,7 +167,7 @@ pub extern "C" fn gocore_etcd_kv_update_connected(update: *const gocore_etcd_kv_
 /// Ownership: borrowed from `update`; NULL if `update` is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_update_problem(update: *const gocore_etcd_kv_update) -> *const gocore_etcd_error {
-    getter(update, ptr::null(), |update| match &*update.0 {
+    read_handle_or(update, ptr::null(), |update| match &*update.0 {
         Update::Problem(error) => ptr::from_ref(error),
         _ => ptr::null(),
     })
@@ -178,7 +178,7 @@ pub extern "C" fn gocore_etcd_kv_update_problem(update: *const gocore_etcd_kv_up
 /// Ownership: borrows `update`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_update_len(update: *const gocore_etcd_kv_update) -> usize {
-    getter(update, 0, |update| match &*update.0 {
+    read_handle_or(update, 0, |update| match &*update.0 {
         Update::Snapshot { entries, .. } => entries.len(),
         Update::Changes { changes, .. } => changes.len(),
         Update::Connected(_) | Update::Problem(_) => 0,
@@ -190,7 +190,7 @@ pub extern "C" fn gocore_etcd_kv_update_len(update: *const gocore_etcd_kv_update
 /// Ownership: borrows `update`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_update_change(update: *const gocore_etcd_kv_update, index: usize) -> i32 {
-    getter(update, 0, |update| match &*update.0 {
+    read_handle_or(update, 0, |update| match &*update.0 {
         Update::Changes { changes, .. } => match changes.get(index).map(|change| &change.now) {
             Some(KeyState::Put(_)) => GOCORE_ETCD_CHANGE_PUT,
             Some(KeyState::Deleted(_)) => GOCORE_ETCD_CHANGE_DELETE,
@@ -209,7 +209,7 @@ pub extern "C" fn gocore_etcd_kv_update_entry(
     update: *const gocore_etcd_kv_update,
     index: usize,
 ) -> *const gocore_etcd_kv_entry {
-    getter(update, ptr::null(), |update| update.entry(index).map_or(ptr::null(), ptr::from_ref))
+    read_handle_or(update, ptr::null(), |update| update.entry(index).map_or(ptr::null(), ptr::from_ref))
 }
 
 /// The key that the change at `index` deleted. `*len` (which may be NULL) is its length. NULL for a put, in a snapshot,
@@ -225,7 +225,9 @@ pub extern "C" fn gocore_etcd_kv_update_deleted(
 ) -> *const u8 {
     // Sets `*len` to 0, for the cases that return NULL.
     OutValue::new(len);
-    getter(update, ptr::null(), |update| update.deleted_key(index).map_or(ptr::null(), |key| borrowed_bytes(key, len)))
+    read_handle_or(update, ptr::null(), |update| {
+        update.deleted_key(index).map_or(ptr::null(), |key| borrowed_bytes(key, len))
+    })
 }
 
 /// The entry before the change at `index`, if the watch has `prev_kv` in its options. NULL if the key was created or
@@ -237,7 +239,7 @@ pub extern "C" fn gocore_etcd_kv_update_prev_kv(
     update: *const gocore_etcd_kv_update,
     index: usize,
 ) -> *const gocore_etcd_kv_entry {
-    getter(update, ptr::null(), |update| update.prev_kv(index).map_or(ptr::null(), ptr::from_ref))
+    read_handle_or(update, ptr::null(), |update| update.prev_kv(index).map_or(ptr::null(), ptr::from_ref))
 }
 
 /// A second handle of the same update, for a callback that wants to keep it. The content is shared, not copied. Returns
@@ -246,7 +248,7 @@ pub extern "C" fn gocore_etcd_kv_update_prev_kv(
 /// Ownership: the caller frees the result with gocore_etcd_kv_update_free. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_update_clone(update: *const gocore_etcd_kv_update) -> *mut gocore_etcd_kv_update {
-    getter(update, ptr::null_mut(), |update| out::into_raw(gocore_etcd_kv_update(update.0.clone())))
+    read_handle_or(update, ptr::null_mut(), |update| out::into_raw(gocore_etcd_kv_update(update.0.clone())))
 }
 
 /// Frees an update from gocore_etcd_kv_update_clone. Updates that a callback borrows must not be freed. NULL is

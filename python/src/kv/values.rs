@@ -102,7 +102,7 @@ value! {
         key: Py<PyBytes> = "bytes",
         /// The value; empty if only keys were requested.
         value: Py<PyBytes> = "bytes",
-        /// The revision at which this incarnation of the key was created.
+        /// The revision at which the key was last created.
         create_revision: i64 = "int",
         /// The revision of its last change.
         mod_revision: i64 = "int",

@@ -12,24 +12,24 @@ def done():  # the last thing an application does
 
 SCENARIOS = {
     "daemon threads that have just begun to wait": """
-        settled, key = threading.Semaphore(0), f"/watched/{os.getpid()}"
+        connected, key = threading.Semaphore(0), f"/watched/{os.getpid()}"
 
-        def settle(update):
+        def count_connected(update):
             if update == Connected(True):
-                settled.release()
+                connected.release()
 
         def iterate():
             for update in client.kv.watch(key):
-                settle(update)
+                count_connected(update)
 
         held = client.lock(f"held/{os.getpid()}", ttl=30)
         queue = Range.prefix(held.key + "/")
         for _ in range(4):
             threading.Thread(target=client.lock, args=[f"held/{os.getpid()}"], daemon=True).start()
         threading.Thread(target=iterate, daemon=True).start()
-        client.kv.watch(key, settle)
-        settled.acquire()
-        settled.acquire()
+        client.kv.watch(key, count_connected)
+        connected.acquire()
+        connected.acquire()
         while len(client.kv.list(queue).kvs) < 5:
             pass
         done()

@@ -34,13 +34,13 @@ async fn a_proclamation_is_seen_with_the_same_token_and_keeps_the_key_under_its_
 }
 
 #[tokio::test]
-async fn a_proclamation_over_what_somebody_else_wrote_is_resolved_and_takes_the_key_back_under_the_lease() {
+async fn a_proclamation_overwrites_the_value_of_another_writer_and_attaches_the_lease_again() {
     let server = Server::plain().await;
     let (client, etcd) = (client_of(&server).await, server.client().await);
     let leadership = client.campaign("k", "first", TTL).await.expect("campaign");
     let key = candidates(&etcd, "k").await.swap_remove(0);
     put(&etcd, key.as_str(), "by hand", 0).await;
-    assert!(leadership.is_leader(), "the same incarnation");
+    assert!(leadership.is_leader(), "the create revision of the key is unchanged");
     leadership.proclaim("second").await.expect("proclaim");
     let found = etcd.kv_client().get(key, None).await.expect("get");
     assert_eq!(found.kvs()[0].value(), b"second");
@@ -49,21 +49,21 @@ async fn a_proclamation_over_what_somebody_else_wrote_is_resolved_and_takes_the_
 }
 
 #[tokio::test]
-async fn a_proclamation_dropped_at_any_await_is_resolved_by_the_next() {
+async fn the_next_proclamation_succeeds_after_one_was_dropped_at_any_await() {
     let server = Server::plain().await;
     let client = client_of(&server).await;
     let leadership = client.campaign("k", "me", TTL).await.expect("campaign");
     for polls in 0..6 {
         drop(poll_at_most(leadership.proclaim(&format!("dropped {polls}")), polls, SHORT_WAIT).await);
-        leadership.proclaim(&format!("settled {polls}")).await.expect("proclaim");
+        leadership.proclaim(&format!("completed {polls}")).await.expect("proclaim");
         let leader = client.leader("k").await.expect("leader").expect("one");
-        assert_eq!((leader.identity, leader.token), (format!("settled {polls}"), leadership.token()));
+        assert_eq!((leader.identity, leader.token), (format!("completed {polls}"), leadership.token()));
     }
     assert!(leadership.is_leader());
 }
 
 #[tokio::test]
-async fn a_proclamation_whose_response_is_lost_is_resolved_by_itself_or_by_the_next() {
+async fn a_proclamation_whose_response_is_lost_reads_its_result_or_is_replaced_by_the_next() {
     let server = Server::plain().await;
     let proxy = Proxy::start(server.address());
     let config = ClientConfig::new([proxy.endpoint()]).request_timeout(Duration::from_secs(3));
@@ -80,7 +80,7 @@ async fn a_proclamation_whose_response_is_lost_is_resolved_by_itself_or_by_the_n
         proxy.drop_connections();
         proxy.end_fault();
     });
-    proclaimed.expect("settled: it is what was wanted");
+    proclaimed.expect("the key already has the proclaimed value");
     assert_eq!(&*leadership.identity(), "second");
 
     proxy.hold_responses();

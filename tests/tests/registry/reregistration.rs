@@ -108,7 +108,7 @@ async fn a_registration_whose_response_was_lost_is_resolved_within_its_timeout_a
         eventually(WAIT_TIMEOUT, "a request was applied", granted).await;
         proxy.drop_connections();
         proxy.end_fault();
-        let registration = registering.await.expect("no panic").expect("settled");
+        let registration = registering.await.expect("no panic").expect("registered");
         assert_eq!(stored_value_and_lease(&etcd).await.map(|(_, lease)| lease), Some(registration.lease_id()));
         registration.deregister().await.expect("deregister");
         assert_eq!(stored_value_and_lease(&etcd).await, None);

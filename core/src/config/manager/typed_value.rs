@@ -64,7 +64,7 @@ fn deserialize_with_string_fallback<T: DeserializeOwned>(merged: &RawMap, defaul
         // Inside `#[serde(flatten)]` and similar types, serde does not report where it expects a string. The defaults
         // do.
         let mut with_strings = merged.clone();
-        with_strings.coerce_to_default_strings(defaults);
+        with_strings.stringify_where_default_is_string(defaults);
         T::deserialize(Node::from(&with_strings)).map_err(|_| error)
     })
 }

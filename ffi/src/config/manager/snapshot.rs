@@ -15,7 +15,7 @@ use gocore_etcd_core::config::Value;
 use gocore_etcd_core::config::engine::{parse_duration, typed_at, value_at};
 use gocore_etcd_core::{Document, Error, ErrorKind, Result};
 
-use crate::common::args::{Handle, getter, getter_with_signals_blocked, string};
+use crate::common::args::{Handle, read_handle_or, read_with_signals_blocked_or, string};
 use crate::common::entry_point::{OK, ffi_call_without_signal_mask};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::out::{self, Out, OutValue};
@@ -38,7 +38,7 @@ pub struct gocore_etcd_config_snapshot(Document);
 pub extern "C" fn gocore_etcd_config_manager_snapshot(
     manager: *const gocore_etcd_config_manager,
 ) -> *mut gocore_etcd_config_snapshot {
-    getter_with_signals_blocked(manager, ptr::null_mut(), |manager| match manager.shared().get(OP) {
+    read_with_signals_blocked_or(manager, ptr::null_mut(), |manager| match manager.shared().get(OP) {
         Ok(shared) => out::into_raw(gocore_etcd_config_snapshot(shared.inner.engine.snapshot().document())),
         Err(_) => ptr::null_mut(),
     })
@@ -73,7 +73,7 @@ fn get(
 ) -> Result<gocore_etcd_status> {
     let missing = || Err(invalid(OP, "snapshot", "must not be NULL"));
     let path = string(OP, "path", path)?;
-    getter(snapshot, None, |snapshot| Some(read(&snapshot.0, path))).unwrap_or_else(missing).map(|()| OK)
+    read_handle_or(snapshot, None, |snapshot| Some(read(&snapshot.0, path))).unwrap_or_else(missing).map(|()| OK)
 }
 
 /// Like `get`, for a number or a boolean, which it writes to `*value`.

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use gocore_etcd_core::ConfigChange;
 
-use crate::common::args::getter;
+use crate::common::args::read_handle_or;
 use crate::common::out::{self, BorrowedString, OutValue};
 use crate::config::source::json;
 
@@ -37,7 +37,7 @@ impl From<ConfigChange> for gocore_etcd_config_change {
 /// Ownership: a string that lives as long as `change`; NULL if `change` is NULL. Threads: any. Errors: none. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_change_json(change: *const gocore_etcd_config_change) -> *const c_char {
-    getter(change, ptr::null(), |change| change.0.json.as_ref().map_or(ptr::null(), |json| json.as_ptr()))
+    read_handle_or(change, ptr::null(), |change| change.0.json.as_ref().map_or(ptr::null(), |json| json.as_ptr()))
 }
 
 /// The revision of the store after the change, for `if_revision` of gocore_etcd_config_save_options. 0 for a file,
@@ -46,7 +46,7 @@ pub extern "C" fn gocore_etcd_config_change_json(change: *const gocore_etcd_conf
 /// Ownership: borrows `change`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_change_revision(change: *const gocore_etcd_config_change) -> i64 {
-    getter(change, 0, |change| change.0.revision)
+    read_handle_or(change, 0, |change| change.0.revision)
 }
 
 /// The number of values that were added, changed or removed since the previous change. For the first document, the
@@ -55,7 +55,7 @@ pub extern "C" fn gocore_etcd_config_change_revision(change: *const gocore_etcd_
 /// Ownership: borrows `change`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_change_len(change: *const gocore_etcd_config_change) -> usize {
-    getter(change, 0, |change| change.0.paths.len())
+    read_handle_or(change, 0, |change| change.0.paths.len())
 }
 
 /// The lower-case dotted path of the changed value at `index`, such as "server.port", or NULL beyond the last. The
@@ -70,7 +70,7 @@ pub extern "C" fn gocore_etcd_config_change_path(
     len: *mut usize,
 ) -> *const c_char {
     let len = OutValue::new(len);
-    getter(change, ptr::null(), |change| {
+    read_handle_or(change, ptr::null(), |change| {
         change.0.paths.get(index).map_or(ptr::null(), |path| path.as_ptr_and_len(&len))
     })
 }
@@ -83,7 +83,7 @@ pub extern "C" fn gocore_etcd_config_change_path(
 pub extern "C" fn gocore_etcd_config_change_clone(
     change: *const gocore_etcd_config_change,
 ) -> *mut gocore_etcd_config_change {
-    getter(change, ptr::null_mut(), |change| out::into_raw(gocore_etcd_config_change(change.0.clone())))
+    read_handle_or(change, ptr::null_mut(), |change| out::into_raw(gocore_etcd_config_change(change.0.clone())))
 }
 
 /// Frees a change from gocore_etcd_config_change_clone. Changes that a callback borrows must not be freed. NULL is

@@ -6,7 +6,7 @@ use std::ptr;
 
 use gocore_etcd_core::{OpResult, TxnResult};
 
-use crate::common::args::getter;
+use crate::common::args::read_handle_or;
 use crate::common::out;
 use crate::kv::entry::{entries, entry_at, gocore_etcd_kv_entry};
 use crate::kv::txn::{GOCORE_ETCD_OP_DELETE, GOCORE_ETCD_OP_GET, GOCORE_ETCD_OP_PUT, GOCORE_ETCD_OP_TXN};
@@ -49,7 +49,7 @@ impl From<TxnResult> for gocore_etcd_txn_result {
 /// Ownership: borrows `result`; returns false if it is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_txn_result_succeeded(result: *const gocore_etcd_txn_result) -> bool {
-    getter(result, false, |result| result.succeeded)
+    read_handle_or(result, false, |result| result.succeeded)
 }
 
 /// The revision of the transaction. 0 for a nested one.
@@ -57,7 +57,7 @@ pub extern "C" fn gocore_etcd_txn_result_succeeded(result: *const gocore_etcd_tx
 /// Ownership: borrows `result`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_txn_result_revision(result: *const gocore_etcd_txn_result) -> i64 {
-    getter(result, 0, |result| result.revision)
+    read_handle_or(result, 0, |result| result.revision)
 }
 
 /// The number of operations that were run.
@@ -65,7 +65,7 @@ pub extern "C" fn gocore_etcd_txn_result_revision(result: *const gocore_etcd_txn
 /// Ownership: borrows `result`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_txn_result_len(result: *const gocore_etcd_txn_result) -> usize {
-    getter(result, 0, |result| result.results.len())
+    read_handle_or(result, 0, |result| result.results.len())
 }
 
 /// The kind of operation `index`: one of GOCORE_ETCD_OP_…. 0 beyond the last.
@@ -73,7 +73,7 @@ pub extern "C" fn gocore_etcd_txn_result_len(result: *const gocore_etcd_txn_resu
 /// Ownership: borrows `result`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_txn_result_kind(result: *const gocore_etcd_txn_result, index: usize) -> i32 {
-    getter(result, 0, |result| match result.results.get(index) {
+    read_handle_or(result, 0, |result| match result.results.get(index) {
         Some(OpOutcome::Put) => GOCORE_ETCD_OP_PUT,
         Some(OpOutcome::Get(_)) => GOCORE_ETCD_OP_GET,
         Some(OpOutcome::Delete(_)) => GOCORE_ETCD_OP_DELETE,
@@ -87,7 +87,7 @@ pub extern "C" fn gocore_etcd_txn_result_kind(result: *const gocore_etcd_txn_res
 /// Ownership: borrows `result`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_txn_result_entries_len(result: *const gocore_etcd_txn_result, index: usize) -> usize {
-    getter(result, 0, |result| entries_read_by_op(result, index).len())
+    read_handle_or(result, 0, |result| entries_read_by_op(result, index).len())
 }
 
 /// Entry number `entry` of those that operation `index` read, or NULL if there is none.
@@ -99,7 +99,7 @@ pub extern "C" fn gocore_etcd_txn_result_entry(
     index: usize,
     entry: usize,
 ) -> *const gocore_etcd_kv_entry {
-    getter(result, ptr::null(), |result| entry_at(entries_read_by_op(result, index), entry))
+    read_handle_or(result, ptr::null(), |result| entry_at(entries_read_by_op(result, index), entry))
 }
 
 /// The number of keys that operation `index` deleted. 0 for any other kind of operation.
@@ -107,7 +107,7 @@ pub extern "C" fn gocore_etcd_txn_result_entry(
 /// Ownership: borrows `result`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_txn_result_deleted(result: *const gocore_etcd_txn_result, index: usize) -> u64 {
-    getter(result, 0, |result| match result.results.get(index) {
+    read_handle_or(result, 0, |result| match result.results.get(index) {
         Some(OpOutcome::Delete(deleted)) => *deleted,
         _ => 0,
     })
@@ -121,7 +121,7 @@ pub extern "C" fn gocore_etcd_txn_result_txn(
     result: *const gocore_etcd_txn_result,
     index: usize,
 ) -> *const gocore_etcd_txn_result {
-    getter(result, ptr::null(), |result| match result.results.get(index) {
+    read_handle_or(result, ptr::null(), |result| match result.results.get(index) {
         Some(OpOutcome::Txn(inner)) => inner,
         _ => ptr::null(),
     })

@@ -10,7 +10,7 @@ use gocore_etcd_core::bridge::{CancelToken, checked_jobs, unix_millis};
 use gocore_etcd_core::{Job, JobState};
 
 use crate::client::gocore_etcd_client;
-use crate::common::args::{getter, handle, parse_timeout};
+use crate::common::args::{handle, parse_timeout, read_handle_or};
 use crate::common::callback::completion::{AsyncCall, ffi_call_async};
 use crate::common::entry_point::{OK, ffi_call};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
@@ -134,7 +134,7 @@ pub extern "C" fn gocore_etcd_jobs_list_async(
 /// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_job_listing_len(listing: *const gocore_etcd_job_listing) -> usize {
-    getter(listing, 0, |listing| listing.0.len())
+    read_handle_or(listing, 0, |listing| listing.0.len())
 }
 
 /// The job at `index`, or NULL beyond the last.
@@ -145,7 +145,7 @@ pub extern "C" fn gocore_etcd_job_listing_job(
     listing: *const gocore_etcd_job_listing,
     index: usize,
 ) -> *const gocore_etcd_job {
-    getter(listing, ptr::null(), |listing| listing.0.get(index).map_or(ptr::null(), ptr::from_ref))
+    read_handle_or(listing, ptr::null(), |listing| listing.0.get(index).map_or(ptr::null(), ptr::from_ref))
 }
 
 /// Frees a listing and its jobs. NULL is allowed.
@@ -163,7 +163,7 @@ pub extern "C" fn gocore_etcd_job_listing_free(listing: *mut gocore_etcd_job_lis
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_job_name(job: *const gocore_etcd_job, len: *mut usize) -> *const c_char {
     let len = OutValue::new(len);
-    getter(job, ptr::null(), |job| job.name.as_ptr_and_len(&len))
+    read_handle_or(job, ptr::null(), |job| job.name.as_ptr_and_len(&len))
 }
 
 /// The due time of the run, in milliseconds since 1970.
@@ -171,7 +171,7 @@ pub extern "C" fn gocore_etcd_job_name(job: *const gocore_etcd_job, len: *mut us
 /// Ownership: borrows `job`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_job_due_ms(job: *const gocore_etcd_job) -> i64 {
-    getter(job, 0, |job| unix_millis(job.value.due))
+    read_handle_or(job, 0, |job| unix_millis(job.value.due))
 }
 
 /// GOCORE_ETCD_JOB_RUNNING, _SUCCEEDED, _FAILED or _INTERRUPTED.
@@ -179,7 +179,7 @@ pub extern "C" fn gocore_etcd_job_due_ms(job: *const gocore_etcd_job) -> i64 {
 /// Ownership: borrows `job`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_job_state(job: *const gocore_etcd_job) -> i32 {
-    getter(job, 0, |job| state_number(job.value.state))
+    read_handle_or(job, 0, |job| state_number(job.value.state))
 }
 
 /// Why the run failed. Empty in other states. `*len` (which may be NULL) is its length.
@@ -189,7 +189,7 @@ pub extern "C" fn gocore_etcd_job_state(job: *const gocore_etcd_job) -> i32 {
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_job_reason(job: *const gocore_etcd_job, len: *mut usize) -> *const c_char {
     let len = OutValue::new(len);
-    getter(job, ptr::null(), |job| job.reason.as_ptr_and_len(&len))
+    read_handle_or(job, ptr::null(), |job| job.reason.as_ptr_and_len(&len))
 }
 
 /// 1 for the first run of this due time.
@@ -197,7 +197,7 @@ pub extern "C" fn gocore_etcd_job_reason(job: *const gocore_etcd_job, len: *mut 
 /// Ownership: borrows `job`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_job_attempt(job: *const gocore_etcd_job) -> i64 {
-    getter(job, 0, |job| job.value.attempt.into())
+    read_handle_or(job, 0, |job| job.value.attempt.into())
 }
 
 /// The name of the host that ran it. Empty if it is unknown. `*len` (which may be NULL) is its length.
@@ -207,7 +207,7 @@ pub extern "C" fn gocore_etcd_job_attempt(job: *const gocore_etcd_job) -> i64 {
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_job_host(job: *const gocore_etcd_job, len: *mut usize) -> *const c_char {
     let len = OutValue::new(len);
-    getter(job, ptr::null(), |job| job.host.as_ptr_and_len(&len))
+    read_handle_or(job, ptr::null(), |job| job.host.as_ptr_and_len(&len))
 }
 
 /// The id of the process that ran it.
@@ -215,7 +215,7 @@ pub extern "C" fn gocore_etcd_job_host(job: *const gocore_etcd_job, len: *mut us
 /// Ownership: borrows `job`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_job_pid(job: *const gocore_etcd_job) -> i64 {
-    getter(job, 0, |job| job.value.pid.into())
+    read_handle_or(job, 0, |job| job.value.pid.into())
 }
 
 /// When the run started, in milliseconds since 1970 by the clock of its host.
@@ -223,7 +223,7 @@ pub extern "C" fn gocore_etcd_job_pid(job: *const gocore_etcd_job) -> i64 {
 /// Ownership: borrows `job`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_job_started_ms(job: *const gocore_etcd_job) -> i64 {
-    getter(job, 0, |job| unix_millis(job.value.started))
+    read_handle_or(job, 0, |job| unix_millis(job.value.started))
 }
 
 /// How long the run took. 0 while it runs, and if it was interrupted.
@@ -231,7 +231,7 @@ pub extern "C" fn gocore_etcd_job_started_ms(job: *const gocore_etcd_job) -> i64
 /// Ownership: borrows `job`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_job_duration_ms(job: *const gocore_etcd_job) -> i64 {
-    getter(job, 0, |job| job.value.duration.map_or(0, |duration| duration.as_millis() as i64))
+    read_handle_or(job, 0, |job| job.value.duration.map_or(0, |duration| duration.as_millis() as i64))
 }
 
 /// The fencing token of the run's lock.
@@ -239,5 +239,5 @@ pub extern "C" fn gocore_etcd_job_duration_ms(job: *const gocore_etcd_job) -> i6
 /// Ownership: borrows `job`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.3.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_job_token(job: *const gocore_etcd_job) -> i64 {
-    getter(job, 0, |job| job.value.token)
+    read_handle_or(job, 0, |job| job.value.token)
 }

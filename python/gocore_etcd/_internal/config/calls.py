@@ -135,7 +135,7 @@ class ManagerCalls(Generic[T]):
             op, lambda: _native.config_write(native, time_left(), written, snapshot, is_strict), unchanged_result
         )
         yield from self._accept_or_refuse(candidate, time_left, _Write(settings, written, snapshot.value.document))
-        self._converter.excluded_fields_source = settings
+        self._converter.excluded_fields_template = settings
 
     def _accept_or_refuse(
         self,
@@ -143,7 +143,7 @@ class ManagerCalls(Generic[T]):
         time_left: RemainingTimeout = NO_TOTAL_TIMEOUT,
         write: _Write[T] | None = None,
     ) -> CallGenerator[None]:
-        """Activate the candidate, or refuse it and raise the reason."""
+        """Activate the candidate, or refuse it and then try the last accepted configuration or raise the reason."""
         try:
             merged = candidate.document
             accepted = self._convert_and_validate(merged, None) if write is None else self._check_write(write, merged)
@@ -161,14 +161,14 @@ class ManagerCalls(Generic[T]):
             return
         # Outside the `except` block. Otherwise the new exception would refer to the first one, whose message may
         # contain values.
-        refusal = candidate.refuse(why)
+        error_or_fallback = candidate.refuse(why)
         try:
-            if not isinstance(refusal, _native.ConfigCandidate):
-                raise refusal from cause
-            yield from self._accept_or_refuse(refusal, time_left)
+            if not isinstance(error_or_fallback, _native.ConfigCandidate):
+                raise error_or_fallback from cause
+            yield from self._accept_or_refuse(error_or_fallback, time_left)
         finally:
             # Their tracebacks refer to this frame, see `call.convert_answer`.
-            del cause, refusal
+            del cause, error_or_fallback
 
     def _check_write(self, write: _Write[T], merged: Document) -> ActiveSettings[T]:
         """Return the settings that are active after a write, or raise the reason to refuse it."""

@@ -196,7 +196,7 @@ class ManagerBase(ManagerCalls[T]):
         """Return to the defaults, stop watching and remove the handlers. Does not change what is stored."""
         self.stop_watch()
         self._native.reset()
-        self._converter.excluded_fields_source = self._converter.default_settings
+        self._converter.excluded_fields_template = self._converter.default_settings
         self._undo_in_place_changes()
 
     def __repr__(self) -> str:

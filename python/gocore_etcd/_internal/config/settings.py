@@ -57,7 +57,7 @@ class SettingsConverter(Generic[T]):
         self.is_typed = not isinstance(defaults, Mapping)
         self._settings_type = type(defaults) if self.is_typed else Mapping
         self._read = _reader(defaults)
-        self.excluded_fields_source: T = defaults
+        self.excluded_fields_template: T = defaults
         """Has the values of fields that pydantic does not write: the defaults, or the settings last written."""
         shown = self.public_defaults().flat()
         # Secrets and values from the class's own sources: the defaults that are never saved or shown.
@@ -208,7 +208,7 @@ class SettingsConverter(Generic[T]):
         """Convert a document to settings. Ignore values without a field. May raise whatever the type raises."""
         raw = document._raw()  # noqa: SLF001 - for this package
         if self.is_typed:
-            add_excluded_fields(raw, self.excluded_fields_source if excluded_from is None else excluded_from)
+            add_excluded_fields(raw, self.excluded_fields_template if excluded_from is None else excluded_from)
         settings: T = self._read(raw)
         return settings
 

@@ -127,7 +127,7 @@ static void test_health_check(etcd::Client &client)
         const auto registration = client.register_service({"cpp/checked", "one", "10.0.0.5:80"}, {0s, 60s}, health);
         health.check = nullptr;
         CHECK(registration.state() == etcd::RegistrationState::paused && stored_value(client, registration).empty());
-        CHECK(log.nth(0).find("it threw: no database") != std::string::npos);
+        CHECK(log.nth(0).find("the check threw: no database") != std::string::npos);
         Recorder<etcd::RegistrationState> seen;
         const auto states = registration.on_state([&](etcd::RegistrationState state) { seen.add(state); });
         is_up = true;

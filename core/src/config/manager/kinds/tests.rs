@@ -7,7 +7,7 @@ const DEFAULTS: &str = "{port: 80, ratio: 0.5, name: a, debug: false, any: null,
 fn mismatches(yaml: &str, strict: bool) -> (Vec<String>, Vec<String>) {
     let defaults = Document::from_yaml(DEFAULTS).unwrap();
     let mut document = (*Document::from_yaml(yaml).unwrap().raw()).clone();
-    document.coerce_to_default_strings(defaults.nested());
+    document.stringify_where_default_is_string(defaults.nested());
     if strict {
         convert_to_default_kinds(&mut document, defaults.nested());
     }
