@@ -150,7 +150,7 @@ bool call_async_with_document(Handler &&handler, Error &error, Start &&start) no
         Error problem(failure);
         ConfigDocument document;
         if (!try_allocating([&] { document = {std::string(view(json)), revision}; }))
-            problem = out_of_memory(false);
+            problem = out_of_memory(/*maybe_applied=*/false);
         run_handler([&] { Data::of(data)(std::move(document), std::move(problem)); });
     };
     return start_async(std::forward<Handler>(handler), error, callback, std::forward<Start>(start));

@@ -28,7 +28,7 @@ pub(super) struct KillSchedule {
     deadline: u64,
     terminate_at: u64,
     kill_at: u64,
-    is_terminated: bool,
+    sigterm_sent: bool,
     command_has_exited: bool,
     /// Whether the command was terminated before it exited by itself.
     pub(super) was_terminated: bool,
@@ -41,7 +41,7 @@ impl KillSchedule {
             deadline: u64::MAX,
             terminate_at: u64::MAX,
             kill_at: u64::MAX,
-            is_terminated: false,
+            sigterm_sent: false,
             command_has_exited: false,
             was_terminated: false,
         };
@@ -53,7 +53,7 @@ impl KillSchedule {
 
     /// Moves the deadline. This has no effect once the processes have got SIGTERM.
     pub(super) fn set_deadline(&mut self, until: u64) {
-        if !self.is_terminated {
+        if !self.sigterm_sent {
             self.deadline = until;
         }
     }
@@ -79,12 +79,12 @@ impl KillSchedule {
         if now >= kill_at {
             return Step::Kill;
         }
-        if self.is_terminated {
+        if self.sigterm_sent {
             return Step::Wait(kill_at);
         }
         let terminate_at = deadline_sigterm_at.min(self.terminate_at);
         if now >= terminate_at {
-            self.is_terminated = true;
+            self.sigterm_sent = true;
             self.kill_at = kill_at.min(now.saturating_add(self.grace));
             return Step::Terminate;
         }

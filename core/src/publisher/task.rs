@@ -249,6 +249,7 @@ impl Task {
             self.leases.end_in_background(lease, what);
         }
         self.shared.change(|status| {
+            // The failure applies to every version of the value.
             status.fail(u64::MAX, error);
             status.set_gone(RegistrationState::Conflict);
         });
@@ -264,7 +265,7 @@ fn address_of(key_kind: KeyKind, value: &[u8]) -> Option<String> {
 }
 
 impl Drop for Task {
-    /// Publishes the end if `run` could not, because the client ran out of time or the runtime has ended. Otherwise
+    /// Sets the final status if `run` could not, because the client ran out of time or the runtime has ended. Otherwise
     /// callers would wait forever.
     fn drop(&mut self) {
         if self.shared.status().removed.is_none() {

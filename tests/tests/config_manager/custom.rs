@@ -82,6 +82,7 @@ async fn a_required_value_is_unavailable_while_its_source_is_and_malformed_other
     let required = vec![vec!["password".to_owned()]];
     let setup = Setup { path: directory.path(), overlays: vec![Arc::new(source)], required, ..Setup::default() };
     let engine = Engine::new(setup, ()).expect("an engine");
+    // `read` returns a candidate: a merged configuration that the program must still accept or refuse.
     let error = tokio::join!(engine.read(), store.fail()).0.expect("a candidate").refuse("no password");
     assert!(error.kind() == ErrorKind::Unavailable && error.is_retryable(), "{error}");
     assert!(["password is required", "vault", "sealed"].iter().all(|part| error.to_string().contains(part)), "{error}");

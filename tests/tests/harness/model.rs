@@ -42,9 +42,9 @@ async fn with_users(etcd: Etcd) {
     let version = etcd.version;
     let auth = Auth::simple(Duration::from_secs(1));
     let server = Server::start(ServerOptions::new().etcd(etcd).auth(auth.clone())).await;
-    let worker = Client::connect(as_user([server.endpoint()], &auth)).await.expect("the user may connect");
+    let authenticated = Client::connect(as_user([server.endpoint()], &auth)).await.expect("the user may connect");
     let anonymous = Client::connect(ClientConfig::new([server.endpoint()]).lazy(true)).await.expect("it is lazy");
-    let responses = Box::pin(conformance::responses_with_auth(worker.raw(), anonymous.raw())).await;
+    let responses = Box::pin(conformance::responses_with_auth(authenticated.raw(), anonymous.raw())).await;
     let expected = include_str!("../../src/conformance/responses_with_auth.txt");
     compare(&responses, expected, "GOCORE_ETCD_ANSWERS_TO_USERS", version);
 }

@@ -30,7 +30,7 @@ async fn what_is_below_a_key_is_neither_the_key_nor_what_begins_like_it() {
     for parts in [&["user", "1"][..], &["user", "1", ""], &["/user/1/"]] {
         assert_eq!(key_names(&below(parts).await), keys[1..3], "{parts:?}");
     }
-    assert_eq!(below(&[]).await.count, 6, "all of the prefix");
+    assert_eq!(below(&[]).await.count, 6, "all keys below the client's prefix");
 }
 
 #[tokio::test]
@@ -45,7 +45,7 @@ async fn a_listing_may_be_limited_or_omit_values_or_keys_and_counts_all_keys() {
     let keys = kv.list(Range::prefix("/").keys_only()).await.expect("list");
     assert_eq!(key_names(&keys), ["/a", "/b", "/c"]);
     assert!(keys.kvs.iter().all(|kv| kv.value.is_empty()));
-    assert_eq!(keys.kvs.iter().map(|kv| kv.mod_revision).collect::<Vec<_>>(), revisions, "their history is there");
+    assert_eq!(keys.kvs.iter().map(|kv| kv.mod_revision).collect::<Vec<_>>(), revisions, "revisions are included");
     let count = kv.list(Range::prefix("/").count_only()).await.expect("count");
     assert_eq!((count.kvs.len(), count.count), (0, 3));
 }

@@ -59,9 +59,9 @@ impl ListChange<'_> {
     }
 
     /// For a list that the program has read from the stored one: each item to store, with the index of the item that it
-    /// was. None if that is unknown and the items can be stored as they are. `written` has all maps in the program's
-    /// changes.
-    pub(super) fn origins(self, written: &MapsInChanges) -> Result<Option<Vec<Option<usize>>>, AmbiguousChange> {
+    /// was. None if that is unknown and the items can be stored as they are. `changed_maps` has all maps in the
+    /// program's changes.
+    pub(super) fn origins(self, changed_maps: &MapsInChanges) -> Result<Option<Vec<Option<usize>>>, AmbiguousChange> {
         let Self { items, before, stored } = self;
         if !self.was_read_in_order() {
             return self.without_origins();
@@ -75,7 +75,7 @@ impl ListChange<'_> {
         let has_unknown_fields = |at: usize| !fields(&stored[at..=at]).is_subset(&fields(&before[at..=at]));
         // An item that is gone was removed, unless it may be one of the new items, or has moved to another list.
         let has_new_items = origins.contains(&None);
-        let has_moved = |gone: usize| written.0.contains(&json::write_value(&before[gone]));
+        let has_moved = |gone: usize| changed_maps.0.contains(&json::write_value(&before[gone]));
         if unmatched.iter().any(|gone| has_unknown_fields(*gone) && (has_new_items || has_moved(*gone))) {
             return Err(AmbiguousChange);
         }
