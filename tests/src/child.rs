@@ -62,10 +62,10 @@ impl ChildGuard {
     /// Sends SIGSTOP. Returns when the whole process has stopped.
     pub(crate) fn freeze(&self) {
         self.signal(libc::SIGSTOP);
-        let mut seen = MaybeUninit::<libc::siginfo_t>::zeroed();
-        // SAFETY: `seen` is valid for writes; WNOWAIT leaves an exit to be reaped by `child`.
+        let mut info = MaybeUninit::<libc::siginfo_t>::zeroed();
+        // SAFETY: `info` is valid for writes; WNOWAIT leaves an exit to be reaped by `child`.
         unsafe {
-            libc::waitid(libc::P_PID, self.pid(), seen.as_mut_ptr(), libc::WSTOPPED | libc::WEXITED | libc::WNOWAIT);
+            libc::waitid(libc::P_PID, self.pid(), info.as_mut_ptr(), libc::WSTOPPED | libc::WEXITED | libc::WNOWAIT);
         }
     }
 

@@ -128,8 +128,8 @@ impl Owner {
         let contender = entry.key.clone();
         let ContenderQueue { tasks, watches, kv_client, .. } = &contenders;
         let monitor = kv_client.transport().monitor().clone();
-        let holding = StatusEntry { key: key.to_owned(), state: state.clone(), lease: lease.clone() };
-        let _status_guard = monitor.add_status_entry(kind, Arc::new(holding));
+        let status_entry = StatusEntry { key: key.to_owned(), state: state.clone(), lease: lease.clone() };
+        let _status_guard = monitor.add_status_entry(kind, Arc::new(status_entry));
         let watching = watch_own_key(state.clone(), lease.clone(), watches.clone(), contender.clone(), revision);
         let (task_state, task_lease) = (state.clone(), lease.clone());
         tasks.spawn(async move {
@@ -256,7 +256,7 @@ impl Owner {
             return Err(Error::closed(op).with_key(&self.key));
         }
         // Declared before the entry, so that it lasts until dropping the entry has started a withdrawal of its own.
-        let _leaving = self.contenders.announce_withdrawal(&self.key, format!("release of {}", self.contender_key));
+        let _withdrawal = self.contenders.announce_withdrawal(&self.key, format!("release of {}", self.contender_key));
         let Some(mut entry) = release.entry.take() else {
             drop(release);
             return self.until_withdrawn(op, deadline).await;

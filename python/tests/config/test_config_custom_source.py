@@ -42,7 +42,7 @@ def test_a_source_with_only_load_is_a_read_only_base_or_an_overlay(config_dir):
 def test_a_source_with_save_gets_the_defaults_and_the_changes():
     store = WritableStore(None)
     settings = config.Manager("app", {"a": 0, "b": 0}, source=store)
-    settings.update(lambda newest: newest.update(b=1))
+    settings.update(lambda current: current.update(b=1))
     assert store.content == {"a": 0, "b": 1}
 
 
@@ -172,7 +172,7 @@ def test_a_file_source_that_decrypts_is_written_only_by_its_own_save(config_dir)
             super().save(document.nested() | {"word": document["word"][::-1]})
 
     def update(source):
-        config.Manager("app", {"word": "", "a": 0}, source=source).update(lambda newest: newest.update(a=1))
+        config.Manager("app", {"word": "", "a": 0}, source=source).update(lambda current: current.update(a=1))
 
     config_dir.write("word: terces")
     with pytest.raises(ReadOnlyError, match="Decrypted overrides load but not save"):

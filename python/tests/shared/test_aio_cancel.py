@@ -54,7 +54,7 @@ def test_a_task_that_is_cancelled_at_any_moment_leaves_nothing(run_with_aio_clie
             acquiring.cancel()
             await asyncio.wait([acquiring])
             assert acquiring.cancelled() or await getattr(acquiring.result(), CALLS[directory][1])() is None
-            # `acquiring` still refers to the cancelled task, and so to its traceback. It must be released anyway.
+            # `acquiring` still refers to the cancelled task, and so to its traceback. The key must still be deleted.
             await asyncio.to_thread(until, lambda: not count(directory))
             del acquiring
 

@@ -102,10 +102,10 @@ impl SourceState {
     pub(super) fn on_change(&mut self, change: ConfigChange, keep_if_deleted: bool) {
         // The change is older than what was saved or loaded since; newer ones will follow. Revisions also decrease
         // after a restore of the store, but then they are lower than the last one that the watch reported.
-        let is_late =
+        let is_superseded =
             change.revision < self.revision && change.revision >= self.watched_revision && self.cached_age.is_none();
         self.watched_revision = change.revision;
-        if is_late {
+        if is_superseded {
             return;
         }
         match change.document {

@@ -105,7 +105,7 @@ fn a_response_from_an_endpoint_that_is_down_triggers_a_probe() {
 }
 
 #[test]
-fn dropped_requests_cause_few_probes_and_no_avoidance() {
+fn cancelled_requests_cause_few_probes_and_the_endpoint_stays_healthy() {
     let mut health = healthy();
     let mut probes = 0;
     for milli in 0..1000 {

@@ -79,8 +79,8 @@ impl ConfigCandidate {
     }
 }
 
-/// Starts reading all sources; the result is a `ConfigCandidate`. With `watches`, a watch starts afterwards, also after
-/// a retryable error. With `waits` too, it tries again instead of returning a retryable error.
+/// Starts reading all sources; the result is a `ConfigCandidate`. Set `watches` if the caller starts a watch
+/// afterwards, even after a retryable error. With `waits` too, the read is retried instead of returning such an error.
 #[pyfunction]
 pub(crate) fn config_read(
     py: Python<'_>,
