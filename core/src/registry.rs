@@ -232,7 +232,8 @@ impl Registration {
         str::from_utf8(self.0.key()).unwrap_or_default()
     }
 
-    /// The id of the instance's current lease. It changes with each restoration, and is 0 before the first write.
+    /// The id of the instance's current lease. It changes whenever a lost key is written again, and is 0 before the
+    /// first write.
     pub fn lease_id(&self) -> i64 {
         self.0.lease_id()
     }

@@ -28,6 +28,7 @@ pub(crate) fn election_campaign(
     ttl: u64,
 ) -> PyResult<Operation> {
     let op = "election.campaign";
+    // `Call::read`: after a timeout or cancellation, the error does not say that a write may have been applied.
     let call = Call::read(op, timeout_ns).with_key(key.as_bytes());
     let (key, ttl) = (key.to_owned(), Duration::from_nanos(ttl));
     catch_errors(py, op, || {

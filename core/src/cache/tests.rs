@@ -22,7 +22,7 @@ fn stamp(revision: i64) -> ResponseStamp {
     ResponseStamp::new(revision, SuspendAwareInstant::ZERO)
 }
 
-fn state(revision: i64) -> LazySnapshot {
+fn lazy_snapshot(revision: i64) -> LazySnapshot {
     LazySnapshot::new(false, move || snapshot(revision))
 }
 
@@ -68,12 +68,13 @@ async fn many_changes_are_one_write_and_closing_does_not_lose_the_last() {
 async fn a_client_that_has_had_a_response_never_gets_an_older_state() {
     let directory = tempfile::tempdir().unwrap();
     let (config, tasks) = (config(directory.path()), Tasks::new());
-    range(&config, &tasks).managed().persist(stamp(1), state(1));
+    // `managed` selects the cache file that a configuration manager uses.
+    range(&config, &tasks).managed().persist(stamp(1), lazy_snapshot(1));
     close(&tasks).await;
     let cache = Cache::new(&config, &config.resolve().unwrap().addresses, &Tasks::new());
     assert_eq!(fallback_revision(&cache.range("/a/").managed()).await, Some(1));
-    cache.range("/a/").record_response(stamp(3), &state(3));
-    cache.range("/a/").record_response(stamp(2), &state(2));
+    cache.range("/a/").record_response(stamp(3), &lazy_snapshot(3));
+    cache.range("/a/").record_response(stamp(2), &lazy_snapshot(2));
     assert_eq!(fallback_revision(&cache.range("/a/").managed()).await, Some(3));
 
     (0..MAX_RANGES).for_each(|number| drop(cache.range(&format!("/b/{number}/"))));
@@ -89,7 +90,7 @@ async fn a_client_that_has_had_a_response_never_gets_an_older_state() {
 async fn a_deleted_file_that_the_client_has_only_read_is_written_again_unless_access_was_denied() {
     let directory = tempfile::tempdir().unwrap();
     let (config, tasks) = (config(&directory.path().join("cache")), Tasks::new());
-    range(&config, &tasks).persist(stamp(1), state(1));
+    range(&config, &tasks).persist(stamp(1), lazy_snapshot(1));
     close(&tasks).await;
     for is_denied in [false, true] {
         let tasks = Tasks::new();
@@ -108,7 +109,7 @@ async fn a_deleted_file_that_the_client_has_only_read_is_written_again_unless_ac
 async fn a_deleted_file_is_written_again_while_the_client_runs_and_when_it_closes() {
     let directory = tempfile::tempdir().unwrap();
     let (config, tasks) = (config(&directory.path().join("cache")), Tasks::new());
-    range(&config, &tasks).persist(stamp(1), state(1));
+    range(&config, &tasks).persist(stamp(1), lazy_snapshot(1));
     for _ in 0..2 {
         tokio::time::sleep(5 * CHECK_INTERVAL).await;
         assert_eq!(revision_on_disk(&config).await, Some(1));
@@ -124,7 +125,7 @@ async fn a_failed_write_is_retried() {
     let (obstacle, tasks) = (directory.path().join("file"), Tasks::new());
     std::fs::write(&obstacle, "").unwrap();
     let config = config(&obstacle.join("cache"));
-    range(&config, &tasks).persist(stamp(1), state(1));
+    range(&config, &tasks).persist(stamp(1), lazy_snapshot(1));
     tokio::time::sleep(Duration::from_secs(10)).await;
     assert_eq!(revision_on_disk(&config).await, None);
     std::fs::remove_file(&obstacle).unwrap();
@@ -156,7 +157,7 @@ async fn a_state_that_is_too_large_is_encoded_once() {
 async fn a_program_that_starts_several_things_waits_for_etcd_once() {
     let directory = tempfile::tempdir().unwrap();
     let (config, tasks) = (config(directory.path()), Tasks::new());
-    range(&config, &tasks).persist(stamp(1), state(1));
+    range(&config, &tasks).persist(stamp(1), lazy_snapshot(1));
     close(&tasks).await;
     let cached = range(&config, &Tasks::new());
     let time_to_start = async || {
@@ -177,7 +178,7 @@ async fn a_client_without_permission_never_starts_from_the_cache() {
     let directory = tempfile::tempdir().unwrap();
     let (config, tasks) = (config(directory.path()), Tasks::new());
     let cached = range(&config, &tasks);
-    cached.persist(stamp(1), state(1));
+    cached.persist(stamp(1), lazy_snapshot(1));
     close(&tasks).await;
     let refused = || Error::new(ErrorKind::PermissionDenied, "test");
     let response = cached.fallback().or_cached(async { Err::<(), _>(refused()) }).await;

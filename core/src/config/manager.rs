@@ -7,7 +7,9 @@
 //!   values with their defaults; `flags`: reads values from command-line flags
 //! - `source_state`, `problems`, `layers`: the last known document of each source, and the configuration merged from
 //!   them
-//! - `setup`, `shared_state`: the settings, and all that the following files share
+//! - `setup`: the settings
+//! - `upper_values`: keeps secrets and former values of the layers above the base source out of a write
+//! - `shared_state`: all that the following files share
 //! - `storage`: loads the sources, and saves; `last_accepted`: the configuration accepted before a restart
 //! - `candidate`: a merged configuration, which the program accepts or refuses
 //! - `changes`, `sources_watch`: changes of the active configuration, and of the sources
@@ -252,8 +254,9 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
     /// no field are kept.
     ///
     /// # Errors
-    /// - Conflict when somebody else has changed the same value since it was read, or once when `value` has a value
-    ///   that an overlay no longer sets. Nothing was written; see [`update`](Self::update).
+    /// - Conflict when somebody else has changed the same value since it was read, or when `value` still has a value
+    ///   that an overlay no longer sets (only the first write with that value fails). Nothing was written; see
+    ///   [`update`](Self::update).
     /// - InvalidArgument when the configuration was refused, or when it omits an entry that the defaults have: the
     ///   default would apply again. Also when it would store a secret of another layer, or when a changed list would
     ///   store values of another layer, or lose stored items or fields that `T` has not read.

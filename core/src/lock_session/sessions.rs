@@ -49,8 +49,8 @@ const MAX_ENTERING_CONTENDERS: u32 = 32;
 type PendingSession = Shared<BoxFuture<'static, Result<Arc<State>>>>;
 
 struct Slot {
-    /// Distinguishes this session from a later one with the same TTL.
-    number: u64,
+    /// A random number that distinguishes this session from a later one with the same TTL.
+    id: u64,
     pending: PendingSession,
 }
 
@@ -79,7 +79,7 @@ impl Sessions {
     /// TTL.
     pub(crate) async fn join(&self, ttl: Ttl, op: &'static str, deadline: Deadline) -> Result<Session> {
         for attempt in 0..MAX_JOIN_ATTEMPTS {
-            let (number, pending, is_new) = self.current_or_begin(ttl);
+            let (id, pending, is_new) = self.current_or_begin(ttl);
             let began = tokio::select! {
                 biased;
                 began = deadline.run_within(pending) => began,
@@ -91,14 +91,14 @@ impl Sessions {
                 Ok(Ok(state)) => match Session::join(state, attempt == 0) {
                     Some(session) => return Ok(session),
                     // In the meantime it has stopped accepting contenders, was lost or has become suspect.
-                    None => self.forget(ttl, number),
+                    None => self.forget(ttl, id),
                 },
                 // The lease expired before its record was put, because the network or this process was too slow.
-                Ok(Err(error)) if error.kind() == ErrorKind::Lost => self.forget(ttl, number),
+                Ok(Err(error)) if error.kind() == ErrorKind::Lost => self.forget(ttl, id),
                 // An earlier call started the session that failed. This call has time left to start another.
-                Ok(Err(error)) if attempt == 0 && !is_new && error.is_retryable() => self.forget(ttl, number),
+                Ok(Err(error)) if attempt == 0 && !is_new && error.is_retryable() => self.forget(ttl, id),
                 Ok(Err(error)) => {
-                    self.forget(ttl, number);
+                    self.forget(ttl, id);
                     return Err(error.with_op(op));
                 }
                 Err(_) => {
@@ -111,31 +111,31 @@ impl Sessions {
         Err(Error::new(ErrorKind::Unavailable, op).with_detail("each new session was lost at once"))
     }
 
-    /// The current session with this TTL: its [`Slot::number`], its future, and whether this call has started it.
+    /// The current session with this TTL: its [`Slot::id`], its future, and whether this call has started it.
     fn current_or_begin(&self, ttl: Ttl) -> (u64, PendingSession, bool) {
         let mut current = locked(&self.0.current);
         let is_new = !current.contains_key(&ttl);
         let slot = current.entry(ttl).or_insert_with(|| {
             let pending = self.clone().begin(ttl).boxed().shared();
-            let (sessions, polled, number) = (self.clone(), pending.clone(), fastrand::u64(..));
+            let (sessions, polled, id) = (self.clone(), pending.clone(), fastrand::u64(..));
             // Runs also while the client closes, because the future holds a reference to the map that contains it until
             // it has completed. It then completes at once, because its requests return `Closed`.
             self.0.tasks.spawn_surviving_close(async move {
                 // This task only drives the future; the callers of `join` get the result. A failed session is removed,
                 // so that the next call starts a new one.
                 if polled.await.is_err() {
-                    sessions.forget(ttl, number);
+                    sessions.forget(ttl, id);
                 }
             });
-            Slot { number, pending }
+            Slot { id, pending }
         });
-        (slot.number, slot.pending.clone(), is_new)
+        (slot.id, slot.pending.clone(), is_new)
     }
 
-    /// Removes the session with this number, so that the next `join` starts a new one.
-    fn forget(&self, ttl: Ttl, number: u64) {
+    /// Removes the session with this id, so that the next `join` starts a new one.
+    fn forget(&self, ttl: Ttl, id: u64) {
         let mut current = locked(&self.0.current);
-        if current.get(&ttl).is_some_and(|slot| slot.number == number) {
+        if current.get(&ttl).is_some_and(|slot| slot.id == id) {
             current.remove(&ttl);
         }
     }
@@ -179,6 +179,7 @@ impl Sessions {
             () = state.record_gone(watches) => ("its record was deleted: the lease was revoked or expired", true),
             () = state.retire_when_idle_for(state.lease.ttl()) => ("idle", false),
             never = state.log_overdue_renewals() => match never {},
+            // A restore of etcd from a backup can bring back the keys of contenders that have left.
             never = state.delete_restored_contenders() => match never {},
         };
         state.lease.mark_lost(why);

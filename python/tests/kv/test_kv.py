@@ -242,7 +242,7 @@ def test_pages_have_every_key_once_in_both_orders(client, jobs):
         assert list(chain(*pages(dataclasses.replace(jobs, **options)))) == KEYS[::-1]
 
 
-def test_what_has_no_next_page_is_refused(client, jobs):
+def test_next_page_refuses_an_unsupported_order_or_a_page_of_another_range(client, jobs):
     first = client.kv.list(dataclasses.replace(jobs, limit=1))
     for selected, argument in [
         (dataclasses.replace(jobs, order="oldest"), "order"),

@@ -101,16 +101,17 @@ async fn change_with_history(source: &EtcdSource, document: &Document) -> Result
 /// Replays all changes, and compares each new entry with the document before and after its revision.
 fn check(changes: &Changes, confirmed: &[(i64, String)]) {
     let mut keys = BTreeMap::new();
+    // `recorded` is the document that the history stores for the `newest` version.
     let (mut newest, mut recorded, mut messages, mut saves) = (0, String::new(), BTreeSet::new(), BTreeSet::new());
     for (revision, changed) in changes {
-        let before = copy_of_document(&keys);
+        let before = encode_document(&keys);
         for (key, value) in changed {
             match value {
                 Some(value) => keys.insert(key.as_str(), value.as_str()),
                 None => keys.remove(key.as_str()),
             };
         }
-        let (after, log) = (copy_of_document(&keys), format!("{HISTORY}log/"));
+        let (after, log) = (encode_document(&keys), format!("{HISTORY}log/"));
         let mut entries: Vec<_> =
             changed.iter().filter_map(|(key, value)| Some((key.strip_prefix(&log)?, value.as_ref()?))).collect();
         entries.sort_unstable();
@@ -158,6 +159,6 @@ fn below<'a>(keys: &BTreeMap<&'a str, &'a str>, prefix: &str) -> impl Iterator<I
 }
 
 /// The stored document in the format in which the history stores a version's content.
-fn copy_of_document(keys: &BTreeMap<&str, &str>) -> String {
+fn encode_document(keys: &BTreeMap<&str, &str>) -> String {
     below(keys, CONFIG).map(|(key, value)| format!("{} {} {key} {value}\n", key.len(), value.len())).collect()
 }

@@ -192,6 +192,7 @@ static void test_health_check(gocore_etcd_client *client)
     check_not_started(&checks);
     EXPECT(OK, gocore_etcd_registry_register(client, &descriptor, &options, 120000, &registration, &err));
     CHECK(gocore_etcd_registration_state(registration) == GOCORE_ETCD_REGISTRATION_REGISTERED);
+    /* Cancels the health check, and waits until its user_data is freed. */
     EXPECT(OK, gocore_etcd_registration_cancel_wait(registration, 0, &err));
     CHECK(checks.freed == 1 && wait_until_freed(&checks) == 1);
     EXPECT(ALREADY_EXISTS, gocore_etcd_registry_register(client, &descriptor, &options, 120000, &second, &err));
