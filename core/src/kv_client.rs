@@ -36,7 +36,7 @@ const PAGE_BYTES: usize = 1 << 20;
 /// although the other members work.
 pub(crate) const WRITE_RESPONSE_TIMEOUT: Duration = Duration::from_millis(1500);
 
-/// The state of the store that was read.
+/// The revision at which a range was read, and the cluster that it was read from.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct StoreRevision {
     pub(crate) revision: i64,
@@ -254,19 +254,19 @@ impl KvClient {
     /// As [`KvClient::commit`]. Sets `sent` as [`KvClient::call_tracking_sent`] does.
     pub(crate) async fn commit_tracking_sent(&self, txn: Txn, kind: CallKind, sent: &AtomicBool) -> Result<TxnResult> {
         txn.check(self.op)?;
-        let (writes, (then, otherwise)) = (!kind.is_read(), txn.branch_lengths());
+        let (writes, (then_len, else_len)) = (!kind.is_read(), txn.branch_lengths());
         let key = txn.first_key().to_vec();
         let response = self.call_tracking_sent(&txn.into_request(), &key, kind, sent).await?;
         // The request was executed, even if the response is malformed.
-        let result = self.read_txn(response, 0).map_err(|error| error.with_maybe_applied(writes))?;
+        let result = self.to_txn_result(response, 0).map_err(|error| error.with_maybe_applied(writes))?;
         // The caller must not mistake a missing result for an absent key.
-        if result.results.len() != if result.succeeded { then } else { otherwise } {
+        if result.results.len() != if result.succeeded { then_len } else { else_len } {
             return Err(self.malformed("a response with the wrong number of results").with_maybe_applied(writes));
         }
         Ok(result)
     }
 
-    fn read_txn(&self, response: PbTxnResponse, depth: usize) -> Result<TxnResult> {
+    fn to_txn_result(&self, response: PbTxnResponse, depth: usize) -> Result<TxnResult> {
         // Only the outermost response needs a header. No valid response is nested deeper than its request.
         const MAX_DEPTH: usize = 32;
         let revision = match response.header {
@@ -284,7 +284,7 @@ impl KvClient {
                     OpResult::Get(range.kvs.into_iter().map(KeyValue::from).collect())
                 }
                 Some(PbTxnOpResponse::ResponseDeleteRange(delete)) => OpResult::Delete(number_deleted(&delete)),
-                Some(PbTxnOpResponse::ResponseTxn(inner)) => OpResult::Txn(self.read_txn(inner, depth + 1)?),
+                Some(PbTxnOpResponse::ResponseTxn(inner)) => OpResult::Txn(self.to_txn_result(inner, depth + 1)?),
                 None => return Err(self.malformed("an operation without a result")),
             });
         }

@@ -23,7 +23,7 @@ pub(crate) type Leaves = BTreeMap<String, Leaf>;
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Leaf {
     pub(crate) value: RawValue,
-    /// The keys that lead to the value, if splitting its path would give different keys.
+    /// The leaf's name: the keys that lead to the value, if splitting its path would give different keys.
     pub(crate) map_keys: Option<Vec<String>>,
 }
 

@@ -102,10 +102,11 @@ pub extern "C" fn gocore_etcd_contenders_list_async(
 ) -> gocore_etcd_status {
     ffi_call_async("contenders.list_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
-        let (name, wait) = (string(op, "name", name)?, (parse_timeout(op, timeout_ms)?, CancelToken::new()));
+        let name = string(op, "name", name)?;
+        let timeout_and_cancel = (parse_timeout(op, timeout_ms)?, CancelToken::new());
         let work = checked_contenders(&client.client, name)?;
         let convert = |contenders, _| gocore_etcd_contender_listing::from(contenders);
-        Ok(AsyncCall { owner: client, timeout_and_cancel: wait, key: name.to_owned(), writes: false, work, convert })
+        Ok(AsyncCall { owner: client, timeout_and_cancel, key: name.to_owned(), writes: false, work, convert })
     })
 }
 

@@ -70,7 +70,7 @@ impl ConfigRequest {
 }
 
 /// Returns the source, its `ConfigRequest`s and its notifier. Times are in nanoseconds. `trigger` is another source,
-/// whose document the program converts. Its changes make a watch load the document again.
+/// whose changes make a watch load the document again: for a Python subclass of `FileSource`, that of its file.
 #[pyfunction]
 pub(crate) fn config_custom_source(
     py: Python<'_>,

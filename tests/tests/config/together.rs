@@ -72,13 +72,13 @@ async fn readers_and_watchers_see_only_documents_that_were_saved() {
     for endpoint in [server.endpoint(), proxy.endpoint()] {
         let mut watch = source(&client([endpoint]).await).watch().expect("watch");
         watchers.spawn(async move {
-            let (mut last, mut reported) = (0, 0);
+            let (mut last_revision, mut reported) = (0, 0);
             loop {
                 // The wait is dropped and started again, which loses nothing.
                 let Ok(change) = timeout(Duration::from_millis(5), watch.next()).await else { continue };
                 let change = change.expect("no error");
-                assert!(change.revision > last, "{} after {last}", change.revision);
-                (last, reported) = (change.revision, reported + 1);
+                assert!(change.revision > last_revision, "{} after {last_revision}", change.revision);
+                (last_revision, reported) = (change.revision, reported + 1);
                 if value_of(&change.document.expect("there is always a document")) == -1 {
                     return reported;
                 }

@@ -74,7 +74,7 @@ async fn an_invalid_registration_is_refused_with_the_arguments_name_before_anyth
         assert_eq!(error.kind(), ErrorKind::InvalidArgument, "{error}");
         assert!(error.to_string().contains(&format!("{argument}: ")), "{argument}: {error}");
     }
-    let error = ours.register(billing_descriptor("a"), Duration::MAX).await.expect_err("a zero duration");
+    let error = ours.register(billing_descriptor("a"), Duration::MAX).await.expect_err("the TTL is too long");
     assert!(error.to_string().contains("ttl"), "{error}");
     assert_eq!(server.metrics().await.requests_of("LeaseGrant"), before);
 }
@@ -107,7 +107,7 @@ async fn a_registration_can_start_in_the_background_while_etcd_is_unavailable() 
     assert_eq!(error.kind(), ErrorKind::InvalidArgument, "{error}");
     let options = RegisterOptions { timeout: Some(Duration::from_millis(500)), ..options };
     let error =
-        ours.register_with(Descriptor::new("other", "1", "h:1"), LONG_TTL, options).await.expect_err("it waits");
+        ours.register_with(Descriptor::new("other", "1", "h:1"), LONG_TTL, options).await.expect_err("no etcd");
     assert!(!error.maybe_applied() && error.to_string().contains("refused"), "it names the cause: {error}");
     proxy.end_fault();
     until_state(&registration, RegistrationState::Registered).await;

@@ -76,12 +76,12 @@ impl Separators {
                 return Err("a line or paragraph separator where a value starts");
             }
             // The line feed was added by `mask`. The parser has folded it into a space, except in a literal scalar.
-            let folded = after.strip_prefix(if literal { '\n' } else { ' ' });
+            let after_line_feed = after.strip_prefix(if literal { '\n' } else { ' ' });
             // A plain or stripped scalar does not include its last line break.
             if !after.is_empty() {
                 out.push(separator);
             }
-            rest = folded.unwrap_or(after);
+            rest = after_line_feed.unwrap_or(after);
         }
         out.push_str(rest);
         if style == ScalarStyle::Plain {

@@ -1,4 +1,4 @@
-//! The state of a candidacy and its leadership, and how far a consumer has read it. No I/O, except for
+//! The state of a candidacy and its leadership, and which of its changes each consumer has seen. No I/O, except for
 //! [`Changes::next`], which waits.
 
 use std::sync::Arc;
@@ -17,7 +17,7 @@ pub(super) struct Status {
     failure: Option<Error>,
     /// The number of such failures so far.
     failures: u64,
-    /// The current leadership, or the one it held when it resigned.
+    /// The current leadership, or the one that the candidacy held when it resigned.
     leadership: Option<Arc<Leadership>>,
 }
 
@@ -78,7 +78,7 @@ impl Status {
         self.leadership.as_ref().filter(|leadership| leadership.is_leader())
     }
 
-    /// The leadership it held when it ended.
+    /// The leadership that the candidacy held when it ended.
     pub(super) fn last_leadership(&self) -> Option<Arc<Leadership>> {
         self.leadership.clone()
     }

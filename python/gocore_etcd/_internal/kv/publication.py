@@ -85,8 +85,8 @@ class PublishedBase(ReleasableBase):
 def keep_alive_in_client(published: P) -> P:
     """Make the client keep the key in etcd, even if this object is no longer referenced."""
     kept, native = published._client._kept_alive, published._native  # noqa: SLF001
-    # Signal handlers run only after function calls, and none follows. So either the caller gets the object, or the key
-    # is removed.
+    # Signal handlers run only after function calls, and no call follows. So either the caller gets the object, or a
+    # handler raises before this assignment and the key is removed from etcd.
     kept[native] = None
     return published
 

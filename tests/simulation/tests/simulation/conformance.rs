@@ -22,9 +22,9 @@ fn the_model_responds_like_etcd_with_authentication() {
     let settings =
         Settings { auth_token_ttl: Some(Duration::from_secs(1)), permitted_prefix: "/go-core/", ..Settings::default() };
     let responses = collect_responses(settings, |world| async move {
-        let worker = world.client("alice").await;
+        let authenticated = world.client("alice").await;
         let anonymous = Client::connect(world.config_without_user("nobody").lazy(true)).await.expect("it is lazy");
-        Box::pin(conformance::responses_with_auth(worker.raw(), anonymous.raw())).await
+        Box::pin(conformance::responses_with_auth(authenticated.raw(), anonymous.raw())).await
     });
     compare(
         &responses,
