@@ -13,6 +13,7 @@ use crate::watch::{Change, Update};
 /// The instances of one service, as of the last event.
 #[derive(Debug)]
 pub(super) struct InstanceTracker {
+    /// The name of the operation in errors.
     op: &'static str,
     keyspace: Keyspace,
     /// The service's name, without surrounding slashes.

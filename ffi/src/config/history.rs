@@ -39,6 +39,7 @@ pub type gocore_etcd_config_history_callback = Option<
 /// A call on a source in etcd, which enforces the timeout itself.
 struct Call<W> {
     background: Arc<Background>,
+    /// The name of the source, for errors.
     key: String,
     work: W,
 }

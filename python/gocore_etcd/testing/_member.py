@@ -106,7 +106,7 @@ class Member:
         if self.is_running():
             return True
         self.stop()
-        # etcd also reads its settings from such variables.
+        # etcd also reads its settings from ETCD_* variables.
         environment = {name: value for name, value in os.environ.items() if not name.startswith("ETCD_")}
         # The data need not survive a power failure. Versions that do not know this setting ignore the variable.
         environment["ETCD_UNSAFE_NO_FSYNC"] = "true"

@@ -94,7 +94,7 @@ def run_blocking(steps):
 
 
 def run_candidacy(candidacy, while_leading):
-    """Run ``while_leading`` whenever the candidacy leads, on a thread."""
+    """On a thread, run the generator ``while_leading`` whenever the candidacy (a place in an election) leads."""
 
     def run_candidate():
         while True:

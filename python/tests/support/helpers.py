@@ -22,7 +22,7 @@ RUN_SLOW_TESTS = "GOCORE_ETCD_ALL" in os.environ
 
 
 def interrupt_points():
-    """Return the numbers of the bytecodes before which a test interrupts a call: by default every third."""
+    """Return after how many bytecode instructions a test interrupts a call: by default 0, 3, 6 and so on."""
     return itertools.count(step=1 if RUN_SLOW_TESTS else 3)
 
 

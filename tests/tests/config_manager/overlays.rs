@@ -54,7 +54,7 @@ async fn a_permanent_error_of_an_overlay_is_returned() {
 }
 
 #[tokio::test]
-async fn the_file_is_followed_when_the_client_of_its_overlay_was_closed() {
+async fn the_file_is_still_watched_when_the_client_of_its_overlay_was_closed() {
     let server = Server::plain().await;
     let client = client_of(&server).await;
     let directory = Directory::with("server: {port: 1}");
@@ -84,7 +84,7 @@ async fn a_write_does_not_store_what_an_overlay_had_when_the_program_got_its_con
     let stale = manager.read().await.expect("read");
     overlay.write("host: second");
     manager.read().await.expect("read");
-    assert_eq!(manager.write((*stale).clone()).await.expect_err("a number too").kind(), ErrorKind::Conflict);
+    assert_eq!(manager.write((*stale).clone()).await.expect_err("a stale number").kind(), ErrorKind::Conflict);
 
     overlay.write("max_connections: 10");
     manager.read().await.expect("read");

@@ -14,7 +14,7 @@ async fn a_lease_is_known_by_its_id_until_it_is_revoked() {
     let (server, client) = server_and_client().await;
     let leases = client.leases();
     let id = leases.grant(TTL).await.expect("grant");
-    let info = leases.time_to_live(id, true).await.expect("read").expect("there");
+    let info = leases.time_to_live(id, true).await.expect("read").expect("exists");
     assert_eq!((info.granted_ttl, info.keys), (TTL, vec![]));
     assert!(info.ttl <= TTL && info.ttl > TTL / 2, "{:?}", info.ttl);
     for key in ["/a", "/b"] {
@@ -27,7 +27,7 @@ async fn a_lease_is_known_by_its_id_until_it_is_revoked() {
     let mut keys = leases.time_to_live(id, true).await.expect("read").expect("closing a client does not end it").keys;
     keys.sort_unstable();
     assert_eq!(keys, [b"/a", b"/b"]);
-    assert_eq!(leases.time_to_live(id, false).await.expect("read").expect("there").keys, [[0; 0]; 0]);
+    assert_eq!(leases.time_to_live(id, false).await.expect("read").expect("exists").keys, [[0; 0]; 0]);
     leases.revoke(id).await.expect("revoke");
     assert_eq!(other.kv().get("/a").await.expect("get"), None);
     assert_eq!(leases.time_to_live(id, true).await.expect("read"), None);
@@ -54,7 +54,7 @@ async fn a_lease_lives_as_long_as_it_is_renewed_and_no_longer() {
 }
 
 #[tokio::test]
-async fn bad_ids_and_ttls_are_refused_by_name() {
+async fn bad_ids_and_ttls_are_refused_with_the_name_of_the_argument() {
     let (server, client) = server_and_client().await;
     let leases = client.leases();
     for ttl in [Duration::ZERO, Duration::from_secs(400 * 24 * 3600)] {

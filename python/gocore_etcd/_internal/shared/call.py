@@ -75,7 +75,7 @@ NATIVE_WAIT_NS: Final = 50_000_000
 """How long a blocking call waits in native code, in nanoseconds. It may notice Ctrl-C that late."""
 
 GREENLET_WAIT_NS: Final = 2_000_000
-"""The same for a greenlet, which blocks all others meanwhile. It is enough for most requests."""
+"""The same for a greenlet, which blocks all other greenlets meanwhile. It is enough for most requests."""
 
 SIGNAL_CHECK_INTERVAL: Final = 0.25
 """How often the waiting main thread checks for signals, in seconds.
@@ -133,7 +133,7 @@ def run_sync(call: Call[T]) -> T:
             waiter.wait()
             answer = waiter.answer
         return convert_answer(call.finish, answer)
-    except BaseException as error:  # from the answer, a signal (such as KeyboardInterrupt) or the start
+    except BaseException as error:  # from the answer, a signal (such as KeyboardInterrupt) or `call.start`
         if waiter is not None:
             process_state.forget(waiter.number)
         if operation is not None and call.cancellable:

@@ -148,7 +148,7 @@ fn any_leaves() -> impl Strategy<Value = Map> {
     prop_oneof![3 => few, 1 => many]
 }
 
-/// Leaves without a `name`, the list of map keys that is stored as a YAML comment behind the value.
+/// Leaves without `map_keys`, the list that is stored as a YAML comment behind the value.
 fn to_leaves(leaves: &Map) -> flatten::Leaves {
     let leaf = |value: &Value| flatten::Leaf { value: value.into(), map_keys: None };
     leaves.iter().map(|(path, value)| (path.clone(), leaf(value))).collect()
@@ -192,7 +192,7 @@ proptest! {
     ) {
         let mut store = store(&old);
         let known = store.stored();
-        let position = match meanwhile {
+        let changed_position = match meanwhile {
             ConcurrentChange::Nothing => None,
             ConcurrentChange::Put(path) => {
                 store.put(format!("{PREFIX}{path}").as_bytes(), "2");
@@ -208,12 +208,12 @@ proptest! {
         let before = store.clone();
         let plan = SavePlan::replacing(PREFIX, &known, &to_leaves(&new));
         if store.commit(plan.txn) {
-            prop_assert!(position.is_none_or(|position| position >= MAX_COMPARED_VALUES), "a change was overlooked");
+            prop_assert!(changed_position.is_none_or(|index| index >= MAX_COMPARED_VALUES), "a change was overlooked");
             store.assert_has_document(&new);
             prop_assert_eq!(plan.saved.committed_at(store.revision), store.stored());
-            prop_assert!(store.revision > before.revision, "others would not notice it");
+            prop_assert!(store.revision > before.revision, "other clients would not notice it");
         } else {
-            prop_assert!(position.is_some(), "refused without a reason");
+            prop_assert!(changed_position.is_some(), "refused without a reason");
             prop_assert_eq!(store, before);
         }
     }
@@ -295,7 +295,7 @@ fn a_save_puts_a_leaf_also_when_none_has_changed() {
 }
 
 #[test]
-fn an_unchanged_value_keeps_its_text_and_a_new_name_is_a_change() {
+fn an_unchanged_value_keeps_its_text_and_new_map_keys_are_a_change() {
     let mut store = store(&numbered_leaves(200, 0));
     store.put(format!("{PREFIX}zip").as_bytes(), "08523 # as printed");
     let known = store.stored();
