@@ -20,14 +20,14 @@ async fn expired_tokens_fail_no_call_and_are_renewed_once_per_client() {
     const TASKS: usize = 32;
     let server = Server::start(ServerOptions::new().auth(Auth::jwt(TOKEN_TTL))).await;
     let (client, closing) = (client_of_user(&server).await, client_of_user(&server).await);
-    // The renewals of a lock may get a new token earlier.
+    // This client holds no lock, because renewing a lock's lease may fetch a new token before the calls below.
     let idle = client_of_user(&server).await;
     let lock = client.lock("k", TTL).await.expect("lock");
     let released = closing.lock("released", Duration::from_secs(60)).await.expect("lock");
     sleep(TOKEN_EXPIRY_WAIT).await;
 
-    let authenticated = async || server.metrics().await.requests_of("Authenticate");
-    let before = authenticated().await;
+    let authenticate_count = async || server.metrics().await.requests_of("Authenticate");
+    let before = authenticate_count().await;
     let mut tasks = JoinSet::new();
     for n in 0..TASKS {
         let (kv, key) = (idle.kv(), idle.key([n.to_string().as_str()]));
@@ -35,9 +35,9 @@ async fn expired_tokens_fail_no_call_and_are_renewed_once_per_client() {
     }
     let failed: Vec<_> = tasks.join_all().await.into_iter().filter_map(Result::err).collect();
     assert!(failed.is_empty(), "{failed:?}");
-    let spent = authenticated().await - before;
+    let authentications = authenticate_count().await - before;
     // A few more are possible, because a JWT that was issued at the end of a second expires a second earlier.
-    assert!((1..=3).contains(&spent), "{spent} times authenticated for {TASKS} tasks");
+    assert!((1..=3).contains(&authentications), "{authentications} times authenticated for {TASKS} tasks");
 
     // A new watch, for the lock's own key, on a stream that was opened with a token that has expired since.
     let late = client.lock("late", TTL).await.expect("lock");
@@ -49,7 +49,7 @@ async fn expired_tokens_fail_no_call_and_are_renewed_once_per_client() {
     assert_eq!(late.unlock().await.expect_err("it was deleted").kind(), ErrorKind::Lost);
     assert!(lock.is_held());
 
-    closing.close().await.expect("it gets a new token for that");
+    closing.close().await.expect("closing gets a new token to release the lock");
     assert!(!released.is_held());
     assert!(client.try_lock("released", TTL).await.expect("try_lock").is_some());
 }

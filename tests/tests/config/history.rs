@@ -105,7 +105,7 @@ async fn the_oldest_versions_are_pruned_by_count_and_by_bytes_with_the_limits_of
 }
 
 #[tokio::test]
-async fn the_size_limit_stays_and_a_refused_save_leaves_no_history_key() {
+async fn history_does_not_lower_the_size_limit_and_a_refused_save_leaves_no_history_key() {
     let (_server, client, no_history) = server_with_source().await;
     no_history.save(&large_document(1_500_000, "a")).await.expect("save");
     let source = source_with_history(&client);
@@ -122,12 +122,12 @@ async fn the_size_limit_stays_and_a_refused_save_leaves_no_history_key() {
 
     let small = Server::start(ServerOptions::new().flag("--max-request-bytes=300000")).await;
     let source = source_with_history(&client_of(&small).await);
-    source.save(&large_document(200_000, "a")).await.expect("the copy is sent alone");
+    source.save(&large_document(200_000, "a")).await.expect("the version's content is sent in its own request");
     assert!(source.load_version(1).await.expect("version") == large_document(200_000, "a"));
 }
 
 #[tokio::test]
-async fn a_damaged_version_is_refused_by_name_and_does_not_stop_the_history() {
+async fn a_damaged_version_gives_an_error_with_its_key_and_does_not_stop_the_history() {
     let (_server, client, _) = server_with_source().await;
     let source = source_with_history(&client);
     for value in 1..=3 {
@@ -176,14 +176,14 @@ async fn the_last_change_is_undone_also_if_it_was_not_recorded() {
     kv.delete(Range::prefix(PREFIX)).await.expect("delete");
     assert_eq!(previous().await.expect("a deleted document"), r#"{"b":2,"c":2}"#);
     let revision = kv.put(format!("{PREFIX}d"), "3").await.expect("put");
-    assert_eq!(previous().await.expect("a save as by the Go package"), r#"{"b":2,"c":2}"#);
+    assert_eq!(previous().await.expect("a delete and a put, as the Go package saves"), r#"{"b":2,"c":2}"#);
     server.client().await.kv_client().compact(revision, None).await.expect("compact");
     source.rollback(None).await.expect("to the newest version");
     assert_eq!(actions(&source).await, ["1 save", "2 changed by others", "3 rollback to version 1"]);
 }
 
 #[tokio::test]
-async fn a_save_whose_response_was_lost_has_one_version_and_a_late_rollback_is_a_conflict() {
+async fn a_save_whose_response_was_lost_has_one_version_and_a_rollback_with_an_old_revision_conflicts() {
     let server = Server::plain().await;
     let (proxy, observer) = (Proxy::start(server.address()), client_of(&server).await);
     let source = source_with_history(&client([proxy.endpoint()]).await);

@@ -50,7 +50,7 @@ async fn acquire_again(kind: Kind, client: &Client) -> Ownership {
 }
 
 #[tokio::test]
-async fn a_deleted_key_loses_one_owner_and_a_revoked_lease_all_of_its_session_within_100_ms() {
+async fn a_deleted_key_ends_one_ownership_and_a_revoked_lease_all_in_its_session_within_100_ms() {
     let server = Server::plain().await;
     let etcd = server.client().await;
     for kind in KINDS {
@@ -96,7 +96,7 @@ async fn a_waiter_whose_lease_is_revoked_fails_at_once() {
         let lease = lease_of(&kind.contenders(&etcd, "k").await[1]);
         etcd.lease_client().revoke(lease).await.expect("revoke");
         let waited = timeout(SHORT_TIMEOUT, waiter).await.expect("reported at once").expect("no panic");
-        assert_eq!(waited.expect_err("it has no place").kind(), ErrorKind::Lost);
+        assert_eq!(waited.expect_err("its key in the queue is gone").kind(), ErrorKind::Lost);
         assert!(held.is_held());
     })
     .await;
@@ -123,7 +123,7 @@ async fn a_waiter_whose_key_is_deleted_right_after_its_predecessor_does_not_acqu
     }
     proxy.end_fault();
     for (kind, _, waiter) in contending {
-        let error = acquisition_result(waiter).await.expect_err("its place is gone");
+        let error = acquisition_result(waiter).await.expect_err("its key in the queue is gone");
         assert_eq!(error.kind(), ErrorKind::Lost, "{kind:?}: {error}");
     }
 }

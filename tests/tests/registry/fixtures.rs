@@ -19,7 +19,7 @@ pub(crate) fn billing_descriptor(address: &str) -> Descriptor {
 
 /// The value and the lease of the instance, as the `etcd_client` crate reads them.
 pub(crate) async fn stored_value_and_lease(etcd: &etcd_client::Client) -> Option<(String, i64)> {
-    let found = etcd.kv_client().get(KEY, None).await.expect("a read on the healthy path");
+    let found = etcd.kv_client().get(KEY, None).await.expect("a read over a connection without faults");
     found.kvs().first().map(|kv| (kv.value_str().expect("text").to_owned(), kv.lease()))
 }
 

@@ -39,7 +39,7 @@ pub(super) struct FileWatch {
     missing_since: Option<Instant>,
     /// What was reported last; None before the first report.
     reported: Option<Report>,
-    /// The last valid document, which still applies after an error.
+    /// The last valid document, which still applies after an error. Only used to find the changed paths.
     document: Map,
 }
 

@@ -34,6 +34,7 @@ pub(super) struct KeyMapUpdater {
     snapshot: Option<Keys>,
     /// The newest state of each key that has changed and is not shown yet; None if it was deleted.
     pending: BTreeMap<Vec<u8>, Option<Arc<KeyValue>>>,
+    /// Whether the changes so far add up to a state that really existed in etcd, see [`Progress::record`].
     is_consistent: bool,
 }
 

@@ -81,10 +81,9 @@ fn a_slow_consumer_is_reported_once_until_it_has_caught_up() {
 
 #[test]
 fn only_a_change_of_the_connection_state_is_reported() {
-    let buffer = Buffer::new(
-        Some(false),
-        Arc::new(Target::new(Range::key("k"), false, Staleness::new(false), WatchMetrics::default())),
-    );
+    let target = Target::new(Range::key("k"), false, Staleness::new(false), WatchMetrics::default());
+    let last_reported_connected = Some(false);
+    let buffer = Buffer::new(last_reported_connected, Arc::new(target));
     buffer.set_connected(false);
     assert_eq!(buffer.queue.lock().expect("not poisoned").take(), None);
     buffer.set_connected(true);

@@ -50,8 +50,8 @@ class HealthCheck:
         """Answer the requests of a new native check until that is dropped. Return None if there is no function."""
         if self._check is None:
             return None
-        connected = client._native_client(OP)  # noqa: SLF001
-        check, requests = _native.registry_health_check(connected, self._interval, self._timeout, self._failures)
+        native_client = client._native_client(OP)  # noqa: SLF001
+        check, requests = _native.registry_health_check(native_client, self._interval, self._timeout, self._failures)
         events = Events(client, "registration.check", lambda: requests, unchanged_result)
         # The check must not wait for other handlers: that time would count towards its timeout.
         events.is_urgent = True
