@@ -65,7 +65,8 @@ struct Range {
     /// For a prefix: its length, which the constructors set. If a range with a `limit` then gets the last key of a page
     /// and a NUL character as its `key`, it continues after that key. So pass a binary prefix, which may end with NUL,
     /// to `Range::prefix` as a whole, and do not append it to `key`. Without a limit, `key` is always the prefix.
-    /// `next_page` stores -2 - length. (It takes the place of padding, so that the size is as in version 0.1.0.)
+    /// `next_page` stores -2 - length, to mark a range that continues after a key even without a limit.
+    /// (This field takes the place of padding, so that the size of Range is as in version 0.1.0.)
     int32_t prefix_len = -1;
     /// Reads the state at this revision; zero is the current one. Set it before calling `serializable`.
     int64_t revision = 0;
@@ -76,7 +77,7 @@ struct Range {
     Range(std::string one_key) noexcept : key(std::move(one_key)), prefix_len(static_cast<int32_t>(key.size())) {}
     Range(std::string_view one_key) : Range(std::string(one_key)) {}
     Range(const char *one_key) : Range(std::string(one_key)) {}
-    Range(Scope what, std::string_view from, std::string_view to) : Range(from) { scope = what, end = to; }
+    Range(Scope kind, std::string_view from, std::string_view to) : Range(from) { scope = kind, end = to; }
 
     /// Every key that begins with `prefix`. An empty prefix selects all keys.
     static Range prefix(std::string_view prefix) { return Range(Scope::prefix, prefix, {}); }

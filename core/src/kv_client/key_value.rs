@@ -13,7 +13,7 @@ pub struct KeyValue {
     pub key: Vec<u8>,
     /// The value. Empty if only keys were requested.
     pub value: Vec<u8>,
-    /// The revision at which this generation of the key was created.
+    /// The revision at which the key was last created.
     pub create_revision: i64,
     /// The revision of the last change of the key.
     pub mod_revision: i64,

@@ -64,6 +64,7 @@ fn key_of(queue: &str, lease: i64, number: u32) -> String {
 #[derive(Debug)]
 pub(crate) struct KeyReservation {
     names: Arc<KeyReservations>,
+    /// The part of the key before the name.
     queue: String,
     number: u32,
     /// Whether the name stays in use after this value is dropped.

@@ -64,7 +64,7 @@ impl Voter {
 
 #[derive(Debug)]
 pub(super) struct ClusterVote {
-    /// By the number of the endpoint, which the methods call `address`.
+    /// By the id of the endpoint.
     voters: BTreeMap<u32, Voter>,
     chosen: Option<u64>,
     first_response: Option<SuspendAwareInstant>,
@@ -82,28 +82,28 @@ impl ClusterVote {
         self.chosen
     }
 
-    /// The last id that an address reported.
-    pub(super) fn reported_by(&self, address: u32) -> Option<u64> {
-        self.voters.get(&address)?.id.filter(|id| *id != UNKNOWN_CLUSTER)
+    /// The last id that an endpoint reported.
+    pub(super) fn reported_by(&self, endpoint: u32) -> Option<u64> {
+        self.voters.get(&endpoint)?.id.filter(|id| *id != UNKNOWN_CLUSTER)
     }
 
-    pub(super) fn add(&mut self, address: u32) {
-        self.voters.insert(address, Voter::default());
+    pub(super) fn add(&mut self, endpoint: u32) {
+        self.voters.insert(endpoint, Voter::default());
     }
 
     /// Records the socket address of an endpoint, so that endpoints with the same one share a vote.
-    pub(super) fn set_socket(&mut self, address: u32, socket: Option<SocketAddr>) {
-        // All hosts of the simulation have the port 0.
-        self.voters.entry(address).and_modify(|voter| voter.socket = socket.filter(|socket| socket.port() != 0));
+    pub(super) fn set_socket(&mut self, endpoint: u32, socket: Option<SocketAddr>) {
+        // All hosts in the simulation tests have the port 0.
+        self.voters.entry(endpoint).and_modify(|voter| voter.socket = socket.filter(|socket| socket.port() != 0));
     }
 
-    pub(super) fn remove(&mut self, address: u32) {
-        self.voters.remove(&address);
+    pub(super) fn remove(&mut self, endpoint: u32) {
+        self.voters.remove(&endpoint);
     }
 
-    /// Records that the cluster `id` has answered at `address`.
-    pub(super) fn record_answer(&mut self, address: u32, id: u64, now: SuspendAwareInstant) {
-        let Some(voter) = self.voters.get_mut(&address) else { return };
+    /// Records that the cluster `id` has answered at `endpoint`.
+    pub(super) fn record_answer(&mut self, endpoint: u32, id: u64, now: SuspendAwareInstant) {
+        let Some(voter) = self.voters.get_mut(&endpoint) else { return };
         let earlier = voter.reported.filter(|_| voter.id == Some(id));
         let (first, reports) = earlier.map_or((now, 1), |(first, _)| (first, voter.reports.saturating_add(1)));
         *voter = Voter { id: Some(id), reported: Some((first, now)), reports, failed: None, ..*voter };
@@ -111,15 +111,15 @@ impl ClusterVote {
     }
 
     /// Records a response on a connection that was found to reach our cluster.
-    pub(super) fn record_response_from_our_cluster(&mut self, address: u32, now: SuspendAwareInstant) {
+    pub(super) fn record_response_from_our_cluster(&mut self, endpoint: u32, now: SuspendAwareInstant) {
         if let Some(ours) = self.chosen {
-            self.record_answer(address, self.reported_by(address).map_or(UNKNOWN_CLUSTER, |_| ours), now);
+            self.record_answer(endpoint, self.reported_by(endpoint).map_or(UNKNOWN_CLUSTER, |_| ours), now);
         }
     }
 
-    /// Records that no etcd answers at `address`.
-    pub(super) fn record_failure(&mut self, address: u32, now: SuspendAwareInstant) {
-        if let Some(voter) = self.voters.get_mut(&address) {
+    /// Records that no etcd answers at `endpoint`.
+    pub(super) fn record_failure(&mut self, endpoint: u32, now: SuspendAwareInstant) {
+        if let Some(voter) = self.voters.get_mut(&endpoint) {
             *voter = Voter { reported: None, failed: Some(now), ..*voter };
         }
     }
@@ -166,14 +166,14 @@ impl ClusterVote {
             return None;
         }
         let votes = self.tally(Voter::stable_vote);
-        let has_named_a_cluster = |voter: &Voter| voter.id.filter(|id| *id != UNKNOWN_CLUSTER).map(drop);
-        majority(&votes, self.tally(has_named_a_cluster).len())
+        let has_reported_a_cluster = |voter: &Voter| voter.id.filter(|id| *id != UNKNOWN_CLUSTER).map(drop);
+        majority(&votes, self.tally(has_reported_a_cluster).len())
     }
 
     /// The votes, one for each socket address.
     fn tally<T: Ord>(&self, vote_of: impl Fn(&Voter) -> Option<T>) -> Vec<T> {
         let votes =
-            self.voters.iter().filter_map(|(address, voter)| Some((voter.socket.ok_or(*address), vote_of(voter)?)));
+            self.voters.iter().filter_map(|(endpoint, voter)| Some((voter.socket.ok_or(*endpoint), vote_of(voter)?)));
         votes.collect::<BTreeSet<_>>().into_iter().map(|(_, value)| value).collect()
     }
 }

@@ -104,10 +104,14 @@ impl gocore_etcd_registration {
     }
 }
 
-/// Reads from the registration. Returns `zero` for NULL and in a forked child.
-fn read<R: Copy>(registration: *const gocore_etcd_registration, zero: R, select: impl FnOnce(&Registration) -> R) -> R {
-    read_with_signals_blocked_or(registration, zero, |registration| {
-        registration.shared.get("registration").map_or(zero, |shared| select(&shared.held))
+/// Reads from the registration. Returns `fallback` for NULL and in a forked child.
+fn read<R: Copy>(
+    registration: *const gocore_etcd_registration,
+    fallback: R,
+    select: impl FnOnce(&Registration) -> R,
+) -> R {
+    read_with_signals_blocked_or(registration, fallback, |registration| {
+        registration.shared.get("registration").map_or(fallback, |shared| select(&shared.held))
     })
 }
 
@@ -171,9 +175,9 @@ pub extern "C" fn gocore_etcd_registration_update(
     ffi_call(op, err, || {
         let registration = handle(op, "registration", registration)?;
         let update = read_update(op, update)?;
-        let updated = registration.held.clone();
-        let updated = async move { updated.update(update).await };
-        releasable::blocking_write(op, &registration.client, registration.held.key(), timeout_ms, updated)
+        let held = registration.held.clone();
+        let write = async move { held.update(update).await };
+        releasable::blocking_write(op, &registration.client, registration.held.key(), timeout_ms, write)
     })
 }
 
@@ -224,8 +228,8 @@ fn set_paused(
         let registration = handle(op, "registration", registration)?;
         // Check the timeout first, so that an invalid one changes nothing.
         parse_timeout(op, timeout_ms)?;
-        let paused = start_set_paused(&registration.held, is_paused);
-        releasable::blocking_write(op, &registration.client, registration.held.key(), timeout_ms, paused)
+        let write = start_set_paused(&registration.held, is_paused);
+        releasable::blocking_write(op, &registration.client, registration.held.key(), timeout_ms, write)
     })
 }
 
@@ -246,9 +250,9 @@ pub extern "C" fn gocore_etcd_registration_deregister(
     let op = "registration.deregister";
     ffi_call(op, err, || {
         let registration = handle(op, "registration", registration)?;
-        let ended = registration.held.clone();
-        let ended = async move { ended.deregister().await };
-        releasable::blocking_write(op, &registration.client, registration.held.key(), timeout_ms, ended)
+        let held = registration.held.clone();
+        let write = async move { held.deregister().await };
+        releasable::blocking_write(op, &registration.client, registration.held.key(), timeout_ms, write)
     })
 }
 

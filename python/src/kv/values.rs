@@ -17,7 +17,7 @@ macro_rules! value {
         $name:ident $(($subclass:ident))? {
             $( $(#[doc = $field_doc:literal])+ $field:ident: $type:ty = $python_type:literal, )+
         }
-        $($more:tt)*
+        $($extra_methods:tt)*
     ) => {
         $(#[doc = $doc])+
         #[pyclass(frozen, get_all, module = "gocore_etcd" $(, $subclass)?)]
@@ -35,14 +35,14 @@ macro_rules! value {
                 Self { $($field),+ }
             }
 
-            $($more)*
+            $($extra_methods)*
         }
     };
 }
 
 /// The methods that every class has. `FIELDS` contains its fields.
 macro_rules! methods {
-    ($name:ident $($more:tt)*) => {
+    ($name:ident $($extra_methods:tt)*) => {
         #[pymethods]
         impl $name {
             #[classattr]
@@ -90,7 +90,7 @@ macro_rules! methods {
                 slf.py().import("dataclasses")?.call_method("replace", (slf,), changes)
             }
 
-            $($more)*
+            $($extra_methods)*
         }
     };
 }

@@ -76,17 +76,20 @@ def field_key(name: str, info: Any) -> str:
 
 
 def _environment_fields(value: Any, *, is_in_settings: bool = False) -> Any:
-    """Return what may come from the environment of this process, in the form of ``exclude`` of ``model_dump``."""
+    """Return what may come from the environment of this process, in the form of ``exclude`` of ``model_dump``.
+
+    ``is_in_settings`` is whether ``value`` is inside a model that pydantic-settings may have filled.
+    """
     if isinstance(value, _COLLECTIONS):
         # A list is saved or left out as a whole.
         return any(_environment_fields(item, is_in_settings=is_in_settings) for item in value)
     fields, kind = entries_of(value), type(value)
     may_read_env = hasattr(kind, "settings_customise_sources") or (not is_in_settings and _is_settings_section(kind))
-    inside = is_in_settings or may_read_env
+    are_fields_in_settings = is_in_settings or may_read_env
     excluded = {
         key: excluded_inside
         for key, entry in fields.items()
-        if (excluded_inside := _environment_fields(entry, is_in_settings=inside))
+        if (excluded_inside := _environment_fields(entry, is_in_settings=are_fields_in_settings))
     }
     if may_read_env and value.model_fields_set:
         # The model does not remember which settings source set a field, and validators may derive others from it.

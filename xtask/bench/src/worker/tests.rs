@@ -2,6 +2,7 @@ use std::process::Command;
 
 use super::Worker;
 
+/// A worker named "the other" that runs this shell script.
 fn worker(script: &str) -> Worker {
     let mut command = Command::new("sh");
     command.args(["-c", script]);

@@ -32,7 +32,7 @@ fn no_progress_is_requested_that_etcd_would_not_report() {
     let mut heartbeat = Heartbeat::new(at_ms(0));
     // The watch starts at revision 6. etcd reports no progress while its store is at revision 5.
     heartbeat.creation_sent(6);
-    assert!(!heartbeat.record_response(5, true, at_ms(0)), "the refusal of a real watch");
+    assert!(!heartbeat.record_response(5, true, at_ms(0)), "etcd refused a caller's watch, not that of a check");
     // This check creates a watch on an empty range, which etcd always refuses.
     assert_eq!(next_action(&mut heartbeat, ETCD).0, Action::Check(CheckKind::EmptyWatch));
     assert!(heartbeat.record_response(6, true, at_ms(3001)));
