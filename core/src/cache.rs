@@ -52,7 +52,7 @@ struct Directory {
     /// Whether the client connects in the background, and so can start while etcd is unavailable.
     is_lazy: bool,
     tasks: Tasks,
-    /// The deadline of the oldest unanswered request. None after a response.
+    /// When the oldest unanswered request stops waiting for etcd and may use the cache. None after a response.
     first_wait_deadline: Mutex<Option<Deadline>>,
     ranges: Mutex<Ranges>,
 }

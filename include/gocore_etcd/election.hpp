@@ -12,8 +12,8 @@ GOCORE_ETCD_BEGIN
 /// server grants counts. `timeout`: 0 is no timeout.
 struct ElectionOptions {
     Milliseconds ttl{0};
-    /// How long campaign waits, and a cancel token that ends the wait early. try_campaign ignores it, because it
-    /// does not wait for others. candidacy and run_as_leader ignore both.
+    /// How long campaign waits, and a cancel token that ends the wait early. try_campaign ignores the token,
+    /// because it does not wait for other candidates. candidacy and run_as_leader ignore both.
     Timeout timeout = {};
     const CancelToken *cancel = nullptr;
 };
@@ -96,7 +96,7 @@ public:
                                       &leadership, detail::ErrorOut(error));
         return detail::adopt<Leadership>(leadership);
     }
-    /// Takes the leadership if it has no leader and no candidate. Empty if another client does, and on an error.
+    /// Takes the leadership if it has no leader and no candidate. Empty if it has either, and on an error.
     [[nodiscard]] std::optional<Leadership> try_campaign(const std::string &key, const std::string &identity,
                                                          const ElectionOptions &options, Error &error) const noexcept
     {
@@ -141,9 +141,9 @@ public:
         if (!candidate)
             return {};
         return detail::catch_oom(error, [&] {
-            const gocore_etcd_candidacy_callback callback = [](void *data, int32_t standing, uint64_t place,
+            const gocore_etcd_candidacy_callback callback = [](void *data, int32_t standing, uint64_t ahead,
                                                                int64_t token, const gocore_etcd_error *problem) {
-                const CandidacyState state{static_cast<Standing>(standing), place, token};
+                const CandidacyState state{static_cast<Standing>(standing), ahead, token};
                 detail::run_handler([&] { Data::of(data)(state, Error(gocore_etcd_error_clone(problem))); });
             };
             void *data = Data::make(std::forward<Handler>(handler));
@@ -158,8 +158,8 @@ public:
     /// `stop(int64_t token)` is called on another thread, with the fencing token, so that the work returns.
     /// `stop` may run while the work returns, so it must not use anything that is local to the work. If the work
     /// throws, the run campaigns again. If the work ends within 2 s, there is a pause of at most 2 s before that. A
-    /// run that has ended leaves the election in the background, so try_campaign right afterwards may still find it.
-    /// Empty on an error.
+    /// run that has ended leaves the election in the background, so try_campaign right afterwards may still find its
+    /// key. Empty on an error.
     template <typename Start, typename Stop>
     Subscription run_as_leader(const std::string &key, const std::string &identity, const ElectionOptions &options,
                                Start &&start, Stop &&stop, Error &error) const noexcept

@@ -39,13 +39,13 @@ impl Queue {
     fn wait(&self, py: Python<'_>, operation: &Operation, nanos: u64) -> PyResult<Option<Answer>> {
         let mut waiting = catch_errors(py, "operation.wait", || operation.blocking_wait("operation.wait"))?;
         let timeout = Duration::from_nanos(nanos);
-        let pending = waiting.pending();
+        let pending_answer = waiting.pending();
         // The answer will not be taken, whether it has arrived or not.
-        let on_exit = |answer| {
+        let on_interpreter_exit = |answer| {
             drop(answer);
-            pending.abandon();
+            pending_answer.abandon();
         };
-        Ok(without_gil(py, &self.gate, || waiting.wait(timeout), on_exit))
+        Ok(without_gil(py, &self.gate, || waiting.wait(timeout), on_interpreter_exit))
     }
 
     /// Starts an operation if it has not started, and sends its answer to the waiter with this number.

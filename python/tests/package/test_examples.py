@@ -97,9 +97,9 @@ def test_election(start, name):
             break
     else:
         pytest.fail(f"the observer sees nobody: {output}")
-    done = [line for line in output if not line.startswith("process ") and line != "nobody leads"]
-    assert (done[0], done[2:]) == ("leading", ["resigned"])
-    assert done[1].startswith("the report was written at revision ")
+    leader_lines = [line for line in output if not line.startswith("process ") and line != "nobody leads"]
+    assert (leader_lines[0], leader_lines[2:]) == ("leading", ["resigned"])
+    assert leader_lines[1].startswith("the report was written at revision ")
 
 
 @sync_and_async("watch")

@@ -58,18 +58,18 @@ pub(crate) fn requests() -> u64 {
     REQUESTS.get()
 }
 
-/// Records a message. `what` is `< METHOD` for a request to etcd, and `> METHOD` for a response.
-pub(crate) fn message(member: usize, what: &str, bytes: &[u8]) {
-    if what.starts_with('<') && !what.ends_with("LeaseKeepAlive") {
+/// Records a message. `label` is `< METHOD` for a request to etcd, and `> METHOD` for a response.
+pub(crate) fn message(member: usize, label: &str, bytes: &[u8]) {
+    if label.starts_with('<') && !label.ends_with("LeaseKeepAlive") {
         REQUESTS.set(REQUESTS.get() + 1);
     }
     let time = machine::elapsed_nanos();
     let fnv = |checksum: u64, byte: &u8| (checksum ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3);
-    let checksum = time.to_le_bytes().iter().chain(what.as_bytes()).chain(bytes).fold(CHECKSUM.get(), fnv);
+    let checksum = time.to_le_bytes().iter().chain(label.as_bytes()).chain(bytes).fold(CHECKSUM.get(), fnv);
     CHECKSUM.set(checksum);
     MESSAGES.set(MESSAGES.get() + 1);
     if KEEPS_MESSAGES.get() {
-        event(format_args!("m{member} {what} {}", bytes.escape_ascii()));
+        event(format_args!("m{member} {label} {}", bytes.escape_ascii()));
     }
 }
 

@@ -6,7 +6,8 @@
 //! fails the test until it is described there. The header's documentation says which pointers may be NULL.
 //!
 //! Prefixes of the generated variables: `p_` a parameter, `o_` the target of an output parameter, `s_` a struct, `n_` a
-//! nested struct, `a_` an array or other data that a parameter points to, `f_` a handle from `fixtures.h`.
+//! nested struct, `a_` an array or other data that a parameter points to, `f_` a handle from `fixtures.h`,
+//! where the function `a_TYPE` creates it.
 
 use std::path::PathBuf;
 
@@ -178,14 +179,14 @@ impl Generator {
         }
         for field in fields.iter().filter(|field| field.name != "struct_size") {
             let member = format!("{variable}.{}", field.name);
-            let length = fields.iter().any(|other| other.name == format!("{}_len", field.name));
+            let has_length = fields.iter().any(|other| other.name == format!("{}_len", field.name));
             let precondition = PRECONDITIONS.iter().find(|(a, b, _)| (*a, *b) == (c_type, &field.name));
             let precondition = precondition.map_or(String::new(), |(.., set)| set.replace('@', variable));
             let mut found = match field.points_to() {
                 Some(inner) if ancestors.contains(&inner) => Vec::new(),
                 Some(inner) if !self.header.fields(inner).is_empty() => {
                     let nested = format!("n_{inner}");
-                    let set_length = if length { format!("{member}_len = 1; ") } else { String::new() };
+                    let set_length = if has_length { format!("{member}_len = 1; ") } else { String::new() };
                     let declared = format!(
                         "{}\n        {member} = &{nested}; {set_length}",
                         self.declare_valid_struct(inner, &nested)
@@ -198,9 +199,9 @@ impl Generator {
                 _ if field.c_type == "const char *const *" => string_array_cases(&field.name, &member),
                 _ => self.scalar_cases(&field.c_type, &field.name, &member),
             };
-            if length && field.c_type == "const void *" {
+            if has_length && field.c_type == "const void *" {
                 found.extend(Self::length_cases(&field.name, &member, &format!("{member}_len")));
-            } else if length {
+            } else if has_length {
                 found.push(refused(&field.name, format!("{member} = NULL; {member}_len = 3;")));
             }
             found.iter_mut().for_each(|case| case.change = format!("{precondition}{}", case.change));
@@ -220,11 +221,11 @@ impl Generator {
             if name == "err" || name == "user_data" {
                 continue;
             } else if PARSE_ARGS_PARAMETERS.iter().any(|(known, _)| known == name) {
-                let without = refused(name, format!("{variable} = NULL;"));
+                let null_case = refused(name, format!("{variable} = NULL;"));
                 cases.push(if name == "flags_len" {
                     refused("flags", format!("{variable} = (size_t)-1;"))
                 } else {
-                    without
+                    null_case
                 });
                 continue;
             } else if c_type == "const char *const *" {
