@@ -43,7 +43,8 @@ async fn after_a_restore_only_what_the_backup_has_and_was_not_released_is_held()
     let mut lost = Vec::new();
     let mut waiters = Vec::new();
     for (kind, owned) in &mut owned_by_kind {
-        // The backup contains the session (lease) of `old_client`, but not that of `new_client`.
+        // The backup contains the session (lease) of `old_client`, which holds "warm", but not that of `new_client`,
+        // which holds "cold".
         lost.push(acquire_when_available(*kind, &old_client, "warm").await);
         lost.push(acquire_when_available(*kind, &new_client, "cold").await);
         for released in owned.drain(1..) {
@@ -63,7 +64,7 @@ async fn after_a_restore_only_what_the_backup_has_and_was_not_released_is_held()
         assert_lost(&owned).await;
     }
     for waiter in waiters {
-        assert_eq!(acquisition_result(waiter).await.expect_err("its place is gone").kind(), ErrorKind::Lost);
+        assert_eq!(acquisition_result(waiter).await.expect_err("its key in the queue is gone").kind(), ErrorKind::Lost);
     }
     for (kind, owned) in owned_by_kind {
         for key in ["released", "acquired again", "warm", "cold"] {

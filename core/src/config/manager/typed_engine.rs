@@ -139,12 +139,12 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> TypedEngine<T> {
                     }
                 }
             }
-            let mut idle = locked(&self.changes);
-            match idle.take() {
+            let mut stored_changes = locked(&self.changes);
+            match stored_changes.take() {
                 Some(after_reset) => changes = after_reset,
                 None if changes.has_changes() => {}
                 None => {
-                    *idle = Some(changes);
+                    *stored_changes = Some(changes);
                     return;
                 }
             }

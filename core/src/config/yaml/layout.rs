@@ -95,13 +95,13 @@ impl Layout {
 
     /// Whether a list has one item per line.
     fn is_block(&self, items: &[Value]) -> bool {
-        let is_large = |item: &Value| match item {
+        let needs_own_line = |item: &Value| match item {
             Value::Map(entries) => !entries.is_empty(),
             Value::List(items) => !items.is_empty(),
             Value::Text(text) => text.contains('\n'),
             _ => false,
         };
-        !items.is_empty() && (self.list_indent.is_some() || items.iter().any(is_large))
+        !items.is_empty() && (self.list_indent.is_some() || items.iter().any(needs_own_line))
     }
 
     /// Writes a string on one line, with the quoting style of `old_text`, which it replaces.

@@ -31,17 +31,17 @@ def lead_until_done(campaign: Callable[[], Leadership], work: Callable[[Leadersh
         except LostError:
             # Usually the work ended because the leadership was lost. Otherwise it lost something else, and the caller
             # must know.
-            if not _resign(leadership):
+            if not _resign_and_check_lost(leadership):
                 raise
         except BaseException as error:
-            _resign(leadership, error)
+            _resign_and_check_lost(leadership, error)
             raise
         else:
             if isinstance(value, lazy_imports.election.Again):
                 # Retry until the leadership is released. Otherwise its key would block the next campaign for as long as
                 # the session lives.
-                _retry(partial(_release, leadership))
-            elif not _resign(leadership):
+                _retry(partial(_resign_ignoring_loss, leadership))
+            elif not _resign_and_check_lost(leadership):
                 return value
         time.sleep(backoff.pause_after(time.monotonic() - started))
 
@@ -58,12 +58,12 @@ def _retry(attempt: Callable[[], T]) -> T:
         time.sleep(backoff.pause_after(time.monotonic() - started))
 
 
-def _release(leadership: Leadership) -> None:
+def _resign_ignoring_loss(leadership: Leadership) -> None:
     with suppress(LostError):
         leadership.resign()
 
 
-def _resign(leadership: Leadership, work_error: BaseException | None = None) -> bool:
+def _resign_and_check_lost(leadership: Leadership, work_error: BaseException | None = None) -> bool:
     """Resign after the work has returned or raised. Return whether the leadership had been lost before."""
     try:
         with leadership._release_context(work_error) as timeout:  # noqa: SLF001
