@@ -6,7 +6,7 @@
 //! - `signal_mask`: blocks the application's signals where a handler could stop the runtime
 //! - `op`: operations, which start on any thread, complete exactly once and can be cancelled from any thread
 //! - `argument_checks`: blocking calls whose arguments are checked before they start
-//! - `lock`: the same for locks and jobs (work that starts once in a period, on one host)
+//! - `lock`: calls with checked arguments for locks and jobs (work that starts once in a period, on one host)
 //! - `event_stream`: the events of a watch or of observing an election, for a consumer in C or Python
 //! - `health_check`: a health check whose function is written in C or Python
 //! - `restart_backoff`: pauses before restarting a task that exited quickly

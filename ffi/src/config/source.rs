@@ -251,14 +251,14 @@ pub extern "C" fn gocore_etcd_config_source_open(
         let out = Out::new(op, "source", source)?;
         let client = handle(op, "client", client)?;
         let name = string(op, "name", name)?;
-        let mut given = ConfigSourceOptions::default();
+        let mut source_options = ConfigSourceOptions::default();
         let mut history = None;
         if let Some(options) = versioned_struct(op, "options", options)? {
             history = history_options(op, &options)?;
-            given.allow_nested_name = flag(op, "options.allow_nested_name", options.allow_nested_name)?;
+            source_options.allow_nested_name = flag(op, "options.allow_nested_name", options.allow_nested_name)?;
             must_be_zero(op, "options.reserved", options.reserved)?;
         }
-        let source = client.client.config_source_with(name, given)?;
+        let source = client.client.config_source_with(name, source_options)?;
         let location = Location::Etcd(match history {
             Some(history) => source.with_history(history)?,
             None => source,

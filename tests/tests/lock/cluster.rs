@@ -49,20 +49,20 @@ async fn owners_and_waiters_outlive_every_member_and_every_leader_for_longer_tha
     }
 }
 
-/// A client of two members. Its streams are connected to `near`. Its requests alternate between the two, and the next
-/// one goes to `near`.
-async fn client_preferring(cluster: &Cluster, near: usize, far: usize) -> Client {
-    cluster.proxy(far).refuse();
-    let ours = client([near, far].map(|i| cluster.endpoints()[i].clone())).await;
+/// A client of two members. Its streams are connected to `preferred`. Its requests alternate between the two, and the
+/// next one goes to `preferred`.
+async fn client_preferring(cluster: &Cluster, preferred: usize, other: usize) -> Client {
+    cluster.proxy(other).refuse();
+    let ours = client([preferred, other].map(|i| cluster.endpoints()[i].clone())).await;
     ours.lock("a warm session", TTL).await.expect("lock").unlock().await.expect("unlock");
-    cluster.proxy(far).end_fault();
-    let reads = async || cluster.server(far).metrics().await.requests_of("Range");
-    let mut went_to_far = Vec::new();
-    while !went_to_far.ends_with(&[true, false, true, false, true]) {
+    cluster.proxy(other).end_fault();
+    let reads = async || cluster.server(other).metrics().await.requests_of("Range");
+    let mut went_to_other = Vec::new();
+    while !went_to_other.ends_with(&[true, false, true, false, true]) {
         let before = reads().await;
         ours.kv().get("/whatever").await.expect("get");
-        went_to_far.push(reads().await > before);
-        assert!(went_to_far.len() < 1000, "they are not asked in turn: {went_to_far:?}");
+        went_to_other.push(reads().await > before);
+        assert!(went_to_other.len() < 1000, "they are not asked in turn: {went_to_other:?}");
     }
     ours
 }

@@ -13,13 +13,14 @@ use super::scenario::{Scenario, TTL};
 use super::verdict::Verdict;
 use super::workers::{Workers, event_time, number};
 
+// The indexes of the workers, named after what happens to them or what they do.
 const KILLED: usize = 0;
 const RESIGNS: usize = 1;
 const CUT_OFF: usize = 2;
 const LAST: usize = 3;
 const OBSERVER: usize = 4;
 
-/// The event in which an agent reports an observation.
+/// The event in which a worker reports an observation.
 const OBSERVED: &str = "observed";
 
 /// Identity and fencing token; None if there is no leader.
@@ -107,7 +108,7 @@ impl Election<'_> {
 
     /// The fencing token of the current or last leader.
     fn token(&self) -> i64 {
-        self.scenario.acquisitions.last().map_or(0, |turn| turn.token)
+        self.scenario.acquisitions.last().map_or(0, |acquisition| acquisition.token)
     }
 
     /// Expects the observer to see a change, and prints it together with the change itself.

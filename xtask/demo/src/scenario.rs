@@ -55,7 +55,7 @@ impl<'a> Scenario<'a> {
     ) -> Result<Scenario<'a>> {
         let key = environment.key(contest);
         let deletions = environment.deletions(&key).await?;
-        let result = format!("{}/{}", environment.prefix, contest.result);
+        let result_key = format!("{}/{}", environment.prefix, contest.result);
         let (arrivals, acquisitions, verdict) = (Vec::new(), Vec::new(), Verdict::default());
         Ok(Scenario {
             environment,
@@ -63,7 +63,7 @@ impl<'a> Scenario<'a> {
             output,
             contest,
             key,
-            result_key: result,
+            result_key,
             deletions,
             arrivals,
             acquisitions,
@@ -128,8 +128,8 @@ impl<'a> Scenario<'a> {
     }
 
     fn contend(&mut self, worker: usize) -> Result<()> {
-        let Contest { key, protocol: agent, .. } = self.contest;
-        let mut command = json!({"do": agent.contend, "key": key, "ttl_ms": TTL.as_millis() as u64});
+        let Contest { key, protocol, .. } = self.contest;
+        let mut command = json!({"do": protocol.contend, "key": key, "ttl_ms": TTL.as_millis() as u64});
         if self.contest.has_identity {
             command["identity"] = Value::String(self.identity(worker));
         }
@@ -150,10 +150,10 @@ impl<'a> Scenario<'a> {
 
     /// Asks the worker whether it still owns the lock or leads.
     pub(crate) async fn ask_if_owner(&mut self, worker: usize) -> Result<(bool, Duration)> {
-        let Contest { protocol: agent, .. } = self.contest;
-        self.workers.worker(worker).send(json!({"do": agent.query}))?;
-        let answer = self.workers.worker(worker).expect_event(agent.answer).await?;
-        Ok((answer.body[agent.answer].as_bool().unwrap_or_default(), event_time(&answer)))
+        let Contest { protocol, .. } = self.contest;
+        self.workers.worker(worker).send(json!({"do": protocol.query}))?;
+        let answer = self.workers.worker(worker).expect_event(protocol.answer).await?;
+        Ok((answer.body[protocol.answer].as_bool().unwrap_or_default(), event_time(&answer)))
     }
 
     pub(crate) async fn write_guarded_result(&mut self, worker: usize) -> Result<()> {
@@ -176,19 +176,19 @@ impl<'a> Scenario<'a> {
     pub(crate) async fn hand_over(&mut self, worker: usize, next: usize) -> Result<PendingLine> {
         let released = boottime();
         self.release(worker)?.print();
-        let Contest { protocol: agent, phrases, .. } = self.contest;
-        let won = self.workers.worker(next).expect_event(agent.won).await?;
+        let Contest { protocol, phrases, .. } = self.contest;
+        let won = self.workers.worker(next).expect_event(protocol.won).await?;
         let after = millis(event_time(&won).saturating_sub(released));
         let line = self.record_acquisition(next, &won, &format!("{}, {after:.1} ms later", phrases.holds));
-        self.workers.worker(worker).expect_event(agent.released).await?;
+        self.workers.worker(worker).expect_event(protocol.released).await?;
         Ok(line)
     }
 
     /// Asks the worker to release.
     pub(crate) fn release(&mut self, worker: usize) -> Result<PendingLine> {
-        let Contest { protocol: agent, phrases, .. } = self.contest;
+        let Contest { protocol, phrases, .. } = self.contest;
         let line = self.output.now(Actor::Worker(worker)).message(phrases.releases);
-        self.workers.worker(worker).send(json!({"do": agent.release}))?;
+        self.workers.worker(worker).send(json!({"do": protocol.release}))?;
         Ok(line)
     }
 
@@ -197,16 +197,16 @@ impl<'a> Scenario<'a> {
         Ok(self.until_queued(1).await?.swap_remove(0))
     }
 
-    /// Waits until the queue has this many members, and returns it.
-    async fn until_queued(&self, members: usize) -> Result<Vec<Contender>> {
+    /// Waits until the queue has this many contenders, and returns it.
+    async fn until_queued(&self, count: usize) -> Result<Vec<Contender>> {
         let end = boottime() + Duration::from_secs(20);
         loop {
             let queue = self.environment.queue(&self.key).await?;
-            if queue.len() >= members {
+            if queue.len() >= count {
                 return Ok(queue);
             }
             if boottime() > end {
-                bail!("{} of {members} contenders are in etcd", queue.len());
+                bail!("{} of {count} contenders are in etcd", queue.len());
             }
             sleep(Duration::from_millis(5)).await;
         }
