@@ -238,7 +238,7 @@ fn describe_loss(client: &Client, reason: Option<LossReason>) -> &'static str {
 pub(super) async fn run_under_lock(
     supervisor: &mut Supervisor,
     program: Program,
-    owned: &impl LockLike,
+    lock: &impl LockLike,
 ) -> CliResult<Outcome> {
-    supervisor.run_with_deadline(program, || Some(owned.remaining()), owned.loss(), async {}).await
+    supervisor.run_with_deadline(program, || Some(lock.remaining()), lock.loss(), async {}).await
 }

@@ -36,7 +36,7 @@ impl CachedInstances {
             return;
         }
         let (instances, keyspace) = (instances(), self.keyspace.clone());
-        let state = LazySnapshot::new(instances.is_empty(), move || {
+        let snapshot = LazySnapshot::new(instances.is_empty(), move || {
             let kv = |instance: &Descriptor| KeyValue {
                 key: keyspace.service_key(&instance.name, &instance.id).into_bytes(),
                 value: instance.to_value(),
@@ -48,8 +48,8 @@ impl CachedInstances {
             Snapshot { revision, kvs: instances.iter().map(|instance| kv(instance)).collect() }
         });
         let stamp = ResponseStamp::new(revision, requested_at);
-        self.range.record_response(stamp, &state);
-        self.range.persist(stamp, state);
+        self.range.record_response(stamp, &snapshot);
+        self.range.persist(stamp, snapshot);
     }
 
     /// Records that the cached instances were still current `age` ago. See [`CachedRange::confirm_current`].

@@ -64,7 +64,7 @@ struct Queue {
 }
 
 impl Buffer {
-    /// For a consumer that received the state `connected` last.
+    /// `connected` is the connection state that the consumer received last.
     pub(super) fn new(connected: Option<bool>, target: Arc<Target>) -> Self {
         let queue = Mutex::new(Queue { reported: connected, ..Queue::default() });
         Self { target, queue }

@@ -96,12 +96,12 @@ fn yaml_is_read_as_in_a_file_and_round_trips() {
     for empty in ["", "# nothing\n", "{}"] {
         assert_eq!(Document::from_yaml(empty).unwrap(), Document::default(), "{empty:?}");
     }
-    for (malformed, place) in
+    for (malformed, expected_text) in
         [("a: 1\nb: [secret", "line 2"), ("secret", "must be a map"), ("[secret]", "must be a map")]
     {
         let error = Document::from_yaml(malformed).expect_err(malformed);
         assert_eq!(error.kind(), ErrorKind::Malformed);
-        assert!(error.to_string().contains(place) && !error.to_string().contains("secret"), "{error}");
+        assert!(error.to_string().contains(expected_text) && !error.to_string().contains("secret"), "{error}");
     }
 }
 

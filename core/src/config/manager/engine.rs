@@ -241,6 +241,7 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
         match &settings.saved_defaults {
             SavedDefaults::All => {}
             SavedDefaults::Only(_) => whole_document = without_defaults(&whole_document, &settings.unsaved_defaults()),
+            // `NoneWithPublic` saves no defaults either; it only carries the defaults without their secrets.
             SavedDefaults::None | SavedDefaults::NoneWithPublic(_) => {
                 whole_document = without_defaults(&whole_document, settings.defaults.nested())
             }
@@ -341,7 +342,8 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
     }
 }
 
-/// Refuses changes to integers of more than 64 bits. Changes have only values, so these would be stored rounded.
+/// Refuses changes to integers of more than 64 bits. A `Change` lacks their original text, so they would be stored
+/// rounded.
 fn check_no_long_integers(written: &RawMap, changes: &[Change]) -> Result<()> {
     let is_long = |path: &String| written.find(path).is_some_and(|value| value.contains_long_integer());
     match changes.iter().map(|change| change.path.join(".")).find(is_long) {

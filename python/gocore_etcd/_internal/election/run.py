@@ -22,9 +22,9 @@ class Backoff:
     def __init__(self) -> None:
         self._next = _MIN_PAUSE
 
-    def pause_after(self, run: float) -> float:
-        """Return how long to wait after a run that took ``run`` seconds, in seconds, with jitter."""
-        if run >= _MAX_PAUSE:
+    def pause_after(self, run_duration: float) -> float:
+        """Return how long to wait after a run that took ``run_duration`` seconds, in seconds, with jitter."""
+        if run_duration >= _MAX_PAUSE:
             self._next = _MIN_PAUSE
             return 0.0
         import random  # noqa: PLC0415 - importing it takes a millisecond

@@ -79,7 +79,7 @@ static void test_list(gocore_etcd_client *client)
     deregister(two);
 }
 
-/* Records the kind, the revision and "id address", for a modification with the previous address behind it. */
+/* Records the kind, the revision and "id address"; for a modification, "id address previous_address". */
 static void on_event(void *user_data, const gocore_etcd_service_event *event)
 {
     const gocore_etcd_instance *instance = gocore_etcd_service_event_instance(event);

@@ -2,7 +2,7 @@
 //!
 //! Sending the history's copy in the same request as the document would halve the maximum document size. So a large
 //! copy is put first, in parts. If the save then fails, the parts are deleted; if even that is impossible, the next
-//! recording save deletes them.
+//! save that records a version deletes them.
 
 use std::os::unix::fs::MetadataExt;
 use std::sync::{Arc, Mutex};
@@ -129,12 +129,12 @@ fn process_owner() -> Option<String> {
 }
 
 impl EtcdSource {
-    /// Reads what is stored now. A source with a history also reads its entries, so that the next save need not.
+    /// Reads what is stored now. A source with a history also reads the `Log`, so that the next save need not.
     pub(in crate::config::etcd) async fn read_current(&self, kv: &KvClient) -> Result<StoredState> {
         if !self.recorder.is_enabled() {
             return read(kv, &self.prefix, 0).await;
         }
-        // If the entries cannot be read, the save reads them again and reports why.
+        // If the log cannot be read, the save reads it again and reports why.
         Box::pin(join(read(kv, &self.prefix, 0), self.read_log(kv))).await.0
     }
 
