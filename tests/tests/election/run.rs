@@ -32,13 +32,12 @@ impl Drop for RunningWork {
 async fn work_that_breaks_resigns_and_returns_its_value_and_work_that_continues_lets_others_lead() {
     let server = Server::plain().await;
     let (ours, other, etcd) = (client_of(&server).await, client_of(&server).await, server.client().await);
-    // The fencing token of each leadership.
-    let mut turns = Vec::new();
+    let mut fencing_tokens = Vec::new();
     let warm_up = spawn_campaign(&other, "warm-up", "other", TTL);
     campaign_result(warm_up).await.expect("campaign").resign().await.expect("resign");
     let run = ours.run_as_leader("k", "me", TTL, |leadership: Arc<Leadership>| {
-        turns.push(leadership.token());
-        let (last, other, etcd) = (turns.len() == 2, other.clone(), etcd.clone());
+        fencing_tokens.push(leadership.token());
+        let (last, other, etcd) = (fencing_tokens.len() == 2, other.clone(), etcd.clone());
         async move {
             assert!(leadership.is_leader());
             if last {
@@ -50,7 +49,7 @@ async fn work_that_breaks_resigns_and_returns_its_value_and_work_that_continues_
         }
     });
     assert_eq!(timeout(WAIT_TIMEOUT, run).await.expect("ends").expect("run"), "done");
-    assert!(turns[1] > turns[0] + 1, "another has led in between: {turns:?}");
+    assert!(fencing_tokens[1] > fencing_tokens[0] + 1, "another has led in between: {fencing_tokens:?}");
     assert_eq!(candidates(&etcd, "k").await, Vec::<String>::new(), "resigned");
 }
 
@@ -146,10 +145,10 @@ async fn restarted_work_does_not_queue_behind_itself_when_it_could_not_resign() 
 async fn an_error_of_the_work_resigns_and_is_returned_unless_the_leadership_was_lost_before() {
     let server = Server::plain().await;
     let (ours, etcd) = (client_of(&server).await, server.client().await);
-    let mut turns = 0;
+    let mut starts = 0;
     let run = ours.run_as_leader_fallible("k", "me", TTL, |leadership: Arc<Leadership>| {
-        turns += 1;
-        let (first, etcd) = (turns == 1, etcd.clone());
+        starts += 1;
+        let (first, etcd) = (starts == 1, etcd.clone());
         async move {
             if first {
                 // Delete the key before it is watched, so that the write is the first to detect the loss.
@@ -161,7 +160,7 @@ async fn an_error_of_the_work_resigns_and_is_returned_unless_the_leadership_was_
     });
     let error = timeout(WAIT_TIMEOUT, Box::pin(run)).await.expect("ends").expect_err("the work's own");
     assert!(error.is::<std::num::ParseIntError>(), "{error}");
-    assert_eq!((turns, candidates(&etcd, "k").await), (2, vec![]), "restarted once, and resigned");
+    assert_eq!((starts, candidates(&etcd, "k").await), (2, vec![]), "restarted once, and resigned");
     let refused = ours.run_as_leader_fallible("", "me", TTL, async |_| Ok(ControlFlow::Break(())));
     assert_eq!(refused.await.map_err(|error: gocore_etcd_core::Error| error.kind()), Err(ErrorKind::InvalidArgument));
 }

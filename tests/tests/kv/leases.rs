@@ -14,6 +14,7 @@ async fn a_lease_is_kept_alive_until_it_is_released_and_takes_its_keys_with_it()
     let server = Server::plain().await;
     let client = client_of(&server).await;
     let lease = client.lease(TTL).await.expect("lease");
+    // `put_under` attaches the key to the lease.
     client.kv().put_under("/online/me", "v", lease.id()).await.expect("put");
     // A fixed sleep, longer than the TTL.
     tokio::time::sleep(TTL * 2).await;

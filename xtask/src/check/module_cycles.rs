@@ -117,10 +117,10 @@ fn defined_in<'a>(
     imported: &HashMap<ItemPath<'a>, ItemPath<'a>>,
 ) -> ItemPath<'a> {
     for _ in 0..MAX_REEXPORTS {
-        let module = (0..=path.len()).rev().find(|len| modules.contains_key(&path[..*len])).unwrap_or_default();
-        match path.get(..=module).and_then(|name| imported.get(name)) {
-            Some(origin) => path = [&origin[..], &path[module + 1..]].concat(),
-            None => return path[..module].to_vec(),
+        let module_len = (0..=path.len()).rev().find(|len| modules.contains_key(&path[..*len])).unwrap_or_default();
+        match path.get(..=module_len).and_then(|name| imported.get(name)) {
+            Some(origin) => path = [&origin[..], &path[module_len + 1..]].concat(),
+            None => return path[..module_len].to_vec(),
         }
     }
     ItemPath::new()
@@ -156,7 +156,7 @@ fn references(text: &str) -> Vec<Reference<'_>> {
         |at: usize| ["use ", "crate::", "super::", "self::"].iter().filter_map(|start| text[at..].find(start)).min();
     while let Some(start) = next(at).map(|next| at + next) {
         let is_import = text[start..].starts_with("use ");
-        let path = if is_import { start + "use ".len() } else { start };
+        let path_start = if is_import { start + "use ".len() } else { start };
         let before = text[..start].rsplit('\n').next().unwrap_or_default().trim_start();
         let is_code = match is_import {
             true => before.is_empty() || before.starts_with("pub"),
@@ -167,7 +167,7 @@ fn references(text: &str) -> Vec<Reference<'_>> {
             continue;
         }
         let mut paths = Vec::new();
-        at = text.len() - add_paths(&text[path..], &mut Vec::new(), &mut paths).len();
+        at = text.len() - add_paths(&text[path_start..], &mut Vec::new(), &mut paths).len();
         let line = text[..start].matches('\n').count() + 1;
         found.extend(paths.into_iter().map(|path| Reference { path, line, is_import }));
     }

@@ -33,7 +33,7 @@ impl Leaf {
     pub(super) fn new(key: &[u8], text: &[u8], mod_revision: i64) -> Self {
         let utf8 = std::str::from_utf8(text).map_err(|error| not_utf8(text, error.valid_up_to()));
         let parsed = utf8.clone().and_then(yaml::read);
-        let name = match (utf8, &parsed) {
+        let map_keys = match (utf8, &parsed) {
             (Ok(utf8), Ok(parsed)) => name::read(&path_of(key), utf8, &parsed.value),
             _ => None,
         };
@@ -41,7 +41,7 @@ impl Leaf {
             Ok(parsed) => (Ok(parsed.value), parsed.warnings),
             Err(error) => (Err(error), Vec::new()),
         };
-        Self { text: text.into(), value, warnings, map_keys: name, mod_revision }
+        Self { text: text.into(), value, warnings, map_keys, mod_revision }
     }
 }
 
@@ -112,7 +112,7 @@ impl StoredState {
                 warnings.push(format!("{prefix}{other}: is ignored, because it differs from {key} only in case"));
             }
         }
-        let root = unflatten(flat.into_iter().map(|(path, (_, name, value))| (path, name, value)));
+        let root = unflatten(flat.into_iter().map(|(path, (_, map_keys, value))| (path, map_keys, value)));
         Document::from_raw(root).with_revision(self.revision).with_warnings(warnings)
     }
 

@@ -83,8 +83,8 @@ fn keys_of_longer_names_are_never_candidates() {
 fn an_unchanged_resync_is_not_reported_and_one_of_a_restored_cluster_is() {
     let mut candidates = candidates(vec![kv("a", 50, 60), kv("b", 70, 70)]);
     assert_eq!(candidates.update(snapshot(200, vec![kv("a", 50, 60)])), None, "the leader is the same");
-    assert_eq!(candidates.update(events(vec![delete("a", 201)])), Some(None), "and the candidates are new");
-    assert_eq!(candidates.update(snapshot(20, vec![kv("z", 3, 3)])), Some(Some(kv("z", 3, 3))), "older, and true");
+    assert_eq!(candidates.update(events(vec![delete("a", 201)])), Some(None), "the resync has removed b");
+    assert_eq!(candidates.update(snapshot(20, vec![kv("z", 3, 3)])), Some(Some(kv("z", 3, 3))), "a lower revision");
 }
 
 #[test]
@@ -133,13 +133,13 @@ proptest! {
     /// Events may arrive one by one, coalesced, or replaced by a snapshot. In each case the reported leaders did lead,
     /// in that order and without repetitions, and the last one is the current leader.
     #[test]
-    fn the_leaders_are_shown_as_they_led(
+    fn leaders_are_reported_in_the_order_in_which_they_led(
         steps in proptest::collection::vec((0u8..5, proptest::bool::weighted(0.4), 0u8..10), 1..150)
     ) {
         let mut store = Store::default();
         let mut candidates = CandidateQueue::new(QUEUE.to_owned());
         let mut led = vec![None];
-        let mut shown = vec![candidates.update(store.snapshot()).expect("the present state")];
+        let mut reported = vec![candidates.update(store.snapshot()).expect("the present state")];
         // The newest change of each key, while the consumer does not read.
         let mut unread: Vec<Change> = Vec::new();
         for (name, is_delete, delivery) in steps {
@@ -153,25 +153,25 @@ proptest! {
                 0..3 => {}
                 3 => {
                     unread.clear();
-                    shown.extend(candidates.update(store.snapshot()));
+                    reported.extend(candidates.update(store.snapshot()));
                 }
                 _ => {
                     let last = unread.len() - 1;
                     for (n, change) in unread.drain(..).enumerate() {
                         let (revision, is_consistent) = (change.revision(), n == last);
                         let update = Update::Events { revision, changes: vec![change], coalesced: last > 0, is_consistent };
-                        shown.extend(candidates.update(update));
+                        reported.extend(candidates.update(update));
                     }
-                    prop_assert_eq!(shown.last(), Some(&store.leader()));
+                    prop_assert_eq!(reported.last(), Some(&store.leader()));
                 }
             }
         }
-        shown.extend(candidates.update(store.snapshot()));
-        prop_assert_eq!(shown.last(), Some(&store.leader()));
-        prop_assert!(shown.windows(2).all(|pair| pair[0] != pair[1]));
+        reported.extend(candidates.update(store.snapshot()));
+        prop_assert_eq!(reported.last(), Some(&store.leader()));
+        prop_assert!(reported.windows(2).all(|pair| pair[0] != pair[1]));
         let mut led = led.iter();
-        prop_assert!(shown.iter().all(|shown| led.any(|led| led == shown)), "shown in the order in which they led");
-        let tokens: Vec<_> = shown.iter().flatten().map(|kv| kv.create_revision).collect();
+        prop_assert!(reported.iter().all(|reported| led.any(|led| led == reported)), "in the order in which they led");
+        let tokens: Vec<_> = reported.iter().flatten().map(|kv| kv.create_revision).collect();
         prop_assert!(tokens.is_sorted(), "never an older one");
     }
 }
