@@ -58,7 +58,7 @@ struct Inner {
     /// How often the document was loaded or saved outside of watches.
     calls_outside_of_watches: AtomicU64,
     /// The document that was loaded or saved last. A save keeps how its unchanged values were written.
-    last: Mutex<Arc<RawMap>>,
+    last_document: Mutex<Arc<RawMap>>,
 }
 
 /// Makes the watches of a source load the document now. It does not keep the source alive.
@@ -163,8 +163,13 @@ impl CustomSource {
         let (requests, mut received) = mpsc::channel(MAX_QUEUED_REQUESTS);
         let name = options.name.as_str().into();
         let notifier = SourceNotifier { name, watches: watch::Sender::default(), has_warned: Arc::default() };
-        let inner =
-            Inner { options, requests, notifier, calls_outside_of_watches: AtomicU64::new(0), last: Mutex::default() };
+        let inner = Inner {
+            options,
+            requests,
+            notifier,
+            calls_outside_of_watches: AtomicU64::new(0),
+            last_document: Mutex::default(),
+        };
         (Self(Arc::new(inner)), stream::poll_fn(move |cx| received.poll_recv(cx)).map(Ok))
     }
 
@@ -191,7 +196,7 @@ impl CustomSource {
             Err(_) => Err(Error::new(ErrorKind::DeadlineExceeded, op).with_detail("the source did not answer in time")),
         };
         if let Ok(loaded) = &answer {
-            *locked(&self.0.last) = saved.unwrap_or_else(|| loaded.raw());
+            *locked(&self.0.last_document) = saved.unwrap_or_else(|| loaded.raw());
         }
         // With a revision, the manager would assume that the source supports conditional saves.
         answer.map(|document| document.with_revision(0)).map_err(|error| {
@@ -240,7 +245,7 @@ impl Source for CustomSource {
                 return Err(Error::new(ErrorKind::ReadOnly, "config.save").with_key(self.name()));
             }
             let mut raw = (*document.raw()).clone();
-            raw.keep_source_text_of(&locked(&self.0.last));
+            raw.keep_source_text_of(&locked(&self.0.last_document));
             let document =
                 Document::from_raw(raw).with_revision(document.revision()).with_warnings(document.warnings().to_vec());
             self.call_outside_of_watches(Some(document)).await.map(|_| 0)

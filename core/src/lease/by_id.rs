@@ -23,7 +23,7 @@ const MAX_PAUSE: Duration = Duration::from_secs(1);
 ///
 /// # Failure
 /// Each call ends at its deadline, which [`Leases::with_timeout`] or the client's request timeout sets. Until then it
-/// is retried, because a second copy of these requests has no effect.
+/// is retried, because sending one of these requests twice has no further effect.
 ///
 /// # Examples
 /// ```no_run
@@ -195,7 +195,7 @@ async fn renew(kv_client: &KvClient, id: i64, sent: &AtomicBool) -> Result<i64> 
                 has_new_token = true;
                 match kv_client.transport().refresh_token(token_version, deadline).await {
                     Ok(()) => error = error.with_retryable(true),
-                    Err(refused) => error = refused,
+                    Err(refresh_error) => error = refresh_error,
                 }
             }
             if !error.is_retryable() {

@@ -39,7 +39,7 @@ impl Transport {
                 Ok(advertised) => {
                     has_warned = false;
                     let addresses =
-                        self.confirm_cluster(advertised, Deadline::after(timeout), &mut other_clusters).await;
+                        self.addresses_in_this_cluster(advertised, Deadline::after(timeout), &mut other_clusters).await;
                     self.update_endpoints(addresses);
                 }
                 Err(error) if error.is_retryable() => tracing::debug!(%error, "the members could not be listed"),
@@ -81,7 +81,7 @@ impl Transport {
     /// The advertised addresses at which members of this cluster respond. Those already in use are not queried. A
     /// member that advertises `localhost` leads clients on other machines to whatever etcd runs there. Logs one warning
     /// for each address of another cluster; `other_clusters` remembers these addresses.
-    async fn confirm_cluster(
+    async fn addresses_in_this_cluster(
         &self,
         AdvertisedAddresses { cluster_id, mut addresses }: AdvertisedAddresses,
         deadline: Deadline,

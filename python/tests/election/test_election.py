@@ -51,7 +51,7 @@ def test_invalid_arguments_are_refused_by_name(client, election_queue):
 
 
 @each_api
-def test_observers_get_each_leader_and_proclamation_and_none_between(client, other_client):
+def test_observers_get_each_leader_and_proclamation_and_none_while_nobody_leads(client, other_client):
     received = queue.SimpleQueue()
     with client.observe("k") as leaders, client.observe("k", received.put):
 
@@ -71,7 +71,7 @@ def test_observers_get_each_leader_and_proclamation_and_none_between(client, oth
             assert next_leader() is None, "it has resigned"
         with pytest.raises(DeadlineExceededError, match=r"election\.observe"):
             leaders.next(timeout=0)
-    assert list(leaders) == [], "closed, it ends"
+    assert list(leaders) == [], "the iteration ends after closing"
 
 
 @each_api
@@ -102,7 +102,7 @@ def test_an_unreadable_leader_is_reported_and_the_observation_continues(api, end
         messages = [
             each.message for each in caplog.records if each.message.startswith("the source reported an error: ")
         ]
-        assert len(messages) == 1, "a handler's is logged, once"
+        assert len(messages) == 1, "for an observer with a handler, the error is logged once"
         assert "foreign" in messages[0]
         other_client.kv.put(foreign, b"\xff")
         with pytest.raises(MalformedError):

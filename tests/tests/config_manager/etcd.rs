@@ -44,7 +44,7 @@ async fn programs_that_start_at_once_end_with_one_document() {
 }
 
 #[tokio::test]
-async fn defaults_do_not_come_between_the_two_requests_of_a_program_in_go() {
+async fn defaults_are_not_saved_between_the_delete_and_the_put_of_a_program_in_go() {
     let server = Server::plain().await;
     let client = client_of(&server).await;
     let manager = etcd_manager(&client, settings("default", 80)).await;

@@ -74,7 +74,7 @@ impl Kind {
 
     /// Waits until another client can acquire the lock or leadership, and releases it.
     pub(crate) async fn until_free(self, other: &Client, key: &str, ttl: Duration) {
-        let free = async || self.try_acquire(other, key, ttl).await.expect("a try on the healthy path");
+        let free = async || self.try_acquire(other, key, ttl).await.expect("the other client reaches etcd");
         let owned = eventually(WAIT_TIMEOUT, "another client can acquire it", free).await;
         owned.release().await.expect("release");
     }

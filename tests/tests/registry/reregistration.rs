@@ -58,6 +58,7 @@ async fn an_instance_that_expired_during_an_outage_is_back_with_its_newest_descr
     let change = DescriptorUpdate { address: Some("b:2".into()), ..DescriptorUpdate::default() };
     let mut updating = pin!(registration.update(change));
     let reported = async {
+        // `Suspect`: a renewal of the lease is overdue.
         assert_eq!(next().await, Some(RegistrationState::Suspect));
         assert_eq!(next().await, Some(RegistrationState::Recovering));
     };
@@ -91,7 +92,7 @@ async fn an_instance_whose_lease_has_survived_a_restart_is_not_written_again() {
 }
 
 #[tokio::test]
-async fn a_registration_whose_response_was_lost_is_resolved_within_its_timeout_and_leaves_one_lease() {
+async fn a_registration_whose_response_was_lost_succeeds_within_its_timeout_and_leaves_one_lease() {
     let server = Server::plain().await;
     let proxy = Proxy::start(server.address());
     let (our_client, etcd) = (client([proxy.endpoint()]).await, server.client().await);

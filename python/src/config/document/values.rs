@@ -105,8 +105,8 @@ fn map_from_py(entries: &Bound<'_, PyList>, position: &Position<'_>, depth: usiz
     for entry in entries {
         let (key, entry): (Bound<'_, PyAny>, Bound<'_, PyAny>) = entry.extract()?;
         let Ok(key) = key.cast::<PyString>() else {
-            let (whose, kind) = (position.path(), key.get_type().name()?);
-            return Err(PyTypeError::new_err(format!("a key of {whose} must be str, not {kind}")));
+            let (map_path, kind) = (position.path(), key.get_type().name()?);
+            return Err(PyTypeError::new_err(format!("a key of {map_path} must be str, not {kind}")));
         };
         let key = key.to_str().map_err(|_| position.invalid_error(entry.py(), "has a key that is not UTF-8"))?;
         map.insert(key.to_owned(), value_from_py(&entry, &Position::Key(position, key), depth)?);
