@@ -52,11 +52,11 @@ impl ViewUpdater {
 
     /// Applies an update or an error of the watch.
     pub(super) fn update(&mut self, update: Result<Update>, now: SuspendAwareInstant) {
-        let may_be_shown = self.state.progress.record(&update);
+        let is_consistent = self.state.progress.record(&update);
         if let Ok(update) = update {
             self.changed |= !self.tracker.update(update).is_empty();
         }
-        if may_be_shown && (std::mem::take(&mut self.changed) || self.state.progress.version == 0) {
+        if is_consistent && (std::mem::take(&mut self.changed) || self.state.progress.version == 0) {
             self.refresh_instances(now);
         }
     }

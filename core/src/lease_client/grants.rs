@@ -38,7 +38,7 @@ struct Inner {
     kv_client: KvClient,
     tasks: Tasks,
     streams: Mutex<Vec<Stream>>,
-    renewable: RenewalCheck,
+    renewal_check: RenewalCheck,
 }
 
 /// The handle of a keep-alive stream's task.
@@ -64,7 +64,8 @@ impl Stream {
 
 impl LeaseClient {
     pub(crate) fn new(kv_client: KvClient, tasks: Tasks) -> Self {
-        Self(Arc::new(Inner { kv_client, tasks, streams: Mutex::new(Vec::new()), renewable: RenewalCheck::default() }))
+        let renewal_check = RenewalCheck::default();
+        Self(Arc::new(Inner { kv_client, tasks, streams: Mutex::new(Vec::new()), renewal_check }))
     }
 
     #[cfg(test)]
@@ -77,7 +78,7 @@ impl LeaseClient {
     /// # Cancel safety
     /// As [`LeaseClient::grant_unrenewed`].
     pub(crate) async fn grant(&self, kv_client: &KvClient, ttl: Ttl, purpose: LeasePurpose) -> Result<Lease> {
-        self.0.renewable.check(kv_client).await?;
+        self.0.renewal_check.check(kv_client).await?;
         let lease = self.grant_unrenewed(kv_client, ttl, purpose).await?;
         self.keep_alive(lease.clone(), purpose);
         Ok(lease)

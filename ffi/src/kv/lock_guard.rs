@@ -28,14 +28,14 @@ impl Put {
     pub(crate) fn write_guarded<T: LockLike>(
         self,
         op: &'static str,
-        shared: &Arc<HandleState<T>>,
+        lock: &Arc<HandleState<T>>,
         revision: &OutValue<i64>,
     ) -> Result<gocore_etcd_status> {
-        let (writer, options) = (shared.clone(), PutOptions { lease: self.lease, timeout: self.timeout.for_request() });
+        let (writer, options) = (lock.clone(), PutOptions { lease: self.lease, timeout: self.timeout.for_request() });
         let write = async move { writer.held.put(self.key, self.value, options).await };
         // No timeout here: the core enforces the timeout, so that its error can report whether the write may have been
         // applied.
-        revision.put(shared.client.wait(op, Timeout::Never, write)?);
+        revision.put(lock.client.wait(op, Timeout::Never, write)?);
         Ok(OK)
     }
 }

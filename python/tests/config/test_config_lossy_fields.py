@@ -132,12 +132,12 @@ class Storage(pydantic.BaseModel):
     store: Store = Store()
 
 
-def test_the_fields_of_a_subclass_in_place_of_a_section_are_named(make_manager, caplog):
+def test_the_fields_of_a_subclass_in_place_of_a_section_are_logged_as_lost(make_manager, caplog):
     make_manager(Storage(store=Bucket())).write(Storage(store=Bucket(region="eu")))
     assert caplog.text.count("store.region: is lost, because its section is read as Store") == 2
 
 
-def test_a_written_excluded_field_that_a_source_sets_is_named(make_manager, config_dir, caplog):
+def test_a_written_excluded_field_that_a_source_sets_is_logged(make_manager, config_dir, caplog):
     config_dir.write("store: {token: stored}")
     settings = make_manager(Storage())
     settings.update(lambda storage: Storage(store=storage.store.model_copy(update={"name": "a"})))

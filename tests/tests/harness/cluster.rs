@@ -22,7 +22,7 @@ async fn a_leader_that_is_frozen_isolated_or_killed_is_replaced_and_comes_back()
         (!cluster.server(second).metrics().await.has_leader()).then_some(())
     })
     .await;
-    // Check this with a write, because the members may report the old leader for a while.
+    // A write shows that the other members have a new leader. They may report the old one for a while.
     let others = cluster.client((second + 1) % 3).await;
     eventually(WAIT_TIMEOUT, "the others have one", async || others.kv_client().put("k", "v", None).await.ok()).await;
     cluster.heal(second);

@@ -162,10 +162,10 @@ impl QueueEntry {
     /// Another client wrote a key with our name that is not under our lease. The name is not reused until the session
     /// ends.
     fn reserve_another_key(&mut self, request: AcquireRequest<'_>) {
-        if let Some((session, name)) = &mut self.session_and_reservation {
+        if let Some((session, reservation)) = &mut self.session_and_reservation {
             let another = session.reserve_key(&request.mode.key_prefix(&self.queue));
-            std::mem::replace(name, another).keep_reserved();
-            self.key = name.key();
+            std::mem::replace(reservation, another).keep_reserved();
+            self.key = reservation.key();
         }
     }
 }

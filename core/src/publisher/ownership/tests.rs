@@ -34,7 +34,7 @@ fn the_first_registration_replaces_whatever_is_there_unless_it_is_exclusive() {
     replacing.record_lease(OURS);
     assert_eq!(replacing.precondition(), Precondition::Unconditional);
     replacing.record_lost_response();
-    assert_eq!(replacing.precondition(), Precondition::Absent, "it looks before it writes once more");
+    assert_eq!(replacing.precondition(), Precondition::Absent, "the retry does not overwrite blindly");
     assert_eq!(replacing.on_failed_compare(Some(key("b", 4, THEIRS)), b"a", OURS), KeyState::Outdated);
     assert_eq!(replacing.precondition(), Precondition::ModRevision(4));
 
@@ -61,14 +61,14 @@ fn only_a_foreign_lease_is_a_conflict() {
     assert_eq!(registered().on_update(our_put("a", 12)), KeyState::Ours(12));
     assert_eq!(registered().on_update(our_put("late", 12)), KeyState::Outdated, "an older write that arrived late");
     assert_eq!(registered().on_update(events(Change::put(key("a", 12, THEIRS)))), taken("a"));
-    assert_eq!(registered().on_update(events(Change::put(key("old", 9, THEIRS)))), KeyState::Ours(10), "from before");
+    assert_eq!(registered().on_update(events(Change::put(key("old", 9, THEIRS)))), KeyState::Ours(10), "predates ours");
 }
 
 #[test]
 fn a_deleted_key_is_written_again_only_if_it_is_still_absent() {
     let mut ownership = registered();
     let delete = |revision| events(Change::delete(b"k".to_vec(), revision));
-    assert_eq!(ownership.on_update(delete(9)), KeyState::Ours(10), "the end of an earlier one");
+    assert_eq!(ownership.on_update(delete(9)), KeyState::Ours(10), "a deletion from before our write");
     assert_eq!(ownership.on_update(delete(11)), KeyState::Outdated);
     assert_eq!((ownership.precondition(), ownership.is_gone()), (Precondition::Absent, true));
     assert_eq!(ownership.on_failed_compare(Some(key("b", 12, THEIRS)), b"a", OURS), taken("b"));
@@ -95,12 +95,12 @@ fn after_a_restored_backup_an_older_owner_is_replaced() {
         KeyState::Outdated,
         "the store has moved on since"
     );
-    let mut refused = registered();
-    assert_eq!(refused.on_failed_compare(Some(key("new", 12, THEIRS)), b"a", OURS), taken("new"));
-    assert_eq!(refused.on_failed_compare(Some(key("old", 4, THEIRS)), b"a", OURS), KeyState::Outdated);
-    assert_eq!(refused.precondition(), Precondition::ModRevision(4));
+    let mut compare_failed = registered();
+    assert_eq!(compare_failed.on_failed_compare(Some(key("new", 12, THEIRS)), b"a", OURS), taken("new"));
+    assert_eq!(compare_failed.on_failed_compare(Some(key("old", 4, THEIRS)), b"a", OURS), KeyState::Outdated);
+    assert_eq!(compare_failed.precondition(), Precondition::ModRevision(4));
     assert_eq!(
-        refused.on_failed_compare(Some(key("new", 6, THEIRS)), b"a", OURS),
+        compare_failed.on_failed_compare(Some(key("new", 6, THEIRS)), b"a", OURS),
         taken("new"),
         "registered after the restore"
     );
@@ -115,8 +115,9 @@ fn a_key_that_was_overwritten_without_a_lease_is_restored() {
         let mut ownership = registered();
         assert_eq!(ownership.on_update(put_without_lease(value, 15)), KeyState::Outdated, "{value:?}");
         assert_eq!(ownership.precondition(), Precondition::ModRevision(15));
-        let mut refused = registered();
-        assert_eq!(refused.on_failed_compare(Some(key(value, 15, 0)), b"a", OURS), KeyState::Outdated, "{value:?}");
+        let mut compare_failed = registered();
+        let state = compare_failed.on_failed_compare(Some(key(value, 15, 0)), b"a", OURS);
+        assert_eq!(state, KeyState::Outdated, "{value:?}");
     }
 }
 
@@ -146,6 +147,6 @@ fn a_paused_registration_deletes_only_what_is_its_own() {
     assert_eq!(
         ownership.on_update(events(Change::put(key("b", 22, 0)))),
         KeyState::Outdated,
-        "by hand, in place of ours"
+        "our key was overwritten without a lease"
     );
 }

@@ -1,5 +1,5 @@
-// The end of a client: one timeout covers all of it, and no handler runs afterwards. `finish ENDPOINT` prints `ready`
-// and waits for a line on stdin. Before the test writes it, it freezes etcd.
+// Closing or destroying a client: one timeout covers all steps, and no handler runs afterwards. `finish ENDPOINT`
+// prints `ready` and waits for a line on stdin. The test freezes etcd before it writes that line.
 #include "check.hpp"
 
 #include <memory>
@@ -87,7 +87,7 @@ static void destructor_dispatches_pending_handlers(char **argv)
 
 /// A client that is destroyed inside a handler cannot wait for that handler. The remaining handlers run on threads of
 /// the library.
-static void ends_inside_of_a_handler(char **argv)
+static void client_is_destroyed_inside_a_handler(char **argv)
 {
     auto client = std::make_unique<etcd::Client>(etcd::Client::connect(dispatch_config(argv)));
     Counter remaining_handler_calls;
@@ -109,7 +109,7 @@ template <typename End> long long milliseconds(End &&end)
 int main(int, char **argv)
 {
     destructor_dispatches_pending_handlers(argv);
-    ends_inside_of_a_handler(argv);
+    client_is_destroyed_inside_a_handler(argv);
 
     std::optional<etcd::Client> closed = etcd::Client::connect(config_of(argv));
     auto config = config_of(argv);
