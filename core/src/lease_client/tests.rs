@@ -83,7 +83,7 @@ fn a_renewal_counts_from_its_sending() {
 }
 
 #[test]
-fn a_lease_is_suspect_before_it_is_lost() {
+fn a_renewal_is_overdue_before_the_lease_is_lost() {
     let now = SuspendAwareInstant::now();
     let lease = Lease::new(7, Ttl(10), now.minus(6 * SECOND), LeasePurpose::LockSession);
     assert!(lease.is_held() && !lease.is_renewed_on_time());

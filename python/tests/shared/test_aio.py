@@ -228,6 +228,7 @@ def test_a_handler_whose_event_comes_in_the_last_turn_of_the_loop_causes_no_warn
         raise AssertionError
 
     def last_turn():
+        # A mailbox holds the pending calls of one event loop, and runs its handlers as tasks.
         call_async._mailbox("test").run(never_started())
         loop.stop()
 

@@ -137,7 +137,7 @@ def test_an_event_that_follows_soon_reaches_a_handler_without_the_dispatcher(cli
     pool, received, posted, post = _pool.Pool(), queue.SimpleQueue(), [], dispatch.State.post
 
     def record_post(state, operation, waiter):
-        # Slow requests use the dispatcher too.
+        # The dispatcher, the thread that passes results from Rust to their waiters, also serves slow requests.
         if not isinstance(waiter, call.LockWaiter):
             posted.append(waiter)
         post(state, operation, waiter)

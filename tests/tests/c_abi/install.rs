@@ -115,8 +115,8 @@ fn everything_is_installed_where_the_tools_look_for_it() {
     }
     let cmake = fs::read_to_string(lib.join("cmake/gocore_etcd/gocore_etcd-config.cmake")).expect("the package");
     assert!(!cmake.contains('@') && cmake.contains(&STATIC_LIBS.join(";")), "{cmake}");
-    let left: Vec<_> = fs::read_dir(&lib).expect("lib").map(|entry| entry.expect("a file").file_name()).collect();
-    assert!(!left.iter().any(|name| name.to_string_lossy().ends_with(".new")), "{left:?}");
+    let names: Vec<_> = fs::read_dir(&lib).expect("lib").map(|entry| entry.expect("a file").file_name()).collect();
+    assert!(!names.iter().any(|name| name.to_string_lossy().ends_with(".new")), "{names:?}");
 }
 
 #[test]

@@ -96,7 +96,7 @@ async fn a_black_hole_is_silent_and_forwards_the_held_bytes_afterwards() {
 }
 
 #[tokio::test]
-async fn a_cut_resets_all_and_refuses() {
+async fn open_connections_can_be_reset_and_new_ones_refused() {
     let proxy = proxy_to_echo_server().await;
     let mut old = connect(&proxy).await;
     send(&mut old, 1).await;

@@ -69,7 +69,7 @@ async fn every_kind_of_value(setup: Setup) {
     if is_go(setup.first) {
         for path in CHANGED_BY_GO {
             let (expected, own, loaded) = (expected.remove(path), own.remove(path), loaded.remove(path));
-            assert_eq!(loaded, own, "{path}: ours reads what the Go package reads");
+            assert_eq!(loaded, own, "{path}: this library reads what the Go package reads");
             assert_ne!(own, expected, "{path}: a defect of the Go package has gone");
         }
     }

@@ -164,9 +164,9 @@ impl Layers {
         };
         let replaced = self.sources.iter().zip(documents).map(state).collect();
         let known = std::mem::replace(&mut self.sources, replaced);
-        let seen = read(self);
+        let result = read(self);
         self.sources = known;
-        seen
+        result
     }
 
     /// Records that the document that was refused last does not matter any more.
@@ -214,7 +214,7 @@ impl Layers {
         self.flags.is_some()
     }
 
-    /// The flags, or else the environment variables, whose values a reason for a refusal complains about.
+    /// The flags, or else the environment variables, that set the fields named in `why`, the reason for a refusal.
     pub(super) fn origins_named_in(&self, why: &str) -> Option<String> {
         let flags = self.flags.iter().map(|flags| ("flag", flags));
         flags.chain([("environment variable", &self.environment)]).find_map(|(kind, values)| {
