@@ -14,6 +14,7 @@ class EndpointStatus(TypedDict):
     cluster_id: str | None
     """The id of the cluster that has answered there last, in hexadecimal digits."""
     state: Literal["healthy", "suspect", "down"]
+    """It is ``suspect`` while it is being checked or has no quorum."""
     in_use: bool
     """Whether watches and renewals use it. Other requests use all healthy endpoints in turn."""
     failure: str | None
@@ -64,4 +65,4 @@ class ClientStatus(TypedDict):
     leases: list[HoldingStatus]
     """With the states of locks."""
     watches: list[HoldingStatus]
-    """Each is ``current`` or ``behind``."""
+    """Each is ``current``, or ``behind`` while it is disconnected or has not read its first state."""

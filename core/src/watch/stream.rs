@@ -146,7 +146,7 @@ impl Task {
                 && let Err(error) = self.transport.refresh_token(token, Deadline::after(OPEN_TIMEOUT)).await
             {
                 match error.kind() {
-                    ErrorKind::Unauthenticated => self.refuse_all(&error),
+                    ErrorKind::Unauthenticated => self.end_all_watches(&error),
                     _ => tracing::debug!(%error, "token refresh for watches failed"),
                 }
             }
@@ -175,7 +175,7 @@ impl Task {
         let WatchStream { requests: sender, mut responses, placement } = opened?;
         self.misplaced_streams =
             if placement.is_at_preferred_endpoint() { 0 } else { self.misplaced_streams.saturating_add(1) };
-        let mut moved = pin!(placement.wait_until_should_move(self.misplaced_streams));
+        let mut should_move = pin!(placement.wait_until_should_move(self.misplaced_streams));
         *heartbeat = Heartbeat::new(SuspendAwareInstant::now());
         heartbeat.creation_sent(first_start_revision);
         let mut tick = pin!(sleep_until(heartbeat.due()));
@@ -232,7 +232,7 @@ impl Task {
                     Some(command) => self.apply(command).into_iter().for_each(|request| requests.push(request)),
                     None => return Ok(()),
                 },
-                () = &mut moved => {
+                () = &mut should_move => {
                     return Err(failed("the lease renewals have moved to another member; the watches follow"));
                 }
                 () = sleep_until_restart(delayed_restarts.front()) => {
@@ -324,7 +324,7 @@ impl Task {
 
     /// Ends all watches, because the server refuses the user and another stream would not help. Each consumer then
     /// reads a snapshot and gets the error from that request.
-    fn refuse_all(&mut self, why: &Error) {
+    fn end_all_watches(&mut self, why: &Error) {
         tracing::warn!(error = %why, watches = self.watches.len(), "the server refuses the user of these watches");
         for (_, watch) in self.watches.drain() {
             watch.invalidated(ResyncCause::Refused);

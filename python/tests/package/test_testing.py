@@ -98,7 +98,7 @@ def test_a_lease_can_expire_right_after_the_leader_was_stopped(etcd_cluster):
         assert lock.wait_lost(timeout=60)
 
 
-def test_an_etcd_with_users_is_replaced(etcd, etcd_client):
+def test_reset_removes_keys_and_authentication(etcd, etcd_client):
     etcd_client.kv.put("/k", "v")
     enable_auth(etcd.endpoint, "few", "secret", "/mine/")
     etcd.reset()

@@ -120,6 +120,7 @@ impl Header {
                 .iter()
                 .any(|documented| doc.contains(&documented.replace("{}", parameter)))
         };
+        // The documentation may refer to another function for its parameters.
         let other = function.doc.split_once(" are those of ").map(|(_, rest)| rest);
         let other = other.and_then(|rest| rest.split(['.', ' ']).next());
         let inherited = other.and_then(|name| self.functions.iter().find(|function| function.name == name));

@@ -38,7 +38,7 @@ async fn a_save_is_one_request_and_a_second_only_after_somebody_else_has_written
         });
         assert_eq!(cost.await, (1, 1), "{size} leaves");
         let cost = min_cost(&server, async || {
-            let source = client.config_source("app").expect("one that knows nothing");
+            let source = client.config_source("app").expect("a new source");
             source.save(&leaves(size, values.next().expect("endless"))).await.expect("save");
         });
         assert_eq!(cost.await, (1, 1), "{size} leaves, from a new source");
@@ -59,7 +59,7 @@ async fn a_conditional_save_is_one_request_and_a_read_when_the_source_does_not_k
     let cost = min_cost(&server, async || revision = source.save_if(&leaves(5, 1), revision).await.expect("save"));
     assert_eq!(cost.await, (1, 1));
     let cost = min_cost(&server, async || {
-        let source = client.config_source("app").expect("one that knows nothing");
+        let source = client.config_source("app").expect("a new source");
         revision = source.save_if(&leaves(5, 2), revision).await.expect("save");
     });
     assert_eq!(cost.await, (2, 1));
@@ -126,12 +126,12 @@ async fn a_save_with_history_is_one_request_when_the_source_knows_what_is_stored
     let cost = min_cost(&server, async || _ = source.save(&document()).await.expect("save"));
     assert_eq!(cost.await, (1, 1), "also if it prunes");
     let cost = min_cost(&server, async || _ = open().save(&document()).await.expect("save"));
-    assert_eq!(cost.await, (3, 1), "a new source reads the document and the entries first");
+    assert_eq!(cost.await, (3, 1), "a new source reads the document and the history first");
     let cost = min_cost(&server, async || {
         let revision = source.load().await.expect("load").revision();
         source.save_if(&document(), revision).await.expect("save");
     });
-    assert_eq!(cost.await, (3, 1), "so does a load");
+    assert_eq!(cost.await, (3, 1), "two reads and the save");
     let version = source.history().await.expect("history").last().expect("a version").version;
     assert_eq!(min_cost(&server, async || drop(source.history().await.expect("history"))).await, (1, 0));
     assert_eq!(min_cost(&server, async || drop(source.load_version(version).await.expect("version"))).await, (2, 0));
