@@ -118,7 +118,7 @@ async fn start(
     let address = client.address().to_string();
     let command = [etcd.as_os_str().to_owned()].into_iter().chain(flags.into_iter().map(OsString::from)).collect();
     let variables = env_var_names("ETCD_").map(|name| (name, None)).collect();
-    // On other systems, etcd can listen only once the sockets are closed.
+    // Only Linux lets etcd listen while the sockets that reserve its ports are still open.
     let ports = cfg!(target_os = "linux").then_some([client, peer]);
     server.start(Program { command, variables, log: Some(directory.join(LOG_FILE)) }, None).await?;
     let deadline = Instant::now() + START_TIMEOUT;
@@ -146,8 +146,8 @@ async fn with_command(
     address: &str,
 ) -> CliResult<ExitCode> {
     // Remove the inherited etcdctl variables: their users, certificates and other settings are for another etcd.
-    let others = env_var_names("ETCDCTL_").map(|name| (name, None));
-    let variables = others.chain([("ETCDCTL_ENDPOINTS".to_owned(), Some(address.to_owned()))]).collect();
+    let removed = env_var_names("ETCDCTL_").map(|name| (name, None));
+    let variables = removed.chain([("ETCDCTL_ENDPOINTS".to_owned(), Some(address.to_owned()))]).collect();
     let program = Program { command, variables, log: None };
     let result = tokio::select! {
         outcome = supervisor.run(program, async {}) => outcome.map(Outcome::exit_code),

@@ -110,7 +110,7 @@ impl Subscription {
         }
     }
 
-    /// The stream is abandoned. Its last activity was at `last_activity`.
+    /// The stream has stopped answering. The watch counts as disconnected since `last_activity`.
     pub(super) fn mark_unresponsive(&self, last_activity: SuspendAwareInstant) {
         self.buffer.set_disconnected_since(Some(last_activity));
     }

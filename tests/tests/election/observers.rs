@@ -66,7 +66,7 @@ async fn an_identity_that_is_not_utf8_is_malformed_and_later_changes_are_seen() 
     for error in [observed.expect_err("not UTF-8"), ours.leader("k").await.expect_err("not UTF-8")] {
         assert_eq!((error.kind(), error.key()), (ErrorKind::Malformed, Some("/go-core/elections/k/x")));
     }
-    assert!(!waiting.is_finished(), "it leads despite its malformed identity");
+    assert!(!waiting.is_finished(), "the key with the malformed identity still leads");
     put(&etcd, "/go-core/elections/k/x", "text", 0).await;
     assert_eq!(next_leader(&mut observation).await.expect("a leader").identity, "text");
 }
@@ -85,7 +85,7 @@ async fn an_observer_that_was_cut_off_sees_all_it_has_missed() {
         leadership.resign().await.expect("resign");
     }
     proxy.end_fault();
-    // All leaders according to etcd's own events. "/journal" would hold their guarded writes; there are none.
+    // All leaders according to etcd's own events. These leaders write no fencing tokens to "/journal".
     let leaders = History::replay(&server.client().await, "/go-core/elections/k/", "/journal").await.leaders;
     while observed.len() < leaders.len() {
         observed.push(next_token_and_identity(&mut observation).await);

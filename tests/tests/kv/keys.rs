@@ -24,8 +24,8 @@ async fn a_key_that_does_not_exist_is_none_and_after_a_put_it_is_there_with_its_
     assert_eq!(kv.delete("/k").await.expect("delete"), 1);
     assert_eq!(kv.get("/k").await.expect("get"), None);
     let again = kv.put("/k", "").await.expect("put");
-    let restarted = kv.get("/k").await.expect("get").expect("there");
-    assert_eq!((restarted.create_revision, restarted.version, restarted.value), (again, 1, vec![]));
+    let recreated = kv.get("/k").await.expect("get").expect("there");
+    assert_eq!((recreated.create_revision, recreated.version, recreated.value), (again, 1, vec![]));
 }
 
 #[tokio::test]
@@ -88,7 +88,7 @@ async fn delete_returns_the_number_of_deleted_keys() {
     assert_eq!(kv.delete("/nothing").await.expect("delete"), 0);
     assert_eq!(kv.delete("/a").await.expect("no prefix by accident"), 0);
     assert_eq!(kv.delete("/b").await.expect("delete"), 1);
-    assert_eq!(kv.delete(Range::between("/a/2", "/a/3")).await.expect("without its end"), 1);
+    assert_eq!(kv.delete(Range::between("/a/2", "/a/3")).await.expect("the end is excluded"), 1);
     assert_eq!(key_names(&kv.list(Range::prefix("/")).await.expect("list")), ["/a/1", "/a/3", "/ab"]);
     assert_eq!(kv.delete(Range::prefix("/a/")).await.expect("delete"), 2);
     assert_eq!(key_names(&kv.list(Range::prefix("/")).await.expect("list")), ["/ab"]);

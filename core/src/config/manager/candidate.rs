@@ -36,7 +36,7 @@ pub struct Candidate<V> {
     edit: Option<Edit>,
     /// The configuration that was accepted before the restart, which is offered if this candidate is refused.
     fallback: Option<LastAccepted>,
-    /// If it is such a fallback: why the newest configuration was refused, and how old this one is.
+    /// If this candidate is such a fallback: why the newest configuration was refused, and how old this one is.
     fallback_cause: Option<(Error, Duration)>,
 }
 
@@ -148,12 +148,13 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
     /// That of the refusal if there is no such earlier configuration, or if it may not be used.
     pub fn refuse_or_use_last_accepted(mut self, why: impl Into<Box<dyn StdError + Send + Sync>>) -> Result<Self> {
         let Some(documents) = self.fallback.take() else { return Err(self.refuse(why)) };
-        let (shared, refused, epoch) = (Arc::clone(&self.shared), self.document.raw(), self.generation.reset_count);
+        let (shared, refused) = (Arc::clone(&self.shared), self.document.raw());
+        let reset_count = self.generation.reset_count;
         let error = self.refuse(why);
         let next = shared.layers().with_documents(&documents, |layers| Self::merge_unchecked(&shared, layers, None))?;
         let (merged, active) = (next.document.raw(), shared.active());
-        let replaces_another = active.base.is_some() && merged != active.merged;
-        if merged == refused || next.generation.reset_count != epoch || replaces_another {
+        let replaces_active = active.base.is_some() && merged != active.merged;
+        if merged == refused || next.generation.reset_count != reset_count || replaces_active {
             return Err(error);
         }
         let age = documents.iter().flatten().filter_map(Document::age).max().unwrap_or_default();

@@ -9,14 +9,14 @@ fn after_a_failure_one_call_tries_the_instance_every_20_seconds_until_one_succee
     let health = Health::default();
     assert!(health.admit_call(|| at(1)) && health.admit_call(|| at(1)));
     assert!(health.record_failure(at(100)), "the state has changed");
-    assert!(!health.record_failure(at(101)), "it is not");
+    assert!(!health.record_failure(at(101)), "the state is unchanged");
     assert!(!health.is_usable(|| at(120)) && !health.admit_call(|| at(120)));
     assert!(health.is_usable(|| at(121)));
-    assert!(health.admit_call(|| at(121)), "the first");
-    assert!(!health.admit_call(|| at(121)) && !health.admit_call(|| at(140)), "it never reports");
-    assert!(health.admit_call(|| at(141)), "so another one tries");
+    assert!(health.admit_call(|| at(121)), "the first call after 20 s");
+    assert!(!health.admit_call(|| at(121)) && !health.admit_call(|| at(140)), "that call reports no result");
+    assert!(health.admit_call(|| at(141)), "so another call tries");
     assert!(health.record_recovery(), "the state has changed");
-    assert!(!health.record_recovery(), "it is not");
+    assert!(!health.record_recovery(), "the state is unchanged");
     assert!(health.admit_call(|| at(142)) && health.admit_call(|| at(142)));
 }
 

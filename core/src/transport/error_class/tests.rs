@@ -122,8 +122,8 @@ fn a_lost_connection_has_an_unknown_outcome_whatever_its_code() {
     let broken = status_caused_by(std::io::Error::from(std::io::ErrorKind::BrokenPipe));
     assert_eq!(classify(&broken).outcome, SendOutcome::Unknown);
     // The message of a source does not come from the server. It may contain a host name, which can be anything.
-    let odd = status_caused_by(std::io::Error::other("etcdserver: permission denied"));
-    assert_eq!(classify(&odd).kind, K::Unavailable);
+    let misleading = status_caused_by(std::io::Error::other("etcdserver: permission denied"));
+    assert_eq!(classify(&misleading).kind, K::Unavailable);
 }
 
 #[test]

@@ -50,6 +50,7 @@ impl SetupArgument<'_> {
             saved_defaults: if self.save_defaults {
                 SavedDefaults::Only(public)
             } else {
+                // Saves no defaults. Later writes still need `public` to know which list items not to store.
                 SavedDefaults::NoneWithPublic(public)
             },
             union_variants: self

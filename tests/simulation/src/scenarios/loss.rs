@@ -41,7 +41,7 @@ pub(super) async fn run(world: World) {
         sleep(outage).await;
     } else {
         let lock_loop = lock_repeatedly(alice.clone(), exclusion.clone(), ttl);
-        let busy = tokio::spawn(world.process("alice").run(lock_loop));
+        let lock_loop_task = tokio::spawn(world.process("alice").run(lock_loop));
         sleep(random::millis(2..20)).await;
         if random::happens(0.5) {
             trace!("the machine of both clients is suspended for {outage:.1?}, while alice gets other locks");
@@ -57,7 +57,7 @@ pub(super) async fn run(world: World) {
             );
         }
         sleep(Duration::from_millis(50)).await;
-        busy.abort();
+        lock_loop_task.abort();
     }
     let (next, bob) = bobs_wait.await.expect("no panic");
     exclusion.record_owner("bob", &Arc::new(next));
