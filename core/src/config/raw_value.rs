@@ -16,6 +16,7 @@ use super::json;
 use super::letter_case::normalize_name;
 use super::value::{Map, Value};
 
+/// In a list of up to this many items, a map that has moved is searched for, so that its scalars keep their texts.
 const MAX_SEARCHED_ITEMS: usize = 1000;
 
 pub(crate) type Entries = BTreeMap<String, RawValue>;
@@ -59,7 +60,7 @@ pub struct RawMap {
     pub(crate) variant: Option<Variant>,
 }
 
-/// How other variants of a union are recognized: they have another value in one entry.
+/// The variant of a union type that a map of the defaults has. Other variants have another value in one entry, the tag.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Variant {
     /// The key of that entry.
@@ -284,9 +285,9 @@ impl RawMap {
 
     /// The text in the entry `key`, by which variants are recognized, without regard to case, `_` and `-`.
     fn tag(&self, key: &str) -> Option<String> {
-        let folded = normalize_name(key);
+        let normalized_key = normalize_name(key);
         let similar =
-            || self.entries.iter().find_map(|(name, value)| (normalize_name(name) == folded).then_some(value));
+            || self.entries.iter().find_map(|(name, value)| (normalize_name(name) == normalized_key).then_some(value));
         match self.entries.get(key).or_else(similar)? {
             RawValue::Scalar { value, text } => text.as_deref().or(value.as_str()).map(normalize_name),
             _ => None,

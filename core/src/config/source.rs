@@ -86,7 +86,8 @@ pub trait Source: Send + Sync {
     }
 
     /// Returns this source in the form that a configuration manager uses. The manager calls [`Source::approve`] for
-    /// each document that may be cached for a start without the store. None if the source caches nothing.
+    /// each document that may be cached, so that the program can start while the store (such as etcd) is
+    /// unavailable. None if the source caches nothing.
     #[doc(hidden)]
     fn managed(&self) -> Option<Arc<dyn Source>> {
         None

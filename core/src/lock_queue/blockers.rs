@@ -44,6 +44,7 @@ impl<'a> BlockerWatches<'a> {
         for blocker in blockers {
             if self.open.iter().all(|(watched, _)| *watched != blocker) {
                 let (watches, key, created) = (self.watches, blocker.key.clone(), blocker.create_revision);
+                // "From now": the watch starts at the current revision, so etcd need not bring it up to date first.
                 self.open.push((
                     blocker,
                     async move { watches.wait_until_gone_from_now(&key, read_revision, Some(created)).await }.boxed(),

@@ -45,6 +45,7 @@ pub(super) fn read(
         environment: flag(op, "settings.environment", given.environment)?,
         environment_prefix: optional_string(op, "settings.environment_prefix", given.environment_prefix)?
             .map(str::to_owned),
+        // The caller receives JSON, so the library does not convert documents to the caller's types.
         is_typed: false,
         strict: flag(op, "settings.strict", given.strict)?,
         start_with_last_accepted: flag(op, "settings.start_with_last_accepted", given.start_with_last_accepted)?,
@@ -53,6 +54,7 @@ pub(super) fn read(
             -1 => SavedDefaults::None,
             _ => return Err(invalid(op, "settings.save_defaults", "must be 0 or -1")),
         },
+        // These four describe the caller's configuration type; `untagged` lists its unions without a tag field.
         required: Vec::new(),
         secret_keys: Vec::new(),
         union_variants: Vec::new(),

@@ -1,4 +1,6 @@
 //! Changes maps and lists in brackets (`{…}`, `[…]`), on one line or several.
+//!
+//! A [`Slot`] is the position of one entry or item in the text.
 
 use super::editor::{Editor, EntryEdit};
 use super::slots::Slot;
@@ -79,6 +81,7 @@ impl Editor<'_> {
         match name {
             Some(name) if self.is_json => entry = format!("{}: ", json(&name.into())),
             Some(name) => {
+                // A long key is written in YAML's explicit form, `? key : value`.
                 let is_long = write_key(&mut entry, name);
                 entry.push_str(if is_long { " : " } else { ": " });
             }
