@@ -137,6 +137,7 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
             }
             return Ok(());
         }
+        // Tells each source which of its revisions was accepted, so that it may cache that document.
         shared.settings().sources.iter().zip(revisions).for_each(|(source, revision)| source.approve(revision));
         Ok(())
     }
