@@ -46,8 +46,8 @@ struct Entry {
     mod_revision: i64,
 }
 
-pub(super) fn encode(owner: &CacheIdentity, snapshot: Snapshot) -> Vec<u8> {
-    let CacheIdentity { cluster, prefix, is_for_config_manager } = owner.clone();
+pub(super) fn encode(identity: &CacheIdentity, snapshot: Snapshot) -> Vec<u8> {
+    let CacheIdentity { cluster, prefix, is_for_config_manager } = identity.clone();
     let header = Header { cluster, prefix, revision: snapshot.revision, is_for_config_manager };
     let mut content = header.encode_length_delimited_to_vec();
     for KeyValue { key, value, mod_revision, .. } in snapshot.kvs {
@@ -58,7 +58,7 @@ pub(super) fn encode(owner: &CacheIdentity, snapshot: Snapshot) -> Vec<u8> {
 
 /// # Errors
 /// Why the content cannot be used.
-pub(super) fn decode(owner: &CacheIdentity, file: &[u8]) -> Result<Snapshot, &'static str> {
+pub(super) fn decode(identity: &CacheIdentity, file: &[u8]) -> Result<Snapshot, &'static str> {
     const DAMAGED: &str = "it is damaged or incomplete";
     let Some(rest) = file.strip_prefix(VERSION) else {
         return Err(if file.starts_with(MAGIC) { "another version of this library has written it" } else { DAMAGED });
@@ -69,14 +69,14 @@ pub(super) fn decode(owner: &CacheIdentity, file: &[u8]) -> Result<Snapshot, &'s
     }
     let header = Header::decode_length_delimited(&mut content).map_err(|_| DAMAGED)?;
     let Header { cluster, prefix, revision, is_for_config_manager } = header;
-    if (CacheIdentity { cluster, prefix, is_for_config_manager }) != *owner {
+    if (CacheIdentity { cluster, prefix, is_for_config_manager }) != *identity {
         return Err("it belongs to other endpoints, another user or other keys");
     }
     let mut kvs = Vec::new();
     while !content.is_empty() {
         let Entry { key, value, mod_revision } = Entry::decode_length_delimited(&mut content).map_err(|_| DAMAGED)?;
         // This also limits how many entries a small file can have.
-        if !key.starts_with(owner.prefix.as_bytes()) {
+        if !key.starts_with(identity.prefix.as_bytes()) {
             return Err("it contains other keys");
         }
         kvs.push(KeyValue { key, value, create_revision: mod_revision, mod_revision, version: 1, lease: 0 });

@@ -72,7 +72,7 @@ impl Transport {
         let (requests, ids) = mpsc::channel(MAX_QUEUED_REQUESTS);
         let (accepted_tx, mut accepted_rx) = oneshot::channel();
         let end = CancellationToken::new();
-        let body = Ids { ids, accepted_tx: Some(accepted_tx), end: Box::pin(end.clone().cancelled_owned()) };
+        let body = LeaseIds { ids, accepted_tx: Some(accepted_tx), end: Box::pin(end.clone().cancelled_owned()) };
         let attempt = Arc::<Attempt>::default();
         let router = self.router();
         let opening = Box::pin(open(Arc::clone(&router), Arc::clone(&attempt), body));
@@ -115,7 +115,7 @@ impl KeepAlive {
                 self.state = State::Ended;
                 Ok(None)
             }
-            Err(status) => Err(self.failed(status)),
+            Err(status) => Err(self.end_with_error(status)),
         }
     }
 
@@ -144,11 +144,11 @@ impl KeepAlive {
                 self.state = State::Open(Box::new(response.into_inner()));
                 Ok(())
             }
-            Err(status) => Err(self.failed(status)),
+            Err(status) => Err(self.end_with_error(status)),
         }
     }
 
-    fn failed(&mut self, status: Status) -> Error {
+    fn end_with_error(&mut self, status: Status) -> Error {
         self.state = State::Ended;
         error_class::into_error(OP, &[], &status)
     }
@@ -160,7 +160,7 @@ impl Drop for KeepAlive {
     }
 }
 
-async fn open(router: Arc<Router>, attempt: Arc<Attempt>, ids: Ids) -> Result<Response<Responses>, Status> {
+async fn open(router: Arc<Router>, attempt: Arc<Attempt>, ids: LeaseIds) -> Result<Response<Responses>, Status> {
     let mut grpc = Grpc::new(tower::service_fn(move |request| {
         let response = route(Arc::clone(&router), request, Arc::clone(&attempt), |_| {});
         // Boxed to keep the type of this function's future simple enough for the compiler to box it as well.
@@ -172,14 +172,14 @@ async fn open(router: Arc<Router>, attempt: Arc<Attempt>, ids: Ids) -> Result<Re
 }
 
 /// The request stream that the connection reads.
-struct Ids {
+struct LeaseIds {
     ids: mpsc::Receiver<i64>,
     /// Signalled when the connection first polls this stream, which means that it has accepted the request.
     accepted_tx: Option<oneshot::Sender<()>>,
     end: Pin<Box<WaitForCancellationFutureOwned>>,
 }
 
-impl Stream for Ids {
+impl Stream for LeaseIds {
     type Item = LeaseKeepAliveRequest;
 
     fn poll_next(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<LeaseKeepAliveRequest>> {

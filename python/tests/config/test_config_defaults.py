@@ -41,7 +41,7 @@ def test_a_value_of_another_kind_than_its_default_is_logged_or_refused(make_mana
 
 
 @pytest.mark.parametrize("defaults", [Settings(), {"server": {"port": 1}}])
-def test_an_override_without_a_field_is_named(make_manager, caplog, until, defaults):
+def test_an_override_of_an_unknown_field_is_logged(make_manager, caplog, until, defaults):
     make_manager(defaults, overrides={"Server.Port": 2, "server_port": 3, "unset": None}).read()
     until(lambda: "server_port" in caplog.text)
     assert caplog.text.count("the override") == 1
@@ -218,7 +218,7 @@ class Hosts:
     hosts: list[Host]
 
 
-def test_items_of_a_changed_list_keep_the_values_without_a_field(make_manager, config_dir):
+def test_items_of_a_changed_list_keep_their_unknown_fields(make_manager, config_dir):
     config_dir.write("hosts: [{host: a, ver: 1.10}, {host: b, ver: NO}]")
     settings = make_manager(Hosts([]))
     for names in ["ba", "nba", "nbc"]:

@@ -49,7 +49,7 @@ async fn close_is_idempotent_for_every_clone_and_every_call_afterwards_is_closed
     let kv = client.kv();
     let (first, second) = tokio::join!(client.close(), clone.close());
     first.expect("close");
-    second.expect("close by another at the same time");
+    second.expect("close by a clone at the same time");
     client.close().await.expect("close again");
     every_call_is_closed(&client).await;
     every_call_is_closed(&clone).await;
@@ -119,7 +119,7 @@ async fn a_client_that_is_closed_or_dropped_closes_its_connections() {
     drop(ours);
     assert!(lock.is_held(), "a lock keeps its client alive");
     drop(lock);
-    eventually(WAIT_TIMEOUT, "dropped alone", gone).await;
+    eventually(WAIT_TIMEOUT, "dropped without being closed", gone).await;
     let other = client_of(&server).await;
     let lock = timeout(WAIT_TIMEOUT, other.lock("k", TTL)).await.expect("it was released").expect("lock");
     lock.unlock().await.expect("unlock");

@@ -85,7 +85,7 @@ async fn writes_and_leaders_survive_a_leadership_transfer_and_no_write_is_applie
     let writers: Vec<_> = (0..8).map(|n| tokio::spawn(write(kv.clone(), key(n), stopped.clone()))).collect();
     tokio::select! {
         () = transfer_repeatedly(&cluster, 20) => {}
-        ended = leader_tasks.join_next() => panic!("{:?}", ended.expect("a run").expect("no panic")),
+        ended = leader_tasks.join_next() => panic!("{:?}", ended.expect("a leader task").expect("no panic")),
     }
     stopped.store(true, Ordering::Relaxed);
     let mut total_applied = 0;

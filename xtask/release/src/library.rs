@@ -59,7 +59,7 @@ pub fn build(profile: &str) -> Result<Library> {
     run_build(cargo, profile, host()?)
 }
 
-/// Builds the library for every Linux of this platform: with glibc 2.28 or newer, or with musl.
+/// Builds the library for all Linux distributions on `platform`: with glibc 2.28 or newer, or with musl.
 ///
 /// # Errors
 /// Why the build failed, or why the platform's standard library or zig is missing.

@@ -97,12 +97,12 @@ async fn a_saved_file_keeps_its_comments_and_its_byte_order_mark() {
 }
 
 /// Saves `level: debug` while somebody else does something to the file.
-fn save_during(fixture: &Fixture, other: impl Fn(PathBuf)) -> Result<Document> {
+fn save_during(fixture: &Fixture, concurrent_edit: impl Fn(PathBuf)) -> Result<Document> {
     let tries = Cell::new(0);
     fixture.source.0.update(None, |stored| {
         tries.set(tries.get() + 1);
         if tries.get() == 1 {
-            other(fixture.file());
+            concurrent_edit(fixture.file());
         }
         let root = stored?.cloned().unwrap_or_default();
         Ok(difference(

@@ -1,6 +1,6 @@
 """The variants of unions in a program's defaults.
 
-If a file chooses another variant than the defaults, the values of the default one do not apply to it. A variant is
+If a file chooses another variant than the defaults, the values of the default variant do not apply to it. A variant is
 recognized by its fields of the type ``Literal``.
 """
 
@@ -29,7 +29,7 @@ def _find_variants(value: Any, kind: Any, path: list[str]) -> Iterator[UnionVari
     members = typing.get_args(kind) if typing.get_origin(kind) in {Union, types.UnionType} else (kind,)
     if isinstance(value, Mapping):
         for key, entry in value.items():
-            yield from _find_variants(entry, _type_of_entries(members), [*path, str(key)])
+            yield from _find_variants(entry, _mapping_value_type(members), [*path, str(key)])
         return
     is_variant = len([member for member in members if _has_fields(member)]) > 1
     for key, field_type, entry in _fields(value):
@@ -38,7 +38,7 @@ def _find_variants(value: Any, kind: Any, path: list[str]) -> Iterator[UnionVari
         yield from _find_variants(entry, field_type, [*path, key])
 
 
-def _type_of_entries(members: tuple[Any, ...]) -> Any:
+def _mapping_value_type(members: tuple[Any, ...]) -> Any:
     for member in members:
         match typing.get_args(member):
             case (_, kind):

@@ -29,7 +29,7 @@ static gocore_etcd_kv_listing *list(gocore_etcd_client *client, const char *key,
     return page;
 }
 
-static void test_keys_only_by_creation(gocore_etcd_client *client)
+static void test_keys_only_in_creation_order(gocore_etcd_client *client)
 {
     gocore_etcd_range_options options = prefix_options(2);
     gocore_etcd_kv_listing *listing, *none = (gocore_etcd_kv_listing *)&output_sentinel;
@@ -160,7 +160,7 @@ int main(int argc, char **argv)
     client = connect_to(argv);
     for (n = KEY_COUNT; n > 0; n--)
         put(client, keys[n - 1], "v");
-    test_keys_only_by_creation(client);
+    test_keys_only_in_creation_order(client);
     test_pagination(client);
     test_async_pagination(client);
     test_range_bounds(client);

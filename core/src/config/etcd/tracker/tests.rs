@@ -14,8 +14,8 @@ fn snapshot(revision: i64, leaves: &[(&str, &str)]) -> Update {
     Update::Resync(Snapshot { revision, kvs: leaves.iter().map(|(path, value)| kv(path, value, revision)).collect() })
 }
 
-/// Creates an update from paths and values. An empty value deletes the key. Without `is_consistent`, the update leads
-/// to a state that may never have existed in etcd.
+/// Creates an update from paths and values. An empty value deletes the key. If `is_consistent` is false, the update
+/// leads to a state that may never have existed in etcd.
 fn events(revision: i64, is_consistent: bool, changes: &[(&str, &str)]) -> Update {
     let change = |(path, value): &(&str, &str)| match *value {
         "" => Change::delete(format!("{PREFIX}{path}").into_bytes(), revision),
