@@ -138,9 +138,9 @@ impl State {
 pub(crate) struct Session(Arc<State>);
 
 impl Session {
-    /// None if the session is lost or retired, or, with `only_fresh`, if a renewal is overdue.
-    fn join(state: Arc<State>, only_fresh: bool) -> Option<Self> {
-        if !state.lease.is_held() || (only_fresh && !state.lease.is_renewed_on_time()) {
+    /// None if the session is lost or retired, or, with `require_on_time`, if a renewal is overdue.
+    fn join(state: Arc<State>, require_on_time: bool) -> Option<Self> {
+        if !state.lease.is_held() || (require_on_time && !state.lease.is_renewed_on_time()) {
             return None;
         }
         let joined = state.users.send_if_modified(|users| {

@@ -26,7 +26,7 @@ async def run_awaiting(steps):
                 call = steps.send(result)
 
 
-def follow(candidacy, while_leading):
+def run_candidacy(candidacy, while_leading):
     """Run ``while_leading`` whenever the candidacy leads, in a task."""
 
     async def run_candidate():
@@ -46,7 +46,7 @@ def follow(candidacy, while_leading):
     return asyncio.create_task(run_candidate())
 
 
-def begin(call):
+def start_call(call):
     """Run a call in the background. Its failure is ignored, because etcd may refuse it."""
 
     async def run_ignoring_failure():
@@ -59,7 +59,8 @@ def begin(call):
 async def main():
     prefix, *endpoints = sys.argv[1:]
     try:
-        agent = Agent(await Client(endpoints, prefix=prefix, dial_timeout=15, **cache_options()), follow, begin)
+        client = await Client(endpoints, prefix=prefix, dial_timeout=15, **cache_options())
+        agent = Agent(client, run_candidacy, start_call)
     except EtcdError as error:
         emit_failure("connect", error)
         return

@@ -12,9 +12,9 @@ def leave(monkeypatch):
     """Leave a block whose release fails, on a clock that advances only while it waits for an unavailable etcd."""
     now = 0.0
 
-    def leave(outage, body_error=None, failure=DeadlineExceededError):
+    def leave(wait_time, body_error=None, failure=DeadlineExceededError):
         nonlocal now
-        with block_exit.BlockExit(outage, body_error) as timeout:
+        with block_exit.BlockExit(wait_time, body_error) as timeout:
             now += timeout
             raise failure("the release failed")
         if body_error is not None:
@@ -26,13 +26,13 @@ def leave(monkeypatch):
 
 
 def test_blocks_of_a_client_that_are_left_one_after_another_share_a_timeout(leave):
-    outage = block_exit.OutageWaitTime()
-    waited = [leave(outage) for _ in range(5)]
+    wait_time = block_exit.OutageWaitTime()
+    waited = [leave(wait_time) for _ in range(5)]
     assert waited == pytest.approx([block_exit.TIMEOUT] * 5, abs=0.1)
 
 
-def with_cause(error, origin):
-    error.__cause__ = origin
+def with_cause(error, cause):
+    error.__cause__ = cause
     return error
 
 

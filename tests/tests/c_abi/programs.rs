@@ -159,7 +159,7 @@ async fn cplusplus_reads_the_members_compacts_and_sends_raw_calls() {
 }
 
 #[tokio::test]
-async fn settings_of_cplusplus_have_types_flags_and_sources_of_their_own() {
+async fn cplusplus_settings_support_types_flags_and_custom_sources() {
     run_cplusplus_program("settings.cpp").await;
 }
 

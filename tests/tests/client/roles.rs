@@ -135,7 +135,7 @@ async fn each_documented_role_is_sufficient_and_minimal() {
 }
 
 #[tokio::test]
-async fn a_refused_transaction_blames_no_permitted_key() {
+async fn the_error_of_a_refused_transaction_reports_no_permitted_key_as_the_denied_one() {
     use gocore_etcd_core::{Compare, Op, Range, Txn};
 
     let server = Server::start(ServerOptions::new().auth(Auth::simple(Duration::from_secs(300)))).await;

@@ -45,15 +45,15 @@ fn reason_code(reason: Option<LossReason>) -> i32 {
 /// not an error.
 pub(crate) fn wait_lost<T: Losable>(
     op: &'static str,
-    shared: Arc<HandleState<T>>,
+    state: Arc<HandleState<T>>,
     timeout_ms: i64,
     cancel: *const gocore_etcd_cancel_token,
 ) -> Result<gocore_etcd_status> {
     let timeout = parse_timeout(op, timeout_ms)?;
     let cancel = cancel_token(op, cancel)?;
-    let (loss, client) = (shared.held.loss(), shared.client.clone());
+    let (loss, client) = (state.held.loss(), state.client.clone());
     // Drop our reference first, so that waiting does not keep the lock, leadership or lease held.
-    drop(shared);
+    drop(state);
     let waited = wait(&client.runtime(op)?, op, timeout, cancel, async move {
         loss.await;
         Ok(OK)
@@ -65,17 +65,17 @@ pub(crate) fn wait_lost<T: Losable>(
 }
 
 /// The number of the reason for the loss. 0 if there is none, and in a forked child.
-pub(crate) fn loss_reason<T: Losable>(op: &'static str, shared: &ForkGuarded<Arc<HandleState<T>>>) -> i32 {
-    shared.get(op).map_or(0, |shared| reason_code(shared.held.loss_reason()))
+pub(crate) fn loss_reason<T: Losable>(op: &'static str, state: &ForkGuarded<Arc<HandleState<T>>>) -> i32 {
+    state.get(op).map_or(0, |state| reason_code(state.held.loss_reason()))
 }
 
 /// Subscribes `callback` to the loss.
 pub(crate) fn on_lost<T: Losable>(
     op: &'static str,
-    shared: &HandleState<T>,
+    state: &HandleState<T>,
     callback: extern "C" fn(*mut c_void),
     user: UserData,
     out: Out<gocore_etcd_subscription>,
 ) -> Result<()> {
-    loss::subscribe(op, &shared.client, out, shared.held.loss(), callback, user)
+    loss::subscribe(op, &state.client, out, state.held.loss(), callback, user)
 }

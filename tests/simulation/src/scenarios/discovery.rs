@@ -107,6 +107,7 @@ async fn take_over(world: &World, server: &Client, history: &History) {
     let instance = |address| Descriptor::new(NAME, "shared", address);
     let successor = world.client("successor").await;
     let first = server.register(instance("first"), TTL).await.expect("etcd is healthy");
+    // Delay etcd's messages to `server`, so that it does not notice the second registration yet.
     let resets_connections = false;
     for member in 0..world.cluster.member_count() {
         world.cluster.silence("server", member, Direction::ToClient, Duration::from_secs(2), resets_connections);

@@ -158,8 +158,8 @@ static void test_registry(etcd::Client &client)
     CHECK(fail_each_alloc([&](etcd::Error &error) { registration->update_async(update, 0s, count, error); }) >= 2);
     done.wait_until(1);
     CHECK(fail_each_alloc([&](etcd::Error &error) {
-              const auto keep = [&](std::optional<etcd::Registration>, const etcd::Error &) { done.add(); };
-              client.register_service_async(billing, {}, keep, error);
+              const auto on_done = [&](std::optional<etcd::Registration>, const etcd::Error &) { done.add(); };
+              client.register_service_async(billing, {}, on_done, error);
           }) >= 2);
     done.wait_until(2);
 }

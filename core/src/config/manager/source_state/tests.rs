@@ -22,11 +22,11 @@ fn a_load_does_not_replace_a_change_that_arrived_during_it() {
     let mut state = loaded_state("{a: 1}", 5);
     let version = state.version();
     state.on_change(change("{a: 3}", 7), KEEP_IF_DELETED);
-    assert!(state.on_load(version, document("{a: 2}", 6)), "it is older, and that is known");
+    assert!(state.on_load(version, document("{a: 2}", 6)), "the load is known to be older, so no reload");
     assert_eq!(state.document().map(|document| document.to_plain_map()), Some(map("{a: 3}")));
     assert!(state.on_load(version, document("{a: 4}", 8)));
     assert_eq!(state.document().map(|document| document.to_plain_map()), Some(map("{a: 4}")));
-    assert!(!state.on_load(version, None), "it is unknown which is newer");
+    assert!(!state.on_load(version, None), "it is unknown which is newer, so the source must be loaded again");
 }
 
 #[test]
