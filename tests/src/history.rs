@@ -1,4 +1,4 @@
-//! The actual history of an election, replayed from etcd with a plain client. Tests compare it with what observers saw.
+//! The actual history of an election, replayed from etcd with `etcd_client`. Tests compare it with what observers saw.
 
 use std::collections::BTreeMap;
 
@@ -23,14 +23,14 @@ impl History {
     /// candidates' keys, and `journal` is the key to which leaders write their fencing tokens.
     pub async fn replay(etcd: &etcd_client::Client, queue: &str, journal: &str) -> History {
         const END: &str = "/end-of-history";
-        etcd.kv_client().put(END, "", None).await.expect("a put on the healthy path");
+        etcd.kv_client().put(END, "", None).await.expect("the end marker is written");
         let options = WatchOptions::new().with_all_keys().with_start_revision(1);
         let mut stream = etcd.watch_client().watch("", Some(options)).await.expect("a plain watch");
         let mut history = History { leaders: vec![None], journal: Vec::new() };
         let mut candidates: BTreeMap<i64, (Vec<u8>, String)> = BTreeMap::new();
         loop {
             let message =
-                timeout(WAIT_TIMEOUT, stream.message()).await.expect("in time").expect("readable").expect("goes on");
+                timeout(WAIT_TIMEOUT, stream.message()).await.expect("in time").expect("readable").expect("open");
             for event in message.events() {
                 let kv = event.kv().expect("a key");
                 let value = String::from_utf8_lossy(kv.value()).into_owned();
@@ -62,10 +62,10 @@ impl History {
     /// If the order is wrong, or if the observer does not know the last leader.
     pub fn verify(&self, observer: &str, seen: &[TokenAndIdentity]) -> usize {
         let mut leaders = self.leaders.iter();
-        for (n, pair) in seen.iter().enumerate() {
+        for (n, observed) in seen.iter().enumerate() {
             assert!(
-                leaders.any(|leader| leader == pair),
-                "{observer} saw {pair:?} after {:?}\n{:?}",
+                leaders.any(|leader| leader == observed),
+                "{observer} saw {observed:?} after {:?}\n{:?}",
                 &seen[..n],
                 self.leaders
             );

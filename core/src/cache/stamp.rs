@@ -20,7 +20,7 @@ impl ResponseStamp {
     /// Whether this response is at least as new as `known`. A lower revision is newer if it was requested after `known`
     /// had arrived: the cluster was restored from a backup in between.
     pub(crate) fn supersedes(&self, known: &Self) -> bool {
-        let is_earlier = self.received_at < known.requested_at && self.revision > known.revision;
-        self.requested_at > known.received_at || (self.revision >= known.revision && !is_earlier)
+        let predates_restore = self.received_at < known.requested_at && self.revision > known.revision;
+        self.requested_at > known.received_at || (self.revision >= known.revision && !predates_restore)
     }
 }

@@ -35,7 +35,7 @@ fn the_delete_of_an_earlier_generation_from_a_lagging_member_is_ignored() {
     let deleted = Change::delete(b"k".to_vec(), 4);
     assert!(!events(deleted, false).shows_key_gone(Some(5)));
     assert!(!events(put(2, 3), false).shows_key_gone(Some(5)));
-    assert!(!events(put(5, 5), false).shows_key_gone(Some(5)), "it begins");
+    assert!(!events(put(5, 5), false).shows_key_gone(Some(5)), "the put that creates this generation");
 }
 
 #[test]

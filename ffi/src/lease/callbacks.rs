@@ -51,13 +51,13 @@ pub extern "C" fn gocore_etcd_lease_grant_async(
     ffi_call_async("lease.grant_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
         let work = lease::grant(op, &client, ttl_ms)?;
-        let wait = (parse_timeout(op, timeout_ms)?, CancelToken::new());
+        let timeout_and_cancel = (parse_timeout(op, timeout_ms)?, CancelToken::new());
         if client.closing.is_cancelled() {
             return Err(new_error(ErrorKind::Closed, op, "the client is closed"));
         }
         Ok(AsyncCall {
             owner: client,
-            timeout_and_cancel: wait,
+            timeout_and_cancel,
             key: String::new(),
             writes: false,
             work,
@@ -85,8 +85,8 @@ pub extern "C" fn gocore_etcd_lease_release_async(
 ) -> gocore_etcd_status {
     ffi_call_async("lease.release_async", callback, (user_data, user_free), err, |op| {
         let lease = handle(op, "lease", lease)?;
-        let (released, timeout) = (lease.held.clone(), parse_timeout(op, timeout_ms)?);
-        Ok(releasable::async_write(op, &lease.client, "", timeout, async move { released.release().await }))
+        let (core_lease, timeout) = (lease.held.clone(), parse_timeout(op, timeout_ms)?);
+        Ok(releasable::async_write(op, &lease.client, "", timeout, async move { core_lease.release().await }))
     })
 }
 

@@ -74,12 +74,12 @@ impl SharedInbox {
     fn close(&self) {
         let mut state = self.state();
         state.is_closed = true;
-        let left = (mem::take(&mut state.answers), mem::take(&mut state.postponed));
+        let discarded = (mem::take(&mut state.answers), mem::take(&mut state.postponed));
         if state.is_signalled {
             self.clear_signal(&mut state);
         }
         drop(state);
-        drop(left);
+        drop(discarded);
     }
 
     /// Makes `read_end` readable, which wakes the event loop.
@@ -157,7 +157,7 @@ impl Inbox {
         })
     }
 
-    /// Ends the inbox: later answers are released, and the loop is not woken.
+    /// Ends the inbox: later answers are dropped, and the loop is not woken.
     fn close(&self) {
         // In a forked child the inbox belongs to the parent.
         if let Ok(shared) = self.0.get("inbox.close") {

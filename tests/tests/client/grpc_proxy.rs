@@ -141,7 +141,7 @@ async fn a_service_is_found_and_a_configuration_is_followed() {
 
 /// The proxy renews leases without the user's token, which newer versions of etcd refuse.
 #[tokio::test]
-async fn what_the_proxy_cannot_renew_for_a_user_is_refused_and_the_rest_works() {
+async fn calls_that_need_a_lease_are_refused_if_the_proxy_cannot_renew_it_and_others_work() {
     let server = Server::start(ServerOptions::new().auth(Auth::simple(Duration::from_secs(300)))).await;
     let proxy = GrpcProxy::start(&server).await;
     let ours = connect_with(as_user([proxy.endpoint()], server.auth().expect("users"))).await;

@@ -66,8 +66,8 @@ pub enum SavedDefaults {
     Only(Document),
     /// Nothing.
     None,
-    /// Nothing. The document is the defaults without secrets, as for `Only`: later writes do not store list items that
-    /// this document lacks either.
+    /// Nothing. The document is the public part of the defaults, that is, without secrets. As with `Only`, later writes
+    /// do not store list items that this document lacks.
     NoneWithPublic(Document),
 }
 
@@ -149,11 +149,11 @@ impl Settings {
 
     /// The values of `merged` that come neither from `base` nor from a default that may be saved.
     pub(super) fn values_of_other_layers(&self, merged: &RawMap, base: Option<&RawMap>) -> Map {
-        let public = match &self.saved_defaults {
+        let savable_defaults = match &self.saved_defaults {
             SavedDefaults::Only(public) | SavedDefaults::NoneWithPublic(public) => public.raw(),
             SavedDefaults::All | SavedDefaults::None => self.defaults.raw(),
         };
-        let mut storable = with_key_spelling_of(&merge([&*public].into_iter().chain(base)), merged);
+        let mut storable = with_key_spelling_of(&merge([&*savable_defaults].into_iter().chain(base)), merged);
         self.coerce_to_default_types(&mut storable);
         without_defaults(&merged.to_plain_map(), &storable.to_plain_map())
     }

@@ -251,7 +251,7 @@ static void a_transaction_may_outlive_its_guard(const etcd::Client &client)
 {
     etcd::Txn txn;
     txn.guarded_by(client.lock("txn/gone")).then(etcd::Op::put("/txn/late", "v"));
-    // The next lock may have the address of the first.
+    // The next lock may have the memory address of the first.
     const auto next = client.lock("txn/gone");
     CHECK(thrown_by([&] { client.kv().commit(txn); }) == GOCORE_ETCD_STATUS_LOST && !client.kv().get("/txn/late"));
 }
@@ -273,8 +273,8 @@ static void a_prefix_may_end_with_a_zero_byte(const etcd::Kv kv)
     CHECK(kv.remove(range) == 3 && kv.remove(Range::prefix("/shards/")) == 1);
 }
 
-/// An empty lock guards nothing, so nothing may be written under it.
-static void guarded_by_nothing(etcd::Client &client)
+/// An empty (moved-from or default-constructed) lock guards nothing, so nothing may be written under it.
+static void an_empty_guard_is_refused(etcd::Client &client)
 {
     auto kv = client.kv();
     auto moved = client.lock("txn/moved");
@@ -320,7 +320,7 @@ int main(int, char **argv)
     every_guard_must_hold(client);
     a_transaction_may_outlive_its_guard(client);
     a_prefix_may_end_with_a_zero_byte(client.kv());
-    guarded_by_nothing(client);
+    an_empty_guard_is_refused(client);
     test_invalid_txn(client.kv());
     client.close();
     return 0;

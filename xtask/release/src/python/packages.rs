@@ -21,11 +21,11 @@ pub fn wheel(profile: &str, out: &Path) -> Result<PathBuf> {
     let tools = Python::with_tools()?;
     // The wheel works with all versions (abi3). Using the same interpreter every time avoids rebuilding pyo3.
     let interpreter = tools.0.to_string_lossy().into_owned();
-    package("whl", out, &["build", "--locked", "--profile", profile, "--interpreter", &interpreter], None)
+    run_maturin("whl", out, &["build", "--locked", "--profile", profile, "--interpreter", &interpreter], None)
 }
 
-/// Builds a wheel for every Linux of this platform into `out`, and returns its path: with glibc 2.28 or newer, or with
-/// musl 1.2 or newer.
+/// Builds a wheel for this platform into `out`, and returns its path. It works on every Linux distribution with glibc
+/// 2.28 or newer or, for a musl platform, with musl 1.2 or newer.
 ///
 /// # Errors
 /// The output of maturin, or why the platform's standard library or zig is missing.
@@ -33,7 +33,7 @@ pub fn portable_wheel(platform: Platform, profile: &str, out: &Path) -> Result<P
     let (target, zig) = (platform.target()?, Zig::get()?);
     let portable = ["--zig", "--compatibility", platform.wheel_tag(), "--target", &target];
     let build = [&["build", "--locked", "--strip", "--profile", profile], &portable[..]].concat();
-    package(&format!("{}.whl", platform.architecture()), out, &build, Some((&zig, platform)))
+    run_maturin(&format!("{}.whl", platform.architecture()), out, &build, Some((&zig, platform)))
 }
 
 /// Builds the sdist into `out` and returns its path.
@@ -41,7 +41,7 @@ pub fn portable_wheel(platform: Platform, profile: &str, out: &Path) -> Result<P
 /// # Errors
 /// The output of maturin.
 pub fn sdist(out: &Path) -> Result<PathBuf> {
-    package("tar.gz", out, &["sdist"], None)
+    run_maturin("tar.gz", out, &["sdist"], None)
 }
 
 /// The directory for release wheels.
@@ -55,7 +55,7 @@ pub fn create_wheels_dir() -> Result<PathBuf> {
 }
 
 /// Runs maturin, and returns the file with this suffix that it has written.
-fn package(suffix: &str, out: &Path, args: &[&str], zig: Option<(&Zig, Platform)>) -> Result<PathBuf> {
+fn run_maturin(suffix: &str, out: &Path, args: &[&str], zig: Option<(&Zig, Platform)>) -> Result<PathBuf> {
     // maturin's output is shown only if it fails.
     eprintln!("gocore_etcd: running maturin {} ...", args[0]);
     let source = paths::workspace().join("python");
