@@ -65,7 +65,7 @@ struct Content {
     state: LazySnapshot,
     /// The revision and time of the etcd response that it came from. None if it was read from the file.
     stamp: Option<ResponseStamp>,
-    /// Its age at `known_at`. That may be more than the time since the machine started.
+    /// Its age at `known_at`. Not stored as an instant, because it may exceed the time since the machine started.
     age_then: Duration,
     known_at: SuspendAwareInstant,
 }
@@ -129,7 +129,7 @@ impl CacheFileWriter {
         self.schedule(&mut progress, Step::Replace);
     }
 
-    /// The content, if it comes from etcd, was still the newest at this time.
+    /// Records that the content, if it comes from etcd, was still the newest at this time.
     pub(super) fn confirm_current(self: &Arc<Self>, at: SuspendAwareInstant) {
         let mut progress = locked(&self.progress);
         if let Some(content) =

@@ -64,8 +64,8 @@ class ClientBase:
             metric_labels=config.check_labels(metric_labels),
         )
         self._kept_alive: dict[object, None] = {}
-        """Objects that the client keeps alive until it is closed. A dict serves as a set, because adding to it calls no
-        function, after which a signal handler could run."""
+        """Objects that the client keeps alive until it is closed. A dict serves as a set: adding to it needs no
+        function call, and Python may run a signal handler after any call."""
         self._outage_wait_time = OutageWaitTime()
         """How long the exits of ``with`` blocks have recently waited for an unavailable etcd."""
         self._finish_init()

@@ -43,7 +43,7 @@ fn functions(header: &str) -> Vec<&str> {
 }
 
 /// The header must name the same conditions as docs/guarantees.md, which refers to docs/deployment.md for the versions
-/// of etcd. No language may promise more.
+/// of etcd. No language binding may promise more.
 #[test]
 fn lock_and_election_are_promised_under_all_their_conditions() {
     let normalize_spaces = |text: &str| text.replace('*', " ").split_whitespace().collect::<Vec<_>>().join(" ");
@@ -103,7 +103,7 @@ pub(crate) fn assert_compiles(mut compiler: Command, dir: &Path, extension: &str
 }
 
 #[test]
-fn it_compiles_alone_and_wholly_used_under_every_standard() {
+fn it_compiles_alone_and_with_everything_used_under_every_standard() {
     let (header, dir) = (header(), tempfile::tempdir().expect("a directory"));
     assert!(functions(&header).len() > 50, "the functions were found");
     let cplusplus = has_cplusplus();
@@ -152,9 +152,9 @@ fn it_compiles_as_c23() {
     };
     let mut compiler = compiler(&program[0], "c23");
     if let [_, args @ ..] = &program[..] {
-        let strict: Vec<_> = compiler.get_args().map(ToOwned::to_owned).collect();
+        let strict_flags: Vec<_> = compiler.get_args().map(ToOwned::to_owned).collect();
         compiler = Command::new(&program[0]);
-        compiler.args(args).args(strict);
+        compiler.args(args).args(strict_flags);
     }
     assert_compiles(compiler, dir.path(), "c", &uses_everything(&header));
 }

@@ -65,7 +65,7 @@ async fn an_instance_is_listed_from_its_first_passing_check_until_enough_have_fa
     let second = next_check().await;
     registration.resume().await.expect("etcd has the newest state");
     assert!(stored_value_and_lease(&etcd).await.is_some(), "one failure is not enough");
-    drop(second);
+    drop(second); // The check panics, which is the second failure.
     until_state(&registration, RegistrationState::Paused).await;
     registration.resume().await.expect("resume");
     assert_eq!(stored_value_and_lease(&etcd).await, None, "the check fails");

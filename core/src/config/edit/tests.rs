@@ -11,10 +11,10 @@ fn map(text: &str) -> Map {
     }
 }
 
-fn edit(before: &Map, wanted: &Map, known: &Map) -> Edit {
+fn edit(before: &Map, wanted: &Map, last_read: &Map) -> Edit {
     Edit {
         leaves: leaf_edits(before, wanted),
-        last_read_document: Some(Arc::new(known.clone())),
+        last_read_document: Some(Arc::new(last_read.clone())),
         whole_document: wanted.clone(),
         overriding_layers: Map::new(),
         from_other_layers: Map::new(),
@@ -36,7 +36,7 @@ fn assert_stores(stored: &str, before: &str, wanted: &str, expected: &str) {
 }
 
 #[test]
-fn what_is_wanted_is_stored_in_the_stored_spelling() {
+fn a_changed_value_keeps_the_stored_spelling_of_its_key() {
     let (before, wanted) = ("{server: {max_conn: 1}, a: 1}", "{server: {max_conn: 2}, a: 1, b: 3}");
     assert_stores("{Server: {MaxConn: 1}}", before, wanted, "{Server: {MaxConn: 2}, b: 3}");
     assert_stores("{server.maxconn: 1}", before, wanted, "{server.maxconn: 2, b: 3}");
@@ -58,14 +58,14 @@ fn an_entry_can_be_renamed_to_a_similar_name() {
 }
 
 #[test]
-fn what_the_program_does_not_change_stays_and_what_it_leaves_out_goes() {
+fn unchanged_values_stay_and_omitted_values_are_removed() {
     let (before, wanted) = ("{labels: {a: 1, b: 2}, tls: {cert: x}, old: {x: 1}}", "{labels: {b: 2}, tls: null}");
     let stored = "{labels: {a: 1, b: 2, new: 3}, TLS: {cert: x}, old: {x: 1}, newer: {x: 1}}";
     assert_stores(stored, before, wanted, "{labels: {b: 2, new: 3}, TLS: null, newer: {x: 1}}");
 }
 
 #[test]
-fn a_value_that_both_have_changed_is_a_conflict_and_others_are_not() {
+fn only_a_value_that_two_clients_have_changed_is_a_conflict() {
     let known = map("{port: 80, level: info, labels: {a: 1}}");
     let edit = edit(&known, &map("{port: 81, level: info, labels: {a: 1, b: 2}}"), &known);
     let stored = map("{port: 80, level: debug, labels: {a: 2, c: 3}}");
@@ -92,15 +92,15 @@ fn if_nothing_is_stored_the_whole_document_is_written() {
 #[test]
 fn values_from_an_overriding_layer_are_left_out_of_the_whole_document() {
     let (wanted, before) = ("{port: 9000, host: db, labels: {a: 1, b: 2}}", "{port: 9000, host: web, labels: {a: 1}}");
-    let upper = map("{port: '9000', host: web, labels: {a: 1}}");
-    assert_eq!(without_upper_layer_values(&map(wanted), &map(before), &upper), map("{host: db, labels: {b: 2}}"));
+    let overriding = map("{port: '9000', host: web, labels: {a: 1}}");
+    assert_eq!(without_upper_layer_values(&map(wanted), &map(before), &overriding), map("{host: db, labels: {b: 2}}"));
 }
 
 #[test]
 fn a_removed_value_that_has_a_default_is_reported_by_its_path() {
     let before = map("{labels: {a: 1}, tls: {cert: x}, port: 1}");
-    let restored_default = |wanted: &str, result: &str, upper: &str| {
-        Edit { overriding_layers: map(upper), ..edit(&before, &map(wanted), &before) }
+    let restored_default = |wanted: &str, result: &str, overriding: &str| {
+        Edit { overriding_layers: map(overriding), ..edit(&before, &map(wanted), &before) }
             .path_restored_by_defaults(&map(result))
     };
     let all = "{labels: {a: 1}, tls: {cert: x}, port: 1}";
