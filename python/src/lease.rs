@@ -26,7 +26,7 @@ losable_methods! { Lease, "lease", is_alive, release as "lease.release", {
     }
 } }
 
-/// Starts granting a lease; the result is a `Lease`.
+/// Starts granting a lease; the result is a `Lease`. `ttl` is in nanoseconds.
 #[pyfunction]
 pub(crate) fn lease_grant(py: Python<'_>, client: &Client, timeout_ns: Option<i64>, ttl: u64) -> PyResult<Operation> {
     let op = "lease.grant";
@@ -34,7 +34,8 @@ pub(crate) fn lease_grant(py: Python<'_>, client: &Client, timeout_ns: Option<i6
         let connection = client.connection(op)?.clone();
         let grant = |client: CoreClient| async move { client.lease(Duration::from_nanos(ttl)).await };
         client.prepare(Call::read(op, timeout_ns), grant, |py, lease| {
-            Lease(Releasable::new(connection, "", Arc::new(lease))).into_py_any(py)
+            let no_key = "";
+            Lease(Releasable::new(connection, no_key, Arc::new(lease))).into_py_any(py)
         })
     })
 }

@@ -1,6 +1,6 @@
 //! The service instances that a caller's `PickOptions` accept, and the selection among them. No I/O, and no lock.
 //!
-//! An instance is avoided for a while after a call to it has failed.
+//! An instance is avoided for a while after a call to it has failed. Then `admit_call` lets a single call try it.
 
 use std::cell::LazyCell;
 use std::hash::Hasher;

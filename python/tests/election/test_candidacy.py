@@ -88,7 +88,7 @@ def test_a_candidacy_that_lost_the_leadership_campaigns_again(client, delete_own
         until_reported(second)
     until_reported(Resigned())
     between = states[states.index(first) : states.index(second)]
-    assert between[1] == Lost(), "between two leaderships there is always one without"
+    assert between[1] == Lost(), "Lost is always reported between two Leading states"
     assert states[-2] == second
 
 
@@ -105,6 +105,6 @@ def test_a_candidacy_without_references_ends(client, other_client, election_queu
     until(candidacy.is_leader)
     leadership = candidacy.leadership
     del candidacy
-    assert leadership.put(client.key("x"), b"") > 0, "somebody has the leadership: it goes on"
+    assert leadership.put(client.key("x"), b"") > 0, "a reference to the leadership keeps it held"
     del leadership
     until(lambda: not election_queue("k"))

@@ -40,7 +40,7 @@ def test_a_published_key_comes_back_until_it_is_unpublished(client, other_client
     other_client.kv.publish(key, "newer")
     until(lambda: older.state is RegistrationState.CONFLICT)
     with pytest.raises(ConflictError), older:
-        pytest.fail("the key is the other's")
+        pytest.fail("the other client has taken over the key")
     assert other_client.kv.get(key).value == b"newer", "the client keeps a publication alive"
 
 

@@ -49,31 +49,33 @@ func runBench(prefix, endpoint string) {
 
 func (b *bench) measure(ctx context.Context, operation string, count int) []int64 {
 	client, key := b.client, b.client.Prefix()+"/key"
-	get := func() { result(client.Raw().Get(ctx, key)) }
+	get := func() { mustValue(client.Raw().Get(ctx, key)) }
 	switch operation {
 	case "get":
 		return timeCalls(count, get)
 	case "put":
-		return timeCalls(count, func() { result(client.Raw().Put(ctx, key, benchValue)) })
+		return timeCalls(count, func() { mustValue(client.Raw().Put(ctx, key, benchValue)) })
 	case "gets":
 		return inParallel(concurrent, func(int) []int64 { return timeCalls(count/concurrent, get) })
 	case "lock":
-		return timeCalls(count, func() { must(result(client.Lock(ctx, "free", benchTTL)).Unlock(ctx)) })
+		return timeCalls(count, func() { must(mustValue(client.Lock(ctx, "free", benchTTL)).Unlock(ctx)) })
 	case "try_lock":
 		return timeCalls(count, func() {
-			if result(client.TryLock(ctx, "held", benchTTL)) != nil {
+			if mustValue(client.TryLock(ctx, "held", benchTTL)) != nil {
 				panic("a held lock was acquired")
 			}
 		})
 	case "hand_over":
 		return b.handOver(ctx, count)
 	case "campaign":
-		return timeCalls(count, func() { must(result(client.Campaign(ctx, "free", benchValue, benchTTL)).Resign(ctx)) })
+		return timeCalls(count, func() {
+			must(mustValue(client.Campaign(ctx, "free", benchValue, benchTTL)).Resign(ctx))
+		})
 	case "register":
 		return timeCalls(count, func() { must(b.register(ctx, "one", 0).Deregister(ctx)) })
 	case "discover":
 		return timeCalls(count, func() {
-			if found := len(result(client.Discover(ctx, "many"))); found != 10_000 {
+			if found := len(mustValue(client.Discover(ctx, "many"))); found != 10_000 {
 				panic(fmt.Sprintf("%d instances", found))
 			}
 		})
@@ -85,7 +87,7 @@ func (b *bench) measure(ctx context.Context, operation string, count int) []int6
 		return b.save(ctx, operation, count)
 	case "load_10", "load_100":
 		source := client.ConfigSource(strings.Replace(operation, "load", "save", 1))
-		return timeCalls(count, func() { result(source.Load(ctx)) })
+		return timeCalls(count, func() { mustValue(source.Load(ctx)) })
 	case "register_all":
 		return timeCalls(1, func() { b.registerAll(ctx, count) })
 	case "deregister_all":
@@ -117,7 +119,7 @@ func (b *bench) handOver(ctx context.Context, count int) []int64 {
 	return inParallel(contenders, func(int) []int64 {
 		var took []int64
 		for range count / contenders {
-			lock := result(b.client.Lock(ctx, "shared", benchTTL))
+			lock := mustValue(b.client.Lock(ctx, "shared", benchTTL))
 			acquired := time.Now()
 			if before := recordUnlock(); !before.IsZero() {
 				took = append(took, int64(acquired.Sub(before)))
@@ -132,7 +134,7 @@ func (b *bench) register(ctx context.Context, name string, n int) *etcd.Registra
 	instance := etcd.Descriptor{
 		Name: name, ID: strconv.Itoa(n), Address: fmt.Sprintf("10.0.0.5:%d", n), Metadata: map[string]string{"zone": "a"},
 	}
-	return result(b.client.Register(ctx, instance, serviceTTL))
+	return mustValue(b.client.Register(ctx, instance, serviceTTL))
 }
 
 func (b *bench) registerAll(ctx context.Context, count int) {
@@ -149,7 +151,7 @@ func (b *bench) registerAll(ctx context.Context, count int) {
 // watch returns after its first event.
 func (b *bench) watch(ctx context.Context) {
 	started := make(chan struct{}, 1)
-	result(b.client.WatchService(ctx, "events", func(event etcd.ServiceEvent) {
+	mustValue(b.client.WatchService(ctx, "events", func(event etcd.ServiceEvent) {
 		if event.Info.ID == "first" {
 			select {
 			case started <- struct{}{}:
@@ -161,7 +163,7 @@ func (b *bench) watch(ctx context.Context) {
 	}))
 	first := `{"id":"first","name":"events","address":"10.0.0.5:80"}`
 	for {
-		result(b.client.Raw().Put(ctx, b.client.Prefix()+"/services/events/first", first))
+		mustValue(b.client.Raw().Put(ctx, b.client.Prefix()+"/services/events/first", first))
 		select {
 		case <-started:
 			return
@@ -193,7 +195,8 @@ func (e *events) wait(count int) {
 	}
 }
 
-// save saves a document with new values each time; `save_one` changes one value of 100.
+// save saves a document with new values each time; `save_one` changes one value of 100. `save_recorded`
+// (a save with history) is the same as `save_100` here, because the Go package saves without a history.
 func (b *bench) save(ctx context.Context, operation string, count int) []int64 {
 	leaves, source := 100, b.client.ConfigSource(operation)
 	if operation == "save_10" {
@@ -259,8 +262,8 @@ func must(err error) {
 	}
 }
 
-// result returns the value of a call that must not fail.
-func result[T any](value T, err error) T {
+// mustValue returns the value of a call that must not fail.
+func mustValue[T any](value T, err error) T {
 	must(err)
 	return value
 }

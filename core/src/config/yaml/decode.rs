@@ -103,7 +103,7 @@ impl<'a> Decoder<'a> {
                 .map(RawValue::List),
             Kind::Map(entries) => {
                 let mut map = Entries::new();
-                self.fill(&mut map, entries, depth)?;
+                self.add_entries(&mut map, entries, depth)?;
                 Ok(RawValue::map(map))
             }
             Kind::Alias(_) => self.with_alias_target(node, |this, target| this.value(target, depth)),
@@ -135,7 +135,7 @@ impl<'a> Decoder<'a> {
     }
 
     /// Adds entries in the order of the text. Later keys replace earlier ones, and so do merged keys.
-    fn fill(&mut self, map: &mut Entries, entries: &'a [usize], depth: usize) -> Result<(), YamlError> {
+    fn add_entries(&mut self, map: &mut Entries, entries: &'a [usize], depth: usize) -> Result<(), YamlError> {
         let mut entries = self.children(entries);
         while let (Some(key), Some(value)) = (entries.next(), entries.next()) {
             if let Kind::Merge = key.kind {
@@ -165,7 +165,7 @@ impl<'a> Decoder<'a> {
     fn merge_one(&mut self, map: &mut Entries, value: &'a Node, depth: usize) -> Result<(), YamlError> {
         self.check_limits(value, depth)?;
         self.with_alias_target(value, |this, target| match &target.kind {
-            Kind::Map(entries) => this.fill(map, entries, depth),
+            Kind::Map(entries) => this.add_entries(map, entries, depth),
             _ => Err(value.error("only a map, or a list of maps, can be merged")),
         })
     }

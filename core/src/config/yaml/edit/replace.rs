@@ -26,14 +26,14 @@ impl Editor<'_> {
         }
         let text = self.text_after_indicator(slot, new, column);
         let (first, below) = text.split_once('\n').unwrap_or((&text, ""));
-        let (place, lines) = self.extent(slot, start, !first.is_empty() && below.is_empty());
+        let (span, lines) = self.ranges_to_replace(slot, start, !first.is_empty() && below.is_empty());
         // The blanks before a value stay, unless its further lines must be in the column of its first one.
         let is_collection_after_dash = slot.map_key.is_none() && new.as_str().is_none() && !below.is_empty();
-        if place.is_empty() || first.is_empty() || is_collection_after_dash {
-            let blanks = self.text[slot.after_indicator..place.start].trim_end_matches(BLANK).len();
-            self.replace_range(slot.after_indicator + blanks..place.end, first);
+        if span.is_empty() || first.is_empty() || is_collection_after_dash {
+            let blanks = self.text[slot.after_indicator..span.start].trim_end_matches(BLANK).len();
+            self.replace_range(slot.after_indicator + blanks..span.end, first);
         } else {
-            self.replace_range(place, first.trim_start_matches(BLANK));
+            self.replace_range(span, first.trim_start_matches(BLANK));
         }
         self.replace_range(lines, below);
     }
@@ -81,10 +81,10 @@ impl Editor<'_> {
         (has_lines && !first.contains(|c: char| c.is_ascii_digit())).then(|| self.column(slot.node.start))
     }
 
-    /// The place of a value on the line where it starts, and the further lines that belong to it. `start` is its
+    /// The span of a value on the line where it starts, and the further lines that belong to it. `start` is its
     /// position, including its anchor and tag if they are replaced too. A value below its key stays there if the new
     /// one `fits_in_place`.
-    fn extent(&self, slot: &Slot<'_>, start: usize, fits_in_place: bool) -> (Range<usize>, Range<usize>) {
+    fn ranges_to_replace(&self, slot: &Slot<'_>, start: usize, fits_in_place: bool) -> (Range<usize>, Range<usize>) {
         let below = self.next_line_start(slot.end);
         let written = &self.text[slot.content_start..slot.end];
         let is_below = self.text[slot.after_indicator..slot.node.start.max(slot.after_indicator)].contains('\n');
