@@ -30,7 +30,8 @@ pub struct Edit {
     pub(super) last_read_document: Option<Arc<Map>>,
     /// The whole document, for the case that nothing is stored.
     pub(super) whole_document: Map,
-    /// The merged layers that override the stored document: overlays, the environment, flags and overrides.
+    /// The merged layers that override the stored document: overlays (further read-only sources), the environment,
+    /// flags and overrides.
     pub(super) overriding_layers: Map,
     /// The values that the program has from these layers or from secret defaults.
     pub(super) from_other_layers: Map,
@@ -52,10 +53,12 @@ pub(super) struct LeafEdit {
 impl LeafEdit {
     /// Whether this new entry would overwrite a stored one that the program has read under another spelling, and keeps.
     pub(super) fn replaces_other_spelling(&self, before: &Map, wanted: &Map, stored: &Map) -> bool {
-        let (stored_path, now) = locate(stored, &self.change.path, true);
+        let (stored_path, current) = locate(stored, &self.change.path, true);
         let is_same_entry =
             |read: &[String]| value_at(wanted, read).is_some() && locate(stored, read, false).0 == stored_path;
-        self.is_new && now.is_some() && find(before, &self.change.path).is_some_and(|(read, _)| is_same_entry(&read))
+        self.is_new
+            && current.is_some()
+            && find(before, &self.change.path).is_some_and(|(read, _)| is_same_entry(&read))
     }
 
     /// The path, if the value is removed.
@@ -85,16 +88,16 @@ impl Edit {
         let changed_maps = MapsInChanges::of(self.leaves.iter().filter_map(|leaf| leaf.change.value.as_ref()));
         for leaf in &self.leaves {
             let LeafEdit { change: Change { path, value }, is_new, .. } = leaf;
-            let (stored_path, now) = locate(stored, path, *is_new);
-            if let Some(known) = &self.last_read_document {
-                let is_same = !self.same_value_conflicts && now == value.as_ref();
-                if locate(known, path, *is_new).1 != now && !is_same {
+            let (stored_path, current) = locate(stored, path, *is_new);
+            if let Some(last_read) = &self.last_read_document {
+                let is_same = !self.same_value_conflicts && current == value.as_ref();
+                if locate(last_read, path, *is_new).1 != current && !is_same {
                     let why = format!("{:?} was changed by somebody else", path.join("."));
                     return Err(Error::new(ErrorKind::Conflict, OP).with_detail(why));
                 }
             }
             let was_read = self.last_read_document.is_some() && find(&self.from_other_layers, path).is_none();
-            let value = if was_read { with_unknown_fields(leaf, now, &changed_maps) } else { Ok(value.clone()) };
+            let value = if was_read { with_unknown_fields(leaf, current, &changed_maps) } else { Ok(value.clone()) };
             let value = value.map_err(|AmbiguousChange| refused_list(path, AMBIGUOUS))?;
             set(&mut wanted, &stored_path, value.as_ref());
         }
@@ -109,7 +112,7 @@ impl Edit {
             return Ok(());
         }
         let items = value.as_ref().and_then(Value::as_list).unwrap_or_default();
-        let stored = self.last_read_document.as_deref().and_then(|known| list_at(known, path)).unwrap_or_default();
+        let stored = self.last_read_document.as_deref().and_then(|read| list_at(read, path)).unwrap_or_default();
         let change = ListChange { items, before: &leaf.items_before, stored };
         if change.stores_other_layers_values() {
             return Err(refused_list(path, COPIES_VALUES));
@@ -179,8 +182,8 @@ fn merged_item(
                 if leaf.replaces_other_spelling(before, item, stored) {
                     return Err(AmbiguousChange);
                 }
-                let (stored_path, now) = locate(stored, &leaf.change.path, leaf.is_new);
-                set(&mut merged, &stored_path, with_unknown_fields(&leaf, now, changed_maps)?.as_ref());
+                let (stored_path, current) = locate(stored, &leaf.change.path, leaf.is_new);
+                set(&mut merged, &stored_path, with_unknown_fields(&leaf, current, changed_maps)?.as_ref());
             }
             Ok(merged.into())
         }

@@ -21,7 +21,7 @@ fn follow<'a>(value: &RawValue, path: &'a str) -> (Vec<Step>, &'a str) {
     let found = match value {
         RawValue::Map(map) => follow_map(map, path),
         RawValue::List(items) => {
-            index(path).and_then(|(at, rest)| Some(follow_after_step(Step::Item(at), items.get(at)?, rest)))
+            split_index(path).and_then(|(at, rest)| Some(follow_after_step(Step::Item(at), items.get(at)?, rest)))
         }
         _ => None,
     };
@@ -50,12 +50,12 @@ fn follow_after_step<'a>(step: Step, value: &RawValue, path: &'a str) -> (Vec<St
 fn after_key<'a>(path: &'a str, key: &str) -> Option<&'a str> {
     let end = path.char_indices().nth(key.chars().count()).map_or(path.len(), |(at, _)| at);
     let (start, rest) = path.split_at(end);
-    let is_whole = rest.is_empty() || rest.starts_with('.') || index(rest).is_some();
+    let is_whole = rest.is_empty() || rest.starts_with('.') || split_index(rest).is_some();
     (is_whole && lower(start) == lower(key)).then_some(rest)
 }
 
 /// The index at the start of a path, and what follows it.
-fn index(path: &str) -> Option<(usize, &str)> {
+fn split_index(path: &str) -> Option<(usize, &str)> {
     let (digits, rest) = match path.strip_prefix('[') {
         Some(inside) => inside.split_once(']')?,
         None => path.strip_prefix('.').map(|path| path.split_at(path.find(['.', '[']).unwrap_or(path.len())))?,
@@ -178,7 +178,7 @@ impl RawMap {
                         }
                     }
                 }
-                RawValue::List(items) => match index(rest) {
+                RawValue::List(items) => match split_index(rest) {
                     Some((at, rest)) if at == items.len() && !rest.starts_with('[') => {
                         items.push(wrap_in_maps(rest, value))
                     }

@@ -56,7 +56,7 @@ pub(super) struct Cursor {
     /// until the watch has started.
     next: i64,
     /// Whether the user chose `next` and nothing has arrived since. The store may not have reached that revision yet.
-    may_lie_ahead: bool,
+    may_be_in_future: bool,
     /// For a watch that starts at the current revision, until it has started: the revision up to which the consumer
     /// knows the state.
     known_before_start: Option<i64>,
@@ -76,7 +76,7 @@ impl Cursor {
         // To the server, zero means the current revision, which would leave a gap.
         Self {
             next: revision.max(1),
-            may_lie_ahead: false,
+            may_be_in_future: false,
             known_before_start: None,
             has_started: false,
             may_lag: true,
@@ -92,7 +92,7 @@ impl Cursor {
 
     /// As [`Cursor::new`], for a revision chosen by the user, which the store may not have reached yet.
     pub(super) fn at_user_revision(revision: i64) -> Self {
-        Self { may_lie_ahead: true, ..Self::new(revision) }
+        Self { may_be_in_future: true, ..Self::new(revision) }
     }
 
     /// Starts at the current revision. `known` is the revision up to which the consumer knows the state.
@@ -134,13 +134,13 @@ impl Cursor {
         // If the store is behind what was seen, or in an earlier term, when a watch resumes, it was restored from a
         // backup. When a watch is created right after its start revision was read, its member may only lag behind
         // the one that was read. If a member lags when a watch resumes, that costs an unnecessary snapshot.
-        let lacks_what_was_seen = message.revision.saturating_add(1) < self.next && !self.may_lie_ahead;
+        let lacks_what_was_seen = message.revision.saturating_add(1) < self.next && !self.may_be_in_future;
         let is_behind = lacks_what_was_seen || (1..self.term).contains(&message.term);
         if !self.may_lag && message.created && is_behind {
             return Step::Invalidated(ResyncCause::StoreBehind);
         }
         (self.has_started, self.may_lag) = (true, false);
-        self.may_lie_ahead &= message.revision.saturating_add(1) < self.next;
+        self.may_be_in_future &= message.revision.saturating_add(1) < self.next;
         if message.cluster != 0 {
             self.cluster = message.cluster;
         }
@@ -158,11 +158,11 @@ impl Cursor {
         events.sort_by_key(Change::revision);
         if let Some(last) = events.last() {
             self.next = last.revision().saturating_add(1);
-            self.may_lie_ahead = false;
+            self.may_be_in_future = false;
         } else if is_progress && message.revision >= self.next {
             // A progress notification: everything up to its revision was seen.
             self.next = message.revision.saturating_add(1);
-            self.may_lie_ahead = false;
+            self.may_be_in_future = false;
         }
         Step::Deliver(events)
     }

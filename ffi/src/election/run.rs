@@ -57,13 +57,14 @@ pub type gocore_etcd_run_stop_callback = Option<extern "C" fn(user_data: *mut c_
 /// first, then twice as long each time, at most 2 s (±10 %).
 ///
 /// The run is ended by the functions for its subscription, which call `stop` if the work is running, and by
-/// gocore_etcd_client_close, which waits for the work to return (but not for a client that dispatches). The leadership
-/// is kept until the work has returned. Only closing the client releases it at once. `user_free` runs when everything
-/// has ended. The run leaves the election in the background, so a try to campaign right afterwards may still find it.
+/// gocore_etcd_client_close, which waits for the work to return (but not if the program dispatches callbacks itself).
+/// The leadership is kept until the work has returned. Only closing the client releases it at once. `user_free` runs
+/// when everything has ended. The run leaves the election in the background, so an attempt to campaign right afterwards
+/// may still find the run's key.
 ///
-/// `start` and `stop` run on threads of the library, also for clients that dispatch, because work that blocks does not
-/// belong in an event loop. A program with an event loop uses gocore_etcd_election_candidacy. A process that they start
-/// inherits blocked signals: the first page of this header shows how to unblock them.
+/// `start` and `stop` run on threads of the library, even if the program dispatches callbacks itself, because work that
+/// blocks does not belong in an event loop. A program with an event loop uses gocore_etcd_election_candidacy. A process
+/// that `start` or `stop` spawns inherits blocked signals: the first page of this header shows how to unblock them.
 ///
 /// Cost: that of gocore_etcd_election_candidacy for each leadership, and one thread.
 ///

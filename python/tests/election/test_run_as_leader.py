@@ -96,7 +96,7 @@ def test_work_that_ends_because_of_a_loss_runs_again(client, delete_owner_key):
 
     @client.run_as_leader("k", "me", ttl=TTL)
     def work(leadership):
-        assert running == [], "two works at once"
+        assert running == [], "the work runs twice at once"
         running.append(leadership)
         tokens.append(leadership.token)
         try:
@@ -104,7 +104,7 @@ def test_work_that_ends_because_of_a_loss_runs_again(client, delete_owner_key):
                 return "done"
             delete_owner_key(leadership)
             assert leadership.wait_lost(timeout=60)
-            assert client.leader("k") is None, "it is no candidate as long as it works"
+            assert client.leader("k") is None, "there is no new campaign until the work returns"
             return endings.pop()(leadership)
         finally:
             running.remove(leadership)
@@ -126,7 +126,7 @@ def test_another_exception_after_a_loss_is_passed_on(client, delete_owner_key):
 
 
 @each_api
-def test_a_result_is_returned_without_etcd_and_a_campaign_is_repeated_until_it_is_available(api, etcd, monkeypatch):
+def test_while_etcd_is_down_a_result_is_returned_and_a_campaign_is_repeated(api, etcd, monkeypatch):
     monkeypatch.setattr(block_exit, "TIMEOUT", 0.5)
     with api.Client(etcd.endpoint, request_timeout=1) as client:
 
@@ -148,7 +148,7 @@ def test_a_result_is_returned_without_etcd_and_a_campaign_is_repeated_until_it_i
 
 
 @pytest.fixture
-def stuck_run(api, etcd, until, caplog):
+def run_unable_to_resign(api, etcd, until, caplog):
     """Run work that stops etcd and returns AGAIN. Return the client, its leaderships, and how the run ends."""
     caplog.set_level("DEBUG", "gocore_etcd")
     # The work keeps its leaderships, and the session lives longer than the test. So only resigning can release the
@@ -186,17 +186,17 @@ def stuck_run(api, etcd, until, caplog):
 
 
 @each_api
-def test_work_that_returned_again_without_etcd_runs_again_when_it_is_available(etcd, stuck_run):
-    client, turns, wait_for_result = stuck_run
+def test_work_that_returned_again_while_etcd_was_down_runs_again_when_it_is_available(etcd, run_unable_to_resign):
+    client, turns, wait_for_result = run_unable_to_resign
     etcd.start()
-    assert wait_for_result() == "done", "it does not wait behind itself"
+    assert wait_for_result() == "done", "the new campaign does not wait behind the key of the first leadership"
     assert turns[0].token < turns[1].token
     client.close()
 
 
 @each_api
-def test_closing_the_client_ends_a_run_that_cannot_resign(stuck_run):
-    client, _, wait_for_result = stuck_run
+def test_closing_the_client_ends_a_run_that_cannot_resign(run_unable_to_resign):
+    client, _, wait_for_result = run_unable_to_resign
     with pytest.raises(DeadlineExceededError, match=r"client\.close"):
         client.close(timeout=0.3)
     assert isinstance(wait_for_result(), ClosedError)

@@ -28,8 +28,8 @@ pub(super) fn merge_into(lower: &mut RawMap, upper: RawMap) {
     for (key, value) in upper.entries {
         match (lower.entries.get_mut(&key), value) {
             (Some(RawValue::Map(lower)), RawValue::Map(upper)) => merge_into(lower, upper),
-            // An empty text is `server:` with everything below it commented out. It must not remove the server's
-            // values.
+            // A null written as empty text is YAML such as `server:` with everything below it commented out. It must
+            // not remove the server's values.
             (Some(RawValue::Map(lower)), RawValue::Scalar { value: Value::Null, text }) => {
                 lower.is_overridden_by_null |= text.as_deref() != Some("");
             }
@@ -100,7 +100,7 @@ impl<'a> Level<'a> {
             return put(name, respelled);
         }
         match value {
-            RawValue::Map(map) if !map.entries.is_empty() && self.has_names_below(key) => {
+            RawValue::Map(map) if !map.entries.is_empty() && self.has_dotted_keys_under(key) => {
                 for (rest, value) in &map.entries {
                     self.add(&format!("{key}.{rest}"), value, out);
                 }
@@ -111,7 +111,7 @@ impl<'a> Level<'a> {
 
     /// Whether `known` has keys that start with `key` and a dot, such as `example.com`. etcd returns these as nested
     /// maps.
-    fn has_names_below(&self, key: &str) -> bool {
+    fn has_dotted_keys_under(&self, key: &str) -> bool {
         let start = normalize_name(key) + ".";
         self.names.range(start.clone()..).next().is_some_and(|(name, _)| name.starts_with(&start))
     }

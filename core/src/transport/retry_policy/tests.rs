@@ -3,8 +3,9 @@
 //! An attempt is withdrawn if it is given up before it was sent. A repeatable write is one whose second copy is
 //! harmless, such as a lease revoke.
 //!
-//! The arguments of `on_no_response` are the number of withdrawn attempts, and whether the endpoints of the others fail
-//! health probes too. That of `maybe_applied` is the number of attempts in flight that were sent.
+//! The arguments of `on_no_response` are the number of withdrawn attempts, and whether the endpoints of the other
+//! attempts fail health probes too. The argument of `maybe_applied` is the number of attempts in flight that were
+//! sent.
 
 use proptest::prelude::*;
 
