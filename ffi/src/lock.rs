@@ -54,7 +54,7 @@ pub struct gocore_etcd_lock_options {
     pub once: i32,
     /// Must be zero.
     pub reserved: i32,
-    /// Hold the lock once fewer than this many others are ahead. If all use the same limit, there are never more
+    /// Hold the lock once fewer than this many contenders are ahead. If all use the same limit, there are never more
     /// holders than that. 1 is the exclusive lock. 0: no limit with `shared`, otherwise 1. Since 0.3.
     pub limit: i64,
     /// 1: hold the lock as a reader, together with other readers. Since 0.3.

@@ -29,7 +29,7 @@ enum Event {
     /// This process has received a signal.
     Signal(i32),
     /// [`SAME_SIGNAL_WINDOW`] has passed since this signal was received at this time.
-    SignalSettled(i32, u64),
+    SignalWindowElapsed(i32, u64),
     /// A process has exited, with this status.
     Ended(i32, i32),
     /// No process is left.
@@ -59,11 +59,11 @@ pub(super) fn serve(socket: UnixStream, witness: Witness, options: Options) -> !
     let _ = tree::adopt_orphans();
     let (events, inbox) = mpsc::channel();
     let served = socket.try_clone().map(|requests| {
-        let reader = events.clone();
-        thread::spawn(move || read_requests(requests, &reader));
+        let request_events = events.clone();
+        thread::spawn(move || read_requests(requests, &request_events));
         if spawner.group.is_some() {
-            let receiver = events.clone();
-            thread::spawn(move || receive_signals(&receiver));
+            let signal_events = events.clone();
+            thread::spawn(move || receive_signals(&signal_events));
         }
         handle_requests(&inbox, &events, &socket, &options, &spawner);
     });
@@ -86,7 +86,7 @@ fn receive_signals(events: &Sender<Event>) {
         let received_at = kill_schedule::now();
         let _ = events.send(Event::Signal(signal));
         thread::sleep(SAME_SIGNAL_WINDOW);
-        let _ = events.send(Event::SignalSettled(signal, received_at));
+        let _ = events.send(Event::SignalWindowElapsed(signal, received_at));
     }
 }
 
@@ -132,8 +132,8 @@ fn handle_requests(
                         killed: Vec::new(),
                         kill_backoff: tree::FIRST_BACKOFF,
                     });
-                    let reaper = events.clone();
-                    thread::spawn(move || reap(&reaper));
+                    let exit_events = events.clone();
+                    thread::spawn(move || reap(&exit_events));
                 }
                 Err(not_started) => report(&not_started),
             },
@@ -159,8 +159,8 @@ fn handle_requests(
                 pass_on(signal, running.pid, spawner, &mut relay);
             }
             (Event::Signal(signal), _) => relay.received(signal),
-            // `gocore-etcd` decides what a signal means.
-            (Event::SignalSettled(signal, at), _) if relay.is_missed(signal, at) && parent_id() == parent => {
+            // The signal has not been passed on to the command. `gocore-etcd` decides what it means.
+            (Event::SignalWindowElapsed(signal, at), _) if relay.is_missed(signal, at) && parent_id() == parent => {
                 tree::send(parent as i32, signal);
             }
             _ => {}

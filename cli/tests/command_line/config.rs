@@ -17,7 +17,7 @@ fn assert_success(finished: &CommandOutput) {
 
 /// The file in which `config edit` has kept the text, as its error names it.
 fn kept_file(finished: &CommandOutput) -> &Path {
-    Path::new(finished.err.trim().rsplit_once("your text is in ").expect("a place").1)
+    Path::new(finished.err.trim().rsplit_once("your text is in ").expect("the error names a file").1)
 }
 
 #[tokio::test]
@@ -184,7 +184,7 @@ async fn set_and_unset_change_one_value_and_destroy_nothing() {
 }
 
 #[tokio::test]
-async fn set_protects_a_malformed_value_as_any_other_and_keeps_its_names() {
+async fn set_protects_a_malformed_value_as_any_other_and_keeps_its_map_keys() {
     let shell = Shell::open().await;
     let stored = [
         ("db.user", "a"),
@@ -243,7 +243,7 @@ async fn delete_removes_a_nested_configuration_only_if_asked_to() {
 }
 
 #[tokio::test]
-async fn what_a_mistake_would_lose_is_refused_or_named() {
+async fn a_command_that_would_lose_values_is_refused_or_warns() {
     let shell = Shell::open().await;
     let run = async |arguments: &[&str]| shell.run(&[&["config"], arguments].concat()).await;
     assert_success(&run(&["set", "config", "db", "{host: a, password: b, maxConns: 1}"]).await);
@@ -313,7 +313,7 @@ async fn json_output_names_the_values_whose_written_form_it_changes() {
 }
 
 #[tokio::test]
-async fn set_keeps_or_protects_what_it_does_not_name() {
+async fn set_keeps_other_values_or_is_refused() {
     let shell = Shell::open().await;
     let (kv, key) = (shell.client.kv(), |name| shell.client.key(["config", "app", name]));
     for (name, value) in

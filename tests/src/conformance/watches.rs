@@ -24,14 +24,14 @@ pub(super) async fn run(responses: &mut Responses, client: Client) {
     responses.add("put", kv.put("w/3", "three", None).await.map(drop));
     record_events(responses, &mut stream, 1).await;
     let _ = stream.cancel(5).await;
-    record_next(responses, &mut stream).await;
+    record_next_without_events(responses, &mut stream).await;
     responses.add("put", kv.put("w/2", "four", None).await.map(drop));
     record_events(responses, &mut stream, 1).await;
 
     responses.add("compact", kv.compact(first_revision + 3, None).await.map(drop));
     let _ = stream.watch("w/", Some(options(7).with_start_revision(first_revision))).await;
-    record_next(responses, &mut stream).await;
-    record_next(responses, &mut stream).await;
+    record_next_without_events(responses, &mut stream).await;
+    record_next_without_events(responses, &mut stream).await;
 }
 
 /// Reads responses until `count` events have arrived, or one response if `count` is 0. etcd may split the events among
@@ -57,7 +57,7 @@ async fn record_events(responses: &mut Responses, stream: &mut WatchStream, coun
     }
 }
 
-async fn record_next(responses: &mut Responses, stream: &mut WatchStream) {
+async fn record_next_without_events(responses: &mut Responses, stream: &mut WatchStream) {
     let describe = |response: WatchResponse| {
         (response.watch_id(), response.created(), response.canceled(), response.compact_revision())
     };

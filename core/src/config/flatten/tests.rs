@@ -113,7 +113,7 @@ fn an_empty_document_is_one_leaf() {
 }
 
 #[test]
-fn what_would_not_round_trip_is_refused_by_name() {
+fn what_would_not_round_trip_is_refused_with_its_path_in_the_error() {
     let twice = flatten_error(map([("m", map([("Port", 1.into()), ("port", 2.into())]).into())]));
     assert!(twice.contains("\"m.port\" and \"m.Port\" would be one key in etcd, \"m.port\""), "{twice}");
     let dotted = flatten_error(map([("a.b", 1.into()), ("a", map([("b", 2.into())]).into())]));
