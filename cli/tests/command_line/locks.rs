@@ -149,12 +149,12 @@ async fn a_signal_after_the_exit_of_the_command_does_not_stop_the_release() {
 #[tokio::test]
 async fn waiting_continues_after_an_outage_that_is_longer_than_the_ttl() {
     let (shell, proxy) = Shell::with_own_server().await.with_env("ETCDCTL_COMMAND_TIMEOUT", "3s").behind_proxy();
-    // An owner without a watch.
+    // The owner is only a key, so it adds no watcher to etcd's metrics.
     let owner = shell.client.key(["locks", "a", "1"]);
     shell.client.kv().put(&*owner, "").await.unwrap();
     let mut job = shell.start(&["lock", "a", "--ttl", "2", "--", "echo", "started"]);
-    // The job's key alone would not show that it has received etcd's response. It then watches two keys: the record of
-    // its lease, and the owner's key.
+    // The job's key alone would not show that it has received etcd's response. It then watches two keys: the one that
+    // the library writes for its lease, and the owner's key.
     let is_waiting = async || (shell.server.metrics().await.watchers() >= 2).then_some(());
     eventually(WAIT_TIMEOUT, "it waits", is_waiting).await;
     proxy.reset_and_refuse_connections();

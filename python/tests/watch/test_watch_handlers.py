@@ -103,6 +103,7 @@ def test_a_handler_can_iterate_and_close_watches(client, watched_range):
 
 
 def test_a_subscription_without_references_continues_until_the_client_is_closed(endpoint, prefix, caplog, until):
+    # `_state.waiting` has an entry for each operation of the Rust core whose result Python waits for.
     received, waiting = queue.SimpleQueue(), set(gocore_etcd._internal.shared.dispatch._state.waiting)
     with Client(endpoint, prefix=prefix) as client:
         client.kv.watch(client.key("k"), received.put)

@@ -25,7 +25,7 @@ fn looks_like_a_status(word: &str) -> bool {
 }
 
 #[test]
-fn each_function_says_who_owns_what_and_frees_what_it_gives() {
+fn each_function_says_who_owns_what_and_that_the_caller_frees_its_outputs() {
     let header = Header::new(header());
     for function in &header.functions {
         if function.returns.ends_with('*') || function.parameters.iter().any(|one| one.c_type.ends_with('*')) {

@@ -47,7 +47,7 @@ async fn a_string_without_quotes_stays_as_written_and_a_map_is_refused() {
     let manager = manager(settings("a", 1)).path(directory.path());
     assert_eq!(*manager.read().await.expect("read"), settings("0644", 80));
     directory.write("Host: {name: db}\n");
-    let error = manager.read().await.expect_err("no text").to_string();
+    let error = manager.read().await.expect_err("not a string").to_string();
     assert!(error.contains("host: expected a string, found a map"), "{error}");
 }
 
@@ -137,7 +137,7 @@ impl SourceWatch for OneChangeWatch {
 }
 
 #[tokio::test]
-async fn a_read_that_fails_during_a_watch_leaves_no_error_that_nothing_would_solve() {
+async fn a_read_that_fails_during_a_watch_does_not_set_last_error() {
     let (directory, overlay) = (Directory::empty(), Overlay::default());
     let manager = manager(settings("a", 80)).path(directory.path()).overlay(overlay.clone());
     let reported = HandlerCalls::of(&manager);
@@ -249,7 +249,7 @@ async fn a_file_that_is_deleted_leaves_the_configuration_as_it_was() {
 }
 
 #[tokio::test]
-async fn a_wrong_setup_is_refused_by_name_and_the_defaults_apply() {
+async fn an_invalid_name_or_a_panicking_validator_is_refused_and_the_defaults_apply() {
     let manager: Manager<Settings> = Manager::new("a/b", settings("a", 80));
     for error in [manager.read().await.expect_err("refused"), manager.last_error().expect("an error")] {
         assert!(error.kind() == ErrorKind::InvalidArgument && error.to_string().contains("name"), "{error}");
@@ -339,7 +339,7 @@ impl SourceWatch for SlowWatch {
 }
 
 #[tokio::test]
-async fn a_document_that_a_watch_has_read_before_another_read_does_not_come_back() {
+async fn an_older_document_from_a_slow_watch_does_not_replace_that_of_a_newer_read() {
     let stored = SlowSourceState {
         port: AtomicI64::new(1),
         watches: AtomicUsize::new(0),

@@ -25,7 +25,7 @@ async fn discover_and_services_cost_one_request_and_no_proposal() {
 }
 
 #[tokio::test]
-async fn a_watch_and_a_view_cost_one_read_each_and_an_event_a_message_and_no_request() {
+async fn a_watch_and_a_view_each_cost_one_read_and_then_one_message_per_event() {
     let server = Server::plain().await;
     let (client, other) = (warm_client(&server).await, warm_client(&server).await);
     let value = |n: usize| format!(r#"{{"id":"1","name":"a","address":"h:{n}"}}"#);
@@ -34,7 +34,7 @@ async fn a_watch_and_a_view_cost_one_read_each_and_an_event_a_message_and_no_req
     let mut started = Vec::new();
     let cost = min_cost(&server, async || {
         let (mut watch, view) = (client.watch_service("a").expect("watch"), client.service_view("a").expect("view"));
-        watch.next().await.expect("what is there");
+        watch.next().await.expect("the existing instance");
         view.wait_synced(1).await.expect("synced");
         started.push((watch, view));
     });

@@ -27,6 +27,7 @@ class RegistrationBase(PublishedBase):
 
     _op = "registration"
     _release_op = "registration.deregister"
+    # For errors in the states CONFLICT and DEREGISTERED.
     _end_messages = ("another process has registered the same id", "it was deregistered")
     _native: NativeRegistration
 
