@@ -47,7 +47,7 @@ pub struct gocore_etcd_election_options {
     /// Set by GOCORE_ETCD_ELECTION_OPTIONS_INIT.
     pub struct_size: usize,
     /// How long after this process dies or loses its network the next candidate can lead. 0 is the default of 15 s;
-    /// anything else is rounded up to whole seconds, and what the server grants counts.
+    /// anything else is rounded up to whole seconds, and the TTL that the server grants applies.
     pub ttl_ms: i64,
     /// 1: try only once. If another client leads or campaigns, the call fails with DEADLINE_EXCEEDED at once. 0: wait
     /// for the leadership. gocore_etcd_election_candidacy and gocore_etcd_election_run ignore this field.

@@ -1,4 +1,4 @@
-// Keys in a layout of your own that live as long as their program, and come back after an outage.
+// Keys with names and values of your choice that live as long as their program, and are restored after an outage.
 #ifndef GOCORE_ETCD_PUBLISH_HPP
 #define GOCORE_ETCD_PUBLISH_HPP
 
@@ -8,7 +8,7 @@
 GOCORE_ETCD_BEGIN
 
 /// Options for publishing a key. `ttl`: 0 is the default of 15 s; anything else is rounded up to whole seconds, and
-/// what the server grants counts. `timeout`: 0 is the client's request timeout.
+/// the TTL that the server grants applies. `timeout`: 0 is the client's request timeout.
 struct PublishOptions {
     Milliseconds ttl{0};
     Timeout timeout = {};

@@ -132,15 +132,15 @@ fn last_known(handle: &Handle) -> Result<Option<Cached>, String> {
 }
 
 /// Reads the handle's file. For a configuration manager, returns etcd's last response instead if that is newer than
-/// what the manager has accepted. If the manager refuses it, it falls back to [`last_accepted`].
+/// what the manager has accepted. A manager that refuses this response falls back to [`last_accepted`].
 fn newest_file(handle: &Handle) -> Result<Option<Cached>, String> {
-    let own = read(handle.writer());
+    let in_handle_file = read(handle.writer());
     let from_etcd =
         handle.is_for_config_manager.then(|| read(&handle.range.response_file).unwrap_or_default()).flatten();
-    match (own, from_etcd) {
-        (Ok(Some(own)), Some(from_etcd)) if own.age <= from_etcd.age => Ok(Some(own)),
+    match (in_handle_file, from_etcd) {
+        (Ok(Some(accepted)), Some(from_etcd)) if accepted.age <= from_etcd.age => Ok(Some(accepted)),
         (_, Some(from_etcd)) => Ok(Some(from_etcd)),
-        (own, None) => own,
+        (in_handle_file, None) => in_handle_file,
     }
 }
 

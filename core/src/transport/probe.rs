@@ -39,7 +39,7 @@ pub(super) struct ProbeResult {
     pub(super) verdict: Verdict,
     /// The human-readable cause; empty if the endpoint is alive.
     pub(super) cause: String,
-    /// Whether only another configuration will help.
+    /// Whether the failure lasts until the client's configuration is changed.
     pub(super) is_permanent: bool,
     /// Whether the connection reached a server that cannot be used, such as a learner or a member of another cluster.
     is_misdirected: bool,
@@ -162,9 +162,9 @@ impl<'a> Probe<'a> {
             if failure::find::<cluster_id::TemporaryRefusal>(source).is_some() {
                 return ProbeResult::misdirected(Verdict::Unreachable, cause);
             }
-            let is_final = failure::is_handshake_error(&cause)
+            let is_retry_useless = failure::is_handshake_error(&cause)
                 || (failure::is_connect_error(source) && !failure::is_closed_by_peer(&cause));
-            if tries == MAX_TRIES || is_final {
+            if tries == MAX_TRIES || is_retry_useless {
                 return ProbeResult::new(Verdict::Unreachable, cause);
             }
         }

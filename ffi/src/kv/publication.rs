@@ -238,7 +238,8 @@ pub extern "C" fn gocore_etcd_publication_pause_async(
     change_async("publication.pause_async", publication, timeout_ms, completion, err, start_pause(true))
 }
 
-/// Ends the effect of gocore_etcd_publication_pause. If another process has written the key meanwhile, it keeps it.
+/// Ends the effect of gocore_etcd_publication_pause. If another process has written the key meanwhile, that process
+/// keeps the key.
 ///
 /// `timeout_ms`: 0 is the client's request timeout, which is also the maximum.
 ///

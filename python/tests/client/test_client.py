@@ -139,7 +139,7 @@ def test_secrets_are_not_shown():
 
 
 @each_api
-def test_closing_a_client_ends_what_it_has_and_every_later_call_fails(api, endpoint, prefix, other_client):
+def test_closing_a_client_ends_its_resources_and_every_later_call_fails(api, endpoint, prefix, other_client):
     instance = Descriptor("shop", "1", "h:1")
     with api.Client(endpoint, prefix=prefix) as client:
         kv, source = client.kv, client.config_source("app")

@@ -80,7 +80,7 @@ impl Names {
     }
 }
 
-fn insert(map: &mut RawMap, keys: &[String], from_dots: bool, value: RawValue) {
+fn insert(map: &mut RawMap, keys: &[String], is_from_dotted_key: bool, value: RawValue) {
     let Some((key, rest)) = keys.split_first() else { return };
     let is_null_or_empty = |value: &RawValue| match value {
         RawValue::Scalar { value, .. } => value.is_null(),
@@ -88,15 +88,15 @@ fn insert(map: &mut RawMap, keys: &[String], from_dots: bool, value: RawValue) {
         RawValue::List(_) | RawValue::EnvVariable { .. } => false,
     };
     if !rest.is_empty() {
-        let new = || RawValue::Map(RawMap { is_from_dotted_key: from_dots, ..RawMap::default() });
+        let new = || RawValue::Map(RawMap { is_from_dotted_key, ..RawMap::default() });
         let slot = map.entries.entry(key.clone()).or_insert_with(new);
         if is_null_or_empty(slot) && !matches!(slot, RawValue::Map(_)) {
             *slot = new();
         }
         return match slot {
             RawValue::Map(below) => {
-                below.is_from_dotted_key &= from_dots;
-                insert(below, rest, from_dots, value);
+                below.is_from_dotted_key &= is_from_dotted_key;
+                insert(below, rest, is_from_dotted_key, value);
             }
             _ => drop(map.entries.insert(keys.join("."), value)),
         };

@@ -9,7 +9,7 @@ fn unhealthy(reason: &str) -> Option<Verdict> {
 }
 
 #[test]
-fn the_first_result_counts_at_once_and_later_failures_from_the_threshold() {
+fn the_first_result_is_reported_at_once_and_later_failures_only_at_the_threshold() {
     let failure_threshold = 2;
     let mut verdicts = Verdicts::new(failure_threshold);
     assert_eq!(verdicts.record(failed("starting")), unhealthy("starting"));

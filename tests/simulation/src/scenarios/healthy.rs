@@ -18,7 +18,7 @@ const OP_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// Three clients, each of which also holds a lock of its own, so that its session lasts.
 pub(super) async fn run(world: World) {
-    let exclusion = Exclusion::new(&world);
+    let mutual_exclusion = Exclusion::new(&world);
     let mut clients = Vec::new();
     for name in ["alice", "bob", "carol"] {
         let client = world.client(name).await;
@@ -33,7 +33,7 @@ pub(super) async fn run(world: World) {
 
     trace!("alice owns x, bob and carol wait, and bob gives up");
     let owned = Arc::new(lock(alice, "x").await);
-    exclusion.record_owner("alice", &owned);
+    mutual_exclusion.record_owner("alice", &owned);
     let second = tokio::spawn(timeout(OP_TIMEOUT, wait_for_lock(bob, "x")));
     sleep(OP_TIMEOUT / 4).await;
     let third = tokio::spawn(wait_for_lock(carol, "x"));
@@ -49,7 +49,7 @@ pub(super) async fn run(world: World) {
     }
     drop(owned);
     let owned = Arc::new(third.await.expect("no panic"));
-    exclusion.record_owner("carol", &owned);
+    mutual_exclusion.record_owner("carol", &owned);
     if since.elapsed() > OP_TIMEOUT {
         report_violation(format!("carol waits for {:.1?} after the release", since.elapsed()));
     }
@@ -68,7 +68,7 @@ pub(super) async fn run(world: World) {
     trace!("an operator deletes the key of carol");
     sleep(OP_TIMEOUT).await;
     let since = Instant::now();
-    exclusion.forget(&*owned);
+    mutual_exclusion.forget(&*owned);
     delete_as_operator(&world, &owned);
     let put = owned.put("y", "must not be written").await;
     if !put.as_ref().is_err_and(|error| error.kind() == ErrorKind::Lost) {
