@@ -64,6 +64,7 @@ template <typename Handler> void report_state(void *data, int32_t state) noexcep
 inline void stop_and_free_registration(gocore_etcd_registration *registration) noexcept
 {
     constexpr int64_t brief_ms = 100;
+    // cancel_wait prevents further health checks, and waits for a running one.
     if (gocore_etcd_registration_cancel_wait(registration, brief_ms, nullptr) == GOCORE_ETCD_STATUS_DEADLINE_EXCEEDED) {
         // The instance must not stay listed while its check hangs. After the timeout, this continues in the background.
         gocore_etcd_registration_deregister(registration, brief_ms, nullptr);

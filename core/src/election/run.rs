@@ -17,8 +17,8 @@ impl Client {
     /// - `work`: receives the leadership, for its fencing token, guarded writes and `proclaim`. If it returns
     ///   `ControlFlow::Continue(())`, this call resigns, lets others lead and campaigns again. If it returns
     ///   `ControlFlow::Break(value)`, this call resigns and returns `value`. Work that resigns the leadership itself is
-    ///   not stopped. There is no pause after `Continue`, and each round costs two proposals, so work that finds
-    ///   nothing to do should wait before it returns.
+    ///   not stopped. There is no pause after `Continue`, and each round costs two Raft proposals, so work that
+    ///   finds nothing to do should wait before it returns.
     ///
     /// The call waits indefinitely for other leaders. When a campaign fails because etcd is unavailable or its lease
     /// was lost, it is tried again after a pause of at most 2 s.
@@ -140,6 +140,7 @@ impl Client {
         W: Future<Output = ControlFlow<T>>,
     {
         let (loss, closing) = (leadership.loss(), self.tasks().closing());
+        // `loss` yields false if the leadership was resigned or the client was closed.
         let lost = async { if loss.await { true } else { std::future::pending().await } };
         let flow = tokio::select! {
             biased;

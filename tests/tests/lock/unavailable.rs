@@ -69,7 +69,7 @@ async fn while_etcd_is_unavailable_release_and_close_time_out_and_the_release_co
         while let Err(error) = owned.release().await {
             assert!(error.is_retryable(), "{error}");
         }
-        assert_eq!(kind.contenders(&etcd, "released again").await, Vec::<String>::new(), "it has reported that");
+        assert_eq!(kind.contenders(&etcd, "released again").await, Vec::<String>::new(), "release returned Ok");
     }
     for kind in KINDS {
         kind.until_contenders(&etcd, "kept", 0).await;

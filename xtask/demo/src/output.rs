@@ -44,7 +44,7 @@ impl Output {
         &self.workers[worker]
     }
 
-    /// Prints a title with parameters about the part.
+    /// Prints the title of a demo part, its parameters, and the names of the columns.
     pub(crate) fn title(&self, title: &str, parameters: &[(&str, &str)]) {
         let mut text = format!("\n{}\n\n", self.paint(BOLD, title));
         for (name, value) in parameters {

@@ -30,7 +30,7 @@ class CandidacyBase(ReleasableBase):
 
     @property
     def state(self) -> CandidacyState:
-        """The current state. ``Leading`` is as exact as :meth:`is_leader`. Never waits."""
+        """The current state. ``Leading`` is checked against the clock, as in :meth:`is_leader`. Never waits."""
         return lazy_imports.election.convert_state(self._native.state)
 
     def is_leader(self) -> bool:

@@ -1,5 +1,5 @@
 //! Finds the state of a configuration before its last change: in the log of its recorded versions, or in etcd's own
-//! revisions. The leaves of a state are its stored keys and values.
+//! revisions. The leaves of a state are its stored keys and values. `copy` encodes them as a recorded version does.
 
 use super::log::Log;
 use super::{RollbackTarget, copy};
@@ -27,7 +27,7 @@ impl EtcdSource {
         let digest = copy::digest(&copy::encode(&current.leaves));
         let last_put = current.leaves.values().map(|leaf| leaf.mod_revision).max().unwrap_or(0);
         let last_recorded = log.entries.last().map_or(0, |newest| newest.revision);
-        if let Some(target) = to_target(self.before_recent_deletion(kv, current, last_put.max(last_recorded)).await)? {
+        if let Some(target) = to_target(self.state_before_deletion(kv, current, last_put.max(last_recorded)).await)? {
             return Ok(target);
         }
         if let [.., before, newest] = &log.entries[..]
@@ -56,7 +56,7 @@ impl EtcdSource {
 
     /// The last state after the revision `since` that has more keys than `current`, among etcd's newest revisions. A
     /// key that was added and deleted again leaves nothing in `current` by which to find it.
-    async fn before_recent_deletion(
+    async fn state_before_deletion(
         &self,
         kv: &KvClient,
         current: &StoredState,
@@ -76,7 +76,7 @@ impl EtcdSource {
     async fn find_earlier_state(&self, kv: &KvClient, current: &StoredState) -> Result<Option<StoredState>> {
         let (bytes, mut state) = (copy::encode(&current.leaves), current.clone());
         for _ in 0..MAX_SKIPPED_SAVES {
-            let Some(revision) = self.before_last_write(kv, &state).await?.filter(|revision| *revision > 0) else {
+            let Some(revision) = self.revision_before_last_write(kv, &state).await?.filter(|it| *it > 0) else {
                 break;
             };
             state = read(kv, &self.prefix, revision).await?;
@@ -91,7 +91,7 @@ impl EtcdSource {
     ///
     /// A deletion leaves no revision in the state. But after the last put the number of keys only falls, so a binary
     /// search finds the deletion.
-    async fn before_last_write(&self, kv: &KvClient, state: &StoredState) -> Result<Option<i64>> {
+    async fn revision_before_last_write(&self, kv: &KvClient, state: &StoredState) -> Result<Option<i64>> {
         let had_more_keys =
             async |revision| match kv.list(Range::prefix(&*self.prefix).at_revision(revision).count_only()).await {
                 Err(error) if error.kind() == ErrorKind::Compacted => Ok(true),
