@@ -70,8 +70,8 @@ pub struct gocore_etcd_view_options {
     /// Set by GOCORE_ETCD_VIEW_OPTIONS_INIT.
     pub struct_size: usize,
     /// When no instance is left in etcd, for how many milliseconds the view keeps showing the last ones: in case all
-    /// instances lose their connection to etcd but keep working. Those that have left the list within 30 s before count
-    /// as the last ones. As soon as one is registered again, the list is that of etcd. 0: not at all.
+    /// instances lose their connection to etcd but keep working. Instances that left the list up to 30 s before it
+    /// became empty count as the last ones. As soon as one is registered again, the list matches etcd. 0: not at all.
     pub keep_last_ms: i64,
 }
 
@@ -107,14 +107,14 @@ pub extern "C" fn gocore_etcd_discovery_view_with(
     })
 }
 
-/// Reads from the view. Returns `zero` for NULL and in a forked child.
+/// Reads from the view. Returns `fallback` for NULL and in a forked child.
 pub(crate) fn read_view_or<R: Copy>(
     view: *const gocore_etcd_service_view,
-    zero: R,
+    fallback: R,
     select: impl FnOnce(&ServiceView) -> R,
 ) -> R {
-    read_with_signals_blocked_or(view, zero, |view| {
-        view.0.get("service_view").map_or(zero, |shared| select(&shared.view))
+    read_with_signals_blocked_or(view, fallback, |view| {
+        view.0.get("service_view").map_or(fallback, |shared| select(&shared.view))
     })
 }
 

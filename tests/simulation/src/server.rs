@@ -185,7 +185,8 @@ impl Member {
 
     async fn txn(&self, request: &PbTxnRequest) -> Result<(i64, etcd_client::proto::PbTxnResponse), RpcError> {
         if Store::may_write(request) {
-            return self.change_unless_full(request.ranges(), |store| store.txn(request, 0)).await;
+            let unused_read_revision = 0;
+            return self.change_unless_full(request.ranges(), |store| store.txn(request, unused_read_revision)).await;
         }
         let revision = self.read_revision(false).await?;
         self.cluster.check_permission(self.caller()?, &request.ranges())?;

@@ -44,7 +44,7 @@ async fn a_save_whose_response_was_lost_reports_it_and_is_never_sent_again() {
 }
 
 #[tokio::test]
-async fn after_a_lost_save_the_next_one_is_right_whatever_became_of_it() {
+async fn a_save_replaces_all_keys_whether_or_not_an_earlier_unanswered_save_was_applied() {
     let server = Server::plain().await;
     let proxy = Proxy::start(server.address());
     let client = client([proxy.endpoint()]).await;

@@ -58,6 +58,7 @@ async fn a_full_etcd_keeps_owners_refuses_new_ones_and_works_again_when_it_has_s
     }
     let (ours, other, etcd) = (client_of(&server).await, client_of(&server).await, server.client().await);
     let mut contending = Vec::new();
+    // KINDS: a lock and an election.
     for kind in KINDS {
         let owned = kind.acquire(&ours, "k", TTL).await.expect("free");
         contending.push((kind, owned, kind.spawn_acquire(&other, "k", TTL)));
@@ -68,7 +69,7 @@ async fn a_full_etcd_keeps_owners_refuses_new_ones_and_works_again_when_it_has_s
 
     // Locks with the same TTL share a lease (a session). In an existing session, the server refuses the key; in a new
     // session, the lease.
-    for (session, ttl) in [("warm", TTL), ("cold", 2 * TTL)] {
+    for (session, ttl) in [("existing session", TTL), ("new session", 2 * TTL)] {
         for kind in KINDS {
             let refused =
                 timeout(WAIT_TIMEOUT, kind.acquire(&ours, "new", ttl)).await.expect("ends").expect_err(session);

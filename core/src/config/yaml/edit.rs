@@ -1,7 +1,7 @@
 //! Changes the values of a YAML text and keeps the rest as it was written: comments, order, quotes and line endings.
 //!
-//! `slots` finds where the entries of a map or list are in the text, `align` which items of a list belong together, and
-//! `editor`, `block` (YAML's block style), `brackets` (flow style) and `replace` change the text.
+//! `slots` finds where the entries of a map or list are in the text, `align` matches a list's old items with its new
+//! ones, and `editor`, `block` (YAML's block style), `brackets` (flow style) and `replace` change the text.
 
 mod align;
 mod block;
@@ -21,7 +21,7 @@ use crate::config::value::{Map, Value};
 /// value, or on a string at the end of the file.
 const MAX_PASSES: usize = 4;
 
-/// Returns the text with changes of its document. New entries are added at the end of their map. No comment is removed,
+/// Returns the text with `changes` applied. New entries are added at the end of their map. No comment is removed,
 /// except on the lines of removed values.
 ///
 /// Returns None if the text cannot be changed in this way.

@@ -154,7 +154,7 @@ class ManagerBase(ManagerCalls[T]):
         """Why the active settings may not be the newest, or None.
 
         Newer ones were refused, a source cannot be read, or a watched source has had no connection for some seconds.
-        It is also the exception of a change handler, until other settings are active.
+        It is also the exception of a change handler, until the settings change.
         """
         error: EtcdError | None = self._native.last_error()
         return error
@@ -168,7 +168,7 @@ class ManagerBase(ManagerCalls[T]):
         return age
 
     def on_change(self, handler: Callable[[T, T], object]) -> Subscription:
-        """Call ``handler(old, new)`` whenever other settings become active, no matter who has read or written them.
+        """Call ``handler(old, new)`` whenever the active settings change, no matter who has read or written them.
 
         The blocking API calls it on a daemon thread, asyncio in the running loop, where it may be ``async def``. The
         calls come one at a time and in order. If a handler raises, the settings stay active and other handlers are
@@ -219,6 +219,7 @@ class ManagerBase(ManagerCalls[T]):
         raise NotImplementedError
 
     def _start_watch_calls(self, timeout: Timeout) -> CallGenerator[None]:
+        """Yield the native calls of ``start_watch``, which the blocking API or asyncio runs."""
         problem = None
         try:
             time_left = RemainingTimeout(request_timeout_ns("config.read", timeout))

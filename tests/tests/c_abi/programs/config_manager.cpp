@@ -149,7 +149,7 @@ static void test_update()
 
 static std::string throwing_update(std::string_view) { throw std::out_of_range("the update failed"); }
 
-static void an_update_fails_with_its_function()
+static void an_update_fails_if_its_function_throws()
 {
     const Directory directory;
     const auto manager = etcd::ConfigManager::create(settings_of(directory));
@@ -281,7 +281,7 @@ int main(int argc, char **argv)
     test_read_and_write();
     test_start_with_last_accepted(argv);
     test_update();
-    an_update_fails_with_its_function();
+    an_update_fails_if_its_function_throws();
     another_spelling_of_a_number_is_a_change();
     an_override_for_a_string_stays_as_it_was_written();
     test_async_calls();

@@ -1,4 +1,6 @@
 //! Requests and responses: what was sent and what was not, what is buffered, and how either side ends a stream.
+//!
+//! To withdraw a message is to take it back (`take`) before it is sent, so that the request can go to another endpoint.
 
 use bytes::Bytes;
 use http_body_util::BodyExt as _;
