@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 
 class Run(calls.RunBase, LockLike):
-    """A started run of a job. It holds the job's lock: as a :class:`Lock`, it has a token and can be lost.
+    """A started run of a job. It holds the job's lock: as a :class:`Lock`, it has a fencing token and can be lost.
 
     As a context manager it is finished at the end, or recorded as failed with the name of the exception. If it is lost
     or no longer referenced before it has a result, it counts as interrupted.

@@ -63,7 +63,7 @@ pub async fn keys(etcd: &etcd_client::Client, prefix: &str) -> Vec<String> {
         match etcd.kv_client().get(prefix, Some(options.clone())).await {
             // On a busy machine, a cluster may elect another leader at any time.
             Err(error) if error.to_string().contains("leader changed") => {}
-            found => break found.expect("a read on the healthy path"),
+            found => break found.expect("a read by the plain client"),
         }
     };
     let mut kvs: Vec<_> = found.kvs().iter().map(|kv| (kv.create_revision(), kv.key().escape_ascii())).collect();
@@ -91,7 +91,7 @@ pub async fn watch_deletion(etcd: &etcd_client::Client, prefix: &str) -> JoinHan
     let mut stream = etcd.watch_client().watch(prefix, Some(options)).await.expect("a plain watch");
     tokio::spawn(async move {
         loop {
-            let message = stream.message().await.expect("the healthy path stays").expect("the watch goes on");
+            let message = stream.message().await.expect("the direct connection stays open").expect("the watch goes on");
             if message.events().iter().any(|event| event.event_type() == EventType::Delete) {
                 return boottime();
             }
@@ -142,7 +142,8 @@ pub async fn poll_repeatedly<T>(mut next: impl AsyncFnMut() -> T) -> T {
     timeout(WAIT_TIMEOUT, polling).await.expect("a result, although no wait is long")
 }
 
-/// Drops an attempt after 0, 1, 2… polls, and checks each time that nothing is left. Ends when an attempt completes.
+/// Drops an attempt after 0, 1, 2… polls, and checks each time that it has left nothing behind, such as a key in etcd.
+/// Ends when an attempt completes.
 ///
 /// # Panics
 /// If no attempt completes.

@@ -129,8 +129,8 @@ pub extern "C" fn gocore_etcd_leadership_proclaim(
         let leadership = handle(op, "leadership", leadership)?;
         let identity = string(op, "identity", identity)?.to_owned();
         let leader = leadership.held.clone();
-        let proclaimed = async move { leader.proclaim(&identity).await };
-        releasable::blocking_write(op, &leadership.client, leadership.held.key(), timeout_ms, proclaimed)
+        let proclamation = async move { leader.proclaim(&identity).await };
+        releasable::blocking_write(op, &leadership.client, leadership.held.key(), timeout_ms, proclamation)
     })
 }
 
@@ -151,9 +151,9 @@ pub extern "C" fn gocore_etcd_leadership_resign(
     let op = "leadership.resign";
     ffi_call(op, err, || {
         let leadership = handle(op, "leadership", leadership)?;
-        let resigned = leadership.held.clone();
+        let leader = leadership.held.clone();
         releasable::blocking_write(op, &leadership.client, leadership.held.key(), timeout_ms, async move {
-            resigned.resign().await
+            leader.resign().await
         })
     })
 }

@@ -4,7 +4,7 @@
 //! it is revoked; its keys are deleted then. It does not end with the process or the client that granted it. For a
 //! lease that is renewed automatically, use gocore_etcd_lease_grant.
 //!
-//! Each call is retried until its timeout, because a second copy of these requests has no effect.
+//! Each call is retried until its timeout, because repeating one of these requests has no effect.
 
 use std::ffi::c_void;
 use std::ptr;
@@ -148,8 +148,8 @@ pub extern "C" fn gocore_etcd_leases_grant(
             return Err(invalid(op, "id", "must not be NULL"));
         }
         let client = handle(op, "client", client)?;
-        let granted = grant(op, &client, ttl_ms, timeout_ms)?;
-        out.put(client.wait(op, Timeout::Never, granted)?);
+        let request = grant(op, &client, ttl_ms, timeout_ms)?;
+        out.put(client.wait(op, Timeout::Never, request)?);
         Ok(OK)
     })
 }
@@ -172,8 +172,8 @@ pub extern "C" fn gocore_etcd_leases_renew(
     ffi_call(op, err, || {
         let out = OutValue::new(ttl_ms);
         let client = handle(op, "client", client)?;
-        let renewed = renew(op, &client, id, timeout_ms)?;
-        out.put(client.wait(op, Timeout::Never, renewed)?);
+        let request = renew(op, &client, id, timeout_ms)?;
+        out.put(client.wait(op, Timeout::Never, request)?);
         Ok(OK)
     })
 }
@@ -199,8 +199,8 @@ pub extern "C" fn gocore_etcd_leases_time_to_live(
     ffi_call(op, err, || {
         let out = Out::new(op, "info", info)?;
         let client = handle(op, "client", client)?;
-        let found = time_to_live(op, &client, id, options, timeout_ms)?;
-        if let Some(found) = client.wait(op, Timeout::Never, found)? {
+        let request = time_to_live(op, &client, id, options, timeout_ms)?;
+        if let Some(found) = client.wait(op, Timeout::Never, request)? {
             out.give(found);
         }
         Ok(OK)
@@ -224,8 +224,8 @@ pub extern "C" fn gocore_etcd_leases_revoke(
     let op = "leases.revoke";
     ffi_call(op, err, || {
         let client = handle(op, "client", client)?;
-        let revoked = revoke(op, &client, id, timeout_ms)?;
-        client.wait(op, Timeout::Never, revoked)?;
+        let request = revoke(op, &client, id, timeout_ms)?;
+        client.wait(op, Timeout::Never, request)?;
         Ok(OK)
     })
 }
@@ -250,8 +250,8 @@ pub extern "C" fn gocore_etcd_leases_grant_async(
 ) -> gocore_etcd_status {
     ffi_call_async("leases.grant_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
-        let granted = grant(op, &client, ttl_ms, timeout_ms)?;
-        async_call(op, client, granted)
+        let request = grant(op, &client, ttl_ms, timeout_ms)?;
+        async_call(op, client, request)
     })
 }
 
@@ -275,8 +275,8 @@ pub extern "C" fn gocore_etcd_leases_renew_async(
 ) -> gocore_etcd_status {
     ffi_call_async("leases.renew_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
-        let renewed = renew(op, &client, id, timeout_ms)?;
-        async_call(op, client, renewed)
+        let request = renew(op, &client, id, timeout_ms)?;
+        async_call(op, client, request)
     })
 }
 
@@ -302,8 +302,8 @@ pub extern "C" fn gocore_etcd_leases_time_to_live_async(
 ) -> gocore_etcd_status {
     ffi_call_async("leases.time_to_live_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
-        let found = time_to_live(op, &client, id, options, timeout_ms)?;
-        async_call(op, client, found)
+        let request = time_to_live(op, &client, id, options, timeout_ms)?;
+        async_call(op, client, request)
     })
 }
 
@@ -328,8 +328,8 @@ pub extern "C" fn gocore_etcd_leases_revoke_async(
 ) -> gocore_etcd_status {
     ffi_call_async("leases.revoke_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
-        let revoked = revoke(op, &client, id, timeout_ms)?;
-        async_call(op, client, revoked)
+        let request = revoke(op, &client, id, timeout_ms)?;
+        async_call(op, client, request)
     })
 }
 

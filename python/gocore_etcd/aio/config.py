@@ -69,6 +69,7 @@ class Manager(ManagerBase[T]):
         await self._run(self._start_watch_calls(timeout))
 
     async def _run(self, calls: CallGenerator[R]) -> R:
+        # Each runner calls the methods of one `CustomSource`.
         for runner in self._source_runners:
             runner.loop = asyncio.get_running_loop()
         return await _run(calls)

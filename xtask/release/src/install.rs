@@ -44,32 +44,32 @@ fn shared_library_names() -> [String; 3] {
 /// # Errors
 /// If a step fails; the error names it.
 pub fn install(library: &Library, to: &Path, lib: &str) -> Result<Vec<PathBuf>> {
-    let mut target = Installer { to: to.to_owned(), lib: lib.to_owned(), installed: Vec::new() };
+    let mut installer = Installer { to: to.to_owned(), lib: lib.to_owned(), installed: Vec::new() };
     let [file, soname, linker_name] = shared_library_names();
-    target.file(&library.shared, &format!("{lib}/{file}"), 0o755)?;
-    target.link(&file, &format!("{lib}/{soname}"))?;
-    target.link(&soname, &format!("{lib}/{linker_name}"))?;
-    target.file(&library.archive, &format!("{lib}/libgocore_etcd.a"), 0o644)?;
+    installer.file(&library.shared, &format!("{lib}/{file}"), 0o755)?;
+    installer.link(&file, &format!("{lib}/{soname}"))?;
+    installer.link(&soname, &format!("{lib}/{linker_name}"))?;
+    installer.file(&library.archive, &format!("{lib}/libgocore_etcd.a"), 0o644)?;
 
     let workspace = workspace();
     for header in headers(&workspace.join("include"))? {
-        target.file(&workspace.join("include").join(&header), &format!("include/{header}"), 0o644)?;
+        installer.file(&workspace.join("include").join(&header), &format!("include/{header}"), 0o644)?;
     }
     for suppressions in ["gocore_etcd.supp", "gocore_etcd.tsan.supp"] {
-        target.install_template(&workspace, suppressions, "gocore_etcd", "")?;
+        installer.install_template(&workspace, suppressions, "gocore_etcd", "")?;
     }
     let flags = STATIC_LIBS.map(|name| format!("-l{name}")).join(" ");
-    target.install_template(&workspace, "gocore_etcd.pc", "pkgconfig", &flags)?;
+    installer.install_template(&workspace, "gocore_etcd.pc", "pkgconfig", &flags)?;
     for part in ["gocore_etcd-config.cmake", "gocore_etcd-config-version.cmake"] {
-        target.install_template(&workspace, part, "cmake/gocore_etcd", &STATIC_LIBS.join(";"))?;
+        installer.install_template(&workspace, part, "cmake/gocore_etcd", &STATIC_LIBS.join(";"))?;
     }
     let documents = "share/doc/gocore_etcd";
-    target.licences("gocore-etcd-ffi", &library.target, documents)?;
+    installer.licences("gocore-etcd-ffi", &library.target, documents)?;
     for example in examples(&workspace)? {
         let name = example.file_name().unwrap_or_default().to_string_lossy();
-        target.file(&example, &format!("{documents}/examples/{name}"), 0o644)?;
+        installer.file(&example, &format!("{documents}/examples/{name}"), 0o644)?;
     }
-    Ok(target.installed)
+    Ok(installer.installed)
 }
 
 /// The complete programs in C and C++.
@@ -148,13 +148,13 @@ impl Installer {
     fn replace_file(&mut self, name: &str, make: impl FnOnce(&Path) -> std::io::Result<()>) -> Result<()> {
         let at = self.to.join(name);
         let new = at.with_file_name(format!(".{}.new", at.file_name().unwrap_or_default().to_string_lossy()));
-        let installed = || {
+        let create_and_rename = || {
             fs::create_dir_all(at.parent().unwrap_or(&self.to))?;
             drop(fs::remove_file(&new));
             make(&new)?;
             fs::rename(&new, &at)
         };
-        installed().with_context(|| at.display().to_string())?;
+        create_and_rename().with_context(|| at.display().to_string())?;
         self.installed.push(at);
         Ok(())
     }

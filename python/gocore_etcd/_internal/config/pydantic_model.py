@@ -58,29 +58,29 @@ def validate_model(model_class: Any, raw: Any, options: dict[str, Any]) -> Any:
     return model
 
 
-def add_excluded_fields(raw: Any, source: Any) -> None:
-    """Add the values of ``source`` that its models do not write (``exclude=True``), unless the document sets them."""
-    if isinstance(raw, list) and isinstance(source, list | tuple):
-        models = [(dump_model(item), item) for item in source if hasattr(type(item), "model_fields")]
+def add_excluded_fields(raw: Any, template: Any) -> None:
+    """Copy the fields that models do not write (``exclude=True``) from ``template`` to ``raw``, unless it sets them."""
+    if isinstance(raw, list) and isinstance(template, list | tuple):
+        models = [(dump_model(item), item) for item in template if hasattr(type(item), "model_fields")]
         for item in raw if models else ():
-            add_excluded_fields(item, _same_item(_to_plain_values(item), models))
-    elif isinstance(raw, RawMap) and isinstance(source, Mapping):
-        for key, entry in source.items():
+            add_excluded_fields(item, _matching_model(_to_plain_values(item), models))
+    elif isinstance(raw, RawMap) and isinstance(template, Mapping):
+        for key, entry in template.items():
             add_excluded_fields(raw.get(key), entry)
-    elif dataclasses.is_dataclass(source):
+    elif dataclasses.is_dataclass(template):
         add_excluded_fields(
-            raw, {field.name: getattr(source, field.name, None) for field in dataclasses.fields(source)}
+            raw, {field.name: getattr(template, field.name, None) for field in dataclasses.fields(template)}
         )
     elif isinstance(raw, RawMap):
-        for name, info in getattr(type(source), "model_fields", {}).items():
+        for name, info in getattr(type(template), "model_fields", {}).items():
             key = field_key(name, info)
             if not info.exclude and not getattr(info, "exclude_if", None):
-                add_excluded_fields(raw.get(key), getattr(source, name, None))
+                add_excluded_fields(raw.get(key), getattr(template, name, None))
             elif not {normalize_name(key), normalize_name(name)} & set(map(normalize_name, raw)):
-                raw[key] = getattr(source, name, None)
+                raw[key] = getattr(template, name, None)
 
 
-def _same_item(values: Any, models: list[tuple[Any, Any]]) -> Any:
+def _matching_model(values: Any, models: list[tuple[Any, Any]]) -> Any:
     """Return the model that has these values, or else the only one whose strings they have; None if there is none.
 
     Items with other strings never match, so that the token of one host does not go to another.

@@ -21,8 +21,8 @@ pub(crate) fn functions() -> BTreeSet<String> {
         let mut impl_type = None;
         for line in read(&file).lines() {
             if let Some(rest) = line.strip_prefix("impl") {
-                let generic = rest.starts_with('<').then(|| rest.split_once("> ").map_or("", |(_, rest)| rest));
-                let name = generic.unwrap_or(rest.trim_start()).split([' ', '{', '<']).next().unwrap_or_default();
+                let after_params = rest.starts_with('<').then(|| rest.split_once("> ").map_or("", |(_, rest)| rest));
+                let name = after_params.unwrap_or(rest.trim_start()).split([' ', '{', '<']).next().unwrap_or_default();
                 impl_type = types.contains(name).then(|| name.to_owned());
             }
             let item =
