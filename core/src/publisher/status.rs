@@ -334,7 +334,7 @@ impl Status {
         is_back
     }
 
-    /// The key is absent, as desired.
+    /// Records that the key is absent, as this version desires: it is paused, or its health check fails.
     pub(super) fn set_withdrawn(&mut self, version: u64) {
         self.stored_version = self.stored_version.max(version);
         self.failure = None;

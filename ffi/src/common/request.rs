@@ -25,10 +25,9 @@ pub(crate) fn async_call<T>(
     if client.closing.is_cancelled() {
         return Err(new_error(ErrorKind::Closed, op, "the client is closed"));
     }
-    let wait = (Timeout::Never, CancelToken::new());
     Ok(AsyncCall {
         owner: client,
-        timeout_and_cancel: wait,
+        timeout_and_cancel: (Timeout::Never, CancelToken::new()),
         key: String::new(),
         writes: false,
         work,

@@ -12,7 +12,8 @@ use super::Responses;
 /// How long to send nothing, so that an auth token with a TTL of one second expires. etcd checks once a second.
 const TOKEN_EXPIRY_WAIT: Duration = Duration::from_secs(3);
 
-/// What the user `worker` may do, who has all permissions below `/go-core/` and none elsewhere.
+/// What the user `worker` may do, who has all permissions below `/go-core/` and none elsewhere. In the labels of the
+/// responses, "nobody" is the client `anonymous`.
 pub(super) async fn run(responses: &mut Responses, worker: Client, anonymous: Client) {
     responses.add("nobody gets a", anonymous.kv_client().get("a", None).await.map(drop));
     responses.add("nobody puts a", anonymous.kv_client().put("a", "1", None).await.map(drop));

@@ -113,7 +113,7 @@ async fn a_config_map_of_kubernetes_is_swapped_by_its_link() {
 }
 
 #[tokio::test]
-async fn a_link_further_up_is_followed_to_where_it_leads() {
+async fn a_changed_symlink_to_a_parent_directory_is_followed() {
     let mut watched = watch_in_new_directory(|root| {
         for (release, port) in [("releases/1/etc", 1), ("releases/2/etc", 2)] {
             fs::create_dir_all(root.join(release)).expect("a directory");

@@ -80,7 +80,7 @@ async fn a_future_start_revision_is_awaited_also_across_a_lost_connection() {
 }
 
 #[tokio::test]
-async fn a_negative_start_is_refused_by_name() {
+async fn a_negative_start_revision_is_refused_and_the_error_names_it() {
     let server = Server::plain().await;
     let options = WatchOptions::new().start_revision(-1);
     let error = client_of(&server).await.kv().watch_with("k", options).expect_err("refused");

@@ -15,8 +15,8 @@ use tokio::time::timeout;
 /// For a complete run on a busy machine, which may have to build the demo's worker programs first.
 const TIMEOUT: Duration = Duration::from_secs(300);
 
-/// For `until_exited`: do not interrupt the demo.
-const NEVER: (&str, usize) = ("", 0);
+/// For `until_exited`: no line of output triggers an interrupt of the demo.
+const NO_TRIGGER: (&str, usize) = ("", 0);
 
 fn demo(args: &[&str]) -> Command {
     let mut demo = Command::new(env!("CARGO_BIN_EXE_demo"));
@@ -79,7 +79,7 @@ async fn on_the_users_cluster_it_leaves_nothing_behind_however_it_ends() {
     }
     let server = Server::plain().await;
     let args = ["--endpoints".to_owned(), server.address().to_string()];
-    for trigger in [(" waits as ", 4), (" drops every packet ", 2), NEVER] {
+    for trigger in [(" waits as ", 4), (" drops every packet ", 2), NO_TRIGGER] {
         let mut demo = Agent::spawn_command(demo(&args.each_ref().map(String::as_str)));
         let (mut workers, mut broken) = (Vec::new(), 0);
         let on_line = async |line: &str| {
@@ -98,7 +98,7 @@ async fn on_the_users_cluster_it_leaves_nothing_behind_however_it_ends() {
         };
         until_exited(&mut demo, trigger, on_line).await;
         assert!(!demo.wait(TIMEOUT).await.success());
-        assert!(!workers.is_empty() && (trigger != NEVER || broken == 5), "{broken} parts have found the key");
+        assert!(!workers.is_empty() && (trigger != NO_TRIGGER || broken == 5), "{broken} parts have found the key");
         let soon = Duration::from_secs(10);
         eventually(soon, "no worker is left", async || workers.iter().all(|it| !it.exists()).then_some(())).await;
         let etcd = server.client().await;
@@ -115,21 +115,21 @@ async fn on_its_private_etcd_ctrl_c_leaves_no_process_and_no_file() {
     if skips_long_test("the demo on a private etcd, interrupted") {
         return;
     }
-    for trigger in [NEVER, (" drops every packet ", 2)] {
+    for trigger in [NO_TRIGGER, (" drops every packet ", 2)] {
         let dir = tempfile::tempdir().expect("a directory");
         let mut command = demo(&[]);
         command.env("TMPDIR", dir.path()).env("GOCORE_ETCD_PYTHON", "/no/python").env_remove("CI");
         let mut demo = Agent::spawn_command(command);
         let started = async || Some(etcd_below(dir.path())).filter(|found| !found.is_empty());
         let etcd = eventually(TIMEOUT, "its etcd is started", started).await;
-        if trigger == NEVER {
+        if trigger == NO_TRIGGER {
             interrupt(&demo);
         }
         let mut reports_missing = false;
         let is_missing_python =
             |line: &str| line.starts_with("  missing ") && line.contains("Python (there is no /no/python");
         until_exited(&mut demo, trigger, async |line| reports_missing |= is_missing_python(line)).await;
-        assert!(reports_missing || trigger == NEVER, "Python is missing");
+        assert!(reports_missing || trigger == NO_TRIGGER, "Python is missing");
         assert_eq!(demo.wait(TIMEOUT).await.code(), Some(1), "it handles the signal and exits");
         // Checked without waiting, because the demo has reported that nothing is left.
         assert!(etcd.iter().all(|process| !process.exists()), "{etcd:?}");

@@ -37,7 +37,7 @@ fn a_view_shows_only_lists_that_existed() {
     assert_eq!(
         (ids(&updater), updater.state().progress.revision),
         (vec!["old".to_owned()], 5),
-        "the new one was there before"
+        "the view keeps `old`, because an empty list may never have existed in etcd"
     );
     updater.update(events(Change::put(instance("new", 9)), true), at(4));
     assert_eq!((ids(&updater), updater.state().progress.revision), (vec!["new".to_owned()], 9));

@@ -41,7 +41,7 @@ impl UpdateCallback {
     }
 }
 
-/// The completion callback, with the `user_data` that it shares with the function.
+/// The completion callback, with the `user_data` that it shares with the change function.
 pub(crate) struct CompletionCallback {
     pub(crate) callback: extern "C" fn(*mut c_void, gocore_etcd_status, *mut gocore_etcd_error),
     pub(crate) user: Arc<UserData>,

@@ -196,9 +196,10 @@ def _nanoseconds_of(source: object, attribute: str) -> int:
 
 def _kind_of(error: BaseException) -> ErrorKind:
     if isinstance(error, EtcdError):
-        # Only a load of another source means that nothing is stored. Otherwise the defaults would replace the document.
-        is_other_lookup = error.kind == ErrorKind.NOT_FOUND and error.op != "config.load"
-        return ErrorKind.UNAVAILABLE if is_other_lookup else error.kind
+        # NOT_FOUND means that nothing is stored only if it comes from loading another source. Passing on any other
+        # NOT_FOUND would make the defaults replace the document.
+        is_unrelated_not_found = error.kind == ErrorKind.NOT_FOUND and error.op != "config.load"
+        return ErrorKind.UNAVAILABLE if is_unrelated_not_found else error.kind
     if isinstance(error, PermissionError):
         return ErrorKind.PERMISSION_DENIED
     if isinstance(error, TimeoutError):
