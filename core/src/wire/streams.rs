@@ -78,7 +78,7 @@ impl WatchRequest {
     }
 
     /// A create request that etcd refuses, because its range is empty. Because of the negative start revision, etcd 3.7
-    /// refuses it even before it checks the auth token.
+    /// refuses it even before it checks the auth token. The response shows that the stream still works.
     pub(crate) fn empty_watch() -> Self {
         Self::create(0, b"0", b"0", -1, false)
     }

@@ -59,6 +59,7 @@ pub extern "C" fn gocore_etcd_lock_acquire_async(
             owner: client,
             timeout_and_cancel: wait,
             key: request.key,
+            // A timeout is not reported as a write that may have been applied.
             writes: false,
             work,
             convert: gocore_etcd_lock::new,
@@ -86,8 +87,8 @@ pub extern "C" fn gocore_etcd_lock_unlock_async(
 ) -> gocore_etcd_status {
     ffi_call_async("lock.unlock_async", callback, (user_data, user_free), err, |op| {
         let lock = handle(op, "lock", lock)?;
-        let (released, timeout) = (lock.held.clone(), parse_timeout(op, timeout_ms)?);
-        Ok(releasable::async_write(op, &lock.client, lock.held.key(), timeout, async move { released.unlock().await }))
+        let (held, timeout) = (lock.held.clone(), parse_timeout(op, timeout_ms)?);
+        Ok(releasable::async_write(op, &lock.client, lock.held.key(), timeout, async move { held.unlock().await }))
     })
 }
 

@@ -77,7 +77,7 @@ async fn a_warm_lock_and_unlock_cost_two_requests_and_two_proposals() {
 }
 
 #[tokio::test]
-async fn a_new_session_costs_two_requests_and_two_proposals_besides() {
+async fn a_new_session_adds_two_requests_and_two_proposals() {
     let server = Server::plain().await;
     let client = warm_client(&server).await;
     let mut ttls = (1..).map(|n| TTL + Duration::from_secs(n));
@@ -85,13 +85,13 @@ async fn a_new_session_costs_two_requests_and_two_proposals_besides() {
         let ttl = ttls.next().expect("endless");
         client.lock("k", ttl).await.expect("lock").unlock().await.expect("unlock");
     });
-    assert_eq!(cost.await, (4, 4), "grant and record, lock and unlock");
+    assert_eq!(cost.await, (4, 4), "lease grant, put of the session's record, lock and unlock");
 }
 
 #[tokio::test]
 async fn a_held_lock_costs_a_message_each_third_of_its_ttl_and_nothing_else() {
     const TTL: Duration = Duration::from_secs(3);
-    const THIRDS: u64 = 3;
+    const INTERVALS: u64 = 3;
     let server = Server::plain().await;
     let client = client_of(&server).await;
     let lock = client.lock("k", TTL).await.expect("lock");
@@ -103,12 +103,13 @@ async fn a_held_lock_costs_a_message_each_third_of_its_ttl_and_nothing_else() {
     // A fixed sleep, because nothing except renewals may happen.
     let cost = min_cost(&server, async || {
         let before = renewals().await;
-        tokio::time::sleep(TTL / 3 * THIRDS as u32).await;
+        tokio::time::sleep(TTL / 3 * INTERVALS as u32).await;
         least_messages = least_messages.min(renewals().await - before);
     });
     assert_eq!(cost.await, (0, 0));
     // The renewal interval has a jitter of 10%, and one renewal may fall just inside or outside the measured time.
-    assert!((THIRDS - 1..=THIRDS + 1).contains(&least_messages), "{least_messages} messages in {THIRDS} thirds");
+    let expected = INTERVALS - 1..=INTERVALS + 1;
+    assert!(expected.contains(&least_messages), "{least_messages} messages in {INTERVALS} renewal intervals");
     assert!(lock.is_held());
 }
 
@@ -200,7 +201,7 @@ async fn an_observer_costs_one_read_and_one_watch_and_each_change_one_message() 
         assert_eq!(observation.next().await.expect("next"), None);
         observations.push(observation);
     });
-    assert_eq!(cost.await, (1, 0), "the read of what there is; the watch is a message on the stream");
+    assert_eq!(cost.await, (1, 0), "the read of the current leader; the watch is a message on the stream");
     observations.truncate(1);
     let watched = async || (server.metrics().await.watchers() == watchers + 1).then_some(());
     eventually(Duration::from_secs(5), "one watch", watched).await;

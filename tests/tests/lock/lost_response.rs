@@ -17,7 +17,7 @@ const TTL: Duration = Duration::from_secs(20);
 const RESPONSE_DELAY: Duration = Duration::from_secs(2);
 
 #[tokio::test]
-async fn requests_with_lost_responses_are_resolved_and_abandoned_attempts_leave_no_contender() {
+async fn acquire_and_release_succeed_despite_lost_responses_and_abandoned_attempts_leave_no_contender() {
     let server = Server::plain().await;
     let (other, etcd) = (client_of(&server).await, server.client().await);
     for_lock_and_election(async |kind| {
@@ -46,7 +46,7 @@ async fn requests_with_lost_responses_are_resolved_and_abandoned_attempts_leave_
         for key in ["released", "free", "abandoned"] {
             kind.until_free(&other, key, TTL).await;
         }
-        neighbour.put("/data", "mine").await.expect("the session and what else it has live on");
+        neighbour.put("/data", "mine").await.expect("the session and its other lock or leadership are still held");
     })
     .await;
 }
@@ -77,7 +77,7 @@ async fn an_attempt_whose_lease_expires_while_its_session_starts_gets_another_se
     proxy.delay(Duration::from_millis(1600));
     let attempt = Kind::Lock.spawn_acquire(&ours, "k", Duration::from_secs(2));
     let put = async || (now().await.requests_of("Put") > before.requests_of("Put")).then_some(());
-    eventually(WAIT_TIMEOUT, "the record has come", put).await;
+    eventually(WAIT_TIMEOUT, "etcd has received the put of the session's key", put).await;
     proxy.end_fault();
     assert!(acquisition_result(attempt).await.expect("in another session").is_held());
     assert!(now().await.requests_of("LeaseGrant") > before.requests_of("LeaseGrant") + 1);

@@ -83,14 +83,14 @@ impl Workers {
             Worker::start(name, command)
         };
         let python = build::python()?;
-        let peer = |(name, requirements): &(&'static str, &[&str])| {
+        let start_other = |(name, requirements): &(&'static str, &[&str])| {
             start(name, build::python_worker(&build::other_client_venv(name, requirements)?, "peer.py"), &[name])
         };
         Ok(Workers {
             c: start("C", build::c()?, &[])?,
             python: start("Python", build::python_worker(&python, "worker.py"), &[])?,
             asyncio: start("asyncio", build::python_worker(&python, "worker_async.py"), &[])?,
-            other_packages: OTHER_PYTHON_CLIENTS.iter().map(peer).collect::<Result<_, _>>()?,
+            other_packages: OTHER_PYTHON_CLIENTS.iter().map(start_other).collect::<Result<_, _>>()?,
         })
     }
 

@@ -21,7 +21,7 @@ async fn config(shell: &Shell, arguments: &[&str], code: i32) -> CommandOutput {
 
 async fn history_actions(shell: &Shell) -> Vec<String> {
     let history = config(shell, &["history", "app", "--json"], 0).await.out;
-    assert!(!history.contains("hush"), "{history}");
+    assert!(!history.contains("hush"), "the history shows the password: {history}");
     let versions: Vec<Value> = serde_json::from_str(&history).unwrap();
     versions
         .iter()
@@ -100,7 +100,7 @@ async fn a_user_without_the_permission_saves_and_a_warning_names_the_permission(
 
 #[tokio::test]
 async fn a_rollback_undoes_an_unrecorded_change_that_restored_the_newest_version() {
-    // The revisions of other tests would hide the deleted key.
+    // Needs its own server: a rollback searches only etcd's newest revisions for a key that was added and deleted.
     let server = Server::plain().await;
     let shell =
         Shell::open().await.with_env("ETCDCTL_ENDPOINTS", server.endpoint()).with_env("GOCORE_ETCD_PREFIX", "/go-core");

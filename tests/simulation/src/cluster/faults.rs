@@ -1,4 +1,5 @@
-//! The faults that can be injected into a cluster and its network.
+//! The faults that can be injected into a cluster and its network. A path is the network link between one client and
+//! one member.
 
 use std::time::Duration;
 
