@@ -84,8 +84,8 @@ impl Cluster {
         let members = members(&kv_client, false).await?;
         let ids_and_urls: Vec<_> = members.iter().map(|member| (member.id, member.client_urls.as_slice())).collect();
         let query = async { Ok(Box::pin(kv_client.transport().member_status(&ids_and_urls, deadline)).await) };
-        let (sent, writes) = (AtomicBool::new(false), false);
-        let responses = kv_client.unless_closing(&sent, writes, query).await?;
+        let (sent, is_write) = (AtomicBool::new(false), false);
+        let responses = kv_client.unless_closing(&sent, is_write, query).await?;
         Ok(members.into_iter().zip(responses).map(|(member, response)| MemberStatus::new(member, response)).collect())
     }
 

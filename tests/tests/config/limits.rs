@@ -59,7 +59,7 @@ async fn a_server_with_a_higher_limit_accepts_larger_documents() {
 }
 
 #[tokio::test]
-async fn an_old_server_takes_as_many_values() {
+async fn an_old_server_saves_thousands_of_values_at_once() {
     let etcd = match Etcd::old() {
         Ok(etcd) => etcd,
         Err(why) => return skip_or_fail_in_ci("large configurations on an old server", &why),

@@ -5,7 +5,9 @@ mod faults;
 mod fixtures;
 mod history;
 mod limits;
+/// Different ways to save a file and load it again give the same values.
 mod routes;
 mod saving;
+/// Concurrent saves, loads and watches.
 mod together;
 mod watching;

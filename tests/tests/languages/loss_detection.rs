@@ -18,7 +18,8 @@ const TTL: Duration = Duration::from_secs(2);
 /// The timeout until the server has deleted the lock's key, on a busy machine.
 const EXPIRY_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// A process that holds a lock below its own prefix, and the task that sees the deletion of the lock's key.
+/// An agent (a child process that executes JSON commands) that holds a lock below its own prefix, and the task that
+/// sees the deletion of the lock's key.
 async fn holder(program: &Program, endpoint: String, server: &Server) -> (Agent, JoinHandle<Duration>) {
     let prefix = format!("/{}", program.language.name());
     let deleted = watch_deletion(&server.client().await, &format!("{prefix}/locks/")).await;

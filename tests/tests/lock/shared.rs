@@ -67,7 +67,7 @@ async fn readers_hold_together_and_do_not_overtake_a_waiting_writer() {
         let late = [enqueue(&client, &etcd, reader()).await, enqueue(&client, &etcd, permit(3)).await];
         readers.remove(first_to_leave).unlock().await.expect("unlock");
         assert_still_waits(&writer).await;
-        readers[0].put("/data", "read").await.expect("its guard holds");
+        readers[0].put("/data", "read").await.expect("the other reader still holds the lock");
         readers[0].unlock().await.expect("unlock");
         let writer = until_acquired(writer).await;
         assert_still_waits(&late[0]).await;

@@ -54,7 +54,7 @@ async fn of_several_keep_alives_the_one_that_is_answered_first_decides_until_it_
 }
 
 #[tokio::test(start_paused = true)]
-async fn watches_stay_if_the_keep_alives_return_within_the_pause() {
+async fn watches_stay_if_the_keep_alives_return_within_the_move_delay() {
     let affinity = StreamAffinity::default();
     affinity.keep_alive_opened();
     affinity.stream_opened(THERE, KEEP_ALIVE);

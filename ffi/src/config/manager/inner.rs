@@ -109,12 +109,12 @@ impl ManagerShared {
 
     /// Reads the configuration and watches the sources. They are watched even if the base source cannot be reached yet.
     pub(crate) fn start_watch(&self, op: &'static str, timeout: Timeout) -> Result<()> {
-        self.watch_after_read(op, self.inner.read_to_watch(op, timeout))
+        self.watch_after_read(op, self.inner.read_before_watch(op, timeout))
     }
 
     /// As [`ManagerShared::start_watch`], without blocking.
     pub(crate) async fn start_watch_async(self: Arc<Self>, op: &'static str, timeout: Timeout) -> Result<()> {
-        let read = self.inner.clone().read_to_watch_async(timeout == Timeout::Never).await;
+        let read = self.inner.clone().read_before_watch_async(timeout == Timeout::Never).await;
         self.watch_after_read(op, read)
     }
 
@@ -153,13 +153,13 @@ pub(crate) struct ManagerInner {
     errors: Mutex<broadcast::Sender<Error>>,
     created_in: ForkGeneration,
     /// Keeps the runtime alive, because a manager can watch a file after the client of its other sources was closed.
-    _running: RuntimeGuard,
+    _runtime: RuntimeGuard,
 }
 
 impl ManagerInner {
-    pub(crate) fn new(engine: Engine<Json>, validator: Validator, name: String, running: RuntimeGuard) -> Self {
+    pub(crate) fn new(engine: Engine<Json>, validator: Validator, name: String, runtime: RuntimeGuard) -> Self {
         let (background, errors) = (validator.background.clone(), Mutex::new(broadcast::Sender::new(MAX_ERRORS)));
-        Self { engine, validator, background, name, errors, created_in: ForkGeneration::current(), _running: running }
+        Self { engine, validator, background, name, errors, created_in: ForkGeneration::current(), _runtime: runtime }
     }
 
     /// The errors that occur while the sources are watched, from now on. The channel closes at the next reset.
@@ -187,7 +187,7 @@ impl ManagerInner {
     }
 
     /// As [`ManagerInner::read`], before a watch. Without a timeout, it waits until the base can be reached.
-    fn read_to_watch(&self, op: &'static str, timeout: Timeout) -> Result<()> {
+    fn read_before_watch(&self, op: &'static str, timeout: Timeout) -> Result<()> {
         let engine = self.engine.clone();
         let read = async move { engine.read_to_watch(timeout == Timeout::Never).await };
         let candidate = self.background.wait(op, timeout, read)?;
@@ -264,7 +264,7 @@ impl ManagerInner {
     }
 
     /// As [`ManagerInner::read_async`], before a watch. With `retries`, it retries until the base can be reached.
-    async fn read_to_watch_async(self: Arc<Self>, retries: bool) -> Result<()> {
+    async fn read_before_watch_async(self: Arc<Self>, retries: bool) -> Result<()> {
         let candidate = self.engine.read_to_watch(retries).await?;
         self.validate_and_apply_async(candidate).await
     }

@@ -55,12 +55,12 @@ pub(super) fn packages(library: &Library, program: &Path, platform: Platform, ou
 /// Makes one package of these files, which are in a staging directory.
 fn package(kind: Kind, part: Part, platform: Platform, (staged, files): (&Path, &[PathBuf]), out: &Path) -> Result<()> {
     let contents: Result<Vec<_>, _> = files.iter().map(|file| entry(staged, file, kind.package_name(part))).collect();
-    let description = staged.join("nfpm.json");
-    fs::write(&description, kind.nfpm_config(part, platform, contents?).to_string())
-        .with_context(|| description.display().to_string())?;
+    let config_file = staged.join("nfpm.json");
+    fs::write(&config_file, kind.nfpm_config(part, platform, contents?).to_string())
+        .with_context(|| config_file.display().to_string())?;
     let mut package = Command::new("go");
     package.env_remove("GOFLAGS").args(["run", NFPM, "package", "--packager", kind.name(), "--config"]);
-    output_of(package.arg(&description).arg("--target").arg(out))?;
+    output_of(package.arg(&config_file).arg("--target").arg(out))?;
     if (kind, part) == (Kind::Deb, Part::Runtime) {
         add_shlibs(&out.join(format!("{RUNTIME}_{VERSION}_{}.deb", platform.debian_architecture())), staged)?;
     }
