@@ -9,7 +9,7 @@ use crate::watchdog::CommandEnd;
 pub(super) enum Event {
     /// This program has received a signal.
     Signal(i32),
-    /// The command may no longer run.
+    /// The command may no longer run, for example because the lock or leadership was lost.
     Revoked,
     /// [`Action::Withdraw`] has finished or timed out.
     Withdrawn,

@@ -58,7 +58,8 @@ fn set_cancel_state(state: libc::c_int) -> libc::c_int {
 }
 
 /// Panics once per process at the place that the environment variable GOCORE_ETCD_TEST_PANIC names, as "op@place". The
-/// place is "entry", "work" or "callback". Has no effect in a release build.
+/// place is "entry" (the start of the call), "work" (the operation's future) or "callback". Has no effect in a release
+/// build.
 ///
 /// # Panics
 /// On purpose, for tests.

@@ -4,9 +4,9 @@
 //! `billing` is stored as `8080` under `{prefix}/config/billing/server.port`. The Go package `go-core/etcd` uses the
 //! same layout.
 //!
-//! `leaves.rs` converts between keys and documents, `name.rs` keeps the names of keys, `plan.rs` builds the transaction
-//! of a save, and `tracker.rs` decides what a watch reports. None of them does any I/O. `known.rs` remembers what is
-//! stored, and passes it to the cache on disk.
+//! `leaves.rs` converts between keys and documents, `name.rs` handles the YAML comment that lists a value's map keys if
+//! its etcd key does not show them, `plan.rs` builds the transaction of a save, and `tracker.rs` decides what a watch
+//! reports. None of them does any I/O. `known.rs` remembers what is stored, and passes it to the cache on disk.
 //! `history.rs` records versions, and `edits.rs` changes single values for the command line.
 
 use std::fmt;
@@ -230,6 +230,7 @@ impl Source for EtcdSource {
         Ok(Box::new(self.watch()?))
     }
 
+    /// This source for a configuration manager, which caches only the documents that the program has accepted.
     fn managed(&self) -> Option<Arc<dyn Source>> {
         let known = KnownState::new(Arc::clone(&self.prefix), self.known.cache.managed(), true);
         Some(Arc::new(Self { known, ..self.clone() }))

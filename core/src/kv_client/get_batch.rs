@@ -145,8 +145,8 @@ impl GetBatcher {
         }
     }
 
-    /// Reduces the number of gets in one request for a while. Each attempt with more of them may be refused again, so
-    /// attempts are rare.
+    /// Reduces the number of gets in one request for a while. A larger request may be refused again, so it is tried
+    /// only rarely.
     fn shrink(&self, refused: ErrorKind, gets: usize) {
         let mut state = self.state();
         let fewer = match refused {

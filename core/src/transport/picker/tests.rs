@@ -58,7 +58,7 @@ async fn watches_and_keep_alives_share_an_endpoint_until_it_is_down() {
     assert_eq!(picks(&picker, TrafficClass::KeepAlive, &[], 4), [preferred; 4]);
     assert_eq!(picker.pick_stream_endpoint(&[]).unwrap().id().0, preferred);
     assert_ne!(picker.pick_stream_endpoint(&[EndpointId(preferred)]).unwrap().id().0, preferred);
-    assert_eq!(picks(&picker, TrafficClass::Watch, &[], 1), [preferred], "a request does not move it");
+    assert_eq!(picks(&picker, TrafficClass::Watch, &[], 1), [preferred], "a request does not move the streams");
     all[preferred as usize].report(HealthSignal::Unreachable);
     let next = picks(&picker, TrafficClass::KeepAlive, &[], 1)[0];
     assert_ne!(next, preferred);

@@ -22,7 +22,7 @@ from gocore_etcd._internal.config.pydantic_model import validate_model
 from gocore_etcd._internal.config.raw_value import RawMap, RawScalar, as_collection, unwrap, unwrap_deep
 from gocore_etcd._native import config_convert_scalar
 
-Read: TypeAlias = Callable[[Any, str], Any]
+Reader: TypeAlias = Callable[[Any, str], Any]
 """Converts a value in the types of ``raw_value.py`` to its field's type. The second argument is its path for errors."""
 
 
@@ -44,10 +44,10 @@ class Annotation:
 
     kind: Any
     path: str
-    dataclass_readers: dict[type, Read] = dataclasses.field(default_factory=dict)
+    dataclass_readers: dict[type, Reader] = dataclasses.field(default_factory=dict)
     """The readers of the dataclasses found so far. A dataclass may contain itself."""
 
-    def reader(self) -> Read:
+    def reader(self) -> Reader:
         """Return the function that converts values to this type.
 
         Raises:
@@ -78,7 +78,7 @@ class Annotation:
         """The arguments of the type."""
         return typing.get_args(self.kind)
 
-    def reader_for(self, kind: Any, name: str = "") -> Read:
+    def reader_for(self, kind: Any, name: str = "") -> Reader:
         """Return the reader of a part of this type."""
         return Annotation(kind, join_path(self.path, name), self.dataclass_readers).reader()
 
@@ -88,11 +88,11 @@ class Annotation:
         return TypeError(f"{self.path}: a configuration cannot hold {name}: use a plain type, such as str")
 
 
-def _anything(_: Annotation) -> Read:
+def _anything(_: Annotation) -> Reader:
     return lambda value, _: unwrap_deep(value)
 
 
-def _scalar(annotation: Annotation) -> Read:
+def _scalar(annotation: Annotation) -> Reader:
     kind = annotation.kind.__name__
 
     def read(value: Any, path: str) -> Any:
@@ -106,11 +106,11 @@ def _scalar(annotation: Annotation) -> Read:
     return read
 
 
-def _none(_: Annotation) -> Read:
+def _none(_: Annotation) -> Reader:
     return lambda value, path: _choice([None], value, path)
 
 
-def _literal(annotation: Annotation) -> Read:
+def _literal(annotation: Annotation) -> Reader:
     choices = list(annotation.args)
     return lambda value, path: _choice(choices, value, path)
 
@@ -131,7 +131,7 @@ def _choice(choices: list[Any], value: Any, path: str) -> Any:
     raise TypeMismatchError(path, wanted, value, is_string=any(isinstance(choice, str) for choice in choices))
 
 
-def _enum(annotation: Annotation) -> Read:
+def _enum(annotation: Annotation) -> Reader:
     kind = annotation.origin
     choices = [member.value for member in kind]
 
@@ -145,12 +145,12 @@ def _enum(annotation: Annotation) -> Read:
     return read
 
 
-def _path(annotation: Annotation) -> Read:
+def _path(annotation: Annotation) -> Reader:
     text = annotation.reader_for(str)
     return lambda value, path: annotation.origin(text(value, path))
 
 
-def _notation(annotation: Annotation) -> Read:
+def _notation(annotation: Annotation) -> Reader:
     """Return the reader of a duration, time or decimal, which a document holds as a string."""
 
     def read(value: Any, path: str) -> Any:
@@ -164,7 +164,7 @@ def _notation(annotation: Annotation) -> Read:
     return read
 
 
-def _union(annotation: Annotation) -> Read:
+def _union(annotation: Annotation) -> Reader:
     readers = [(typing.get_origin(kind) or kind, annotation.reader_for(kind)) for kind in annotation.args]
     is_optional = type(None) in annotation.args
 
@@ -184,7 +184,7 @@ def _union(annotation: Annotation) -> Read:
     return read
 
 
-def _list(annotation: Annotation) -> Read:
+def _list(annotation: Annotation) -> Reader:
     make = {tuple: tuple, set: set, frozenset: frozenset, collections.abc.Set: frozenset}.get(annotation.origin, list)
     kinds = [kind for kind in annotation.args if kind is not Ellipsis] or [Any]
     is_fixed = make is tuple and Ellipsis not in annotation.args and bool(annotation.args)
@@ -202,7 +202,7 @@ def _list(annotation: Annotation) -> Read:
     return read
 
 
-def _dict(annotation: Annotation) -> Read:
+def _dict(annotation: Annotation) -> Reader:
     keys, values = annotation.args or (str, Any)
     if keys not in {str, Any}:
         raise TypeError(f"{annotation.path}: the keys of a configuration are str")
@@ -219,18 +219,18 @@ def _dict(annotation: Annotation) -> Read:
     return read
 
 
-def _entries(entries: dict[str, Any], read_entry: Read, path: str, name_prefix: str) -> Iterator[tuple[str, Any]]:
+def _entries(entries: dict[str, Any], read_entry: Reader, path: str, name_prefix: str) -> Iterator[tuple[str, Any]]:
     """Yield the entries of a dict. Dots in an etcd key are part of the entry's name if its type rejects a map."""
     for key, entry in entries.items():
         name = join_path(name_prefix, key)
         is_split_at_dots = isinstance(entry, RawMap) and entry.is_from_dotted_key
         try:
-            read = read_entry(entry, join_path(path, name))
+            converted = read_entry(entry, join_path(path, name))
         except TypeMismatchError:
             if not is_split_at_dots:
                 raise
         else:
-            yield name, read
+            yield name, converted
             continue
         yield from _entries(entry, read_entry, path, name)
 
@@ -240,11 +240,11 @@ class _DataclassReader:
 
     def __init__(self, kind: Any) -> None:
         self._kind = kind
-        self._readers: dict[str, Read] = {}
+        self._readers: dict[str, Reader] = {}
         self._names: dict[str, str] = {}
         self._required: list[str] = []
 
-    def add(self, field: dataclasses.Field[Any], reader: Read) -> None:
+    def add(self, field: dataclasses.Field[Any], reader: Reader) -> None:
         """Add a field."""
         self._readers[field.name] = reader
         self._names.setdefault(normalize_name(field.name), field.name)
@@ -269,7 +269,7 @@ class _DataclassReader:
         return self._kind(**given)
 
 
-def _dataclass(annotation: Annotation) -> Read:
+def _dataclass(annotation: Annotation) -> Reader:
     kind = annotation.origin
     reader = annotation.dataclass_readers[kind] = _DataclassReader(kind)
     try:
@@ -284,7 +284,7 @@ def _dataclass(annotation: Annotation) -> Read:
     return reader
 
 
-_READERS: Final[dict[Any, Callable[[Annotation], Read]]] = {
+_READERS: Final[dict[Any, Callable[[Annotation], Reader]]] = {
     **dict.fromkeys([Any, object], _anything),
     **dict.fromkeys([bool, int, float, str], _scalar),
     **dict.fromkeys(NOTATIONS, _notation),
@@ -296,4 +296,4 @@ _READERS: Final[dict[Any, Callable[[Annotation], Read]]] = {
     **dict.fromkeys([dict, collections.abc.Mapping, collections.abc.MutableMapping], _dict),
 }
 
-_READERS_BY_BASE: Final[dict[type, Callable[[Annotation], Read]]] = {enum.Enum: _enum, PurePath: _path}
+_READERS_BY_BASE: Final[dict[type, Callable[[Annotation], Reader]]] = {enum.Enum: _enum, PurePath: _path}

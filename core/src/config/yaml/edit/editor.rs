@@ -142,7 +142,7 @@ impl<'a> Editor<'a> {
                 }
             });
         }
-        // What comes from another map is only written if it has changed.
+        // An entry that comes from a merge key is only written if it has changed.
         added.retain(|name, value| expands || old.get(name) != Some(value));
         edits.extend(added.iter().map(|(name, value)| EntryEdit::Insert(Some(name), value)));
         self.edit_collection(map, &slots, &edits)
