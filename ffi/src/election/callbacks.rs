@@ -176,7 +176,7 @@ pub extern "C" fn gocore_etcd_election_observe(
 }
 
 /// Observes who leads this leadership's election, also after the leadership has ended. As gocore_etcd_election_observe,
-/// but without the key below the prefix. `*subscription` is the subscription; it does not keep the leadership held.
+/// but the caller need not pass `key`. `*subscription` is the subscription; it does not keep the leadership held.
 ///
 /// Cost: that of gocore_etcd_election_observe.
 ///

@@ -167,20 +167,21 @@ static void test_candidacy(etcd::Client &client)
         std::optional<etcd::Candidacy> candidacy;
         Counter done;
     };
-    const auto own = std::make_shared<SharedState>();
+    const auto shared = std::make_shared<SharedState>();
     {
-        const std::lock_guard<std::mutex> held(own->candidacy_mutex);
-        own->candidacy = client.candidacy("cpp/cand", "own", {}, [own](const etcd::CandidacyState &, const etcd::Error &) {
+        const std::lock_guard<std::mutex> held(shared->candidacy_mutex);
+        shared->candidacy = client.candidacy("cpp/cand", "own", {},
+                                             [shared](const etcd::CandidacyState &, const etcd::Error &) {
             // A copy, because the handler and what it has captured are destroyed with the candidacy.
-            const auto mine = own;
-            const std::lock_guard<std::mutex> until_assigned(mine->candidacy_mutex);
-            if (mine->candidacy) {
-                mine->candidacy.reset();
-                mine->done.add();
+            const auto shared_copy = shared;
+            const std::lock_guard<std::mutex> until_assigned(shared_copy->candidacy_mutex);
+            if (shared_copy->candidacy) {
+                shared_copy->candidacy.reset();
+                shared_copy->done.add();
             }
         });
     }
-    own->done.wait_until(1);
+    shared->done.wait_until(1);
 }
 
 static void test_run_as_leader(etcd::Client &client)
@@ -228,7 +229,7 @@ static void test_run_as_leader(etcd::Client &client)
 
 /// The work, the function that run_as_leader runs, is not a handler. If it destroys a candidacy, this waits for the
 /// candidacy's handler, which may therefore use local variables of the work.
-static void destroying_within_work(etcd::Client &client)
+static void test_destroying_candidacy_in_run_as_leader(etcd::Client &client)
 {
     Counter worked;
     const auto work = [&](const etcd::Leadership &) {
@@ -260,7 +261,7 @@ int main(int, char **argv)
     test_loss(client);
     test_candidacy(client);
     test_run_as_leader(client);
-    destroying_within_work(client);
+    test_destroying_candidacy_in_run_as_leader(client);
     client.close();
     return 0;
 }

@@ -5,7 +5,8 @@ use super::slots::Slot;
 use crate::config::value::Map;
 
 impl Editor<'_> {
-    /// Changes the entries or items of a block. `slots` are their positions in the text.
+    /// Changes the entries or items of a block. `slots` are their positions in the text. Returns None if the block
+    /// cannot be edited entry by entry.
     pub(super) fn edit_block(&mut self, slots: &[Slot<'_>], edits: &[EntryEdit<'_>]) -> Option<()> {
         let first = slots.first()?;
         let column = self.column(first.start);
