@@ -19,7 +19,7 @@ const CLOCK_TOLERANCE: Duration = Duration::from_secs(2);
 const STATUS_TIMEOUT: Duration = Duration::from_secs(5);
 /// How often to check whether all addresses of a host name have been probed.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
-/// The directories below the client's prefix that programs write to.
+/// The directories below the client's prefix that programs write to. `.gocore` has the library's own keys.
 const WRITTEN_DIRECTORIES: [&str; 5] = ["config", "elections", "locks", "services", ".gocore"];
 
 #[derive(Debug, Default, Serialize)]

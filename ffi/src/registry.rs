@@ -48,7 +48,7 @@ pub struct gocore_etcd_register_options {
     /// Set by GOCORE_ETCD_REGISTER_OPTIONS_INIT.
     pub struct_size: usize,
     /// How long after this process dies or loses its network other clients still see the instance. 0 is the default of
-    /// 15 s; anything else is rounded up to whole seconds, and what the server grants counts.
+    /// 15 s; anything else is rounded up to whole seconds, and the TTL that the server grants applies.
     pub ttl_ms: i64,
     /// 1: refuse an id that is already registered, with ALREADY_EXISTS. 0: take it over.
     pub exclusive: i32,

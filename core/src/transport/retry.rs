@@ -86,6 +86,7 @@ impl Transport {
         let mut policy = RetryPolicy::new(call.kind);
         match self.send_with_retries(&call, R::METHOD, &message, &mut policy).await {
             Outcome::Response(response) => call.decode_response::<R>(response?),
+            // The 0 is the number of sent attempts that are still in flight.
             Outcome::StaleToken(_, status) => Err(call.server_error(&status, policy.maybe_applied(0))),
         }
     }

@@ -41,12 +41,12 @@ async fn on_an_old_server_a_watch_starts_also_on_a_stream_that_has_outlived_its_
             },
             _ = putting => {}
         }
-        assert!(snapshots < 5, "read again and again, never watched");
+        assert!(snapshots < 5, "only snapshots arrive, never a change");
     };
     println!("reported {reported} after {snapshots} snapshots");
     let put = client.kv().put("/go-core/first", "").await.expect("put");
     let WatchUpdate::Changes { revision, .. } = next(&mut first).await else { panic!("resumed, not listed again") };
-    assert_eq!(revision, put, "the first continues");
+    assert_eq!(revision, put, "the first watch continues");
 }
 
 /// Expects that `next` returns Unauthenticated once, and otherwise only updates that `is_ignored` accepts.

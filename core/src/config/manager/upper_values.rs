@@ -59,18 +59,19 @@ impl FormerValues {
         }
     }
 
-    /// Replaces the former values in `wanted` by the current ones, so that they are not stored. Returns their paths.
+    /// Replaces the former values in `edited`, the configuration that the program wants to save, by the current ones,
+    /// so that they are not stored. Returns their paths.
     ///
     /// # Errors
     /// Conflict if no higher layer sets such a value any more. Only once, because the program may want to store it.
-    pub(super) fn replace_with_current(&mut self, wanted: &mut Map, current: &Map, upper: &Map) -> Result<Vec<String>> {
+    pub(super) fn replace_with_current(&mut self, edited: &mut Map, current: &Map, upper: &Map) -> Result<Vec<String>> {
         let (mut replaced, mut conflict) = (Vec::new(), None);
         for FormerValue { path, value: former, is_reported } in &mut self.0 {
             let now = find(current, path).map(|(_, now)| now);
-            let found = find(wanted, path).filter(|(_, value)| *value == former && now != Some(former));
+            let found = find(edited, path).filter(|(_, value)| *value == former && now != Some(former));
             let Some((found_path, _)) = found else { continue };
             if find(upper, path).is_some() {
-                set(wanted, &found_path, now);
+                set(edited, &found_path, now);
                 replaced.push(found_path.join("."));
             } else if !std::mem::replace(is_reported, true) {
                 conflict = Some(found_path.join("."));
@@ -95,7 +96,7 @@ impl FormerValues {
         let former = self.0.iter().flat_map(|former| scalars(&former.path, &former.value));
         let mut secrets: Vec<_> = former.chain(all_scalars(&[], upper)).collect();
         secrets.extend(all_scalars(&[], &settings.unsaved_defaults()));
-        // Deserializing into the program's type may have rewritten them, as a URL type does.
+        // Deserializing into the program's type may have rewritten the secrets, as a URL type does.
         secrets.extend(leaves_also_in(current, upper).into_iter().flat_map(|(path, value)| scalars(&path, value)));
         secrets.retain(|scalar| scalar.is_secret() || settings.secret_keys.contains(&normalize_name(&scalar.key)));
         if secrets.is_empty() {
@@ -134,8 +135,8 @@ impl Scalar {
         let is_singular = |key: &str| SECRET_SUFFIXES.iter().any(|end| key.ends_with(end)) || key == "pass";
         let is_plural = |key: &str| normalize_name(key).strip_suffix('s').is_some_and(is_singular);
         // `max_tokens` is a number.
-        let is_among_secrets = !self.is_number && (is_plural(&self.key) || is_plural(&self.parent));
-        is_singular(&normalize_name(&self.key)) || is_among_secrets || contains_password(&self.text)
+        let is_under_plural_key = !self.is_number && (is_plural(&self.key) || is_plural(&self.parent));
+        is_singular(&normalize_name(&self.key)) || is_under_plural_key || contains_password(&self.text)
     }
 
     /// Whether this is the secret, or a URL that starts with it. A plain password counts only under the same key,

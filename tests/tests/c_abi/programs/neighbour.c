@@ -1,4 +1,4 @@
-/* Uses this library and another one in Rust, both linked statically. */
+/* Uses this library and another Rust library (libneighbour.a), both linked statically. */
 #include "check.h"
 
 #include <stdbool.h>

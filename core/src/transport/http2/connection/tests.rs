@@ -72,7 +72,7 @@ async fn a_closed_connection_is_reestablished_without_failing_a_request() {
         assert_eq!(response.unwrap().status(), 200);
         let (mut requests, _) = connection.ready().await.unwrap();
         drop(peer);
-        // The handle reports the end only once the connection's task has noticed it.
+        // `requests` reports the closed connection only once the connection's task has noticed it.
         let ended = async {
             while poll_fn(|cx| requests.poll_ready(cx)).await.is_ok() {
                 tokio::task::yield_now().await
@@ -180,7 +180,7 @@ async fn a_response_that_is_complete_and_kept_causes_no_pings() {
     while kept.frame().await.is_some() {}
     tokio::time::pause();
     let pinged = timeout(LONG_TIMEOUT * 3 / 4, peer.next(PING)).await;
-    assert!(pinged.is_err(), "etcd counts it against the client");
+    assert!(pinged.is_err(), "etcd ends a connection with too many pings while no stream is open");
 }
 
 #[tokio::test]
