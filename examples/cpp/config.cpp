@@ -28,7 +28,7 @@ try {
     settings.name = "billing";
     settings.overlays = {&overlay}; // sources whose values override those of the file
     settings.defaults = R"({"host": "localhost", "port": 8080, "end": false})";
-    settings.strict = true; // refuses values of another kind than their default
+    settings.strict = true; // refuses values of another type than their default
     // A program with a JSON library would parse `json` here.
     settings.validate = [](std::string_view json) {
         return json.find("\"port\":0") == std::string_view::npos ? "" : "port: must not be 0";

@@ -35,15 +35,15 @@ pub(super) struct Relay {
     /// The signals that the watchdog itself has received. It is outside the process group, so their sender signals
     /// processes one by one, as `killall` does. That the witness got one too then does not show that the whole group
     /// did.
-    sent_by_pid: HashSet<i32>,
-    /// When each signal was last sent to the command.
+    sent_to_each_process: HashSet<i32>,
+    /// When each signal was last sent to the command. All times are in nanoseconds.
     passed_at: HashMap<i32, u64>,
 }
 
 impl Relay {
     /// `gocore-etcd` has received a signal. `is_witnessed`: the witness has too.
     pub(super) fn pass_on(&mut self, signal: i32, is_witnessed: bool, group: Group, now: u64) -> Target {
-        let target = match (is_witnessed && !self.sent_by_pid.contains(&signal), group) {
+        let target = match (is_witnessed && !self.sent_to_each_process.contains(&signal), group) {
             (true, Group::Inherited) => return Target::Nobody,
             (true, Group::Created) => Target::Group,
             _ => Target::Command,
@@ -54,7 +54,7 @@ impl Relay {
 
     /// The watchdog has received a signal. Ask [`Relay::is_missed`] after [`SAME_SIGNAL_WINDOW`].
     pub(super) fn received(&mut self, signal: i32) {
-        self.sent_by_pid.insert(signal);
+        self.sent_to_each_process.insert(signal);
     }
 
     /// Whether a signal that the watchdog received at `received_at` was not passed on to the command. If so, the

@@ -35,7 +35,7 @@ pub(crate) struct Watch {
     /// The subscription to a stream. None until the next snapshot was read.
     feed: Option<Feed>,
     /// Whether a snapshot must still be read although the events after it are already arriving.
-    in_gap: bool,
+    has_gap: bool,
     /// Why the next snapshot is needed. None for the first one.
     resync_cause: Option<ResyncCause>,
     /// Events up to this revision are contained in a snapshot that was returned.
@@ -43,7 +43,7 @@ pub(crate) struct Watch {
     /// When the read of that snapshot was sent.
     requested_at: SuspendAwareInstant,
     /// Whether the consumer calls [`Staleness::snapshot_applied`].
-    defers_apply: bool,
+    consumer_marks_applied: bool,
     /// The connection state that the consumer received last; None if it received none.
     connected: Option<bool>,
     /// The attempt to read the next snapshot.
@@ -92,11 +92,11 @@ impl Watch {
             target: Arc::new(target),
             start,
             feed: None,
-            in_gap: false,
+            has_gap: false,
             resync_cause: None,
             snapshot_revision: 0,
             requested_at: SuspendAwareInstant::ZERO,
-            defers_apply: false,
+            consumer_marks_applied: false,
             connected: None,
             reading: PendingRead::none(),
             backoff: Backoff::new(MIN_PAUSE, MAX_PAUSE),
@@ -115,7 +115,7 @@ impl Watch {
     /// For a consumer whose state other threads read. That state is current only after the consumer has called
     /// [`Staleness::snapshot_applied`].
     pub(crate) fn stale_until_snapshot_applied(mut self) -> Self {
-        self.defers_apply = true;
+        self.consumer_marks_applied = true;
         self
     }
 
@@ -157,7 +157,7 @@ impl Watch {
             self.feed = Some(Feed::new(&self.watches, &self.target, cursor, self.connected));
         }
         loop {
-            let Some(feed) = self.feed.as_ref().filter(|_| !self.in_gap) else {
+            let Some(feed) = self.feed.as_ref().filter(|_| !self.has_gap) else {
                 // Boxed, because this is rare, and many watches only wait for changes.
                 let (snapshot, requested_at, feed) = Box::pin(self.snapshot()).await?;
                 if let Some(why) = self.resync_cause.take() {
@@ -165,13 +165,13 @@ impl Watch {
                     tracing::info!(key, ?why, keys, "a watch missed changes; a new snapshot replaces them");
                 }
                 self.feed = feed.or(self.feed.take());
-                self.in_gap = false;
+                self.has_gap = false;
                 (self.snapshot_revision, self.requested_at) = (snapshot.revision, requested_at);
                 self.target.staleness.snapshot_delivered(requested_at);
                 if self.needs_snapshot() {
                     // The feed was invalidated while this snapshot waited for the consumer.
                     self.target.staleness.snapshot_needed();
-                } else if !self.defers_apply {
+                } else if !self.consumer_marks_applied {
                     self.target.staleness.snapshot_applied();
                 }
                 return Ok(Update::Resync(snapshot));
@@ -187,7 +187,7 @@ impl Watch {
                     self.connected = Some(connected);
                     return Ok(Update::Connected(connected));
                 }
-                BufferItem::Gap => self.in_gap = true,
+                BufferItem::Gap => self.has_gap = true,
                 BufferItem::Invalidated(why) => {
                     self.resync_cause = Some(why);
                     self.snapshot_revision = 0;
@@ -199,7 +199,7 @@ impl Watch {
 
     /// Whether the next update is a snapshot. It may have been read long ago.
     pub(crate) fn needs_snapshot(&self) -> bool {
-        let has_missed_changes = |feed: &Feed| self.in_gap || feed.buffer.needs_snapshot();
+        let has_missed_changes = |feed: &Feed| self.has_gap || feed.buffer.needs_snapshot();
         self.start.is_none() && self.feed.as_ref().is_none_or(has_missed_changes)
     }
 

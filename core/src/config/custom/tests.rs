@@ -36,13 +36,13 @@ async fn a_request_without_an_answer_times_out_and_is_abandoned() {
 }
 
 #[test]
-fn json_for_a_save_has_numbers_as_they_were_loaded_and_names_what_it_changes() {
+fn saved_json_keeps_the_text_of_numbers_and_lists_the_paths_whose_text_changes() {
     let write = |document: Document| {
         let mut changed = Vec::new();
         (json_as_written(&RawValue::Map((*document.raw()).clone()), "", &mut changed), changed)
     };
     let json = r#"{"a":[1.10,{},{"$$float":"inf"}],"id":123456789012345678901234567890,"s":"1.10"}"#;
     assert_eq!(write(Document::from_json(json).unwrap().with_texts_of_json(json)), (json.to_owned(), vec![]));
-    let copied = write(Document::from_yaml("{l: [NO], zip: 01234}").unwrap());
-    assert_eq!(copied, (r#"{"l":[false],"zip":668}"#.to_owned(), vec!["l.0".to_owned(), "zip".to_owned()]));
+    let from_yaml = write(Document::from_yaml("{l: [NO], zip: 01234}").unwrap());
+    assert_eq!(from_yaml, (r#"{"l":[false],"zip":668}"#.to_owned(), vec!["l.0".to_owned(), "zip".to_owned()]));
 }

@@ -48,7 +48,7 @@ async fn leases_share_streams_and_have_no_tasks_of_their_own() {
 
 /// The follower has a delay of 1 ms to its leader.
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
-async fn thousands_of_leases_cost_few_streams_and_tasks_and_hold_through_a_slow_follower() {
+async fn thousands_of_leases_cost_few_streams_and_tasks_and_stay_alive_via_a_slow_follower() {
     if skip::skips_long_test("renewing thousands of leases in time, which needs an idle machine") {
         return;
     }

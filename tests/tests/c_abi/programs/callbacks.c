@@ -1,6 +1,6 @@
 /* The rules for callbacks that the header's introduction lists. The library keeps them in one place for all kinds of
- * subscriptions, and in one place for all calls that do not block. So watches stand here for the former, because a put
- * causes an event, and acquisitions of a lock for the latter, because they can wait. */
+ * subscriptions, and in one place for all calls that do not block. So the tests use watches as subscriptions, because a
+ * put causes an event, and acquisitions of a lock as such calls, because they can wait. */
 #include "record.h"
 
 /* The user_data of a watch. */

@@ -43,7 +43,8 @@ static void test_load_and_save(gocore_etcd_client *client)
     gocore_etcd_config_source_free(source);
 }
 
-/* Records the document, or "-" if there is none, followed by the changed paths, or the problem. */
+/* Records the document, or "-" if there is none, followed by the changed paths, or the problem.
+ * The `number` of the recorded call is the revision. */
 static void on_change(void *user_data, const gocore_etcd_config_change *change, const gocore_etcd_error *problem)
 {
     gocore_etcd_config_change *kept = gocore_etcd_config_change_clone(change);

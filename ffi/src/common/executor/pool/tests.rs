@@ -5,11 +5,11 @@ use std::time::Duration;
 use super::*;
 
 /// A job that sends the id of its thread and is followed by `left` jobs like it.
-fn job_chain(left: usize, ran: Sender<ThreadId>) -> Job {
+fn job_chain(left: usize, thread_ids: Sender<ThreadId>) -> Job {
     Box::new(move || {
-        ran.send(thread::current().id()).expect("waited for");
+        thread_ids.send(thread::current().id()).expect("waited for");
         if left > 0 {
-            push_next(job_chain(left - 1, ran));
+            push_next(job_chain(left - 1, thread_ids));
         }
     })
 }
@@ -24,8 +24,8 @@ fn jobs_that_follow_each_other_need_one_thread() {
     while !idle() {
         thread::yield_now();
     }
-    let (ran, threads) = channel();
-    push(job_chain(1000, ran));
+    let (thread_ids, threads) = channel();
+    push(job_chain(1000, thread_ids));
     let mut threads = std::iter::from_fn(|| threads.recv_timeout(Duration::from_secs(10)).ok());
     let first = threads.next().expect("runs");
     assert_eq!(threads.filter(|thread| *thread == first).count(), 1000);
