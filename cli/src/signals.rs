@@ -79,6 +79,7 @@ pub(crate) fn terminated_by(signal: i32) -> Failure {
 /// After Ctrl-C, terminates this program by SIGINT, because a shell continues its script after a normal exit. Otherwise
 /// returns the exit code, also that of a command which has handled SIGINT and exited in its own way.
 pub(crate) fn reraise_if_interrupted(code: ExitCode) -> ExitCode {
+    // `LOST`: the lock or leadership was lost, and this program has terminated the command.
     let is_not_handled = [128 + libc::SIGINT as u8, failure::LOST].map(ExitCode::from).contains(&code);
     if (is_not_handled && IS_INTERRUPTED.load(Ordering::Relaxed))
         || IS_INTERRUPTED_WITHOUT_COMMAND.load(Ordering::Relaxed)

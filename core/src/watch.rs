@@ -196,10 +196,10 @@ impl Watches {
 }
 
 impl Update {
-    /// Whether this update of a single key's watch shows that the key is gone, or that its generation with the create
-    /// revision `created` is gone. A put that changes only the mod revision belongs to the same generation. Neither a
-    /// coalesced event nor a snapshot can hide a new generation, because it has another create revision. A member that
-    /// lags may still report the end of an earlier generation, which is ignored.
+    /// Whether this update of a single key's watch shows that the key is gone, or that it no longer has the create
+    /// revision `created`. A put that changes only the mod revision does not count. Neither a coalesced event nor a
+    /// snapshot can hide that the key was deleted and created again, because it then has another create revision. A
+    /// member that lags may still report a deletion from before `created`, which is ignored.
     pub(crate) fn shows_key_gone(&self, created: Option<i64>) -> bool {
         match self {
             Update::Events { changes, .. } => changes.iter().any(|change| match change {

@@ -297,8 +297,8 @@ pub extern "C" fn gocore_etcd_kv_delete(
     ffi_call(op, err, || {
         let out = OutValue::new(deleted);
         let client = handle(op, "client", client)?;
-        let gone = delete(op, &client, (key, key_len), options, timeout_ms)?;
-        out.put(client.wait(op, Timeout::Never, gone)?);
+        let deletion = delete(op, &client, (key, key_len), options, timeout_ms)?;
+        out.put(client.wait(op, Timeout::Never, deletion)?);
         Ok(OK)
     })
 }

@@ -25,7 +25,7 @@ async fn a_healthy_etcd_passes_and_nothing_is_written() {
 }
 
 #[tokio::test]
-async fn endpoints_of_a_cluster_without_the_majority_are_named_with_its_id() {
+async fn an_endpoint_is_reported_with_its_cluster_id_unless_most_endpoints_share_that_id() {
     let (ours, stray) = tokio::join!(Server::plain(), Server::plain());
     let (shell, ours_by_name) = (Shell::open().await, ours.endpoint().replace("127.0.0.1", "localhost"));
     let endpoints = [stray.endpoint(), ours.endpoint(), ours_by_name];

@@ -55,7 +55,7 @@ async fn pages_of_an_old_revision_and_of_all_keys_stay_at_their_revision() {
 }
 
 #[tokio::test]
-async fn a_range_sorted_by_creation_has_no_pages_and_a_page_belongs_to_its_range() {
+async fn next_page_refuses_a_range_sorted_by_creation_and_a_page_of_another_range() {
     let (_server, client) = server_and_client().await;
     put_keys(&client, &["/a", "/b", "/c"]).await;
     let range = Range::prefix("/").limit(1);

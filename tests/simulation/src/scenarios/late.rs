@@ -28,8 +28,9 @@ pub(super) async fn run(world: World) {
         false => None,
     };
     let (member, duration) = (random::number(0..world.cluster.member_count()), random::millis(1000..9000));
+    let resets_connections = false;
     match random::happens(0.5) {
-        true => world.cluster.silence("alice", member, Direction::ToMember, duration, false),
+        true => world.cluster.silence("alice", member, Direction::ToMember, duration, resets_connections),
         false => world.cluster.freeze(member, duration),
     }
     let end = Instant::now() + duration + Duration::from_secs(3);
