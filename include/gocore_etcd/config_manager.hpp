@@ -141,19 +141,19 @@ using Validate = std::function<std::string(std::string_view json)>;
 inline bool run_validator(const Validate &validate, const char *json, char *why, size_t why_len) noexcept
 {
     bool accepted = false;
-    const auto refuse = [&](const char *reason) { std::snprintf(why, why_len, "%s", reason); };
+    const auto write_reason = [&](const char *reason) { std::snprintf(why, why_len, "%s", reason); };
     const auto run = [&] {
         const std::string reason = validate(view(json));
         accepted = reason.empty();
-        refuse(reason.c_str());
+        write_reason(reason.c_str());
     };
 #if GOCORE_ETCD_HAS_EXCEPTIONS
     try {
         run();
     } catch (const std::exception &error) {
-        refuse(error.what());
+        write_reason(error.what());
     } catch (...) {
-        refuse("the validator threw something that is not a std::exception");
+        write_reason("the validator threw something that is not a std::exception");
     }
 #else
     run();

@@ -10,8 +10,8 @@ use crate::client::Client;
 use crate::shared::call::{Call, catch_errors};
 use crate::shared::operation::Operation;
 
-/// Starts a request. The timeout applies to the request itself, because a status request returns a result even when it
-/// times out.
+/// Prepares a request. The timeout applies to the request and not to the `Operation` around it, because a status
+/// request returns a result even when it times out.
 fn prepare<T, F>(
     py: Python<'_>,
     client: &Client,
@@ -77,8 +77,8 @@ pub(crate) fn cluster_compact(
     )
 }
 
-/// Starts a raw call; the result is the encoded response. The timeout applies to the request itself, which knows
-/// whether it may have been applied when it times out.
+/// Starts a raw call; the result is the encoded response. The timeout applies to the request and not to the `Operation`
+/// around it, because the request knows whether it may have been applied when it times out.
 #[pyfunction]
 pub(crate) fn client_raw_call(
     py: Python<'_>,

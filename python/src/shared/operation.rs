@@ -11,7 +11,7 @@ use crate::shared::answer::{Answer, PendingAnswer, ToPython, Waiters};
 use crate::shared::call::Call;
 
 /// An operation. Dropping it cancels it, because a signal may interrupt the caller before it has stored the operation.
-/// Operations that release something are not cancelled: if they have not started, they start then.
+/// Operations that release something, such as a lock, are not cancelled: if they have not started, they start then.
 #[pyclass(frozen, module = "gocore_etcd._native")]
 pub(crate) struct Operation {
     shared: ForkGuarded<Shared>,
@@ -28,7 +28,7 @@ struct Shared {
 
 #[pymethods]
 impl Operation {
-    /// Requests cancellation. The answer is released, unless it was passed on already.
+    /// Requests cancellation. The answer is dropped, unless it was passed to its waiter already.
     fn cancel(&self) {
         // In a forked child the operation belongs to the parent.
         if let Ok(shared) = self.shared.get("operation.cancel") {

@@ -168,7 +168,7 @@ def test_threads_or_tasks_share_a_watch_and_each_update_goes_to_one(client, watc
 
 
 @each_api
-def test_watches_observers_and_views_end_without_references_and_subscriptions_when_cancelled(api, etcd, until):
+def test_watches_observers_and_views_end_when_unreferenced_and_subscriptions_when_cancelled(api, etcd, until):
     with api.Client(etcd.endpoint) as client:
         subscription = client.kv.watch("/k", lambda _: None)
         for begin, wait in (

@@ -30,13 +30,13 @@ fn build_with_pkg_config(user: &UserMachine, libraries: &Path) -> PathBuf {
     program
 }
 
-/// Builds a CMake project that imports the library with the commands in `how`. Returns its C program and its C++
+/// Builds a CMake project that imports the library with the commands in `import`. Returns its C program and its C++
 /// program.
-fn build_with_cmake(user: &UserMachine, name: &str, how: &str, prefix: &Path) -> [PathBuf; 2] {
+fn build_with_cmake(user: &UserMachine, name: &str, import: &str, prefix: &Path) -> [PathBuf; 2] {
     let project = user.path(name);
     fs::create_dir(&project).expect("a directory");
     let text = format!(
-        "cmake_minimum_required(VERSION 3.16)\nproject(uses C CXX)\nset(CMAKE_CXX_STANDARD 17)\n{how}\n\
+        "cmake_minimum_required(VERSION 3.16)\nproject(uses C CXX)\nset(CMAKE_CXX_STANDARD 17)\n{import}\n\
          add_executable(c {})\ntarget_link_libraries(c PRIVATE gocore_etcd::static)\n\
          add_executable(cpp {})\ntarget_link_libraries(cpp PRIVATE gocore_etcd::gocore_etcd)\n",
         example_source().display(),

@@ -43,7 +43,7 @@ pub(crate) async fn until_candidates(etcd: &etcd_client::Client, key: &str, coun
 /// Puts a key with the etcd-client crate, under `lease` unless it is 0.
 pub(crate) async fn put(etcd: &etcd_client::Client, key: impl Into<Vec<u8>>, value: impl Into<Vec<u8>>, lease: i64) {
     let options = PutOptions::new().with_lease(lease);
-    etcd.kv_client().put(key, value, Some(options)).await.expect("a put on the healthy path");
+    etcd.kv_client().put(key, value, Some(options)).await.expect("the put succeeds");
 }
 
 /// The next leader that an observer sees. None means that there is no leader.

@@ -44,12 +44,12 @@ struct State {
 #[derive(Default)]
 enum Phase {
     #[default]
-    Empty,
+    Idle,
     /// The work has not been called yet.
     Ready(gocore_etcd_leadership, oneshot::Sender<i32>),
     Running {
         /// Whether a call of `stop` was scheduled.
-        stopped: bool,
+        stop_requested: bool,
     },
 }
 
@@ -70,14 +70,14 @@ impl RunState {
             return;
         }
         match &mut state.phase {
-            Phase::Empty | Phase::Running { stopped: true } => {}
+            Phase::Idle | Phase::Running { stop_requested: true } => {}
             Phase::Ready(..) => {
                 let unused_leadership = mem::take(&mut state.phase);
                 drop(state);
                 drop(unused_leadership);
             }
-            Phase::Running { stopped } => {
-                *stopped = true;
+            Phase::Running { stop_requested } => {
+                *stop_requested = true;
                 let run = self.clone();
                 CallbackExecutor::Threads.push_urgent(Box::new(move || run.call_stop(term)));
             }
@@ -109,7 +109,7 @@ impl RunState {
     /// Marks the work as running. Returns its leadership and the sender for its result; None if no term is ready.
     fn enter(&self) -> Option<(gocore_etcd_leadership, oneshot::Sender<i32>)> {
         let mut state = self.lock();
-        match mem::replace(&mut state.phase, Phase::Running { stopped: false }) {
+        match mem::replace(&mut state.phase, Phase::Running { stop_requested: false }) {
             Phase::Ready(leadership, returned) => Some((leadership, returned)),
             other => {
                 state.phase = other;
@@ -121,7 +121,7 @@ impl RunState {
     /// Called when the work has returned. Waits for a `stop` that is running; no further one begins.
     fn leave(&self) {
         let mut state = self.lock();
-        state.phase = Phase::Empty;
+        state.phase = Phase::Idle;
         while state.stopping {
             state = self.changed.wait(state).unwrap_or_else(PoisonError::into_inner);
         }
