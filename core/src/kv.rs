@@ -1,4 +1,5 @@
-//! Keys and values: get, list, put, delete, transactions, watches, views and published keys.
+//! Keys and values: get, list, put, delete, transactions, watches, views (local copies of a range) and
+//! published keys (which live as long as their program).
 //!
 //! Keys are absolute: the client's prefix is not added. ([`Client::key`](crate::Client::key) builds a key below the
 //! prefix.)

@@ -214,8 +214,8 @@ fn functions(text: &str) -> Vec<(String, String, bool)> {
         });
         if let Some((before, _)) = declares {
             let name = before.rsplit([' ', '*', '&']).next().unwrap_or_default().to_owned();
-            let head = text[at..].split(['{', ';']).next().unwrap_or_default().to_owned();
-            found.push((name, head, throwing));
+            let signature = text[at..].split(['{', ';']).next().unwrap_or_default().to_owned();
+            found.push((name, signature, throwing));
         }
         at += line.len();
     }
@@ -227,10 +227,14 @@ fn each_throwing_function_has_a_form_with_an_error_last_which_is_noexcept() {
     let mut pairs = 0;
     for part in parts().iter().filter(|part| !part.ends_with("/error.hpp") && !part.ends_with("/config.hpp")) {
         let functions = functions(&read(part));
-        let with_error: Vec<_> = functions.iter().filter(|(_, head, _)| head.contains("Error &error)")).collect();
-        for (name, head, throwing) in &with_error {
+        let with_error: Vec<_> =
+            functions.iter().filter(|(_, signature, _)| signature.contains("Error &error)")).collect();
+        for (name, signature, throwing) in &with_error {
             assert!(!throwing, "{part}: {name} is there without exceptions too");
-            assert!(head.split("Error &error)").nth(1).is_some_and(|end| end.contains("noexcept")), "{part}: {head}");
+            assert!(
+                signature.split("Error &error)").nth(1).is_some_and(|end| end.contains("noexcept")),
+                "{part}: {signature}"
+            );
         }
         for (name, ..) in functions.iter().filter(|(_, _, throwing)| *throwing) {
             assert!(with_error.iter().any(|(other, ..)| other == name), "{part}: {name} has no form with an Error");
@@ -241,7 +245,7 @@ fn each_throwing_function_has_a_form_with_an_error_last_which_is_noexcept() {
 }
 
 /// C functions, or prefixes of their names, that have no C++ form yet.
-const NOT_YET: [&str; 0] = [];
+const CPP_FORM_PENDING: [&str; 0] = [];
 
 /// C functions that need no C++ form. In C++, the version is a macro, results are copies with the metadata in a map,
 /// and the next page is a range. To pick an instance, C++ uses the C function that reports errors.
@@ -264,14 +268,14 @@ fn every_function_of_c_has_its_form_in_cplusplus_or_is_listed_as_an_exception() 
     // Compare whole words, because `gocore_etcd_lock_put` is no use of `gocore_etcd_lock`.
     let words: HashSet<_> = classes.split(|c: char| !c.is_alphanumeric() && c != '_').collect();
     let functions: Vec<_> = declarations(&header).into_iter().map(|(name, _)| name).collect();
-    let exemption = |name: &str| NOT_YET.iter().find(|prefix| name.starts_with(**prefix));
+    let exemption = |name: &str| CPP_FORM_PENDING.iter().find(|prefix| name.starts_with(**prefix));
     for name in functions.iter().filter(|name| !WITHOUT_CPP_FORM.contains(name)) {
         match exemption(name) {
-            Some(prefix) => assert!(!words.contains(name), "{name} is there: take {prefix} from NOT_YET"),
-            None => assert!(words.contains(name), "{name} has no form in C++: write it, or name it in NOT_YET"),
+            Some(prefix) => assert!(!words.contains(name), "{name} is in C++: take {prefix} from CPP_FORM_PENDING"),
+            None => assert!(words.contains(name), "{name} has no form in C++: write it, or add it to CPP_FORM_PENDING"),
         }
     }
-    for prefix in NOT_YET {
+    for prefix in CPP_FORM_PENDING {
         assert!(functions.iter().any(|name| name.starts_with(prefix)), "{prefix}: there is no such function");
     }
 }

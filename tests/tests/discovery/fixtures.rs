@@ -33,12 +33,12 @@ fn to_json(instance: &Descriptor) -> String {
 
 /// Writes any key and value below the services of the default prefix.
 pub(crate) async fn put_raw(client: &Client, key: &str, value: impl Into<Vec<u8>>) -> i64 {
-    client.kv().put(format!("/go-core/services/{key}"), value).await.expect("a put on the healthy path")
+    client.kv().put(format!("/go-core/services/{key}"), value).await.expect("the put succeeds")
 }
 
 /// Deletes an instance, or any other key below the services.
 pub(crate) async fn delete(client: &Client, key: &str) {
-    client.kv().delete(format!("/go-core/services/{key}")).await.expect("a delete on the healthy path");
+    client.kv().delete(format!("/go-core/services/{key}")).await.expect("the delete succeeds");
 }
 
 /// The ids of the instances.
@@ -72,7 +72,7 @@ impl KnownInstances {
             ServiceEventKind::Modified => {
                 assert!(
                     before.is_some() && before == previous && before.as_ref() != Some(&info),
-                    "{info:?} is another"
+                    "{info:?} replaces a known instance that differs from it"
                 );
             }
             ServiceEventKind::Removed => assert_eq!((before, previous), (Some(info), None), "it was there"),

@@ -19,7 +19,7 @@ fn a_deadline_that_is_moved_in_time_changes_nothing() {
 }
 
 #[test]
-fn an_overdue_lock_sends_sigterm_and_then_sigkill() {
+fn the_command_gets_sigterm_before_the_lock_expires_and_sigkill_when_it_does() {
     let mut schedule = with_lock_until(30);
     assert_eq!(schedule.next(20 * SECOND), Step::Terminate);
     // The command has got SIGTERM, so a later deadline changes nothing.

@@ -249,8 +249,8 @@ fn with_null_for_malformed(stored: &StoredState) -> StoredState {
     for (key, leaf) in stored.leaves.iter().filter(|(_, leaf)| leaf.value.is_err()) {
         let text = String::from_utf8_lossy(&leaf.text);
         let map_keys_comment = text.rfind(name::COMMENT_START).map_or("", |at| &text[at..]);
-        let named = Leaf::new(key, format!("null{map_keys_comment}").as_bytes(), leaf.mod_revision);
-        let null = if named.map_keys.is_some() { named } else { Leaf::new(key, b"null", leaf.mod_revision) };
+        let commented = Leaf::new(key, format!("null{map_keys_comment}").as_bytes(), leaf.mod_revision);
+        let null = if commented.map_keys.is_some() { commented } else { Leaf::new(key, b"null", leaf.mod_revision) };
         Arc::make_mut(&mut replaced.leaves).insert(key.clone(), null);
     }
     replaced

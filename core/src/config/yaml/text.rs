@@ -35,12 +35,15 @@ pub(super) fn is_printable(text: &str) -> bool {
     })
 }
 
-/// Writes a string as it is, `step` columns to the right of its key. None if that is impossible.
-pub(super) fn literal(text: &str, step: usize) -> Option<BlockScalar> {
+/// Writes a string as it is, `indent_width` columns to the right of its key. None if that is impossible.
+pub(super) fn literal(text: &str, indent_width: usize) -> Option<BlockScalar> {
     let (content, chomping) = chomp(text)?;
     // An indentation indicator is needed if the first line with content starts with whitespace.
-    let indent =
-        if content.trim_start_matches('\n').starts_with([' ', '\t']) { step.to_string() } else { String::new() };
+    let indent = if content.trim_start_matches('\n').starts_with([' ', '\t']) {
+        indent_width.to_string()
+    } else {
+        String::new()
+    };
     Some(BlockScalar {
         header: format!("|{indent}{chomping}"),
         lines: content.split('\n').map(str::to_owned).collect(),

@@ -34,7 +34,7 @@ pub(crate) fn subscribe(
     subscriber.prioritize_callbacks();
     out.give(subscriber.clone().into());
     let cancelled = subscriber.cancelled().clone();
-    // `background` is abandoned when nobody will run callbacks any more.
+    // Stops waiting for the loss when nobody will run callbacks any more.
     let work = background.unless_callbacks_ended(op, async move { Ok(loss.await) });
     let complete = move |lost: Result<bool>| match lost {
         Ok(true) => subscriber.schedule_call(),

@@ -35,9 +35,9 @@ static void test_leases_by_id(etcd::Client &client)
 
     Counter reported;
     int64_t granted = 0;
-    leases.grant_async(60s, {}, [&](int64_t number, const etcd::Error &error) {
+    leases.grant_async(60s, {}, [&](int64_t lease_id, const etcd::Error &error) {
         CHECK(!error);
-        granted = number;
+        granted = lease_id;
         reported.add();
     });
     reported.wait_until(1);
