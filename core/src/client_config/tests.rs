@@ -221,10 +221,10 @@ mod with_tls {
     #[test]
     fn garbage_is_refused_by_name() {
         let (cert, key) = cert_and_key();
-        let der = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n".as_bytes().to_vec();
+        let invalid_cert = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n".as_bytes().to_vec();
         let table = [
             (TlsConfig::new().ca(b"garbage".to_vec()), "tls.ca: contains no certificate"),
-            (TlsConfig::new().ca(der), "tls.ca: contains a certificate that cannot be read"),
+            (TlsConfig::new().ca(invalid_cert), "tls.ca: contains a certificate that cannot be read"),
             (TlsConfig::new().cert(cert.clone()), "tls.key: is missing"),
             (TlsConfig::new().key(key.clone()), "tls.cert: is missing"),
             (TlsConfig::new().cert(cert.clone()).key(b"hush".to_vec()), "tls.key: contains no private key"),

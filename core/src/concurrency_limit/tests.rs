@@ -15,6 +15,7 @@ fn an_outage_reduces_the_limit_to_one_and_successes_restore_it() {
     let mut state = State::new(MAX);
     let mut pauses = Vec::new();
     while state.limit > 1 {
+        // For each piece of work, `begin` returns how often the limit has been reduced so far.
         let started: Vec<u32> = std::iter::from_fn(|| state.begin()).collect();
         assert_eq!(started.len() as u32, state.limit);
         // All of them fail, which counts as one failure.

@@ -41,7 +41,7 @@ fn next_page(
 }
 
 /// Reads the page after `page`, which gocore_etcd_kv_list or this function has read. `*next` is the next page, or NULL
-/// if `page` was the last one. Both are GOCORE_ETCD_STATUS_OK.
+/// if `page` was the last one. In both cases it returns GOCORE_ETCD_STATUS_OK.
 ///
 /// All pages show the store at the revision of the first one. `timeout_ms`: 0 is the client's request timeout. Cost:
 /// one request, no proposal.
@@ -61,8 +61,8 @@ pub extern "C" fn gocore_etcd_kv_next_page(
     ffi_call(op, err, || {
         let out = Out::new(op, "next", next)?;
         let client = handle(op, "client", client)?;
-        let found = next_page(op, &client, page, timeout_ms)?;
-        if let Some(found) = client.wait(op, Timeout::Never, found)? {
+        let request = next_page(op, &client, page, timeout_ms)?;
+        if let Some(found) = client.wait(op, Timeout::Never, request)? {
             out.give(found);
         }
         Ok(OK)
@@ -89,7 +89,7 @@ pub extern "C" fn gocore_etcd_kv_next_page_async(
 ) -> gocore_etcd_status {
     ffi_call_async("kv.next_page_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
-        let found = next_page(op, &client, page, timeout_ms)?;
-        async_call(op, client, found)
+        let request = next_page(op, &client, page, timeout_ms)?;
+        async_call(op, client, request)
     })
 }

@@ -33,8 +33,8 @@ impl ServiceView {
         self.0.view(py)?.pick().map(|picked| descriptor_to_py(py, picked)).transpose()
     }
 
-    /// Picks an instance. `metadata`: the entries that it must have, and those that are preferred. `filter` must return
-    /// a true value for it.
+    /// Picks an instance for a request that the program sends. `metadata`: the entries that the instance must have, and
+    /// those that are preferred. `filter` must return a true value for the instance.
     fn call(
         &self,
         py: Python<'_>,

@@ -42,7 +42,7 @@ pub(crate) fn token(number: u64) -> String {
     format!("{NAME}.{number}")
 }
 
-/// Who sends a request, and which version of the permissions the member knew when it arrived.
+/// Whether a request has an auth token, and which version of the permissions the member knew when it arrived.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Caller {
     has_token: bool,

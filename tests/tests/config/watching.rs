@@ -143,8 +143,8 @@ async fn a_restart_and_a_compaction_lose_nothing_and_report_nothing_new() {
     next(&mut watch).await;
     for round in 1..=2 {
         proxy.reset_and_refuse_connections();
-        let changes = round == 1;
-        if changes {
+        let saves_document = round == 1;
+        if saves_document {
             writer.save(&document_with_leaves(3, round - 10)).await.expect("save");
             writer.save(&document_with_leaves(3 + round as usize, round)).await.expect("save");
         }
@@ -155,7 +155,7 @@ async fn a_restart_and_a_compaction_lose_nothing_and_report_nothing_new() {
         server.restart().await;
         other.kv().get("/other").await.expect("the writer has a connection again");
         proxy.end_fault();
-        if changes {
+        if saves_document {
             let change = next(&mut watch).await;
             assert_eq!(
                 change.document.expect("a document").flat(),

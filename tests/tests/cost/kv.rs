@@ -127,5 +127,5 @@ async fn concurrent_gets_are_batched_32_per_request_with_no_proposal() {
             assert_eq!(got.expect("get"), None);
         }
     });
-    assert_eq!(requests_and_proposals.await, (3, 0), "the first is alone and goes at once");
+    assert_eq!(requests_and_proposals.await, (3, 0), "the first get is sent at once, not in a batch");
 }

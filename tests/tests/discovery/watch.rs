@@ -26,14 +26,14 @@ async fn a_watch_reports_existing_instances_then_each_change_and_ignores_longer_
     put(&client, &one).await;
     let revision = put(&client, &moved).await;
     let modified = ServiceEvent { previous: Some(one), ..event(ServiceEventKind::Modified, &moved, revision) };
-    assert_eq!(next(&mut watch).await, modified, "written as it was is no event");
+    assert_eq!(next(&mut watch).await, modified, "rewriting an unchanged instance causes no event");
     delete(&client, "a/1").await;
     assert_eq!(next(&mut watch).await, event(ServiceEventKind::Removed, &moved, revision + 1));
     let revision = put_raw(&client, "a/2", "{").await;
     assert_eq!(next(&mut watch).await, event(ServiceEventKind::Removed, &two, revision), "it cannot be read any more");
     put_raw(&client, "a/2", "x".repeat(1_000_000)).await;
     let revision = put(&client, &two).await;
-    assert_eq!(next(&mut watch).await, event(ServiceEventKind::Added, &two, revision), "and can again");
+    assert_eq!(next(&mut watch).await, event(ServiceEventKind::Added, &two, revision), "it is readable again");
     assert!(timeout(Duration::from_millis(100), watch.next()).await.is_err(), "nothing else has happened");
 }
 
