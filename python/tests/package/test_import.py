@@ -56,7 +56,7 @@ print(set(sys.modules) - known)
     assert (code, out) == (0, "set()\n"), err
 
 
-def test_every_name_is_there_from_the_start():
+def test_dir_lists_every_public_name_before_its_first_use():
     names = [*gocore_etcd.__all__, "config"]
     assert set(names) <= set(dir(gocore_etcd))
     begin = "import gocore_etcd, sys; listed = dir(gocore_etcd); assert set(gocore_etcd.__all__) <= set(listed)"

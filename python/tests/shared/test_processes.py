@@ -253,7 +253,7 @@ def test_a_forked_child_that_leaves_the_parents_with_blocks_releases_nothing(scr
 
 
 # billiard is Celery's fork of multiprocessing.
-BILLIARD = """
+BILLIARD_SCRIPT_PRELUDE = """
 import os
 from billiard import Process
 from billiard.pool import Pool
@@ -276,7 +276,7 @@ def ended(pid, code):
 
 def test_the_processes_of_billiard_release_everything_when_they_end(script, client):
     code, out, err = script.run(
-        textwrap.dedent(BILLIARD)
+        textwrap.dedent(BILLIARD_SCRIPT_PRELUDE)
         + textwrap.dedent(
             """
             process = Process(target=work, args=[1])

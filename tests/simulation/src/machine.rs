@@ -1,8 +1,8 @@
 //! The clock and the random numbers of the operating system, replaced on the threads that simulate.
 //!
 //! libc's `clock_gettime` and `getrandom` are defined here, so that every part of the program gets them: the library,
-//! h2, which ages streams by the real clock, and the hash maps of the standard library, whose order depends on random
-//! numbers. Other threads get those of the system.
+//! h2, which expires reset streams by the real clock, and the hash maps of the standard library, whose order depends on
+//! random numbers. Other threads get those of the system.
 
 use std::cell::Cell;
 use std::slice;

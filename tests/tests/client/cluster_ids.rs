@@ -95,7 +95,7 @@ async fn a_member_that_comes_back_as_its_own_cluster_gets_no_write_also_while_th
 }
 
 #[tokio::test]
-async fn a_replaced_cluster_is_followed_after_what_was_held_is_lost() {
+async fn after_the_cluster_is_replaced_the_client_loses_its_lock_and_lease_and_uses_the_new_one() {
     let mut server = Server::plain().await;
     let (client, log) = (client_of(&server).await, Log::capture("gocore_etcd_core=warn"));
     let lock = client.lock("job", LONG_TTL).await.expect("lock");

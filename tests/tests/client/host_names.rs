@@ -109,7 +109,7 @@ async fn a_client_starts_although_the_first_address_is_a_learner() {
 }
 
 #[tokio::test]
-async fn behind_one_name_one_bad_member_costs_no_lock_and_no_instance() {
+async fn locks_and_registrations_survive_one_bad_member_behind_a_shared_host_name() {
     if skips_long_test("one name in front of a cluster") || !has_own_hosts() {
         return;
     }

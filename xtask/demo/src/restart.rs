@@ -74,8 +74,9 @@ impl Restart<'_> {
             all_serve &= self.is_serving(worker, 9090).await?;
             slowest = slowest.max(boottime().saturating_sub(connected));
         }
-        let seen = format!("with the last configuration and instances, after {:.2} s at most", slowest.as_secs_f64());
-        self.verdict.add("programs start while etcd is stopped", all_serve, seen);
+        let observed =
+            format!("with the last configuration and instances, after {:.2} s at most", slowest.as_secs_f64());
+        self.verdict.add("programs start while etcd is stopped", all_serve, observed);
         Ok(())
     }
 

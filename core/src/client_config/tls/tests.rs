@@ -3,7 +3,7 @@ use std::path::Path;
 use super::Pem;
 
 #[test]
-fn a_relative_path_stays_the_path_of_one_file_and_pem_text_stays_text() {
+fn a_relative_path_is_made_absolute_and_pem_text_given_as_a_path_is_unchanged() {
     let here = std::env::current_dir().unwrap();
     assert_eq!(Pem::from(Path::new("ca.pem")).with_absolute_paths().file(), Some(here.join("ca.pem").as_path()));
     let text = Path::new("-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n");

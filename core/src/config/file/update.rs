@@ -51,8 +51,8 @@ impl FileState {
     }
 
     /// Applies changes to the file, and retries if somebody else writes it meanwhile. `changes` gets the stored
-    /// document, or None if there is none. `whole_document` is the result, if the caller knows how its scalars
-    /// are written, such as `01234` for a number.
+    /// document, or None if there is none. `whole_document` is the document after the changes, if the caller knows how
+    /// its scalars are written, such as `01234` for a number.
     pub(super) fn update(
         &self,
         whole_document: Option<&RawMap>,
