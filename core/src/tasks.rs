@@ -66,7 +66,7 @@ impl Tasks {
         self.spawn_until(self.0.closing.clone(), task);
     }
 
-    /// Runs `task` until it ends or the client closes. The result is then None.
+    /// Runs `task` until it ends or the client closes. The result is None if the client closed first.
     pub(crate) fn spawn_with_result<T: Send + 'static>(
         &self,
         task: impl Future<Output = T> + Send + 'static,

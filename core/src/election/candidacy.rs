@@ -51,7 +51,7 @@ pub struct Candidacy {
     key: String,
     status: Arc<watch::Sender<Status>>,
     changes: Changes,
-    ended: CancellationToken,
+    stop: CancellationToken,
     /// Makes this client's `try_campaign` wait until the candidate has left the queue. Set when this is dropped. The
     /// task shares it, so it lasts until the task has dropped its entry in the queue.
     withdrawal: Arc<OnceLock<Withdrawal>>,
@@ -90,17 +90,17 @@ impl Client {
     pub fn candidacy(&self, key: &str, identity: &str, ttl: Duration) -> Result<Candidacy> {
         let candidate = self.candidate("election.candidacy", key, identity, ttl)?;
         let key = candidate.key.clone();
-        let (status, ended) = (Arc::new(watch::Sender::new(Status::new())), CancellationToken::new());
+        let (status, stop) = (Arc::new(watch::Sender::new(Status::new())), CancellationToken::new());
         let (changes, resign_on_drop) = (Changes::of(&status), ResignOnDrop(status.clone()));
-        let (client, end) = (self.clone(), ended.clone());
+        let (client, stop_of_task) = (self.clone(), stop.clone());
         let withdrawal = Arc::new(OnceLock::new());
         let withdrawal_of_task = Arc::clone(&withdrawal);
-        // A cleanup task outlives the start of closing, so that it can report the end itself.
+        // This task outlives the start of closing, so that it can report the end itself.
         self.tasks().spawn_surviving_close(async move {
             let ResignOnDrop(status) = &resign_on_drop;
             tokio::select! {
                 biased;
-                () = end.cancelled() => {}
+                () = stop_of_task.cancelled() => {}
                 () = client.tasks().closing() => {}
                 () = campaign_and_lead(&client, &candidate, status) => {}
             }
@@ -112,7 +112,7 @@ impl Client {
             drop(resign_on_drop);
             drop(withdrawal_of_task);
         });
-        Ok(Candidacy { key, status, changes, ended, withdrawal, client: self.clone() })
+        Ok(Candidacy { key, status, changes, stop, withdrawal, client: self.clone() })
     }
 }
 
@@ -214,7 +214,7 @@ impl Candidacy {
         if let Some(leadership) = self.leadership() {
             leadership.mark_released();
         }
-        self.ended.cancel();
+        self.stop.cancel();
         // This wait is short: the task sends no request before it ends.
         let ended = self.status.subscribe().wait_for(Status::has_ended).await.map(|status| status.last_leadership());
         match ended.ok().flatten() {
@@ -235,7 +235,7 @@ impl Drop for Candidacy {
         // If the caller holds another reference to this leadership, it stays until that is dropped.
         let mut leadership = None;
         self.status.send_modify(|status| leadership = status.take_leadership());
-        self.ended.cancel();
+        self.stop.cancel();
     }
 }
 

@@ -133,7 +133,7 @@ async fn a_claim_and_a_result_whose_responses_are_lost_are_recognized() {
     let server = Server::plain().await;
     let proxy = Proxy::start(server.address());
     let (ours, other, etcd) = (client([proxy.endpoint()]).await, client_of(&server).await, server.client().await);
-    let lose_answer_at = async |wanted| {
+    let drop_response_in_state = async |wanted| {
         let is_applied =
             async || other.jobs().await.expect("jobs").first().is_some_and(|job| job.state == wanted).then_some(());
         eventually(WAIT_TIMEOUT, "the write is applied", is_applied).await;
@@ -143,10 +143,10 @@ async fn a_claim_and_a_result_whose_responses_are_lost_are_recognized() {
     ours.lock("warm", Duration::ZERO).await.expect("lock").unlock().await.expect("unlock");
     // The delay leaves time to drop the connection before the response arrives.
     proxy.delay(Duration::from_millis(400));
-    let (run, ()) = tokio::join!(once(&ours, due(1)), lose_answer_at(JobState::Running));
+    let (run, ()) = tokio::join!(once(&ours, due(1)), drop_response_in_state(JobState::Running));
     let run = run.expect("it finds its own claim");
     proxy.hold_responses();
-    let (finished, ()) = tokio::join!(timeout(WAIT_TIMEOUT, run.finish()), lose_answer_at(JobState::Succeeded));
+    let (finished, ()) = tokio::join!(timeout(WAIT_TIMEOUT, run.finish()), drop_response_in_state(JobState::Succeeded));
     finished.expect("in time").expect("it finds its own result");
     assert_eq!((run.attempt(), Kind::Lock.contenders(&etcd, "job").await.len()), (1, 0));
 }

@@ -30,15 +30,15 @@ class OutageWaitTime:
 
     def __init__(self) -> None:
         self._seconds = 0.0
-        self._end = 0.0
+        self._updated_at = 0.0
 
     def waited(self) -> float:
         """Return the recent waiting time in seconds. It decays by one second per second."""
-        return max(0.0, self._seconds - (monotonic() - self._end))
+        return max(0.0, self._seconds - (monotonic() - self._updated_at))
 
     def add(self, seconds: float) -> None:
         """Add the time that a block has waited for an unavailable etcd."""
-        self._seconds, self._end = self.waited() + seconds, monotonic()
+        self._seconds, self._updated_at = self.waited() + seconds, monotonic()
 
     def reset(self) -> None:
         """Reset the time. A new block has acquired something, so etcd is available."""
@@ -52,7 +52,7 @@ class BlockExit:
 
     If the release fails, LostError is always raised, unless the body was cancelled or interrupted, or has raised
     LostError itself. Other failures do not replace the exception of the body. If etcd was unavailable, no exception is
-    raised. Both are logged, and what was not released ends with its TTL.
+    raised. In both cases the failure is logged, and what was not released ends with its TTL.
     """
 
     def __init__(self, outage: OutageWaitTime, body_error: BaseException | None) -> None:

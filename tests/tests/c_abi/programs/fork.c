@@ -17,7 +17,7 @@ static gocore_etcd_config_source *source, *file_source;
 static gocore_etcd_config_manager *manager;
 static gocore_etcd_subscription *watch, *election_run;
 static gocore_etcd_cancel_token *token;
-static int stop, freed, updates;
+static int stop_putting, freed, updates;
 
 static void count_free(void *user_data)
 {
@@ -125,7 +125,7 @@ static void fork_once(void)
 /* The work is `on_start`, which gocore_etcd_election_run calls in the leader.
  * 0: the work waits; 1: it may fork; 2: it has forked. */
 static int work_phase;
-static int stopped;
+static int on_stop_calls;
 
 /* The work forks. In the second child, it even returns to the library. */
 static int32_t on_start(void *user_data, gocore_etcd_leadership *work_leadership)
@@ -145,7 +145,7 @@ static int32_t on_start(void *user_data, gocore_etcd_leadership *work_leadership
     expect_child_success(child);
     CHECK(gocore_etcd_leadership_is_leader(work_leadership));
     __atomic_store_n(&work_phase, 2, __ATOMIC_SEQ_CST);
-    while (!__atomic_load_n(&stopped, __ATOMIC_SEQ_CST))
+    while (!__atomic_load_n(&on_stop_calls, __ATOMIC_SEQ_CST))
         usleep(1000);
     return GOCORE_ETCD_RUN_AGAIN;
 }
@@ -155,7 +155,7 @@ static void on_stop(void *user_data, int64_t stopped_token)
     (void)user_data;
     (void)stopped_token;
     fork_once();
-    __atomic_fetch_add(&stopped, 1, __ATOMIC_SEQ_CST);
+    __atomic_fetch_add(&on_stop_calls, 1, __ATOMIC_SEQ_CST);
 }
 
 static void hold_one_of_each(void)
@@ -183,7 +183,7 @@ static void hold_one_of_each(void)
 static void *put_until_stopped(void *argument)
 {
     (void)argument;
-    while (!__atomic_load_n(&stop, __ATOMIC_SEQ_CST)) {
+    while (!__atomic_load_n(&stop_putting, __ATOMIC_SEQ_CST)) {
         put(client, "/fork", "");
         gocore_etcd_cancel_token_is_cancelled(token);
     }
@@ -271,8 +271,8 @@ int main(int argc, char **argv)
     while (__atomic_load_n(&work_phase, __ATOMIC_SEQ_CST) == 1)
         usleep(1000);
     EXPECT(OK, gocore_etcd_subscription_cancel_wait(election_run, 0, &err));
-    CHECK(stopped == 1 && freed == 1);
-    __atomic_store_n(&stop, 1, __ATOMIC_SEQ_CST);
+    CHECK(on_stop_calls == 1 && freed == 1);
+    __atomic_store_n(&stop_putting, 1, __ATOMIC_SEQ_CST);
     for (n = 0; n < 3; n++)
         pthread_join(threads[n], NULL);
 

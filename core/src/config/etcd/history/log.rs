@@ -219,9 +219,9 @@ impl Log {
     /// Returns whether anything was pruned.
     fn prune(&mut self, max_versions: usize, max_bytes: u64) -> bool {
         let mut bytes = 0u64;
-        let fits = |(newer, entry): &(usize, &Entry)| {
+        let fits = |(newer_count, entry): &(usize, &Entry)| {
             bytes = bytes.saturating_add(entry.record.as_ref().map_or(0, |record| record.size));
-            *newer < MIN_VERSIONS || (*newer < max_versions && bytes <= max_bytes)
+            *newer_count < MIN_VERSIONS || (*newer_count < max_versions && bytes <= max_bytes)
         };
         let pruned = self.entries.len() - self.entries.iter().rev().enumerate().take_while(fits).count();
         self.entries.drain(..pruned).len() > 0
