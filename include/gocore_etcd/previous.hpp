@@ -23,12 +23,12 @@ namespace detail {
 /// Copies the C result into a PutResult, and frees `entry`.
 inline PutResult put_result(int64_t revision, gocore_etcd_kv_entry *entry, Error &error) noexcept
 {
-    const Handle<gocore_etcd_kv_entry, gocore_etcd_kv_entry_free> held(entry);
+    const Handle<gocore_etcd_kv_entry, gocore_etcd_kv_entry_free> owned(entry);
     if (error)
         return {};
     // The key was written, even if there is no memory for the copy.
     return catch_oom(
-        error, [&] { return PutResult{revision, held ? std::optional<Entry>(held.get()) : std::nullopt}; },
+        error, [&] { return PutResult{revision, owned ? std::optional<Entry>(owned.get()) : std::nullopt}; },
         /*maybe_applied=*/true);
 }
 

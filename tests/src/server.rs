@@ -64,7 +64,7 @@ impl Server {
     /// # Panics
     /// If there is no etcd, or if it does not become healthy. Its log is printed.
     pub async fn start(options: ServerOptions) -> Server {
-        let mut server = Server::single(options);
+        let mut server = Server::single_member(options);
         server.launch();
         server.until_healthy().await;
         server.enable_auth().await;
@@ -76,7 +76,7 @@ impl Server {
         Server::start(ServerOptions::new()).await
     }
 
-    fn single(options: ServerOptions) -> Server {
+    fn single_member(options: ServerOptions) -> Server {
         let ports = Ports::reserve();
         let membership = Membership::single(&ports.client, &ports.peer);
         Server::new(options, membership, ports, Arc::default())

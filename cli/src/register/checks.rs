@@ -91,14 +91,15 @@ impl Checks {
             return Ok(None);
         }
         let uses_tls = uri.as_ref().is_some_and(|uri| uri.scheme_str() == Some("https"));
-        let refused = |why: String| {
+        let invalid_argument = |why: String| {
             let why = why.replace("tls.ca", "--check-cacert");
             Error::new(ErrorKind::InvalidArgument, "register").with_detail(why)
         };
         if self.check_cacert.is_some() && !uses_tls {
-            return Err(refused("--check-cacert needs an https URL".to_owned()).into());
+            return Err(invalid_argument("--check-cacert needs an https URL".to_owned()).into());
         }
-        let tls = uses_tls.then(|| https::connector(self.check_cacert.as_deref())).transpose().map_err(refused)?;
+        let tls =
+            uses_tls.then(|| https::connector(self.check_cacert.as_deref())).transpose().map_err(invalid_argument)?;
         let targets = Arc::new((uri, tls, command));
         let check = HealthCheck::new(move || {
             let targets = targets.clone();
@@ -161,18 +162,19 @@ async fn check_command(script: &str) -> Result<(), String> {
 struct Processes {
     shell: Child,
     group: i32,
-    /// Kills the group when its input ends, as it does when this program is killed.
-    watcher: Option<Child>,
+    /// Kills the group when its standard input ends, as it does when this program is killed.
+    group_killer: Option<Child>,
 }
 
 impl Processes {
     fn start(mut command: Command) -> io::Result<Self> {
         let shell = command.process_group(0).spawn()?;
         let group = shell.id().ok_or(io::ErrorKind::NotFound)?.cast_signed();
-        let mut processes = Self { shell, group, watcher: None };
-        let mut watcher = Command::new("/bin/sh");
-        watcher.args(["-c", &format!("read _; kill -s KILL -- -{group}")]).process_group(0).kill_on_drop(true);
-        processes.watcher = Some(watcher.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null()).spawn()?);
+        let mut processes = Self { shell, group, group_killer: None };
+        let mut group_killer = Command::new("/bin/sh");
+        group_killer.args(["-c", &format!("read _; kill -s KILL -- -{group}")]).process_group(0).kill_on_drop(true);
+        processes.group_killer =
+            Some(group_killer.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null()).spawn()?);
         Ok(processes)
     }
 }

@@ -53,6 +53,7 @@ def test_a_forked_child_logs_too(script):
 
 
 def test_without_a_logging_configuration_messages_name_the_package(script, etcd):
+    # `block_exit.TIMEOUT` limits how long leaving a `with` block waits for etcd.
     with script.start(
         f"""
         import gocore_etcd, threading
@@ -85,20 +86,20 @@ def test_without_a_logging_configuration_messages_name_the_package(script, etcd)
     assert set(others) <= {"ZeroDivisionError"}
 
 
-def test_a_handler_of_logging_that_raises_costs_only_its_record(monkeypatch):
+def test_a_handler_of_logging_that_raises_loses_only_that_record(monkeypatch):
     # Each batch is (records, number of dropped records).
-    batches, refused = [([(20, "gocore_etcd_core::session", str(number))], number) for number in range(3)], []
+    batches, received = [([(20, "gocore_etcd_core::session", str(number))], number) for number in range(3)], []
 
-    def refuse(record):
-        refused.append((record.name, record.getMessage()))
+    def record_and_raise(record):
+        received.append((record.name, record.getMessage()))
         raise ZeroDivisionError
 
     for name in ("gocore_etcd", "gocore_etcd.session"):
-        monkeypatch.setattr(logging.getLogger(name), "filters", [refuse])
+        monkeypatch.setattr(logging.getLogger(name), "filters", [record_and_raise])
         monkeypatch.setattr(logging.getLogger(name), "isEnabledFor", lambda _: True)
     reader = log.Reader.__new__(log.Reader)
     reader._log = types.SimpleNamespace(take=lambda: batches.pop(0) if batches else None)
     reader._run()
-    assert [text for name, text in refused if name == "gocore_etcd.session"] == ["0", "1", "2"]
-    dropped = [text for name, text in refused if name == "gocore_etcd"]
+    assert [text for name, text in received if name == "gocore_etcd.session"] == ["0", "1", "2"]
+    dropped = [text for name, text in received if name == "gocore_etcd"]
     assert dropped == [f"{number} records of the log were dropped: its handlers are too slow" for number in (1, 2)]

@@ -25,7 +25,7 @@ async fn member_with_watches(cluster: &Cluster, watches: u64) -> usize {
 }
 
 #[tokio::test]
-async fn a_member_that_has_lost_its_leader_costs_no_event_no_lock_and_no_leadership() {
+async fn a_watch_a_lock_and_a_leadership_survive_when_their_member_loses_its_leader() {
     let pki = Pki::new();
     let options = ClusterOptions::new(3).server(ServerOptions::new().tls(&pki));
     let cluster = Cluster::start_with(options).await;
@@ -51,10 +51,10 @@ async fn a_member_that_has_lost_its_leader_costs_no_event_no_lock_and_no_leaders
     eventually(WAIT_TIMEOUT, "the others take writes", async || other.kv().put("/w/k", "v").await.ok()).await;
     let reported = async { while !matches!(watch.next().await, Ok(WatchUpdate::Changes { .. })) {} };
     // On a busy machine, the client may try the isolated member again before its probes have marked it as down.
-    timeout(3 * WAIT_TIMEOUT, reported).await.expect("reported, although the member is still alone");
+    timeout(3 * WAIT_TIMEOUT, reported).await.expect("reported, although the member is still isolated");
     // The client may have left the member before the member has noticed that.
     let has_no_leader = async || (!cluster.server(isolated).metrics().await.has_leader()).then_some(());
-    eventually(WAIT_TIMEOUT, "it is still alone", has_no_leader).await;
+    eventually(WAIT_TIMEOUT, "it is still isolated", has_no_leader).await;
     // A fixed sleep, because nothing may happen. Without renewals, the lock and the leadership would expire in this
     // time.
     tokio::time::sleep(TTL + TTL / 4).await;

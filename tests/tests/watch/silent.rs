@@ -23,7 +23,7 @@ async fn a_watch_alone_on_a_silent_member_moves_without_the_help_of_pings() {
     let client = Client::connect(config).await.expect("connect");
     let mut watch = client.kv().watch(Range::prefix("/w/")).expect("watch");
     assert!(matches!(next(&mut watch).await, WatchUpdate::Snapshot { .. }));
-    let serves = async || {
+    let member_with_watch = async || {
         for member in 0..cluster.size() {
             if cluster.server(member).metrics().await.watchers() > 0 {
                 return Some(member);
@@ -31,7 +31,7 @@ async fn a_watch_alone_on_a_silent_member_moves_without_the_help_of_pings() {
         }
         None
     };
-    let member = eventually(WAIT_TIMEOUT, "a member serves the watch", serves).await;
+    let member = eventually(WAIT_TIMEOUT, "a member serves the watch", member_with_watch).await;
     // The connection stays open, but nothing is forwarded.
     cluster.proxy(member).black_hole();
     cluster.client(member).await.kv_client().put("/w/k", "v", None).await.expect("put");
@@ -44,13 +44,13 @@ async fn a_watch_alone_on_a_silent_member_moves_without_the_help_of_pings() {
 /// All other connections reach the server directly.
 async fn behind_a_balancer(server: &Server) -> (Client, Proxy, JoinSet<()>) {
     let (direct, proxy) = (server.address(), Proxy::start(server.address()));
-    let next = Arc::new(Mutex::new(None));
-    let chosen = Arc::clone(&next);
-    let choose = move || chosen.lock().expect("not poisoned").take().unwrap_or(direct);
+    let next_target = Arc::new(Mutex::new(None));
+    let shared_target = Arc::clone(&next_target);
+    let choose = move || shared_target.lock().expect("not poisoned").take().unwrap_or(direct);
     let (address, balancer) = balance(([127, 0, 0, 1], 0).into(), choose).await;
     let client = client([address.to_string()]).await;
     client.kv().put("/connected", "").await.expect("put");
-    *next.lock().expect("not poisoned") = Some(proxy.address());
+    *next_target.lock().expect("not poisoned") = Some(proxy.address());
     (client, proxy, balancer)
 }
 

@@ -104,13 +104,14 @@ def _checked_limit(op: str, holders: int | None) -> int | None:
 def contenders(client: ClientBase, name: str, timeout: Timeout) -> Call[list[Contender]]:
     """List the holders and waiters of a lock or election."""
     op = "contenders.list"
-    native, wanted, nanos = client._native_client(op), check_str(op, "name", name), request_timeout_ns(op, timeout)  # noqa: SLF001
-    return Call(op, lambda: _native.contenders_list(native, nanos, wanted), lambda found: list(map(_contender, found)))
+    native, name = client._native_client(op), check_str(op, "name", name)  # noqa: SLF001
+    nanos = request_timeout_ns(op, timeout)
+    return Call(op, lambda: _native.contenders_list(native, nanos, name), lambda found: list(map(_contender, found)))
 
 
 def _contender(fields: tuple[Any, ...]) -> Contender:
-    kind, holds, shared, holders, identity, token, lease, host, program, pid, since = fields
+    kind, holds, shared, limit, identity, token, lease, host, program, pid, since = fields
     since = None if since is None else from_unix_millis(since)
     return lazy_imports.contender.Contender(
-        kind, holds, shared, holders, identity, token, lease, host, program, pid, since
+        kind, holds, shared, limit, identity, token, lease, host, program, pid, since
     )

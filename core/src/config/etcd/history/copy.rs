@@ -28,7 +28,7 @@ pub(super) fn decode(mut bytes: &[u8]) -> Option<Leaves> {
         let (key_length, text_length) = (length()?, length()?);
         let (key, rest) = words.next()?.split_at_checked(key_length)?;
         let (text, rest) = rest.strip_prefix(b" ")?.split_at_checked(text_length)?;
-        leaves.insert(key.to_vec(), Leaf::new(key, text, 0));
+        leaves.insert(key.to_vec(), Leaf::new(key, text, /* mod_revision */ 0));
         bytes = rest.strip_prefix(b"\n")?;
     }
     Some(leaves)
