@@ -126,7 +126,7 @@ impl Client {
 
     async fn instances(&self, name: &str) -> Result<Instances> {
         let mut found = Instances { instances: Vec::new(), revision: 0, problems: Vec::new() };
-        let take = |page: Vec<KeyValue>| {
+        let add_page = |page: Vec<KeyValue>| {
             for kv in page {
                 let entry = ServiceEntry::read(DISCOVER, self.keyspace(), &kv.key, &kv.value);
                 match entry.instance {
@@ -139,7 +139,7 @@ impl Client {
             }
         };
         let (cache, requested_at) = (CachedInstances::new(self, name), SuspendAwareInstant::now());
-        let read = self.kv_client().clone().with_op(DISCOVER).for_each_page(service_range(self, name), take).await;
+        let read = self.kv_client().clone().with_op(DISCOVER).for_each_page(service_range(self, name), add_page).await;
         found.revision = read.inspect_err(|error| cache.clear_if_denied(error))?.revision;
         // Sorting is cheap: the entries were read in the order of their keys, so they are almost sorted by id.
         found.instances.sort_by(|a, b| a.id.cmp(&b.id));

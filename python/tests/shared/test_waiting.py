@@ -1,6 +1,7 @@
 """How a blocking call waits: first in native code, then on a Python lock. Either way it gets its answer once.
 
 The change from the first to the second is the "hand-over". After it, the dispatcher thread delivers the answer.
+``post`` does the hand-over: it gives the dispatcher an operation and the waiter for its answer.
 """
 
 import queue

@@ -27,7 +27,7 @@ async def next_data_update(watch):
     return update
 
 
-def test_cancelling_the_wait_for_the_next_at_any_moment_loses_no_update(run_with_aio_client, watched_range):
+def test_cancelling_anext_at_any_moment_loses_no_update(run_with_aio_client, watched_range):
     async def scenario(client):
         cancelled, values, write_count = 0, [], None
         watch = client.kv.watch(watched_range)
@@ -141,13 +141,13 @@ def test_a_watch_outlives_the_loops_it_is_used_in(endpoint, prefix, client):
 
 def test_handlers_run_in_the_loop_one_at_a_time_and_in_order(run_with_aio_client, watched_range, caplog):
     async def scenario(client):
-        loop, plain, awaited, running = asyncio.get_running_loop(), [], [], 0
+        loop, sync_seen, async_seen, running = asyncio.get_running_loop(), [], [], 0
 
         def handler(update):
             assert asyncio.get_running_loop() is loop
             if isinstance(update, Connected):
                 return
-            plain.append(update)
+            sync_seen.append(update)
             raise ZeroDivisionError
 
         async def async_handler(update):
@@ -159,10 +159,10 @@ def test_handlers_run_in_the_loop_one_at_a_time_and_in_order(run_with_aio_client
             await asyncio.sleep(random.choice([0, 0.001]))  # noqa: S311
             await client.kv.get("/none")
             running -= 1
-            awaited.append(update)
-            if len(awaited) % 3 == 0:
+            async_seen.append(update)
+            if len(async_seen) % 3 == 0:
                 raise ZeroDivisionError
-            if len(awaited) % 3 == 1:
+            if len(async_seen) % 3 == 1:
                 raise asyncio.CancelledError
 
         async def blocked(_update):
@@ -170,10 +170,10 @@ def test_handlers_run_in_the_loop_one_at_a_time_and_in_order(run_with_aio_client
 
         client.kv.watch(watched_range, blocked)
         with client.kv.watch(watched_range, handler), client.kv.watch(watched_range, async_handler):
-            await loop_until(lambda: len(plain) == len(awaited) == 1)
+            await loop_until(lambda: len(sync_seen) == len(async_seen) == 1)
             revisions = [await client.kv.put(client.key("w", "a"), b"") for _ in range(32)]
-            await loop_until(lambda: len(plain) == len(awaited) == 33)
-        for seen in (plain, awaited):
+            await loop_until(lambda: len(sync_seen) == len(async_seen) == 33)
+        for seen in (sync_seen, async_seen):
             assert isinstance(seen[0], Snapshot)
             assert [update.revision for update in seen if isinstance(update, Changes)] == revisions
         logged = [record.exc_info[0] for record in caplog.records if record.exc_info]

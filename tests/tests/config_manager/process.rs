@@ -30,6 +30,7 @@ fn this_program() -> std::path::PathBuf {
     env::current_exe().expect("this program")
 }
 
+/// Environment variables apply only with `environment(true)`, and overrides take precedence over them.
 #[tokio::test]
 async fn environment_variables_count_when_asked_for_below_the_overrides() {
     let directory = Directory::with("server: {port: 1}");
@@ -56,8 +57,8 @@ async fn environment_variables_count_when_asked_for_below_the_overrides() {
 
 #[tokio::test]
 async fn defaults_that_cannot_be_saved_still_apply() {
-    let works = Command::new("unshare").args(["-rm", "mount", "-t", "tmpfs", "none", "/mnt"]).output();
-    if env::var_os(DIRECTORY).is_none() && !works.is_ok_and(|output| output.status.success()) {
+    let trial_mount = Command::new("unshare").args(["-rm", "mount", "-t", "tmpfs", "none", "/mnt"]).output();
+    if env::var_os(DIRECTORY).is_none() && !trial_mount.is_ok_and(|output| output.status.success()) {
         return skip_unsupported("a configuration on a read-only mount", "this machine allows no mounts of one's own");
     }
     let directory = Directory::empty();

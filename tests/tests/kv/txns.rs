@@ -12,7 +12,7 @@ async fn holds(kv: &Kv, compare: Compare) -> bool {
 }
 
 #[tokio::test]
-async fn success_and_otherwise_give_one_result_for_each_operation_in_order() {
+async fn then_and_otherwise_give_one_result_for_each_operation_in_order() {
     let (_server, client) = server_and_client().await;
     let kv = client.kv();
     let create = Txn::new()

@@ -13,14 +13,14 @@ use crate::lock_or_election::{acquisition_result, for_lock_and_election};
 const TTL: Duration = Duration::from_secs(30);
 
 #[tokio::test]
-async fn keys_of_longer_names_and_odd_ones_are_not_waited_for() {
+async fn keys_of_nested_names_and_other_keys_with_a_further_slash_are_not_waited_for() {
     let server = Server::plain().await;
     let (ours, etcd) = (client_of(&server).await, server.client().await);
-    let odd: [&[u8]; 8] = [b"1/x", b"1/2/3", b"/", b"//", b"x/", b"\0/\0", b"\xff\xfe/\x80", b"/67"];
+    let suffixes: [&[u8]; 8] = [b"1/x", b"1/2/3", b"/", b"//", b"x/", b"\0/\0", b"\xff\xfe/\x80", b"/67"];
     for_lock_and_election(async |kind| {
         let queue = kind.queue_prefix("jobs");
-        let longer_name = kind.acquire(&ours, "jobs/1", TTL).await.expect("free");
-        for suffix in odd {
+        let nested_owner = kind.acquire(&ours, "jobs/1", TTL).await.expect("free");
+        for suffix in suffixes {
             put(&etcd, [queue.as_bytes(), suffix].concat(), "no contender", 0).await;
         }
         // Too many keys for one page of a listing.
@@ -31,9 +31,9 @@ async fn keys_of_longer_names_and_odd_ones_are_not_waited_for() {
         let owned =
             timeout(WAIT_TIMEOUT, kind.acquire(&ours, "jobs", TTL)).await.expect("waits for none").expect("free");
         assert!(kind.try_acquire(&ours, "jobs", TTL).await.expect("try").is_none());
-        assert!(longer_name.is_held());
+        assert!(nested_owner.is_held());
         let waiter = kind.spawn_acquire(&ours, "jobs", TTL);
-        // A newer key of a longer name (`jobs/1` below `jobs`) may come between the waiter and its predecessor.
+        // A newer key of a nested name (`jobs/1` below `jobs`) may come between the waiter and its predecessor.
         put(&etcd, format!("{queue}1/newer"), "", 0).await;
         owned.release().await.expect("release");
         acquisition_result(waiter).await.expect("its turn").release().await.expect("release");
@@ -46,10 +46,11 @@ async fn keys_of_longer_names_and_odd_ones_are_not_waited_for() {
 async fn a_contender_of_any_name_and_value_is_waited_for_no_longer_than_its_own_lease() {
     let server = Server::plain().await;
     let (ours, etcd) = (client_of(&server).await, server.client().await);
-    let odd: [&[u8]; 6] = [b"x", b"\xff\xfe\x80", b"\0", b"-1", b"deadbeef-zz", "ä".as_bytes()];
+    let suffixes: [&[u8]; 6] = [b"x", b"\xff\xfe\x80", b"\0", b"-1", b"deadbeef-zz", "ä".as_bytes()];
     for_lock_and_election(async |kind| {
-        for suffix in odd {
-            put(&etcd, [kind.queue_prefix("jobs").as_bytes(), suffix].concat(), "{\"any\": [value", 2).await;
+        let ttl_secs = 2;
+        for suffix in suffixes {
+            put(&etcd, [kind.queue_prefix("jobs").as_bytes(), suffix].concat(), "{\"any\": [value", ttl_secs).await;
         }
         assert!(kind.try_acquire(&ours, "jobs", TTL).await.expect("try").is_none(), "they hold it");
         let acquired =
@@ -65,6 +66,7 @@ async fn a_foreign_key_with_the_name_that_ours_would_get_is_an_ordinary_contende
     let server = Server::plain().await;
     let (ours, etcd) = (client_of(&server).await, server.client().await);
     for_lock_and_election(async |kind| {
+        // Acquiring another name starts the session, whose lease id is the last part of our keys.
         let lease_holder = kind.acquire(&ours, "warm", TTL).await.expect("free");
         let lease = lease_of(&kind.contenders(&etcd, "warm").await[0]);
         let name = format!("{}{lease:x}", kind.queue_prefix("jobs"));

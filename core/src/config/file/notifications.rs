@@ -120,8 +120,8 @@ impl ResolvedPath {
         // The system also reports reads, including our own.
         let is_read = matches!(event.kind, EventKind::Access(kind) if kind != AccessKind::Close(AccessMode::Write));
         let is_relevant = event.need_rescan() || event.paths.iter().any(|path| self.names.contains(path));
-        let is_loss = matches!(event.kind, EventKind::Remove(_) | EventKind::Modify(ModifyKind::Name(_)));
-        let has_lost = is_loss && event.paths.iter().any(|path| self.directories.contains_key(path));
+        let is_removal_or_rename = matches!(event.kind, EventKind::Remove(_) | EventKind::Modify(ModifyKind::Name(_)));
+        let has_lost = is_removal_or_rename && event.paths.iter().any(|path| self.directories.contains_key(path));
         (is_relevant && !is_read, has_lost)
     }
 }

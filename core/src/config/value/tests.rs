@@ -51,7 +51,7 @@ fn values_are_equal_when_they_are_stored_alike() {
 }
 
 #[test]
-fn numbers_are_given_as_any_type_that_holds_them() {
+fn numbers_can_be_read_as_any_type_that_holds_them() {
     assert_eq!(Value::from(u64::MAX), Value::Uint(u64::MAX));
     assert_eq!(Value::from(7u64), Value::Int(7));
     assert_eq!(

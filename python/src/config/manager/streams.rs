@@ -31,8 +31,9 @@ pub(crate) fn config_watch_candidates(py: Python<'_>, manager: &ConfigManager) -
                 }
             }
         });
+        let is_watched = true;
         let convert =
-            move |py: Python<'_>, candidate| ConfigCandidate::new_py_object(py, candidate, owner.clone(), true);
+            move |py: Python<'_>, candidate| ConfigCandidate::new_py_object(py, candidate, owner.clone(), is_watched);
         Ok(EventStream::new(&shared.runtime, op, candidates, convert))
     })
 }
