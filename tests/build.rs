@@ -8,9 +8,9 @@ fn main() {
     println!("cargo::rerun-if-changed={readme}");
     let text = fs::read_to_string(readme).expect("the README");
     let (_, rest) = text.split_once("```rust\n").expect("a block in Rust");
-    let (block, _) = rest.split_once("\n```").expect("its end");
+    let (block, _) = rest.split_once("\n```").expect("the end of the Rust block");
     let program = block.replace("[\"127.0.0.1:2379\"]", "[endpoint()]");
-    assert_ne!(program, block, "it connects");
+    assert_ne!(program, block, "the program contains the endpoint to replace");
     let out = PathBuf::from(env::var_os("OUT_DIR").expect("cargo sets it"));
-    fs::write(out.join("readme.rs"), program).expect("written");
+    fs::write(out.join("readme.rs"), program).expect("OUT_DIR is writable");
 }

@@ -19,7 +19,7 @@ use crate::watchdog::{ForkedWatchdog, Program, Progress, Watchdog};
 
 /// How long withdrawing a registration may delay passing a signal on to the command.
 const WITHDRAW_TIMEOUT: Duration = Duration::from_secs(2);
-/// The watchdog gets the deadline several times before it is due, so that it never acts on one that has been moved.
+/// The watchdog gets the deadline several times before it is due, so that it never acts on one that was extended.
 const UPDATES_BEFORE_DEADLINE: u32 = 12;
 const MIN_UPDATE_INTERVAL: Duration = Duration::from_millis(10);
 
@@ -55,7 +55,7 @@ impl Supervisor {
     }
 
     /// As [`Supervisor::run`]. `remaining` returns how long the command may still run, or None for no deadline. The
-    /// command is killed as soon as `revocation` completes.
+    /// command is killed as soon as `revocation` (the end of its lock or leadership) completes, with either value.
     pub(crate) async fn run_with_deadline(
         &mut self,
         program: Program,

@@ -195,8 +195,8 @@ impl AsyncRead for ConnectionEnd {
                 // before it learns that the client has cancelled it.
                 let dispatched_at = pipe
                     .last_read
-                    .filter(|(_, earlier)| *earlier + DISPATCH_TIME < *at)
-                    .map(|(read, _)| read + DISPATCH_TIME);
+                    .filter(|(_, previous_arrival)| *previous_arrival + DISPATCH_TIME < *at)
+                    .map(|(read_at, _)| read_at + DISPATCH_TIME);
                 let at = self.path.silent_until(self.receives).max(dispatched_at).unwrap_or(*at).max(*at);
                 if at <= Instant::now()
                     && let Some((at, mut bytes)) = pipe.in_transit.pop_front()

@@ -52,16 +52,16 @@ impl KnownState {
             self.write_to_cache(stored, stamp);
         } else if stored.leaves.is_empty() {
             // A running manager keeps its values if the document of its main source (not an overlay) is deleted, so it
-            // never accepts this response.
+            // never accepts this response. It goes to the other cache file, that of sources without a manager.
             self.cache.unmanaged().persist(stamp, self.snapshot(stored));
         }
     }
 
     /// As [`KnownState::record`], for a response that no caller gets. A manager cannot validate it before its next
-    /// start.
+    /// start, so it goes to the cache file of sources without a manager.
     pub(super) fn record_background_read(&self, stored: &StoredState, requested_at: SuspendAwareInstant) {
         self.record(stored, requested_at);
-        if self.is_for_config_manager && is_readable(stored) {
+        if self.is_for_config_manager && all_values_parsed(stored) {
             self.cache.unmanaged().persist(ResponseStamp::new(stored.revision, requested_at), self.snapshot(stored));
         }
     }
@@ -87,7 +87,7 @@ impl KnownState {
 
     /// Caches the values for a start without etcd, unless one of them cannot be parsed.
     fn write_to_cache(&self, stored: &StoredState, stamp: ResponseStamp) {
-        if self.cache.is_enabled() && is_readable(stored) {
+        if self.cache.is_enabled() && all_values_parsed(stored) {
             *locked(&self.last_cached) = Some(stored.clone());
             self.cache.persist(stamp, self.snapshot(stored));
         }
@@ -105,7 +105,7 @@ impl KnownState {
     }
 }
 
-fn is_readable(stored: &StoredState) -> bool {
+fn all_values_parsed(stored: &StoredState) -> bool {
     stored.leaves.values().all(|leaf| leaf.value.is_ok())
 }
 

@@ -39,7 +39,7 @@ fn a_failed_instance_is_skipped_and_the_others_share_its_calls() {
     for instance in all.iter() {
         instance.health().record_failure(SuspendAwareInstant::now());
     }
-    assert_eq!(shares(400, |_| picker.pick_next(&all)).into_values().collect::<Vec<_>>(), [100; 4], "all are left");
+    assert_eq!(shares(400, |_| picker.pick_next(&all)).into_values().collect::<Vec<_>>(), [100; 4], "all have failed");
     assert_eq!(shares(400, |_| picker.pick_with(&all, &PickOptions::new())).into_values().min(), Some(100));
     assert!(
         picker.pick_next(&[]).is_none() && picker.pick_with(&List::default(), &PickOptions::new().key("k")).is_none()
@@ -179,21 +179,21 @@ fn preferred_instances_get_the_calls_and_the_others_are_the_fallback() {
 fn when_all_are_avoided_calls_with_a_key_or_weights_find_the_healthy_instance() {
     let weighted = PickOptions::new().weighted(true);
     for options in [weighted.clone(), weighted.key("k"), PickOptions::new().key("k").prefer("zone", "a")] {
-        for living in ["0", "1", "2", "3"] {
+        for healthy_id in ["0", "1", "2", "3"] {
             let (all, picker) = (instances(["1000000", "1", "1000", "1"]), Picker::new());
             let mut clock = (1..).map(|step| SuspendAwareInstant::now().plus(std::time::Duration::from_micros(step)));
             all.iter().zip(&mut clock).for_each(|(instance, now)| assert!(instance.health().record_failure(now)));
             let mut failed = 0;
             for now in clock.take(100) {
                 let picked = picker.pick_with(&all, &options).expect("an instance");
-                if picked.id == living {
+                if picked.id == healthy_id {
                     ServiceCall::begin(picked).succeeded();
                 } else {
                     picked.health().record_failure(now);
                     failed += 1;
                 }
             }
-            assert!(failed <= 3, "{failed} calls failed with {options:?} while {living} lived");
+            assert!(failed <= 3, "{failed} calls failed with {options:?} while {healthy_id} was healthy");
         }
     }
 }

@@ -122,7 +122,7 @@ fn compaction_and_a_restored_cluster_require_a_snapshot() {
     assert_eq!(
         cursor.step(resumed(3)),
         Step::Invalidated(ResyncCause::StoreBehind),
-        "a store that has come as far again, in an earlier term"
+        "a restored store that has passed the seen revision again, in an earlier term"
     );
 }
 

@@ -84,8 +84,9 @@ def defaults_of(cls: Any) -> tuple[Any, list[list[str]]]:
     paths: list[list[str]] = []
     for field in required:
         if getattr(from_sources, field.name, None) is None:
-            values[field.name], below = defaults_of(field.annotation) if _is_section(field.annotation) else (None, [[]])
-            paths += [[field.key, *path] for path in below]
+            is_section = _is_section(field.annotation)
+            values[field.name], subpaths = defaults_of(field.annotation) if is_section else (None, [[]])
+            paths += [[field.key, *path] for path in subpaths]
     if hasattr(cls, "model_construct"):
         instance = cls.model_construct(
             set() if from_sources is None else from_sources.model_fields_set, **(dict(from_sources or ()) | values)
@@ -129,9 +130,9 @@ def without_paths(values: dict[str, Any], paths: list[list[str]]) -> dict[str, A
     """Return nested dicts without the values at these paths, and without the dicts that had no others."""
     kept = {}
     for key, value in values.items():
-        below = [path[1:] for path in paths if path[0] == key]
-        if not below:
+        subpaths = [path[1:] for path in paths if path[0] == key]
+        if not subpaths:
             kept[key] = value
-        elif [] not in below and isinstance(value, dict) and (rest := without_paths(value, below)):
+        elif [] not in subpaths and isinstance(value, dict) and (rest := without_paths(value, subpaths)):
             kept[key] = rest
     return kept

@@ -135,7 +135,7 @@ static void test_throws(etcd::Client &client)
     throw_in_handler(client, "thrown unlogged again");
 }
 
-/// Dispatches until the handlers have counted `ended` up to a number.
+/// Dispatches until a given number of calls have ended. Their handlers increment `ended`.
 struct DispatchLoop {
     etcd::Client &client;
     int ended = 0;
@@ -238,8 +238,8 @@ int main(int, char **argv)
 
     auto config = config_of(argv);
     config.dispatch = true;
-    auto loop = etcd::Client::connect(config);
-    test_keys_and_values(loop);
-    test_lock_and_leadership(loop);
+    auto dispatch_client = etcd::Client::connect(config);
+    test_keys_and_values(dispatch_client);
+    test_lock_and_leadership(dispatch_client);
     return 0;
 }
