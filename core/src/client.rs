@@ -42,10 +42,10 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
 /// # }
 /// ```
 #[derive(Clone)]
-pub struct Client(Arc<Handle>);
+pub struct Client(Arc<Inner>);
 
 /// The state that the clones share. Dropping it closes the client.
-struct Handle {
+struct Inner {
     keyspace: Keyspace,
     tasks: Tasks,
     transport: Transport,
@@ -93,7 +93,7 @@ impl Client {
         let contenders = ContenderQueue::new(kv_client.clone(), tasks.clone(), sessions, watches.clone());
         let publishers = Publishers::new(kv_client.clone(), tasks.clone(), leases.clone(), watches.clone());
         let get_batcher = GetBatcher::default();
-        Ok(Self(Arc::new(Handle {
+        Ok(Self(Arc::new(Inner {
             keyspace,
             tasks,
             transport,
@@ -156,9 +156,10 @@ impl Client {
         }
     }
 
-    /// An `etcd_client` client on the same connections. Its calls also have failover, the auth token and `hasleader`,
-    /// but no deadline and no retries. A call that waits for an endpoint fails when the client stops using that
-    /// endpoint. Before 1.0, a new minor version of `etcd_client` means a new minor version of this crate.
+    /// An `etcd_client` client on the same connections. Its calls also have failover and the auth token, and its
+    /// streams require a leader (`hasleader`). They have no deadline and no retries. A call that waits for an endpoint
+    /// fails when the client stops using that endpoint. Before 1.0, a new minor version of `etcd_client` means a new
+    /// minor version of this crate.
     ///
     /// After `close` it keeps the connections that exist then, but nothing renews the auth token, probes endpoints that
     /// are down, or follows changes of the members any more. So it works until the token expires or the endpoints
@@ -263,7 +264,7 @@ impl Client {
     }
 }
 
-impl Drop for Handle {
+impl Drop for Inner {
     fn drop(&mut self) {
         self.tasks.shut_down(CLOSE_TIMEOUT);
     }

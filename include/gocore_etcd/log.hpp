@@ -18,6 +18,7 @@ enum class LogLevel : int32_t {
 /// A log record, borrowed for the handler that receives it.
 struct LogRecord {
     LogLevel level;
+    /// `target` is the part of the library that wrote the record.
     std::string_view target, message;
     /// How many records were dropped before this one, because the handler was too slow.
     uint64_t dropped;

@@ -54,14 +54,14 @@ def test_a_raw_call_sends_and_returns_bytes(client):
 
 
 @each_api
-@pytest.mark.parametrize(("option", "skipped", "kind"), [("no_put", 0, Delete), ("no_delete", 1, Put)])
-def test_a_watch_leaves_out_puts_or_deletes(client, option, skipped, kind):
+@pytest.mark.parametrize(("option", "start_offset", "kind"), [("no_put", 0, Delete), ("no_delete", 1, Put)])
+def test_a_watch_leaves_out_puts_or_deletes(client, option, start_offset, kind):
     first = client.kv.put("/w/a", "")
     client.kv.delete("/w/a")
     client.kv.put("/w/a", "")
-    with client.kv.watch(Range.prefix("/w/"), start_revision=first + skipped, **{option: True}) as watch:
+    with client.kv.watch(Range.prefix("/w/"), start_revision=first + start_offset, **{option: True}) as watch:
         while not isinstance(update := watch.next(timeout=60), Changes):
             pass
-    assert (update.revision, [type(change) for change in update.changes]) == (first + skipped + 1, [kind])
+    assert (update.revision, [type(change) for change in update.changes]) == (first + start_offset + 1, [kind])
     with pytest.raises(TypeError, match=f"{option} must be bool"):
         client.kv.watch("/w/a", **{option: 1})

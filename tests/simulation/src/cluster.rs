@@ -83,6 +83,7 @@ struct Inner {
     /// Until when the writes that have arrived keep the cluster busy.
     busy_until: Mutex<Option<Instant>>,
     write_duration: Mutex<Duration>,
+    /// Whether the store has reached its space quota.
     is_full: Mutex<bool>,
     users: Mutex<Users>,
     observers: Mutex<Vec<Observer>>,
@@ -96,6 +97,7 @@ struct Term {
 
 #[derive(Debug)]
 struct Member {
+    /// The network paths from the clients to this member.
     paths: Paths,
     /// The revision that this member has applied.
     applied: watch::Sender<i64>,
