@@ -4,7 +4,7 @@
 //! - `args`: checks the arguments that C passes and converts them to Rust types
 //! - `out`: passes results to C, and frees them
 //! - `entry_point`: the start of every function (panic guard, signal mask, error output), and how a blocking call waits
-//! - `executor`: the threads that run callbacks, and dispatching
+//! - `executor`: the threads that run callbacks, and the queue for applications that run callbacks themselves
 //! - `background`: the runtime behind a handle, where its callbacks run, and what closing waits for
 //! - `callback`: callbacks that run once with a result, and those of subscriptions
 //! - `client_shared`, `request`: the client behind a handle, and a request with it

@@ -121,7 +121,7 @@ fn completions_come_in_batches_until_the_queue_is_closed() {
     assert_eq!(queue.take(Duration::MAX), None);
 }
 
-/// Forks a child process, because a forked test process cannot continue.
+/// The child reports failed checks as bits of its exit status, because the test harness cannot continue after a fork.
 #[test]
 fn a_forked_child_cannot_use_old_handles_but_can_create_new_ones() {
     let runtime = runtime();

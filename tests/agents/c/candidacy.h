@@ -35,14 +35,14 @@ struct async_call {
     int started, done;
     gocore_etcd_leadership *leadership;
     const char *journal; /* the key to which each leader writes its fencing token */
-    char text[1100];
+    char value[1100];
 };
 
 static inline void *write_journal(void *argument)
 {
     struct async_call *async_call = argument;
     int64_t revision;
-    guarded_put(async_call->leadership, async_call->journal, async_call->text, &revision, NULL);
+    guarded_put(async_call->leadership, async_call->journal, async_call->value, &revision, NULL);
     __atomic_store_n(&async_call->done, 1, __ATOMIC_SEQ_CST);
     return NULL;
 }
@@ -50,7 +50,7 @@ static inline void *write_journal(void *argument)
 static inline void *proclaim(void *argument)
 {
     struct async_call *async_call = argument;
-    gocore_etcd_leadership_proclaim(async_call->leadership, async_call->text, 0, NULL);
+    gocore_etcd_leadership_proclaim(async_call->leadership, async_call->value, 0, NULL);
     __atomic_store_n(&async_call->done, 1, __ATOMIC_SEQ_CST);
     return NULL;
 }
@@ -92,7 +92,7 @@ static inline void lead(const struct candidate *candidate, gocore_etcd_leadershi
     memset(&proclaiming, 0, sizeof proclaiming);
     writing.leadership = proclaiming.leadership = leadership;
     writing.journal = candidate->journal;
-    snprintf(writing.text, sizeof writing.text, "%lld", token);
+    snprintf(writing.value, sizeof writing.value, "%lld", token);
     EMIT("{\"event\":\"leading\",\"identity\":%s,\"token\":%lld,\"at_ns\":%lld}", json_quoted(candidate->identity),
          token,
          from);
@@ -108,7 +108,7 @@ static inline void lead(const struct candidate *candidate, gocore_etcd_leadershi
                 start_async_call(&writing, write_journal);
         }
         if (turn % 200 == 199 && is_idle(&proclaiming)) {
-            snprintf(proclaiming.text, sizeof proclaiming.text, "%s#%d", candidate->identity, turn);
+            snprintf(proclaiming.value, sizeof proclaiming.value, "%s#%d", candidate->identity, turn);
             start_async_call(&proclaiming, proclaim);
         }
         nanosleep(&pause, NULL);
@@ -120,12 +120,12 @@ static inline void lead(const struct candidate *candidate, gocore_etcd_leadershi
 }
 
 /* Leads inside the callback, because a slow callback delays only its own subscription. */
-static inline void on_candidacy_state(void *user_data, int32_t state, uint64_t place, int64_t token,
+static inline void on_candidacy_state(void *user_data, int32_t state, uint64_t candidates_ahead, int64_t token,
                                       const gocore_etcd_error *problem)
 {
     struct candidate *candidate = user_data;
     gocore_etcd_leadership *leadership;
-    (void)place;
+    (void)candidates_ahead;
     (void)token;
     if (problem != NULL)
         emit_failure("candidacy", gocore_etcd_error_clone(problem));

@@ -128,7 +128,7 @@ async fn measure(
             // Each round has new processes, because their memory is measured.
             Kind::Registrations if round == 0 => continue,
             Kind::Registrations => registrations(programs.start()?, round, &mut remarks).await?,
-            Kind::Times | Kind::Events => in_turn(row, workers, plain, round).await?,
+            Kind::Times | Kind::Events => measure_in_turn(row, workers, plain, round).await?,
         };
         // Round 0 is a warm-up.
         if round > 0 {
@@ -144,7 +144,12 @@ async fn measure(
 type RoundSamples = Vec<Vec<f64>>;
 
 /// Measures both sides one after the other. Each round starts with the other side.
-async fn in_turn(row: &Row, workers: &mut [Worker; 2], plain: &PlainClient, round: usize) -> Result<[RoundSamples; 2]> {
+async fn measure_in_turn(
+    row: &Row,
+    workers: &mut [Worker; 2],
+    plain: &PlainClient,
+    round: usize,
+) -> Result<[RoundSamples; 2]> {
     let mut measured = [Vec::new(), Vec::new()];
     for turn in 0..2 {
         let side = (round + turn) % 2;

@@ -61,8 +61,8 @@ pub(crate) async fn measure(server: &Server, client: &Client, time: Duration) ->
     ];
     let mut rows = Vec::new();
     for (name, options) in &picks {
-        let (mut short, mut long) = (work::picks(|| few.pick_with(options)), work::picks(|| many.pick_with(options)));
-        rows.push(Scaling::new(name, sizes, alternate(name, time / 2, [&mut short, &mut long]).await?));
+        let (mut small, mut large) = (work::picks(|| few.pick_with(options)), work::picks(|| many.pick_with(options)));
+        rows.push(Scaling::new(name, sizes, alternate(name, time / 2, [&mut small, &mut large]).await?));
     }
     for (name, limit) in [("hand-over of a lock", 1), ("hand-over of a permit", 3)] {
         let medians = [
@@ -72,8 +72,8 @@ pub(crate) async fn measure(server: &Server, client: &Client, time: Duration) ->
         rows.push(Scaling { name, sizes, medians, unit: "requests", max_ratio: 1.0 });
     }
     let (name, sizes) = ("change of a kv view", [10_000, 100_000]);
-    let (mut short, mut long) = (view_changes(client, sizes[0]).await?, view_changes(client, sizes[1]).await?);
-    rows.push(Scaling::new(name, sizes, alternate(name, time, [&mut short, &mut long]).await?));
+    let (mut small, mut large) = (view_changes(client, sizes[0]).await?, view_changes(client, sizes[1]).await?);
+    rows.push(Scaling::new(name, sizes, alternate(name, time, [&mut small, &mut large]).await?));
     Ok(rows)
 }
 

@@ -86,8 +86,8 @@ impl Services<'_> {
         self.workers.worker(KILLED).kill();
         self.output.at(killed, Actor::Worker(KILLED)).print("killed by SIGKILL");
         let took = self.watcher_sees("removed", KILLED).await?.saturating_sub(killed);
-        let seen = format!("after {:.2} s, with a TTL of {} s", took.as_secs_f64(), SHORT_TTL.as_secs());
-        self.verdict.add("a killed instance is gone after its TTL", took <= SHORT_TTL + EXPIRY_MARGIN, seen);
+        let observed = format!("after {:.2} s, with a TTL of {} s", took.as_secs_f64(), SHORT_TTL.as_secs());
+        self.verdict.add("a killed instance is gone after its TTL", took <= SHORT_TTL + EXPIRY_MARGIN, observed);
 
         let asked = boottime();
         self.workers.worker(DEREGISTERS).send(json!({"do": "deregister"}))?;
@@ -144,8 +144,8 @@ impl Services<'_> {
         let found: Event = self.workers.worker(STAYS).expect_event("instances").await?;
         let known: Vec<_> = self.instances.iter().map(|(id, address)| format!("{id}={address}")).collect();
         let (known, found) = (known.join(" "), text(&found, "instances").to_owned());
-        let seen = if known == found { found.clone() } else { format!("{known}; discover found {found}") };
-        self.verdict.add("the watcher has the same list as discover", known == found, seen);
+        let observed = if known == found { found.clone() } else { format!("{known}; discover found {found}") };
+        self.verdict.add("the watcher has the same list as discover", known == found, observed);
         self.workers.close_all().await?;
         self.environment.check_no_keys_left(&mut self.verdict).await?;
         Ok(self.verdict)

@@ -60,7 +60,7 @@ impl Zig {
     /// # Errors
     /// If the script cannot be written.
     pub(crate) fn build_for(&self, platform: Platform, command: &mut Command) -> Result<()> {
-        let script = self.compiler(platform)?;
+        let script = self.compiler_script(platform)?;
         let target = platform.triple().replace('-', "_");
         command.env("CARGO_ZIGBUILD_PYTHON_PATH", self.0.path()); // for maturin
         command.env(format!("CC_{target}"), &script);
@@ -77,7 +77,7 @@ impl Zig {
     }
 
     /// The C compiler with which cargo builds for this platform.
-    fn compiler(&self, platform: Platform) -> Result<PathBuf> {
+    fn compiler_script(&self, platform: Platform) -> Result<PathBuf> {
         let target = target(platform);
         let script = self.0.path().with_file_name(format!("cc-{target}"));
         let (cargo, python) = (self.cargo(), self.0.path().display());

@@ -43,7 +43,8 @@ fn has_own_spelling(value: &RawValue) -> bool {
 /// Gives the scalars in `text`, which has the values of `wanted`, the spelling that they have in `wanted`. None if that
 /// is impossible, for example because two of them share an anchor.
 pub(crate) fn restore_written_form(text: &str, wanted: &RawValue) -> Option<String> {
-    // A value cannot be left out in `{a: null}`. Then empty values stay `null`, and other scalars get their text.
+    // A null may be written as no text (`a:`), but not in `{a: null}`. In that case the second attempt leaves such
+    // values as `null`, and restores the text of the other scalars.
     let mut without_empty = wanted.clone();
     forget_empty_texts(&mut without_empty);
     respell(text, wanted, &without_empty).or_else(|| respell(text, &without_empty, &without_empty))

@@ -110,7 +110,7 @@ class LockLikeBase(LosableBase):
             raise LostError(f"{op}: lost: it is {self._state_labels[1]} any more key={self.key}", op=op, key=self.key)
 
 
-def raise_if_taken(op: str, key: str, taken_by: str, make: Callable[[N], W]) -> Callable[[N | None], W]:
+def raise_if_taken(op: str, key: str, taken_by: str, wrap: Callable[[N], W]) -> Callable[[N | None], W]:
     """Return the result converter for an attempt without waiting. If that failed, it raises DeadlineExceededError.
 
     ``taken_by`` is the part of the error message that says who holds the key.
@@ -120,6 +120,6 @@ def raise_if_taken(op: str, key: str, taken_by: str, make: Callable[[N], W]) -> 
         if native is None:
             message = f"{op}: deadline exceeded: {taken_by} key={key} (retryable)"
             raise DeadlineExceededError(message, op=op, key=key, retryable=True)
-        return make(native)
+        return wrap(native)
 
     return finish

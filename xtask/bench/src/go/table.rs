@@ -36,7 +36,7 @@ impl Line {
     }
 
     /// Ours, Go's and their ratio, for the median (0) or the 99th percentile (1).
-    fn compared(&self, statistic: usize) -> ([f64; 2], f64) {
+    fn values_and_ratio(&self, statistic: usize) -> ([f64; 2], f64) {
         let [ours, go] = self.rounds.each_ref().map(|rounds| {
             let mut rounds: Vec<_> = rounds.iter().map(|round| round[statistic]).collect();
             rounds.sort_unstable_by(f64::total_cmp);
@@ -52,7 +52,7 @@ impl Line {
             if statistic == 1 && !self.has_percentile {
                 return [const { String::new() }; 3];
             }
-            let (sides, ratio) = self.compared(statistic);
+            let (sides, ratio) = self.values_and_ratio(statistic);
             let [ours, go] = sides.map(|value| self.metric.unit.text(value));
             [ours, go, format!("{ratio:.2}")]
         };
@@ -64,7 +64,7 @@ impl Line {
         let mut text = String::new();
         for (statistic, target) in self.metric.targets.iter().enumerate() {
             let Some(target) = target else { continue };
-            let met = if self.compared(statistic).1 <= *target { "met" } else { "MISSED" };
+            let met = if self.values_and_ratio(statistic).1 <= *target { "met" } else { "MISSED" };
             let _ = write!(text, "  {} ≤ {target} {met}", ["p50", "p99"][statistic]);
         }
         text
