@@ -76,7 +76,7 @@ impl Scenario {
         let mut rng = fastrand::Rng::with_seed(options.seed);
         let mut settings = Settings { members: if rng.bool() { 3 } else { 1 }, ..Settings::default() };
         if rng.bool() {
-            // etcd's clocks may be a little faster.
+            // etcd's clocks may be a little faster: this is how long their second takes in simulated time.
             settings.server_second = Duration::from_millis(985);
         }
         if rng.bool() {

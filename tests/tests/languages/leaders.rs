@@ -123,6 +123,7 @@ async fn current_leader(etcd: &[etcd_client::Client], candidates: &[Candidate]) 
             let found = timeout(Duration::from_secs(1), etcd.kv_client().get(CANDIDATE_PREFIX, Some(first()))).await;
             let Ok(Ok(found)) = found else { continue };
             let identity = String::from_utf8_lossy(found.kvs().first()?.value()).into_owned();
+            // A leader proclaims values of the form `identity#counter`.
             let identity = identity.split('#').next()?;
             return candidates.iter().position(|candidate| candidate.identity == identity);
         }

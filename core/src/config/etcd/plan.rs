@@ -19,7 +19,7 @@ pub(super) const MAX_COMPARED_VALUES: usize = 100;
 const MAX_CHANGES: usize = MAX_COMPARED_VALUES + 1;
 
 /// The placeholder mod revision of a leaf that the transaction puts. It is replaced by the transaction's revision.
-const PUT: i64 = 0;
+const PENDING_REVISION: i64 = 0;
 
 /// How a document is saved.
 #[derive(Debug)]
@@ -34,7 +34,7 @@ pub(super) struct SavedLeaves(Leaves);
 
 impl SavedLeaves {
     pub(super) fn committed_at(mut self, revision: i64) -> StoredState {
-        for leaf in self.0.values_mut().filter(|leaf| leaf.mod_revision == PUT) {
+        for leaf in self.0.values_mut().filter(|leaf| leaf.mod_revision == PENDING_REVISION) {
             leaf.mod_revision = revision;
         }
         StoredState { revision, leaves: self.0.into() }
@@ -94,15 +94,15 @@ impl SavePlan {
         };
         for (key, leaf) in &mut leaves {
             let unchanged = known.leaves.get(key).filter(|known| known.text == leaf.text);
-            leaf.mod_revision = unchanged.map_or(PUT, |known| known.mod_revision);
+            leaf.mod_revision = unchanged.map_or(PENDING_REVISION, |known| known.mod_revision);
         }
-        let puts = leaves.values().filter(|leaf| leaf.mod_revision == PUT).count();
+        let puts = leaves.values().filter(|leaf| leaf.mod_revision == PENDING_REVISION).count();
         if known.leaves.len() > MAX_COMPARED_VALUES || ops.len() + puts > MAX_CHANGES {
-            leaves.values_mut().for_each(|leaf| leaf.mod_revision = PUT);
+            leaves.values_mut().for_each(|leaf| leaf.mod_revision = PENDING_REVISION);
         } else if puts == 0 {
-            leaves.values_mut().take(1).for_each(|leaf| leaf.mod_revision = PUT);
+            leaves.values_mut().take(1).for_each(|leaf| leaf.mod_revision = PENDING_REVISION);
         }
-        let puts = leaves.iter().filter(|(_, leaf)| leaf.mod_revision == PUT);
+        let puts = leaves.iter().filter(|(_, leaf)| leaf.mod_revision == PENDING_REVISION);
         ops.extend(puts.map(|(path, leaf)| Op::put(full_key(path), leaf.text.to_vec())));
         ops.extend(other_ops);
         let compares = 1 + known.leaves.len().min(MAX_COMPARED_VALUES) + conditions.len();
@@ -126,12 +126,12 @@ pub(super) fn leaves(document: &flatten::Leaves, known: &Leaves) -> Leaves {
         // `leaf.map_keys` lists the map keys that lead to the value, if its path is ambiguous. It is stored as a
         // comment.
         let text = write_inline_as_written(&value) + &leaf.map_keys.as_deref().map(name::comment).unwrap_or_default();
-        let leaf = Leaf::new(&key, text.as_bytes(), PUT);
+        let leaf = Leaf::new(&key, text.as_bytes(), PENDING_REVISION);
         (key, leaf)
     };
     let mut leaves: Leaves = document.iter().map(leaf).collect();
-    // The case of a nested configuration's name matters: `EU/host` must not move to `eu/host`. Of several keys with one
-    // path, readers use the last, so that one gets the value.
+    // A key may belong to a nested configuration, such as `app/EU` below `app`. The case of its name matters: `EU/host`
+    // must not move to `eu/host`. Of several keys with one path, readers use the last, so that one gets the value.
     for (key, old) in known.iter().rev().filter(|(key, old)| may_belong_to_nested_config(key, old)) {
         let path = path_of(key);
         if path.as_bytes() != key && document.contains_key(&path) {

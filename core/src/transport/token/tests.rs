@@ -25,25 +25,25 @@ fn soon() -> Deadline {
 
 #[tokio::test]
 async fn many_refused_requests_cause_one_authentication() {
-    let ((tokens, tasks), asked) = (tokens(), Arc::new(AtomicU32::new(0)));
+    let ((tokens, tasks), logins) = (tokens(), Arc::new(AtomicU32::new(0)));
     let seen = tokens.current().version;
     let renewals = (0..50).map(|_| {
-        let (tokens, tasks, asked) = (Arc::clone(&tokens), tasks.clone(), Arc::clone(&asked));
+        let (tokens, tasks, logins) = (Arc::clone(&tokens), tasks.clone(), Arc::clone(&logins));
         tokio::spawn(async move {
-            let grant = |_| {
-                let asked = Arc::clone(&asked);
+            let authenticate = |_| {
+                let logins = Arc::clone(&logins);
                 async move {
                     tokio::time::sleep(Duration::from_millis(5)).await;
-                    Ok(AuthOutcome::Token(format!("token-{}", asked.fetch_add(1, Ordering::Relaxed))))
+                    Ok(AuthOutcome::Token(format!("token-{}", logins.fetch_add(1, Ordering::Relaxed))))
                 }
             };
-            tokens.renew("test", seen, soon(), &tasks, grant).await
+            tokens.renew("test", seen, soon(), &tasks, authenticate).await
         })
     });
     for renewal in renewals.collect::<Vec<_>>() {
         renewal.await.unwrap().unwrap();
     }
-    assert_eq!(asked.load(Ordering::Relaxed), 1);
+    assert_eq!(logins.load(Ordering::Relaxed), 1);
     assert_ne!(tokens.current().version, seen);
     assert_eq!(tokens.current().header.as_ref().unwrap(), "token-0");
 }
@@ -55,7 +55,7 @@ async fn refused_credentials_are_not_retried_at_once_unless_the_password_changes
     let refused = |_| async { Err(Error::new(ErrorKind::Unauthenticated, "test")) };
     tokens.renew("first", seen, soon(), &tasks, refused).await.unwrap_err();
     let again =
-        tokens.renew("second", seen, soon(), &tasks, |_| async { unreachable!("not asked") }).await.unwrap_err();
+        tokens.renew("second", seen, soon(), &tasks, |_| async { unreachable!("no login is sent") }).await.unwrap_err();
     assert_eq!((again.kind(), again.op()), (ErrorKind::Unauthenticated, "second"));
     tokens.set_password(Password::Literal(Zeroizing::new("another".to_string())));
     tokens.renew("third", seen, soon(), &tasks, |_| async { Ok(AuthOutcome::Token("t".to_string())) }).await.unwrap();
@@ -76,9 +76,9 @@ async fn the_renewal_continues_when_its_callers_time_out() {
     let (tokens, tasks) = tokens();
     let seen = tokens.current().version;
     let (grant, granted) = watch::channel(false);
-    let asked = AtomicU32::new(0);
+    let logins = AtomicU32::new(0);
     let slow = |_| {
-        asked.fetch_add(1, Ordering::Relaxed);
+        logins.fetch_add(1, Ordering::Relaxed);
         let mut granted = granted.clone();
         async move { Ok(granted.wait_for(|granted| *granted).await.map(|_| AuthOutcome::Token("t".to_string())).unwrap()) }
     };
@@ -88,7 +88,7 @@ async fn the_renewal_continues_when_its_callers_time_out() {
     tokio::time::timeout(Duration::from_millis(5), tokens.renew("test", seen, soon(), &tasks, slow)).await.unwrap_err();
     grant.send_replace(true);
     tokens.renew("test", seen, soon(), &tasks, slow).await.unwrap();
-    assert_eq!(asked.into_inner(), 1);
+    assert_eq!(logins.into_inner(), 1);
     assert!(tokens.current().header.is_some());
 }
 
@@ -103,7 +103,7 @@ async fn a_renewal_that_panics_is_an_error_and_the_next_one_works() {
 }
 
 #[tokio::test]
-async fn closing_cancels_a_renewal_and_only_cleanup_starts_another() {
+async fn closing_cancels_a_renewal_and_another_can_start_until_the_tasks_are_terminated() {
     let (tokens, tasks) = tokens();
     let seen = tokens.current().version;
     let renewal = tokens.renew("test", seen, soon(), &tasks, |_| std::future::pending());
