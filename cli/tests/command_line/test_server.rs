@@ -32,7 +32,7 @@ async fn a_command_has_a_server_of_its_own() {
 }
 
 #[tokio::test]
-async fn a_server_exits_with_standard_input_or_with_gocore_etcd() {
+async fn the_server_exits_when_standard_input_closes_or_gocore_etcd_is_killed() {
     let folder = tempfile::tempdir().unwrap();
     let shell = shell_with_etcd(&folder).await;
     for is_killed in [false, true] {

@@ -5,8 +5,8 @@
 //! stream's renewals one after the other, so at most [`MAX_IN_FLIGHT`] are in flight. Of the renewals that are due, the
 //! lease that would expire first is renewed first, so a short TTL never waits behind a thousand long ones.
 //!
-//! If responses have a known delay, as behind etcd's gRPC proxy, renewals are sent earlier by that time, and silence is
-//! noticed later.
+//! If responses have a known delay, as behind etcd's gRPC proxy, renewals are sent earlier by that time, and a stream
+//! without responses counts as silent that much later.
 //!
 //! A renewal is overdue when half the TTL has passed since the last confirmed one was sent.
 
@@ -256,7 +256,7 @@ impl Renewals {
 }
 
 /// When to renew a lease whose last renewal was sent at `sent`. The leases of a machine that are due within a 32nd of
-/// the TTL are due at the same time: a renewal on its own costs several times as much.
+/// the TTL are due at the same time: a renewal costs several times as much if it is sent alone.
 fn due_after(sent: SuspendAwareInstant, ttl: Duration) -> SuspendAwareInstant {
     let step = (ttl / 32).as_nanos().max(1) as u64;
     let due = sent.plus(jittered(ttl / 3)).as_nanos();

@@ -120,6 +120,7 @@ pub extern "C" fn gocore_etcd_job_once(
         let out = Out::new(op, "run", run)?;
         let client = handle(op, "client", client)?;
         let (name, timeout) = (string(op, "name", name)?, parse_timeout(op, timeout_ms)?);
+        // Checks the arguments now, and returns the future that starts the job.
         let starting = checked_once(&client.client, name, read_options(op, options)?)?;
         match client.wait(op, timeout, starting).map_err(|error| mark_timed_out_write(error, timeout, name))? {
             Some(run) => out.give(gocore_etcd_run::new(run, client)),
@@ -179,10 +180,11 @@ pub extern "C" fn gocore_etcd_job_once_async(
 ) -> gocore_etcd_status {
     ffi_call_async("job.once_async", callback.map(OnceCallback), (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
-        let (name, wait) = (string(op, "name", name)?, (parse_timeout(op, timeout_ms)?, CancelToken::new()));
+        let name = string(op, "name", name)?;
+        let timeout_and_cancel = (parse_timeout(op, timeout_ms)?, CancelToken::new());
         let work = checked_once(&client.client, name, read_options(op, options)?)?;
         let convert = |run: Option<Run>, client| run.map(|run| gocore_etcd_run::new(run, client));
-        Ok(AsyncCall { owner: client, timeout_and_cancel: wait, key: name.to_owned(), writes: true, work, convert })
+        Ok(AsyncCall { owner: client, timeout_and_cancel, key: name.to_owned(), writes: true, work, convert })
     })
 }
 

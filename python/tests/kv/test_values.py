@@ -154,7 +154,7 @@ def test_changes_with_previous_values_are_matched_as_those_without():
         case [Put(kv), Delete(key, revision)]:
             assert (kv, key, revision) == (KV, b"k", 7)
         case _:
-            pytest.fail("present programs would not know it")
+            pytest.fail("existing programs that match Put and Delete would miss these changes")
 
 
 def test_a_put_has_the_key_and_the_revision():

@@ -96,7 +96,7 @@ async fn a_read_succeeds_although_several_connections_in_a_row_reach_no_member()
 }
 
 #[tokio::test]
-async fn behind_nginx_and_haproxy_one_bad_member_costs_no_lock_and_no_instance() {
+async fn behind_nginx_and_haproxy_locks_and_instances_survive_one_failed_member() {
     const TEST_NAME: &str = "nginx and HAProxy in front of a cluster";
     if skips_long_test(TEST_NAME) {
         return;
@@ -140,7 +140,7 @@ async fn behind_nginx_and_haproxy_one_bad_member_costs_no_lock_and_no_instance()
 }
 
 #[tokio::test]
-async fn behind_nginx_and_haproxy_a_learner_keeps_no_client_from_starting_and_costs_no_lock() {
+async fn behind_nginx_and_haproxy_clients_start_and_keep_their_locks_despite_a_learner() {
     const TEST_NAME: &str = "nginx and HAProxy in front of a learner";
     if skips_long_test(TEST_NAME) {
         return;

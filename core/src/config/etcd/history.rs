@@ -27,6 +27,7 @@ mod record;
 
 /// What a rollback stores.
 struct RollbackTarget {
+    /// The values by key, without the configuration's prefix.
     leaves: Leaves,
     /// `version 3`, or `revision 1207` for a state that was not recorded.
     name: String,
