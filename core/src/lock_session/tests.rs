@@ -16,6 +16,7 @@ fn a_key_can_be_reserved_only_if_no_contender_uses_it() {
         ("/q/ab-1", false),
         ("/q/ab-2", true),
         ("/other/ab", true),
+        // One `~` marks the key of a shared lock.
         ("/q/~ab", true),
         ("/q/~~ab", false),
         ("/q/ab-0", false),

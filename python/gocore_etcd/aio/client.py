@@ -135,5 +135,5 @@ class Client(
         return self
 
 
-# `asyncio` creates tasks only from what is a coroutine according to this class.
+# `asyncio` creates tasks only from instances of `abc.Coroutine`.
 abc.Coroutine.register(Client)

@@ -65,7 +65,7 @@ def test_values_are_loaded_with_the_types_they_were_saved_with(source):
     assert _with_types(source.load().nested()) == _with_types(wanted)
 
 
-def test_a_document_is_read_by_dotted_paths_in_any_case():
+def test_a_document_is_read_by_case_insensitive_dotted_paths():
     document = Document({"Server": {"Port": 8080, "hosts": ["a"]}, "empty": {}})
     assert document["server.port"] == document["SERVER.Port"] == document.get("server.port") == 8080
     assert document["server"] == {"Port": 8080, "hosts": ["a"]}
@@ -138,7 +138,7 @@ def test_a_value_that_cannot_be_stored_is_refused_with_its_path(source, value, p
         source.load()
 
 
-def test_what_etcd_cannot_keep_apart_is_refused_before_anything_is_written(client):
+def test_empty_or_colliding_keys_are_refused_before_anything_is_written(client):
     source = client.config_source("billing")
     for value in ({"a": 1, "A": 2}, {"": 1}, {"a": {"": 1}}, {"a.b": 1, "a": {"b": 2}}):
         with pytest.raises(InvalidArgumentError, match=r"config\.save: invalid argument: document: "):

@@ -144,8 +144,8 @@ async fn measure_core(ours: &Client, other: &Client, plain: &PlainClient, time: 
     let row = Row::new("lock + unlock", mine, theirs).lower_bound("2 puts", lower_bound.median());
     rows.push(row.target(Target::of_go(0.35, 4.1, &put_times)));
 
-    let sharing = gocore_etcd_core::LockOptions::new();
-    for (name, options) in [("reader + unlock", sharing.shared(true)), ("permit + unlock", sharing.limit(3))] {
+    let defaults = gocore_etcd_core::LockOptions::new();
+    for (name, options) in [("reader + unlock", defaults.shared(true)), ("permit + unlock", defaults.limit(3))] {
         let [mine, theirs] =
             alternate(name, time, [&mut work::shared_lock(ours, options), &mut work::lock(ours)]).await?;
         rows.push(Row::new(name, mine, theirs).compared_with("our plain lock").target(Target::OfPlain(1.2)));

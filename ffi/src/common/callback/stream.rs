@@ -65,7 +65,7 @@ pub(crate) fn subscribe<E: Send + 'static>(
     let closing = background.closing.clone();
     let handler = EventHandler { stream: Arc::downgrade(&stream), closing, call, user, _pending: pending };
     let subscriber = Subscriber::new(background.executor.clone(), handler);
-    let ended = subscriber.cancelled().clone();
+    let cancelled = subscriber.cancelled().clone();
     let has_event = !stream.request_notification();
     on_subscribed(subscriber.clone());
     if has_event {
@@ -83,7 +83,7 @@ pub(crate) fn subscribe<E: Send + 'static>(
             subscriber.cancel();
         }
     };
-    Operation::start(&runtime, op, Timeout::Never, ended, work, complete);
+    Operation::start(&runtime, op, Timeout::Never, cancelled, work, complete);
     Ok(())
 }
 

@@ -55,6 +55,7 @@ pub extern "C" fn gocore_etcd_config_manager_on_change(
 ) -> gocore_etcd_status {
     ffi_subscribe("config.on_change", callback, (user_data, user_free), subscription, err, |op, callback, user, out| {
         let manager = handle(op, "manager", manager)?;
+        // `with_spellings`: a change of only how a value is written, such as from `1.1` to `1.10`, is reported too.
         let changes = stream::unfold(manager.inner.engine.changes().with_spellings(), |mut changes| async {
             Some((Ok(changes.next().await?), changes))
         });

@@ -54,7 +54,7 @@ static void held_and_released(gocore_etcd_client *client)
     revision = 7;
     EXPECT(LOST, gocore_etcd_lock_put(lock, "/l/guarded", 10, "3", 1, NULL, 0, &revision, &err));
     CHECK(revision == 0);
-    /* It was not lost, so nothing is reported. */
+    /* It was not lost, so the number of on_lost calls, which wait_until_freed returns, is 0. */
     CHECK(wait_until_freed(&record) == 0);
     gocore_etcd_subscription_free(subscription);
     gocore_etcd_lock_free(lock);
