@@ -160,10 +160,10 @@ fn token(state: CandidacyState) -> i64 {
     }
 }
 
-/// Reads the current state. Returns `zero` for NULL and in a forked child.
-fn read_or<T: Copy>(candidacy: *const gocore_etcd_candidacy, zero: T, select: impl FnOnce(&Candidacy) -> T) -> T {
-    read_with_signals_blocked_or(candidacy, zero, |candidacy| {
-        candidacy.shared.get("candidacy").map_or(zero, |shared| select(&shared.candidacy))
+/// Reads the current state. Returns `fallback` for NULL and in a forked child.
+fn read_or<T: Copy>(candidacy: *const gocore_etcd_candidacy, fallback: T, select: impl FnOnce(&Candidacy) -> T) -> T {
+    read_with_signals_blocked_or(candidacy, fallback, |candidacy| {
+        candidacy.shared.get("candidacy").map_or(fallback, |shared| select(&shared.candidacy))
     })
 }
 
@@ -188,7 +188,8 @@ pub extern "C" fn gocore_etcd_candidacy_state(candidacy: *const gocore_etcd_cand
 
 /// How many candidates are ahead in the queue while it waits: 1 when only the leader is. 0 until it has entered the
 /// queue and counted them, and when it does not wait. This is an upper bound: they are counted once, including keys
-/// that belong to longer names, and after that the number drops by one whenever the direct predecessor leaves.
+/// of nested elections (`jobs/1` for `jobs`), and after that the number drops by one whenever the direct predecessor
+/// leaves.
 ///
 /// Ownership: borrows `candidacy`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked
 /// child. Since 0.1.

@@ -55,10 +55,11 @@ pub(crate) fn job_once(
             (_, Some(due)) => OnceOptions::due(SystemTime::UNIX_EPOCH + Duration::from_millis(due)),
             (every, None) => OnceOptions::every(Duration::from_nanos(every)),
         };
-        let (owner, options) = (client.connection(op)?.clone(), options.ttl(Duration::from_nanos(ttl)).retry(retry));
+        let connection = client.connection(op)?.clone();
+        let options = options.ttl(Duration::from_nanos(ttl)).retry(retry);
         let start = |client: CoreClient| async move { client.once_with(&name, options).await };
         client.prepare(call, start, |py, run| {
-            run.map(|run| Run(Releasable::new(owner, run.key().to_owned(), Arc::new(run)))).into_py_any(py)
+            run.map(|run| Run(Releasable::new(connection, run.key().to_owned(), Arc::new(run)))).into_py_any(py)
         })
     })
 }

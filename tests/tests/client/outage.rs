@@ -88,7 +88,7 @@ async fn a_member_that_is_killed_frozen_or_cut_off_costs_no_read_and_only_writes
         println!("{fault:?}: {} writes failed", failed.len());
         for error in failed {
             assert!(matches!(error.kind(), ErrorKind::DeadlineExceeded | ErrorKind::Unavailable), "{fault:?}: {error}");
-            assert!(error.maybe_applied(), "{fault:?}: what was never sent is sent elsewhere: {error}");
+            assert!(error.maybe_applied(), "{fault:?}: unsent writes go to another member: {error}");
         }
         let before = cluster.server(victim).metrics().await.requests_of("Put");
         let used = async || {

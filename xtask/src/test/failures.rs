@@ -47,6 +47,7 @@ enum Section {
 }
 
 impl Failures {
+    /// Whether any test program has printed its `test result:` line.
     pub(super) fn any_was_run(&self) -> bool {
         self.any_was_run
     }

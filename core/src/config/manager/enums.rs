@@ -34,7 +34,8 @@ impl Enums {
 
     fn add<T: DeserializeOwned>(&mut self, defaults: &mut RawValue, path: Path) {
         let Some(RawValue::Map(map)) = value_at(defaults, &path) else { return };
-        let texts: Vec<_> = map.entries.iter().filter_map(|(key, value)| Some((key.clone(), text(value)?))).collect();
+        let string_fields: Vec<_> =
+            map.entries.iter().filter_map(|(key, value)| Some((key.clone(), text(value)?))).collect();
         let keys: Vec<_> = map.entries.keys().cloned().collect();
         let expected = error_with::<T>(defaults, &path, Value::Bool(true));
         if expected.contains("any variant of untagged enum ") {
@@ -46,10 +47,10 @@ impl Enums {
         {
             // Without the tag, the error would be that it is missing.
             let mut is_tag = |key: &String| {
-                let alone = Value::Map([(key.clone(), Value::List(Vec::new()))].into());
-                error_with::<T>(defaults, &path, alone).ends_with("found a list")
+                let only_this_key = Value::Map([(key.clone(), Value::List(Vec::new()))].into());
+                error_with::<T>(defaults, &path, only_this_key).ends_with("found a list")
             };
-            let tag = texts.into_iter().find(|(key, _)| is_tag(key));
+            let tag = string_fields.into_iter().find(|(key, _)| is_tag(key));
             self.tagged.extend(tag.map(|(key, name)| (path.clone(), Variant::new(key, vec![name]))));
         }
         for key in keys {

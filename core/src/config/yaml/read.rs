@@ -266,13 +266,13 @@ impl Reader<'_> {
     }
 
     /// Closes the innermost collection. The parser finds the end of one without brackets only at the next value.
-    fn end(&mut self, found: Span) {
+    fn end(&mut self, end_span: Span) {
         let Some((index, _)) = self.open.pop() else { return };
         let last = match self.nodes.get(index).map(|node| &node.kind) {
-            Some(Kind::List(children) | Kind::Map(children)) if found.is_empty() => children.last(),
+            Some(Kind::List(children) | Kind::Map(children)) if end_span.is_empty() => children.last(),
             _ => None,
         };
-        let end = last.and_then(|last| self.nodes.get(*last)).map_or(offset(found.end), |last| last.end);
+        let end = last.and_then(|last| self.nodes.get(*last)).map_or(offset(end_span.end), |last| last.end);
         if let Some(node) = self.nodes.get_mut(index) {
             node.end = end;
         }

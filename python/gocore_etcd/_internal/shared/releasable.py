@@ -43,6 +43,7 @@ class ReleasableBase:
     def _enter(self) -> None:
         """Begin a ``with`` block."""
         self._check_held_on_enter()
+        # Forget how long earlier releases waited for an unavailable etcd, which would shorten the next one's timeout.
         self._client._outage_wait_time.reset()  # noqa: SLF001
 
     def _release_context(self, error: BaseException | None) -> BlockExit:
