@@ -186,9 +186,9 @@ pub(crate) async fn run(client: &Client, arguments: Arguments, output: Output) -
                 (_, true) => NestedPolicy::Keep,
                 _ => NestedPolicy::Refuse,
             };
-            let recorded =
+            let record_result =
                 history_flags.run(open(&name)?, &name, async |source| delete(source, &name, nested).await).await?;
-            history::warn_of_remaining_copies(&open(&name)?, &name, recorded).await;
+            history::warn_of_remaining_copies(&open(&name)?, &name, record_result).await;
         }
         Command::Edit { name, history_flags } => {
             history_flags.run(open(&name)?, &name, async |source| edit::run(source, &name).await).await?;
@@ -346,6 +346,7 @@ async fn diff(
     label: &str,
     recursive: bool,
 ) -> CliResult<bool> {
+    // `stored` lacks the malformed values and, unless `recursive`, the nested configurations that an import would keep.
     let (stored, stored_malformed, kept_key) = Editor(source).load_readable((!recursive).then_some(new)).await?;
     warn_of_kept_keys(kept_key);
     let stored = print_warnings(stored);

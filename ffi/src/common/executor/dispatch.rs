@@ -89,7 +89,7 @@ impl Queue {
         // With 0, jobs that are queued while these run are left for the next call. Otherwise a callback that starts
         // another one could keep this call running forever.
         let max = if max == 0 { state.jobs.len() } else { max };
-        let created_in = ForkGeneration::current();
+        let fork_generation = ForkGeneration::current();
         let mut ran = 0;
         while ran < max
             && let Some(job) = self.pop(&mut state)
@@ -97,7 +97,7 @@ impl Queue {
             drop(state);
             run(CallbackContext::Callback, job);
             ran += 1;
-            if !created_in.is_current() {
+            if !fork_generation.is_current() {
                 // The callback forked, and this is the child: the queue and its descriptor belong to the parent.
                 return ran;
             }
@@ -114,13 +114,13 @@ impl Queue {
     /// Runs jobs until `ended` returns true and no job is left. Whoever changes the result of `ended` must call
     /// [`Queue::wake`].
     pub(crate) fn dispatch_until(&self, ended: impl Fn() -> bool) {
-        let created_in = ForkGeneration::current();
+        let fork_generation = ForkGeneration::current();
         let mut state = self.lock();
         loop {
             if let Some(job) = self.pop(&mut state) {
                 drop(state);
                 run(CallbackContext::Callback, job);
-                if !created_in.is_current() {
+                if !fork_generation.is_current() {
                     // The callback forked, and this is the child.
                     return;
                 }

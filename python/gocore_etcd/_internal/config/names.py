@@ -142,7 +142,7 @@ class FieldNames:
         )
 
     def is_name_segment(self, value: RawMap) -> bool:
-        """Whether a map is only a segment of dotted names: it has none of the fields, but all maps in it fit."""
+        """Whether a map is only a segment of dotted names: it has no field, but all its values pass :meth:`fits`."""
         return (
             bool(value) and not any(self.has(*entry) for entry in value.items()) and all(map(self.fits, value.values()))
         )

@@ -270,7 +270,7 @@ static void test_free_inside_a_callback(void)
 
 static int slow_update_is_running;
 
-/* Ends a little later than the update, which has a timeout. */
+/* Returns 100 ms after the update call has timed out and reported that to its completion callback. */
 static void slow_update(void *user_data, const char *json, gocore_etcd_config_draft *draft)
 {
     (void)json;
@@ -282,7 +282,7 @@ static void slow_update(void *user_data, const char *json, gocore_etcd_config_dr
 }
 
 /* Closing the client of a manager's source ends its subscriptions. It also waits for a function that changes the
- * configuration, although its update has ended. */
+ * configuration, although its update call has already timed out. */
 static void test_close(char **argv)
 {
     gocore_etcd_client *client = connect_to(argv);

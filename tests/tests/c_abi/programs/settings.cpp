@@ -7,7 +7,7 @@ using Strings = std::vector<std::string>;
 
 static bool contains(std::string_view text, std::string_view part) { return text.find(part) != text.npos; }
 
-/// A source that keeps its document in memory.
+/// A source that keeps its document in memory. Setting it to "sealed" simulates an outage: `load` then throws.
 class Store : public etcd::CustomSource {
 public:
     explicit Store(std::string json, Counter *destroyed = nullptr) : json_(std::move(json)), destroyed_(destroyed) {}

@@ -26,7 +26,7 @@ pub(super) enum Kind {
 pub(super) struct Metric {
     pub(super) name: &'static str,
     pub(super) unit: Unit,
-    /// The targets for the ratio ours ÷ Go's: of the median and of the 99th percentile.
+    /// The goals for the ratio of this library's result to Go's: of the median and of the 99th percentile.
     pub(super) targets: [Option<f64>; 2],
 }
 

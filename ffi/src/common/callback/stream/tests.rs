@@ -20,12 +20,12 @@ fn no_callback_begins_after_cancelling_has_returned() {
     let cancelling = subscription.clone();
     let source = stream::iter(1..).map(move |event| {
         if event == 2 {
-            cancelling.get().expect("given before the first callback").cancel();
+            cancelling.get().expect("set before the first callback").cancel();
         }
         Ok(event)
     });
     let (sender, events) = mpsc::channel();
-    let call = move |_, event| sender.send(event).expect("waited for");
+    let call = move |_, event| sender.send(event).expect("the receiver exists");
     let on_subscribed = |subscriber| assert!(subscription.set(subscriber).is_ok());
     subscribe("test", &background, source, UserData::new(ptr::null_mut(), None), call, on_subscribed)
         .expect("a thread");
@@ -50,7 +50,7 @@ fn no_callback_begins_once_closing_has_started() {
     let (closing, (sender, events)) = (background.closing.clone(), mpsc::channel());
     let call = move |_, event: Result<i32>| {
         closing.cancel();
-        sender.send(event.ok()).expect("waited for");
+        sender.send(event.ok()).expect("the receiver exists");
     };
     let (source, user_data) = (stream::iter(1..=3).map(Ok), UserData::new(ptr::null_mut(), None));
     subscribe("test", &background, source, user_data, call, drop).expect("a thread");
@@ -76,6 +76,6 @@ fn cancelling_ends_the_source_at_once_also_while_nobody_dispatches() {
     subscribe("test", &background, source, user_data, |_, _| unreachable!("nobody dispatches"), on_subscribed)
         .expect("a thread");
     assert_eq!(ended.try_recv(), Err(TryRecvError::Empty));
-    subscription.get().expect("given").cancel();
+    subscription.get().expect("set by on_subscribed").cancel();
     assert_eq!(ended.recv_timeout(Duration::from_secs(60)), Err(RecvTimeoutError::Disconnected));
 }
