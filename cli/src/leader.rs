@@ -24,7 +24,7 @@ pub(crate) async fn run(client: &Client, arguments: Arguments, output: Output) -
     if watch {
         return follow(client, &name, output).await;
     }
-    // This call only validates the name.
+    // This call only validates the name. `Malformed` means that the leader's identity is not UTF-8.
     client.leader(&name).await.or_else(|error| match error.kind() {
         ErrorKind::Malformed => Ok(None),
         _ => Err(error),

@@ -19,7 +19,7 @@ pub(crate) struct Progress {
     /// Why etcd denies access to the range. None after a successful read.
     pub(crate) refusal: Option<Error>,
     /// Counts the denials of access, so that each is returned once.
-    refusals: u64,
+    denial_count: u64,
 }
 
 impl Progress {
@@ -28,7 +28,7 @@ impl Progress {
     pub(crate) fn record(&mut self, update: &Result<Update>) -> bool {
         self.revision = match update {
             Err(error) => {
-                self.refusals += 1;
+                self.denial_count += 1;
                 self.refusal = Some(error.clone());
                 return false;
             }
@@ -109,7 +109,7 @@ pub(crate) struct Reader<C> {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ChangeCursor {
     version: u64,
-    refusals: u64,
+    denial_count: u64,
 }
 
 impl<C: Content> Reader<C> {
@@ -148,8 +148,8 @@ impl<C: Content> Reader<C> {
     /// Safe.
     pub(crate) async fn next<T>(&self, seen: &mut ChangeCursor, read: impl Fn(&C) -> T) -> Result<T> {
         let if_unseen = |content: &C| match content.progress() {
-            Progress { refusal: Some(error), refusals, .. } if *refusals != seen.refusals => {
-                seen.refusals = *refusals;
+            Progress { refusal: Some(error), denial_count, .. } if *denial_count != seen.denial_count => {
+                seen.denial_count = *denial_count;
                 Some(Err(error.clone()))
             }
             Progress { version, .. } if *version != seen.version => {

@@ -38,7 +38,7 @@ def prefix():
 
 @pytest.fixture
 def api(request):
-    """The module with the classes to test: the blocking one, or in a test for each API also that for asyncio."""
+    """The module with the classes to test: the blocking API, or ``aio`` if the test's parameter says so."""
     if getattr(request, "param", "blocking") == "blocking":
         yield gocore_etcd
     else:
@@ -161,6 +161,7 @@ def proxied(api, endpoint, prefix):
 
 @pytest.fixture
 def script(endpoint, prefix):
+    """Runs Python source code in a child process, where ``ENDPOINT`` and ``PREFIX`` are defined."""
     return Script(endpoint, prefix)
 
 

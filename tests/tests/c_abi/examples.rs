@@ -84,7 +84,7 @@ async fn the_examples_of_a_registration_exit_cleanly_at_sigterm_while_etcd_is_un
 }
 
 #[tokio::test]
-async fn the_examples_of_discovery_find_an_instance_and_follow_it_to_its_end() {
+async fn the_examples_of_discovery_find_an_instance_and_report_its_removal() {
     let server = Server::plain().await;
     for (finder, instance) in examples("discovery").zip(examples("registry")) {
         let mut finder = start(&finder, &server);
@@ -127,7 +127,7 @@ async fn the_examples_of_watches_show_each_flag_and_report_when_etcd_is_unavaila
 /// The settings come from a file and are overridden by keys in etcd. Each change is reported, an invalid one changes
 /// nothing, and the setting `end` ends the example.
 #[tokio::test]
-async fn the_examples_of_configuration_follow_their_file_and_etcd_until_their_end() {
+async fn the_examples_of_configuration_follow_their_file_and_etcd() {
     let server = Server::plain().await;
     let client = server.client().await;
     for example in examples("config") {

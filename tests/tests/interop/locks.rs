@@ -23,7 +23,7 @@ const SCENARIOS: &[Scenario] = &[
 ];
 
 #[tokio::test]
-async fn locks_exclude_with_go_programs() {
+async fn locks_are_mutually_exclusive_with_go_programs() {
     runner::run(SCENARIOS).await;
 }
 

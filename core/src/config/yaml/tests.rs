@@ -65,7 +65,7 @@ fn every_text_is_read_as_yaml_v2_reads_it() {
 
 proptest! {
     #[test]
-    fn a_leaf_round_trips_through_its_line(value in any_value()) {
+    fn a_value_round_trips_through_one_line(value in any_value()) {
         let line = write_inline(&value);
         prop_assert!(!line.contains('\n'));
         prop_assert_eq!(parse(&line), Ok(value), "{}", line);
@@ -107,7 +107,7 @@ fn a_tag_may_say_that_a_map_is_merged() {
 }
 
 #[test]
-fn what_is_ignored_is_a_warning_that_names_the_place_and_no_value() {
+fn ignored_tags_and_documents_cause_a_warning_with_the_position_and_no_value() {
     let warnings = |text: &str| {
         let warnings = read::Tree::read(text, 1000).unwrap().warnings;
         assert!(warnings.iter().all(|warning| warning.what.contains("quotes") && !warning.what.contains("hush")));
@@ -131,7 +131,7 @@ fn what_is_ignored_is_a_warning_that_names_the_place_and_no_value() {
 }
 
 #[test]
-fn what_yaml_v2_would_read_otherwise_is_refused() {
+fn what_yaml_v2_would_read_differently_is_refused() {
     for text in [
         "{a:}",
         "[?x]",
@@ -148,7 +148,7 @@ fn what_yaml_v2_would_read_otherwise_is_refused() {
 }
 
 #[test]
-fn an_error_names_the_place_and_no_value() {
+fn an_error_names_the_position_and_no_value() {
     let error = parse("user: a\npassword: [hunter2, {x: hunter2]").unwrap_err();
     assert_eq!((error.line, error.column), (2, 21));
     assert!(error.to_string().starts_with("line 2, column 21: ") && !error.what.contains("hunter2"), "{error}");

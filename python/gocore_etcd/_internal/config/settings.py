@@ -86,8 +86,8 @@ class SettingsConverter(Generic[T]):
 
         A class of pydantic-settings can give the environment precedence. The Rust core does not see that.
         """
-        local = ((path, value) for path, value in self._private.items() if isinstance(value, list))
-        return [path for path, items in local if converted.get(path) == items != document.get(path)]
+        private_lists = ((path, value) for path, value in self._private.items() if isinstance(value, list))
+        return [path for path, items in private_lists if converted.get(path) == items != document.get(path)]
 
     def check_storable(self, settings: T, current: T, before: Document, after: Document) -> None:
         """Raise ValueError if a write sets an unknown field, or would store what pydantic-settings has read itself."""
@@ -95,14 +95,14 @@ class SettingsConverter(Generic[T]):
             # `model_copy` accepts any name.
             if unknown := model.model_fields_set - type(model).model_fields.keys() - set(model.model_extra or ()):
                 raise ValueError(f"{type(model).__name__} has no field {min(unknown)!r}")
-        for kind in {type(part) for part in walk_values(settings) if hasattr(type(part), "settings_customise_sources")}:
-            if kind is type(settings):
+        for cls in {type(part) for part in walk_values(settings) if hasattr(type(part), "settings_customise_sources")}:
+            if cls is type(settings):
                 keys = self._replaced_by_environment(settings, current, before, after)
             else:
-                own = values_from_own_sources(kind).items()
+                own = values_from_own_sources(cls).items()
                 keys = [key for key, value in own if _occurrences(after, key, value) > _occurrences(before, key, value)]
             if keys:
-                raise ValueError(f"{kind.__name__}.{keys[0]} has its value from the environment, which is never stored")
+                raise ValueError(f"{cls.__name__}.{keys[0]} has its value from the environment, which is never stored")
 
     def check_aliases(self, written: Document, before: Document, merged: Document, settings: T) -> None:
         """Raise ValueError if a write changes a value that the model would ignore.
@@ -140,12 +140,12 @@ class SettingsConverter(Generic[T]):
                 emit(logging.WARNING, text, path)
 
     def _class_defaults_of_private_values(self) -> dict[str, Any]:
-        kind: Any = self._settings_type
-        if not self._private or not hasattr(kind, "settings_customise_sources"):
+        cls: Any = self._settings_type
+        if not self._private or not hasattr(cls, "settings_customise_sources"):
             return {}
         # The serializers and default factories of the class may need its required values.
         with suppress(Exception):
-            declared = Document(kind.model_construct()).flat().items()
+            declared = Document(cls.model_construct()).flat().items()
             # A map from the environment may lack entries of the default.
             defaults = self.defaults.flat()
             return {
@@ -227,14 +227,14 @@ def _occurrences(document: Document, key: str, value: object) -> int:
 def _reader(defaults: object) -> Callable[[dict[str, Any]], Any]:
     if isinstance(defaults, Mapping):
         return unwrap_deep
-    kind: Any = type(defaults)
-    if hasattr(kind, "model_validate"):
+    cls: Any = type(defaults)
+    if hasattr(cls, "model_validate"):
         # Fields that are written by name must also be readable by name. If an older pydantic cannot do that,
         # `SettingsConverter` refuses the defaults.
-        names = {"by_alias", "by_name"} & inspect.signature(kind.model_validate).parameters.keys()
+        names = {"by_alias", "by_name"} & inspect.signature(cls.model_validate).parameters.keys()
         options = dict.fromkeys(names, True)
-        return lambda raw: validate_model(kind, raw, options)
-    read = Annotation(kind, "").reader()
+        return lambda raw: validate_model(cls, raw, options)
+    read = Annotation(cls, "").reader()
     return lambda raw: read(raw, "")
 
 
