@@ -26,7 +26,7 @@ struct RegisterOptions {
 struct HealthCheck {
     /// Returns whether the program can serve. If it throws, the check has failed, and the exception is the reason. It
     /// runs on the same threads as the client's other callbacks, and may block. A string or an exit code other than 0
-    /// converts to true, so compare those. Empty: no check.
+    /// converts to true, so return a comparison instead of such a value. Empty: no check.
     std::function<bool()> check = {};
     /// The time from the end of one check to the start of the next. 0 is the default of 5 s.
     Milliseconds interval{0};
@@ -76,8 +76,8 @@ template <typename Client> class WithRegistry {
 public:
     /// Registers an instance and keeps it registered until Registration::deregister. Empty on an error.
     ///
-    /// Unless `options.background` is set, it waits for the first health check, for at most half of its timeout. If no
-    /// check has passed by then, the state is `paused`.
+    /// Unless `options.background` is set, it waits for the first health check, for at most half of this call's
+    /// timeout. If no check has passed by then, the state is `paused`.
     [[nodiscard]] std::optional<Registration> register_service(const Descriptor &descriptor,
                                                                const RegisterOptions &options,
                                                                const HealthCheck &health, Error &error) const noexcept

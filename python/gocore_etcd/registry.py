@@ -134,8 +134,8 @@ class WithRegistry(ClientBase):
             check: a health check, called on a daemon thread. It fails if it returns a false value, raises, or does not
                 return in time. It also fails if it returns an exception, a failed process or an HTTP error response.
                 The instance is listed only while it passes, and each change is logged with its reason.
-                This call waits for the first check, for at most half of ``timeout``. Unless that has passed, the state
-                is PAUSED.
+                This call waits for the first check, for at most half of ``timeout``. If no check has passed by then,
+                the state is PAUSED.
             check_interval: how many seconds pass between two calls of ``check``.
             check_timeout: how many seconds a call of ``check`` may take; by default ``check_interval``.
             check_failures: how many checks in a row must fail before a listed instance is paused.
@@ -153,7 +153,7 @@ class WithRegistry(ClientBase):
         health = lazy_imports.health_check.HealthCheck(check, check_interval, check_timeout, check_failures)
         if check is not None and is_async(check):
             raise TypeError("check must be a plain function: an async one needs gocore_etcd.aio")
-        start = partial(health.start, self, THREAD_RUNNER)
+        start_check = partial(health.start, self, THREAD_RUNNER)
         return keep_alive_in_client(
-            run_sync(calls.register(self, Registration, descriptor, ttl, exclusive, background, start, timeout))
+            run_sync(calls.register(self, Registration, descriptor, ttl, exclusive, background, start_check, timeout))
         )

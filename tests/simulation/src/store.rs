@@ -53,10 +53,10 @@ impl Store {
         state_at(self.keys.get(key)?, revision)
     }
 
-    /// Reads keys as they are at the revision `now`, which may be that of a transaction in progress.
-    pub(crate) fn range(&self, request: &PbRangeRequest, now: i64) -> Result<PbRangeResponse, RpcError> {
-        let revision = if request.revision > 0 { request.revision } else { now };
-        if revision > now {
+    /// Reads keys as they are at `current_revision`, which may be the revision of a transaction in progress.
+    pub(crate) fn range(&self, request: &PbRangeRequest, current_revision: i64) -> Result<PbRangeResponse, RpcError> {
+        let revision = if request.revision > 0 { request.revision } else { current_revision };
+        if revision > current_revision {
             return Err(rpc_error::FUTURE_REVISION);
         }
         if revision < self.compacted {

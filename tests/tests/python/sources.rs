@@ -26,7 +26,7 @@ impl FreshMachine {
         let cargo_home = env::var_os("CARGO_HOME").map(PathBuf::from);
         let cargo_home =
             cargo_home.or_else(|| Some(PathBuf::from(env::var_os("HOME")?).join(".cargo"))).expect("a home");
-        // Share the downloaded crates.
+        // Share the downloaded crates, but not their unpacked sources in `registry/src`.
         link_entries(&cargo_home, &dir.path().join("cargo"), "registry");
         link_entries(&cargo_home.join("registry"), &dir.path().join("cargo/registry"), "src");
         Self { dir, server: Server::plain().await }

@@ -95,6 +95,7 @@ impl<V: Clone + Send + Sync + 'static> SharedState<V> {
             None if !self.settings().defaults.nested().is_empty() => match &self.settings().saved_defaults {
                 SavedDefaults::All => self.save_defaults(&self.settings().defaults).await,
                 SavedDefaults::Only(defaults) => self.save_defaults(defaults).await,
+                // `NoneWithPublic` saves nothing either; it only carries the defaults without their secrets.
                 SavedDefaults::None | SavedDefaults::NoneWithPublic(_) => Ok(None),
             },
             stored => Ok(stored),

@@ -79,9 +79,9 @@ proptest! {
                 }
             } else if !responses.is_empty() {
                 let (number, owner) = responses.swap_remove(pick(responses.len()));
-                let seen = ids.id_of_response(&if number < 0 { refusal() } else { created(number) });
+                let matched_id = ids.id_of_response(&if number < 0 { refusal() } else { created(number) });
                 if let Some(owner) = owner.filter(|owner| waiting.contains(owner)) {
-                    prop_assert_eq!(seen, Some(owner));
+                    prop_assert_eq!(matched_id, Some(owner));
                     prop_assert_eq!(ids.id_of_response(&event(number)), Some(owner));
                     prop_assert_eq!(ids.server_id(owner), Some(number));
                     waiting.retain(|id| *id != owner);
@@ -93,9 +93,9 @@ proptest! {
                 ended.insert(abandoned);
                 if let Some(at) = late.iter().position(|(_, ours)| *ours == abandoned) {
                     let (number, _) = late.remove(at);
-                    let seen = ids.id_of_response(&created(number)).expect("it must be cancelled");
-                    prop_assert!(!waiting.contains(&seen));
-                    prop_assert_eq!(ids.server_id(seen), Some(number));
+                    let matched_id = ids.id_of_response(&created(number)).expect("it must be cancelled");
+                    prop_assert!(!waiting.contains(&matched_id));
+                    prop_assert_eq!(ids.server_id(matched_id), Some(number));
                 }
             }
             while let Some((refused, _)) = ids.next_refusal() {
