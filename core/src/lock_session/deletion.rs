@@ -86,7 +86,7 @@ impl State {
         let revision = found.header.map_or(0, |header| header.revision);
         for key in found.keys.iter().filter_map(|key| str::from_utf8(key).ok()).filter(|key| *key != self.record_key) {
             // The name stays in use until the key is gone, so that no new contender mistakes the key for its own.
-            if let Some(_name) = KeyReservations::reserve_unused(&self.key_reservations, key)
+            if let Some(_reservation) = KeyReservations::reserve_unused(&self.key_reservations, key)
                 && self.delete_key(&kv_client, key, revision).await?
             {
                 tracing::warn!(

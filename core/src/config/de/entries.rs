@@ -1,10 +1,10 @@
 //! Deserializes a map whose keys are data, not field names.
 //!
 //! A key with dots, such as `example.com`, comes back from etcd as nested maps, because the path of a leaf (a value
-//! stored under its own etcd key) does not distinguish the two, unless the leaf itself names the keys. The type of the
-//! map's values decides how many parts the key has: the parts are joined again down to the first scalar or list, or to
-//! the first map with fields of the structure or variants of the enum. If the values are maps themselves, nothing shows
-//! where the key ends, and it is the first part.
+//! stored under its own etcd key) does not distinguish the two, unless the original key names are stored with the
+//! leaf. The type of the map's values decides how many parts the key has: the parts are joined again down to the first
+//! scalar or list, or to the first map with fields of the structure or variants of the enum. If the values are maps
+//! themselves, nothing shows where the key ends, and it is the first part.
 
 use std::borrow::Cow;
 use std::collections::btree_map;
@@ -51,7 +51,7 @@ impl<'de> MapAccess<'de> for Entries<'de> {
         // The value is read first, because its type decides how many parts the key has.
         let value = match value {
             RawValue::Map(map) if map.is_from_dotted_key => {
-                seed.deserialize(Branch { map, key: &mut key, entries: self })
+                seed.deserialize(DottedKeyMap { map, key: &mut key, entries: self })
             }
             other => seed.deserialize(Node::from(other)),
         };
@@ -81,13 +81,13 @@ fn read_key<'de, K: DeserializeSeed<'de>>(key: &Cow<'de, str>, seed: K) -> Resul
 }
 
 /// A nested map that is either a value itself, or contains the rest of its key and several values.
-struct Branch<'a, 'de> {
+struct DottedKeyMap<'a, 'de> {
     map: &'de RawMap,
     key: &'a mut Cow<'de, str>,
     entries: &'a mut Entries<'de>,
 }
 
-impl<'de> Branch<'_, 'de> {
+impl<'de> DottedKeyMap<'_, 'de> {
     /// Descends to the first value that is not a map, or is a map for which `continues_key` is false. Its siblings
     /// become the next entries.
     fn first_value(self, continues_key: impl Fn(&RawMap) -> bool) -> Node<'de> {
@@ -156,7 +156,7 @@ macro_rules! forward_to_leaf {
     };
 }
 
-impl<'de> Deserializer<'de> for Branch<'_, 'de> {
+impl<'de> Deserializer<'de> for DottedKeyMap<'_, 'de> {
     type Error = Mismatch;
 
     forward_to_leaf!(deserialize_bool deserialize_i8 deserialize_i16 deserialize_i32 deserialize_i64 deserialize_i128
@@ -187,8 +187,8 @@ impl<'de> Deserializer<'de> for Branch<'_, 'de> {
         fields: &'static [&'static str],
         visitor: V,
     ) -> Result<V::Value, Mismatch> {
-        let Branch { map, key, entries } = self;
-        let value = Branch { map, key: &mut *key, entries }.first_value(|map| only_wraps_structures(map, fields));
+        let DottedKeyMap { map, key, entries } = self;
+        let value = DottedKeyMap { map, key: &mut *key, entries }.first_value(|map| only_wraps_structures(map, fields));
         if let Kind::Map(map) = value.kind {
             warn_of_unused(key, map, fields);
         }

@@ -2,7 +2,7 @@
 //!
 //! A byte-order mark determines the encoding; without one, UTF-16 is recognized by its zero bytes. A file that is then
 //! not valid UTF-8 is in an old code page, and its bytes do not show which one. In comments this does not matter. In
-//! values, a byte is accepted only if one reading is likely.
+//! values, a byte is accepted only if it very likely stands for one particular letter.
 
 use std::char::decode_utf16;
 
@@ -152,7 +152,7 @@ fn unreadable_at((line, column): (usize, usize)) -> YamlError {
 impl FileText {
     /// Parses the text as Go's yaml.v2 does. Fails if a value contains an unreadable byte.
     pub(super) fn parse(&self) -> Result<ParsedYaml, YamlError> {
-        let parsed = yaml::read(&self.text).map_err(|error| self.explain(error))?;
+        let parsed = yaml::read(&self.text).map_err(|error| self.improve_whitespace_error(error))?;
         match self.unreadable.is_empty() {
             true => Ok(parsed),
             false => self.first_unreadable(&parsed.value.value()).map_or(Ok(parsed), |place| Err(unreadable_at(place))),
@@ -188,7 +188,7 @@ impl FileText {
     }
 
     /// Improves an error that is caused by a tab or a no-break space. The parser reports a position before or after it.
-    fn explain(&self, error: YamlError) -> YamlError {
+    fn improve_whitespace_error(&self, error: YamlError) -> YamlError {
         let tab = |line: &str| {
             let content = line.trim_start();
             let has_tab = line[..line.len() - content.len()].contains('\t');

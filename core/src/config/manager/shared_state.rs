@@ -25,7 +25,7 @@ pub(super) struct SharedState<V> {
     default_value: V,
     layers: Mutex<Layers>,
     active: ArcSwap<ActiveConfig<V>>,
-    /// Values that came from an overlay before it changed.
+    /// Values that came from an overlay before it changed. A configuration that the program got earlier still has them.
     former_values: Mutex<FormerValues>,
     /// Signals that the active configuration has changed.
     updates: watch::Sender<()>,
