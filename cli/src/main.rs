@@ -177,7 +177,7 @@ fn exit_success((): ()) -> ExitCode {
 fn with_client(settings: &Settings, work: impl AsyncFnOnce(&Client) -> CliResult<ExitCode>) -> CliResult<ExitCode> {
     settings.init_logging();
     block_on(async {
-        let client = settings.connect(ConnectMode::Now).await?;
+        let client = settings.connect(ConnectMode::FailIfUnavailable).await?;
         tokio::select! {
             outcome = work(&client) => outcome,
             never = staleness::report(&client) => match never {},

@@ -66,7 +66,7 @@ impl Arguments {
         match (self.lazy, self.wait_for_etcd) {
             (true, _) => ConnectMode::Lazy,
             (_, true) => ConnectMode::Wait(None),
-            _ => ConnectMode::Now,
+            _ => ConnectMode::FailIfUnavailable,
         }
     }
 

@@ -27,7 +27,7 @@ const UNSUPPORTED: [&str; 4] = [
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum ConnectMode {
     /// An error, after the dial timeout.
-    Now,
+    FailIfUnavailable,
     /// Retries, until the deadline if there is one.
     Wait(Option<Instant>),
     /// The client connects in the background.

@@ -249,7 +249,7 @@ impl Lease {
     }
 
     /// Why the lease was lost. None while it is held.
-    pub(crate) fn end_description(&self) -> Option<&'static str> {
+    pub(crate) fn loss_description(&self) -> Option<&'static str> {
         self.0.loss.get().map(|loss| loss.why)
     }
 

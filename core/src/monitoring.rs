@@ -39,7 +39,7 @@ impl Monitor {
         &self.0.metrics
     }
 
-    pub(crate) fn activity(&self) -> &Activity {
+    pub(crate) fn last_answer_times(&self) -> &Activity {
         &self.0.activity
     }
 

@@ -17,7 +17,7 @@ pub(crate) struct Progress {
     /// Incremented whenever the content changes; 0 before the first read.
     pub(crate) version: u64,
     /// Why etcd denies access to the range. None after a successful read.
-    pub(crate) refusal: Option<Error>,
+    pub(crate) denial: Option<Error>,
     /// Counts the denials of access, so that each is returned once.
     denial_count: u64,
 }

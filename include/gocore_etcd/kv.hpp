@@ -27,7 +27,7 @@ struct GetOptions {
     GetOptions &serializable() noexcept
     {
         // The flag is encoded in `revision`, because this struct must keep its size (ABI).
-        revision = detail::serializable_marker + detail::c_revision(revision);
+        revision = detail::serializable_marker + detail::revision_without_marker(revision);
         return *this;
     }
 };
@@ -37,7 +37,7 @@ namespace detail {
 inline gocore_etcd_get_options to_c(const GetOptions &options) noexcept
 {
     gocore_etcd_get_options c_value = GOCORE_ETCD_GET_OPTIONS_INIT;
-    c_value.revision = c_revision(options.revision);
+    c_value.revision = revision_without_marker(options.revision);
     c_value.serializable = is_serializable(options.revision) ? 1 : 0;
     return c_value;
 }

@@ -34,7 +34,7 @@ namespace detail {
 // far below zero, which no revision has.
 inline constexpr int64_t serializable_marker = std::numeric_limits<int64_t>::min();
 constexpr bool is_serializable(int64_t revision) noexcept { return revision < serializable_marker / 2; }
-constexpr int64_t c_revision(int64_t revision) noexcept
+constexpr int64_t revision_without_marker(int64_t revision) noexcept
 {
     return is_serializable(revision) ? revision - serializable_marker : revision;
 }
@@ -94,7 +94,7 @@ struct Range {
     /// while the cluster has no quorum, and the response may be older than the last write.
     Range &serializable() noexcept
     {
-        revision = detail::serializable_marker + detail::c_revision(revision);
+        revision = detail::serializable_marker + detail::revision_without_marker(revision);
         return *this;
     }
     /// The range of the next page, after `page` was read with this range and a limit. Empty after the last page, and on
@@ -128,7 +128,7 @@ struct Range {
                 next.prefix_len = -2 - len;
                 next.key = last + '\0';
             }
-            if (detail::c_revision(revision) == 0)
+            if (detail::revision_without_marker(revision) == 0)
                 next.revision += page.revision;
             return next;
         });
@@ -161,7 +161,7 @@ GOCORE_ETCD_ABI_TAG inline gocore_etcd_range_options to_c(const Range &range) no
     c_value.end_len = range.end.size();
     c_value.order = static_cast<int32_t>(range.order);
     c_value.limit = range.limit;
-    c_value.revision = c_revision(range.revision);
+    c_value.revision = revision_without_marker(range.revision);
     c_value.serializable = is_serializable(range.revision) ? 1 : 0;
     if (range.is_continued())
         c_value.prefix_len = decode_prefix_len(range.prefix_len) == 0 ? -1 : decode_prefix_len(range.prefix_len);

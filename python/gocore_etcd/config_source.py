@@ -8,7 +8,7 @@ from ._internal.client import ClientBase
 from ._internal.config.source import SourceBase, history_limits, native_etcd_source, native_file_source
 from ._internal.shared.call import run_sync
 from ._time import DEFAULT, Timeout
-from .watch import Watch, deliver
+from .watch import Watch, iterate_or_subscribe
 
 if TYPE_CHECKING:
     import os
@@ -78,7 +78,7 @@ class DocumentSource(SourceBase):
         If a value cannot be read (MalformedError) or etcd denies access, the iterator raises that once; for a handler
         it is logged. The last document remains valid. Continue to iterate.
         """
-        return deliver(self._changes(), handler)
+        return iterate_or_subscribe(self._changes(), handler)
 
 
 class ConfigSource(DocumentSource):

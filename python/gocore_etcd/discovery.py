@@ -8,7 +8,7 @@ from ._internal.client import ClientBase
 from ._internal.discovery import calls
 from ._internal.shared.call import run_sync
 from ._time import DEFAULT, Seconds, Timeout
-from .watch import Watch, deliver, subscribe
+from .watch import Watch, iterate_or_subscribe, subscribe
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -123,7 +123,7 @@ class WithDiscovery(ClientBase):
         keeps trying: continue to iterate. For a handler it is logged.
 
         """
-        return deliver(calls.watch(self, name), handler)
+        return iterate_or_subscribe(calls.watch(self, name), handler)
 
     def service_view(self, name: str, *, keep_last: Seconds = 0) -> ServiceView:
         """Create a local list of a service's instances that is kept up to date. This is what most callers need.

@@ -10,7 +10,7 @@ from ._internal.shared.call import run_sync
 from ._time import DEFAULT, Seconds, Timeout
 from .kv_view import KvView
 from .publication import Publication
-from .watch import Watch, deliver
+from .watch import Watch, iterate_or_subscribe
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -277,4 +277,4 @@ class Kv(KvBase):
         keeps trying. Continue to iterate; a snapshot follows once access is allowed. For a handler the error is logged.
 
         """
-        return deliver(self._watch(key, start_revision, (prev_kv, no_put, no_delete)), handler)
+        return iterate_or_subscribe(self._watch(key, start_revision, (prev_kv, no_put, no_delete)), handler)

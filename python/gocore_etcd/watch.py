@@ -82,7 +82,7 @@ class Watch(WatchBase[E]):
         return event
 
 
-def deliver(events: Events[E], handler: Callable[[E], object] | None) -> Watch[E] | Subscription:
+def iterate_or_subscribe(events: Events[E], handler: Callable[[E], object] | None) -> Watch[E] | Subscription:
     """Return an iterator over the events, or call the handler with each."""
     return Watch(events) if handler is None else subscribe(events, handler)
 
@@ -90,3 +90,7 @@ def deliver(events: Events[E], handler: Callable[[E], object] | None) -> Watch[E
 def subscribe(events: Events[E], handler: Callable[[E], object]) -> Subscription:
     """Call the handler with each event on a daemon thread."""
     return Subscription(events, handler, THREAD_RUNNER).begin()
+
+
+# The name of `iterate_or_subscribe` in version 0.2.
+deliver = iterate_or_subscribe

@@ -113,7 +113,7 @@ impl Cluster {
 
     fn build(options: ClusterOptions, permit: SemaphorePermit<'static>) -> Cluster {
         let ClusterOptions { members, mut server, peer_delay } = options;
-        server.timing = server.timing.or(Some(Timing::ETCD));
+        server.timing = server.timing.or(Some(Timing::ETCD_DEFAULT));
         let pids: Vec<Arc<AtomicU32>> = (0..members).map(|_| Arc::default()).collect();
         let ports: Vec<Ports> = (0..members).map(|_| Ports::reserve()).collect();
         let start_peer_proxy = |ports: &Ports| {

@@ -97,7 +97,7 @@ impl Proxy {
     }
 
     /// Like [`start`](Proxy::start), with sources that can be muted individually.
-    pub(crate) fn start_identifying(
+    pub(crate) fn start_with_source_lookup(
         target: SocketAddr,
         identify: impl Fn(SocketAddr) -> Option<usize> + Send + Sync + 'static,
     ) -> Proxy {
@@ -244,7 +244,7 @@ impl Gate {
 
     /// Whether a connection of this epoch must be reset. In mode `Cut` this includes connections that were accepted
     /// during the change.
-    fn cuts(&self, epoch: u64) -> bool {
+    fn must_reset(&self, epoch: u64) -> bool {
         self.epoch != epoch || self.mode == Mode::Cut
     }
 

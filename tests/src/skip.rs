@@ -33,7 +33,7 @@ pub fn skips_long_test(what: &str) -> bool {
 }
 
 /// Whether to omit `what`, a test that takes long and that CI runs. If so, this reports it, and the caller must return.
-pub fn is_left_to_ci(what: &str) -> bool {
+pub fn skips_long_test_outside_ci(what: &str) -> bool {
     !is_ci() && skips_long_test(what)
 }
 

@@ -47,7 +47,7 @@ impl TimingFlags {
     }
 
     pub(crate) fn connect_mode(&self, timeout: Option<Duration>) -> ConnectMode {
-        if self.wait_for_etcd { ConnectMode::Wait(self.deadline(timeout)) } else { ConnectMode::Now }
+        if self.wait_for_etcd { ConnectMode::Wait(self.deadline(timeout)) } else { ConnectMode::FailIfUnavailable }
     }
 
     /// The options of the watchdog, the process that starts and kills the command.

@@ -71,7 +71,7 @@ impl fmt::Debug for Pem {
 
 /// Whether `path` is certainly a path and not a key: the file exists, or its name contains a dot, which base64 and
 /// hexadecimal strings never contain. Any other value may be a private key and must not appear in a message.
-fn is_path(path: &Path) -> bool {
+fn is_certainly_path(path: &Path) -> bool {
     let text = path.as_os_str().as_encoded_bytes();
     let is_name = text.len() <= 255 && text.contains(&b'.') && !text.iter().any(|c| b" \t\r\n\"{".contains(c));
     path.exists() || is_name

@@ -33,7 +33,7 @@ mod edits;
 mod history;
 mod known;
 mod leaves;
-mod name;
+mod map_keys_comment;
 mod plan;
 mod save;
 mod tracker;

@@ -17,7 +17,7 @@ mod turn;
 /// A contender's entry in a queue, from before its key is put until the key is known to be gone. If it is dropped
 /// earlier, the key is deleted in the background.
 pub(super) struct QueueEntry {
-    pub(super) contenders: ContenderQueue,
+    pub(super) client_state: ContenderQueue,
     /// The queue's prefix, with its trailing slash.
     queue: String,
     pub(super) key: String,

@@ -6,7 +6,7 @@ use crate::time::SuspendAwareInstant;
 
 /// Times in nanoseconds of the clock of [`SuspendAwareInstant`]; 0 for never.
 #[derive(Debug, Default)]
-pub(crate) struct Activity {
+pub(crate) struct LastAnswerTimes {
     request: AtomicU64,
     stream: AtomicU64,
 }

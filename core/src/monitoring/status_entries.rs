@@ -12,7 +12,7 @@ use crate::time::unix_seconds;
 
 /// What a client can hold or watch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(crate) enum HoldingKind {
+pub(crate) enum StatusEntryKind {
     Lock,
     Leadership,
     /// A registered instance of a service.

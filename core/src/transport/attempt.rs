@@ -47,7 +47,7 @@ impl Attempt {
         &self.avoid
     }
 
-    pub(super) fn is_at_preferred_endpoint(&self) -> bool {
+    pub(super) fn prefers_stream_endpoint(&self) -> bool {
         self.at_stream_endpoint
     }
 

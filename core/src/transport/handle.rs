@@ -26,7 +26,7 @@ pub(super) struct Inner {
     pub(super) next_id: AtomicU32,
     pub(super) uses_tls: bool,
     /// The timeout of an auth token renewal, which is independent of the callers that wait for it.
-    pub(super) renewal_timeout: Duration,
+    pub(super) token_renewal_timeout: Duration,
     pub(super) tasks: Tasks,
 }
 
@@ -60,7 +60,7 @@ impl Transport {
     }
 
     /// Whether an endpoint answers, and when that last changed, in seconds since 1970.
-    pub(crate) fn connected_since(&self) -> (bool, u64) {
+    pub(crate) fn connected_and_changed_at(&self) -> (bool, u64) {
         self.0.router.shared.connected_since()
     }
 

@@ -103,7 +103,7 @@ impl<'a, F> InFlightAttempts<'a, F> {
 
     /// Withdraws the attempts that were not sent. Returns the number of attempts that were sent, whose outcome is
     /// unknown.
-    pub(super) fn withdraw_unsent(&self) -> u32 {
+    pub(super) fn withdraw_unsent_and_count_sent(&self) -> u32 {
         self.attempts.iter().map(|attempt| u32::from(!attempt.attempt.withdraw())).sum()
     }
 }

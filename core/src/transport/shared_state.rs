@@ -56,7 +56,7 @@ impl SharedState {
     }
 
     /// Whether an endpoint is healthy, and when that last changed.
-    pub(super) fn connected_since(&self) -> (bool, u64) {
+    pub(super) fn connected_and_changed_at(&self) -> (bool, u64) {
         (self.healthy.load(Ordering::Relaxed) > 0, self.connected_since.load(Ordering::Relaxed))
     }
 

@@ -76,7 +76,7 @@ impl StreamAffinity {
     }
 
     /// Returns when another endpoint than `endpoint` is preferred and answers renewals, both before and after `pause`.
-    async fn wait_until_moved(&self, endpoint: EndpointId, pause: Duration) {
+    async fn wait_until_other_endpoint_preferred(&self, endpoint: EndpointId, pause: Duration) {
         let mut states = self.0.subscribe();
         let is_elsewhere = |state: &State| state.is_confirmed && state.endpoint != Some(endpoint);
         // Never fails: `self` owns the sender.

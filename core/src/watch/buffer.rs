@@ -84,7 +84,7 @@ impl Buffer {
         self.update_and_wake(|queue| queue.gap = true);
     }
 
-    pub(super) fn invalidated(&self, why: ResyncCause) {
+    pub(super) fn invalidate(&self, why: ResyncCause) {
         self.update_and_wake(|queue| queue.invalidate(why));
     }
 

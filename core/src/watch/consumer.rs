@@ -152,7 +152,7 @@ impl Watch {
     ///
     /// # Cancel safety
     /// As for [`Watch::next`].
-    pub(crate) async fn try_next(&mut self) -> Result<Update> {
+    pub(crate) async fn next_or_error(&mut self) -> Result<Update> {
         if let Some(cursor) = self.start.take() {
             self.feed = Some(Feed::new(&self.watches, &self.target, cursor, self.connected));
         }

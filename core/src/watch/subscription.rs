@@ -95,7 +95,7 @@ impl Subscription {
     }
 
     /// The consumer must start again with a snapshot.
-    pub(super) fn invalidated(&self, why: ResyncCause) {
+    pub(super) fn invalidate(&self, why: ResyncCause) {
         self.buffer.invalidated(why);
     }
 

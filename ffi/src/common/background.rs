@@ -138,7 +138,7 @@ impl Background {
     }
 
     /// Runs `work` until it ends. Fails with Closed if `abandoned` is cancelled first.
-    pub(crate) fn unless_callbacks_ended<T, W: Future<Output = Result<T>> + Send + 'static>(
+    pub(crate) fn unless_abandoned<T, W: Future<Output = Result<T>> + Send + 'static>(
         &self,
         op: &'static str,
         work: W,

@@ -57,7 +57,7 @@ impl CallbackExecutor {
 
     /// As [`push`](Self::push), called as the last action of a job on this executor. The library's threads run the new
     /// job on the same thread.
-    pub(crate) fn push_next(&self, job: Job) {
+    pub(crate) fn push_as_last_action(&self, job: Job) {
         match self {
             CallbackExecutor::Threads => pool::push_next(job),
             CallbackExecutor::Dispatch(_) | CallbackExecutor::Dedicated(_) => self.push(job),

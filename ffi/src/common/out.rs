@@ -44,7 +44,7 @@ impl Out<c_char> {
 
 /// A UTF-8 string that C borrows. It ends with NUL and may also contain NUL, because other programs can write any
 /// string.
-pub(crate) struct BorrowedString(Vec<u8>);
+pub(crate) struct StringLentToC(Vec<u8>);
 
 impl From<String> for BorrowedString {
     fn from(text: String) -> Self {

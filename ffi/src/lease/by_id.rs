@@ -64,7 +64,7 @@ pub type gocore_etcd_leases_time_to_live_callback = Option<
     ),
 >;
 
-pub(crate) fn request<T, F: Future<Output = Result<T>> + Send>(
+pub(crate) fn lease_request<T, F: Future<Output = Result<T>> + Send>(
     op: &'static str,
     client: &ClientShared,
     timeout_ms: i64,
@@ -91,12 +91,12 @@ fn grant(op: &'static str, client: &ClientShared, ttl_ms: i64, timeout_ms: i64) 
     if ttl.is_zero() {
         return Err(invalid(op, "ttl_ms", "must be above 0"));
     }
-    request(op, client, timeout_ms, move |leases| async move { leases.grant(ttl).await })
+    lease_request(op, client, timeout_ms, move |leases| async move { leases.grant(ttl).await })
 }
 
 fn renew(op: &'static str, client: &ClientShared, id: i64, timeout_ms: i64) -> Result<Request<i64>> {
     let id = checked_id(op, id)?;
-    request(op, client, timeout_ms, move |leases| async move { leases.renew(id).await.map(as_ms) })
+    lease_request(op, client, timeout_ms, move |leases| async move { leases.renew(id).await.map(as_ms) })
 }
 
 fn time_to_live(
@@ -114,14 +114,14 @@ fn time_to_live(
             flag(op, "options.keys", options.keys)?
         }
     };
-    request(op, client, timeout_ms, move |leases| async move {
+    lease_request(op, client, timeout_ms, move |leases| async move {
         Ok(leases.time_to_live(id, keys).await?.map(gocore_etcd_lease_info))
     })
 }
 
 fn revoke(op: &'static str, client: &ClientShared, id: i64, timeout_ms: i64) -> Result<Request<()>> {
     let id = checked_id(op, id)?;
-    request(op, client, timeout_ms, move |leases| async move { leases.revoke(id).await })
+    lease_request(op, client, timeout_ms, move |leases| async move { leases.revoke(id).await })
 }
 
 /// Grants a lease. `*id` is its id, for `lease` in gocore_etcd_put_options and gocore_etcd_op.

@@ -16,7 +16,7 @@ use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::out::{self, Out};
 use crate::common::request::{Request, async_call};
 use crate::common::subscription::gocore_etcd_user_free;
-use crate::lease::by_id::request;
+use crate::lease::by_id::lease_request;
 
 /// The ids of leases.
 ///
@@ -35,7 +35,7 @@ pub type gocore_etcd_leases_list_callback = Option<
 >;
 
 fn list(op: &'static str, client: &ClientShared, timeout_ms: i64) -> Result<Request<gocore_etcd_lease_listing>> {
-    request(op, client, timeout_ms, |leases| async move { leases.list().await.map(gocore_etcd_lease_listing) })
+    lease_request(op, client, timeout_ms, |leases| async move { leases.list().await.map(gocore_etcd_lease_listing) })
 }
 
 /// Lists the ids of all leases of all clients, in ascending order. One member answers from its own state, so a lease

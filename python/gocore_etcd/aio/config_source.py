@@ -9,7 +9,7 @@ from gocore_etcd._internal.config.source import SourceBase, history_limits, nati
 from gocore_etcd._internal.shared.call_async import run_async
 from gocore_etcd._time import DEFAULT, Timeout
 
-from .watch import Watch, deliver
+from .watch import Watch, iterate_or_subscribe
 
 if TYPE_CHECKING:
     import os
@@ -52,7 +52,7 @@ class DocumentSource(SourceBase):
         A handler runs in the running loop. If it is ``async def``, it is awaited before the next change. The
         subscription ends with the loop.
         """
-        return deliver(self._changes(), handler)
+        return iterate_or_subscribe(self._changes(), handler)
 
 
 class ConfigSource(DocumentSource):

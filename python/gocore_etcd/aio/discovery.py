@@ -9,7 +9,7 @@ from gocore_etcd._internal.discovery import calls
 from gocore_etcd._internal.shared.call_async import run_async
 from gocore_etcd._time import DEFAULT, Seconds, Timeout
 
-from .watch import Watch, deliver, subscribe
+from .watch import Watch, iterate_or_subscribe, subscribe
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -78,7 +78,7 @@ class WithDiscovery(ClientBase):
         A handler runs in the running loop. If it is ``async def``, it is awaited before the next event. The
         subscription ends with the loop.
         """
-        return deliver(calls.watch(self, name), handler)
+        return iterate_or_subscribe(calls.watch(self, name), handler)
 
     def service_view(self, name: str, *, keep_last: Seconds = 0) -> ServiceView:
         """Create a local list of a service's instances, as :meth:`gocore_etcd.Client.service_view`. Not a coroutine.

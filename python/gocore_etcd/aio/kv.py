@@ -13,7 +13,7 @@ from gocore_etcd._time import DEFAULT, Seconds, Timeout
 
 from .kv_view import KvView
 from .publication import Publication
-from .watch import Watch, deliver
+from .watch import Watch, iterate_or_subscribe
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -169,7 +169,7 @@ class Kv(KvBase):
         A handler runs in the running loop. If it is ``async def``, it is awaited before the next update. The
         subscription ends with the loop.
         """
-        return deliver(self._watch(key, start_revision, (prev_kv, no_put, no_delete)), handler)
+        return iterate_or_subscribe(self._watch(key, start_revision, (prev_kv, no_put, no_delete)), handler)
 
 
 class WithKv(ClientBase):

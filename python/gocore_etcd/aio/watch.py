@@ -75,7 +75,7 @@ class Watch(WatchBase[E]):
         return event
 
 
-def deliver(events: Events[E], handler: Callable[[E], object] | None) -> Watch[E] | Subscription:
+def iterate_or_subscribe(events: Events[E], handler: Callable[[E], object] | None) -> Watch[E] | Subscription:
     """Return an iterator over the events, or call the handler with each."""
     return Watch(events) if handler is None else subscribe(events, handler)
 
@@ -83,3 +83,7 @@ def deliver(events: Events[E], handler: Callable[[E], object] | None) -> Watch[E
 def subscribe(events: Events[E], handler: Callable[[E], object]) -> Subscription:
     """Call the handler with each event in the running loop."""
     return Subscription(events, handler, EVENT_LOOP_RUNNER).begin()
+
+
+# The name of `iterate_or_subscribe` in version 0.2.
+deliver = iterate_or_subscribe

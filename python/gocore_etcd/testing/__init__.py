@@ -6,7 +6,7 @@ import time
 from typing import TYPE_CHECKING, Any, Self, TypeAlias
 
 from ._lock_owner import lease_of_owner, to_base64
-from ._member import START_TIMEOUT, Member, RequestFailedError, find
+from ._member import START_TIMEOUT, Member, RequestFailedError, find_etcd
 
 if TYPE_CHECKING:
     from types import TracebackType
@@ -44,7 +44,7 @@ class Etcd:
     def __init__(self, members: int = 1) -> None:
         if members < 1:
             raise ValueError("members must be 1 or more")
-        program = find()
+        program = find_etcd()
         self._members = {member.endpoint: member for member in (Member(f"etcd-{n + 1}") for n in range(members))}
         flags = {"initial-cluster": ",".join(member.peer for member in self._members.values())}
         if members == 1:  # A single member elects itself sooner, and leases may be shorter.

@@ -33,7 +33,7 @@ class RequestFailedError(RuntimeError):
     """Etcd has refused a request, or has not answered it."""
 
 
-def find() -> str:
+def find_etcd() -> str:
     """Return the path of the etcd to run."""
     given = os.environ.get("ETCD_BIN")
     found = shutil.which(given or "etcd")

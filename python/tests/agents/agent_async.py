@@ -64,7 +64,7 @@ async def main():
     except EtcdError as error:
         emit_failure("connect", error)
         return
-    agent.managers = config  # the module whose ``Manager`` the commands use
+    agent.config_module = config  # the module whose ``Manager`` the commands use
     emit("connected")
     while not agent.closed and (line := await asyncio.to_thread(sys.stdin.readline)):
         await run_awaiting(agent.execute(line))

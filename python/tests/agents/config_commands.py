@@ -26,11 +26,11 @@ class Configuration:
     """The commands. They yield their calls, as in ``agent.py``."""
 
     settings = None
-    managers = config  # The module with ``Manager``. ``agent_async.py`` sets its own.
+    config_module = config  # The module with ``Manager``. ``agent_async.py`` sets its own.
 
     def do_configure(self, name="", path=""):
         overlay = self.client.config_source(name)
-        settings = self.managers.Manager(name, defaults=Settings(), path=path, overlays=[overlay], validate=validate)
+        settings = self.config_module.Manager(name, defaults=Settings(), path=path, overlays=[overlay], validate=validate)
         settings.on_change(lambda old, new: emit("changed", old=str(old), new=str(new), at_ns=boottime_ns()))
         settings.on_error(lambda error: emit("refused", message=str(error), at_ns=boottime_ns()))
         yield settings.start_watch()

@@ -18,7 +18,7 @@ def until_connected(watch, connected=True, on_other_update=lambda _: None):
         on_other_update(update)
 
 
-def received_by(handler_queue):
+def updates_except_connected(handler_queue):
     """Yield what a handler has put into this queue, without the updates about the connection."""
     return data_updates(iter(lambda: handler_queue.get(timeout=WAIT_TIMEOUT), None))
 

@@ -8,7 +8,7 @@ import gocore_etcd
 from gocore_etcd import Changes, Client, Connected, Snapshot
 from support.async_adapter import each_api
 from support.helpers import LocalCopy
-from support.watches import WAIT_TIMEOUT, put_many, received_by
+from support.watches import WAIT_TIMEOUT, put_many, updates_except_connected
 
 
 @each_api
@@ -20,7 +20,7 @@ def test_a_handler_gets_all_updates_in_order_also_after_it_has_raised(client, wa
         received.put(update)
         raise ZeroDivisionError
 
-    seen = received_by(received)
+    seen = updates_except_connected(received)
     with client.kv.watch(watched_range, handler):
         assert isinstance(next(seen), Snapshot)
         revisions = [client.kv.put(client.key("w", "a"), b"") for _ in range(20)]
@@ -108,7 +108,7 @@ def test_a_subscription_without_references_continues_until_the_client_is_closed(
     with Client(endpoint, prefix=prefix) as client:
         client.kv.watch(client.key("k"), received.put)
         gc.collect()
-        seen = received_by(received)
+        seen = updates_except_connected(received)
         assert isinstance(next(seen), Snapshot)
         gc.collect()
         assert received.get(timeout=WAIT_TIMEOUT) == Connected(True)

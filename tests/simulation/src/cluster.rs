@@ -180,7 +180,7 @@ impl Cluster {
     }
 
     /// Reads the store.
-    pub(crate) fn store<T>(&self, read: impl FnOnce(&Store) -> T) -> T {
+    pub(crate) fn read_store<T>(&self, read: impl FnOnce(&Store) -> T) -> T {
         read(&locked(&self.0.store))
     }
 

@@ -90,7 +90,7 @@ impl Users {
     }
 
     /// Refuses a request if the user lacks the permission for any of its keys.
-    pub(crate) fn permit(&self, caller: Caller, ranges: &[KeyRange]) -> Result<(), RpcError> {
+    pub(crate) fn check_permission(&self, caller: Caller, ranges: &[KeyRange]) -> Result<(), RpcError> {
         let is_allowed = |range: &KeyRange| {
             let (KeyRange(key, end), prefix) = (range, self.prefix.as_bytes());
             key.starts_with(prefix)

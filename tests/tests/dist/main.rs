@@ -4,7 +4,7 @@
 //! With it, they test those that `cargo xtask dist` has built in that directory.
 
 mod c;
-mod elsewhere; // The C library with musl, and on Arm.
+mod other_platforms; // The C library with musl, and on Arm.
 mod program;
 mod python_and_rust;
 

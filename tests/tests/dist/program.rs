@@ -6,7 +6,7 @@ use std::process::Command;
 use gocore_etcd_release::platform::Platform;
 use gocore_etcd_tests::skip::skips_long_test;
 
-use crate::elsewhere::{can_run, emulator};
+use crate::other_platforms::{can_run, emulator};
 use crate::{UserMachine, release_files_ending_in, run_checked};
 
 /// Runs a command with a lock. `program` starts `gocore-etcd`, through an emulator if it needs one.

@@ -160,7 +160,7 @@ pub(crate) struct LastRelease(Arc<Mutex<Option<Instant>>>);
 
 impl LastRelease {
     /// The new owner calls this right before its own release. Returns the time since the previous release started.
-    pub(crate) fn record(&self) -> Option<Duration> {
+    pub(crate) fn record_and_time_since_previous(&self) -> Option<Duration> {
         let previous = self.0.lock().unwrap_or_else(PoisonError::into_inner).replace(Instant::now());
         previous.map(|release| release.elapsed())
     }

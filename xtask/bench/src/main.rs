@@ -125,10 +125,10 @@ async fn measure_all(etcd: &Etcd, options: &Options) -> Result<Report> {
 /// The measurements in Rust, compared with the plain client. `other` holds the lock for the contended `try_lock`.
 async fn measure_core(ours: &Client, other: &Client, plain: &PlainClient, time: Duration) -> Result<Vec<Row>> {
     let [mine, theirs] = alternate("get", time, [&mut work::get(ours), &mut work::plain_get(plain)]).await?;
-    let mut rows = vec![Row::new("get", mine, theirs).target(Target::OfPlain(1.05))];
+    let mut rows = vec![Row::new("get", mine, theirs).target(Target::TimesBaseline(1.05))];
 
     let [mine, theirs] = alternate("put", time, [&mut work::put(ours), &mut work::plain_put(plain)]).await?;
-    rows.push(Row::new("put", mine, theirs).target(Target::OfPlain(1.05)));
+    rows.push(Row::new("put", mine, theirs).target(Target::TimesBaseline(1.05)));
 
     let [mine, theirs] =
         alternate("32 gets", time, [&mut work::concurrent_gets(ours), &mut work::plain_concurrent_gets(plain)]).await?;
@@ -148,7 +148,7 @@ async fn measure_core(ours: &Client, other: &Client, plain: &PlainClient, time: 
     for (name, options) in [("reader + unlock", defaults.shared(true)), ("permit + unlock", defaults.limit(3))] {
         let [mine, theirs] =
             alternate(name, time, [&mut work::shared_lock(ours, options), &mut work::lock(ours)]).await?;
-        rows.push(Row::new(name, mine, theirs).compared_with("our plain lock").target(Target::OfPlain(1.2)));
+        rows.push(Row::new(name, mine, theirs).compared_with("our plain lock").target(Target::TimesBaseline(1.2)));
     }
 
     let mut theirs = work::plain_campaign(plain, lease);

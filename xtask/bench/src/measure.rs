@@ -10,7 +10,7 @@ use anyhow::{Context, Result, anyhow};
 const ROUND: Duration = Duration::from_millis(100);
 
 /// How long each operation of a round took.
-pub(crate) type Round = Result<Vec<Duration>>;
+pub(crate) type RoundDurations = Result<Vec<Duration>>;
 
 /// One side of a comparison, for example our client or the plain etcd-client.
 pub(crate) trait Work {

@@ -16,7 +16,7 @@ const GO_PUT: Duration = Duration::from_micros(600);
 #[derive(Clone, Copy)]
 pub(crate) enum Target {
     /// This multiple of the median of the plain client, the etcd-client crate.
-    OfPlain(f64),
+    TimesBaseline(f64),
     /// This duration.
     Absolute(Duration),
 }
@@ -67,7 +67,7 @@ impl Row {
 
     fn limit(&self) -> Option<Duration> {
         self.target.map(|target| match target {
-            Target::OfPlain(share) => self.plain.median().mul_f64(share),
+            Target::TimesBaseline(share) => self.plain.median().mul_f64(share),
             Target::Absolute(limit) => limit,
         })
     }

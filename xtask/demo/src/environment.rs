@@ -24,7 +24,7 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 
 pub(crate) struct Environment {
     /// A description of the server for the title.
-    pub(crate) etcd: String,
+    pub(crate) etcd_description: String,
     /// The endpoints as `host:port`.
     pub(crate) endpoints: Vec<String>,
     /// A proxy in front of the first endpoint.

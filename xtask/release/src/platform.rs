@@ -89,7 +89,7 @@ impl Platform {
     ///
     /// # Errors
     /// The output of rustup.
-    pub fn target(self) -> Result<String> {
+    pub fn installed_target(self) -> Result<String> {
         let target = self.triple();
         add_target(&target)?;
         Ok(target)

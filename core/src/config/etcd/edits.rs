@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use super::leaves::{Leaf, Leaves, StoredState, malformed, may_belong_to_nested_config, path_of};
 use super::{EtcdSource, RecordResult, read};
-use super::{name, plan};
+use super::{map_keys_comment, plan};
 use crate::config::document::Document;
 use crate::config::flatten::MAX_DEPTH;
 use crate::config::letter_case::lower;
@@ -248,7 +248,7 @@ fn with_null_for_malformed(stored: &StoredState) -> StoredState {
     let mut replaced = stored.clone();
     for (key, leaf) in stored.leaves.iter().filter(|(_, leaf)| leaf.value.is_err()) {
         let text = String::from_utf8_lossy(&leaf.text);
-        let map_keys_comment = text.rfind(name::COMMENT_START).map_or("", |at| &text[at..]);
+        let map_keys_comment = text.rfind(map_keys_comment::COMMENT_START).map_or("", |at| &text[at..]);
         let commented = Leaf::new(key, format!("null{map_keys_comment}").as_bytes(), leaf.mod_revision);
         let null = if commented.map_keys.is_some() { commented } else { Leaf::new(key, b"null", leaf.mod_revision) };
         Arc::make_mut(&mut replaced.leaves).insert(key.clone(), null);

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::name;
+use super::map_keys_comment;
 use crate::config::document::Document;
 use crate::config::flatten::unflatten;
 use crate::config::letter_case::lower;
@@ -34,7 +34,7 @@ impl Leaf {
         let utf8 = std::str::from_utf8(text).map_err(|error| not_utf8(text, error.valid_up_to()));
         let parsed = utf8.clone().and_then(yaml::read);
         let map_keys = match (utf8, &parsed) {
-            (Ok(utf8), Ok(parsed)) => name::read(&path_of(key), utf8, &parsed.value),
+            (Ok(utf8), Ok(parsed)) => map_keys_comment::read(&path_of(key), utf8, &parsed.value),
             _ => None,
         };
         let (value, warnings) = match parsed {

@@ -4,7 +4,7 @@
 //! when a key is only deleted.
 
 use super::leaves::{Leaf, Leaves, StoredState, may_belong_to_nested_config, path_of};
-use super::name;
+use super::map_keys_comment;
 use crate::config::flatten;
 use crate::config::yaml::write_inline_as_written;
 use crate::keyspace::prefix_end;
@@ -125,7 +125,7 @@ pub(super) fn leaves(document: &flatten::Leaves, known: &Leaves) -> Leaves {
         }
         // `leaf.map_keys` lists the map keys that lead to the value, if its path is ambiguous. It is stored as a
         // comment.
-        let text = write_inline_as_written(&value) + &leaf.map_keys.as_deref().map(name::comment).unwrap_or_default();
+        let text = write_inline_as_written(&value) + &leaf.map_keys.as_deref().map(map_keys_comment::comment).unwrap_or_default();
         let leaf = Leaf::new(&key, text.as_bytes(), PENDING_REVISION);
         (key, leaf)
     };

@@ -170,7 +170,7 @@ impl Layers {
     }
 
     /// Records that the document that was refused last does not matter any more.
-    pub(super) fn forget_refusal(&mut self) {
+    pub(super) fn clear_config_refused_problem(&mut self) {
         self.problems.remove(Problem::ConfigRefused);
         self.mark_applied();
     }

@@ -16,7 +16,7 @@ use super::failure;
 use super::liveness::InFlightRequest;
 
 /// The body of a request.
-pub(in crate::transport) enum Outgoing {
+pub(in crate::transport) enum OutgoingBody {
     /// One encoded message.
     Message(Bytes),
     /// A stream of messages.

@@ -151,7 +151,7 @@ impl Queue {
     }
 
     /// From now on, callbacks run on the library's threads, because nobody can dispatch any more.
-    pub(crate) fn abandon(&self) {
+    pub(crate) fn switch_to_library_threads(&self) {
         let mut state = self.lock();
         state.abandoned = true;
         let queued_jobs = std::mem::take(&mut state.jobs);

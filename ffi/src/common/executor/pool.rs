@@ -135,7 +135,7 @@ pub(super) fn push_urgent(job: Job) {
 
 /// Queues a job as the last action of another job. That job's thread is about to become free and runs the new job in
 /// turn, so no other thread is woken.
-pub(super) fn push_next(job: Job) {
+pub(super) fn push_as_last_action(job: Job) {
     let pool = POOL.get();
     let mut state = pool.lock();
     state.jobs.push_back(job);

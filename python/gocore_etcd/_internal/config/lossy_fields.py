@@ -54,7 +54,7 @@ def lost_when_stored(settings: Any, reread: Any) -> Iterator[tuple[Path, str]]:
             yield path, "the serializer of the field changes its value, also where it is stored"
 
 
-def excluded_and_hidden(written: Any, active: Any) -> Iterator[tuple[Path, str]]:
+def excluded_fields_overridden_by_source(written: Any, active: Any) -> Iterator[tuple[Path, str]]:
     """Yield the fields with ``exclude=True`` whose written value has no effect, each with the reason."""
     for path, owner, name, _ in _differing_fields(written, active):
         if getattr(getattr(type(owner), "model_fields", {}).get(name), "exclude", False):

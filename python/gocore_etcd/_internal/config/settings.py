@@ -22,7 +22,7 @@ from gocore_etcd._internal.config.declared import (
 from gocore_etcd._internal.config.lossy_fields import (
     ShadowedValue,
     dotted_path,
-    excluded_and_hidden,
+    excluded_fields_overridden_by_source,
     lost_when_stored,
     shadowed_by_alias,
     value_at,
@@ -157,7 +157,7 @@ class SettingsConverter(Generic[T]):
 
     def warn_of_lost_values(self, written: T, reread: T, active: T) -> None:
         """Log the written values that are missing when they are read again, or in the settings that become active."""
-        for path, why in [*lost_when_stored(written, reread), *excluded_and_hidden(written, active)]:
+        for path, why in [*lost_when_stored(written, reread), *excluded_fields_overridden_by_source(written, active)]:
             emit(logging.WARNING, "%s: %s", dotted_path(path), why)
 
     def _shadowed(self, settings: T, merged: Document) -> Iterable[ShadowedValue]:

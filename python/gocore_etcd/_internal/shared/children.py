@@ -10,7 +10,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
 
-def before_exit(shut_down: Callable[[], None]) -> None:
+def at_multiprocessing_child_exit(shut_down: Callable[[], None]) -> None:
     """Call ``shut_down`` at exit if this is a child process of multiprocessing or billiard. It may be called twice."""
     # Both packages use these modules. A process that has not imported them is not one of theirs, and importing them
     # here would cost time.

@@ -32,7 +32,7 @@ class Waiter(ABC):
 
     number = 0
     """Its key in ``State.waiting``. Set before it is added there, so that it can be removed if a signal interrupts."""
-    during_exit = False
+    gets_answer_during_exit = False
     """Whether it gets its answer even while the program is exiting. Threads of the application do not, because they
     would race with the finalization of the interpreter."""
 
@@ -152,7 +152,7 @@ def _deliver(state: State) -> bool:
         return False
     for number, answer in answers:
         waiter, _ = state.waiting.pop(number, (None, None))
-        if waiter is not None and (waiter.during_exit or not state.is_exiting):
+        if waiter is not None and (waiter.gets_answer_during_exit or not state.is_exiting):
             try:
                 waiter.complete(answer)
             except Exception:  # noqa: BLE001

@@ -206,7 +206,7 @@ class _InThread(HandlerRunner):
             raise TypeError("handler must be a plain function: an async one needs gocore_etcd.aio")
 
     def start(self, call: Call[Any], subscription: Subscription) -> Callable[[], None]:
-        pool.current().open()
+        pool.current().ensure_started()
         process, waiter = dispatch.state_unless_exiting(call.op), _Waiter(subscription)
         try:
             process.post(call.start(), waiter)

@@ -65,7 +65,7 @@ def start_threads(op: str) -> None:
             lazy_imports.import_all()
             # Set only after the thread has started. If that fails, the next call must try again.
             state.thread = threads.start(partial(dispatch.run, dispatcher), "gocore-etcd-dispatch")
-            children.before_exit(shut_down)
+            children.at_multiprocessing_child_exit(shut_down)
         if state.log is None:
             state.log = _log.Reader()
 
@@ -113,7 +113,7 @@ def _begin_close(state: _State, client: Closable) -> None:
 class _CloseWaiter(dispatch.Waiter):
     """Waits for one client to be closed."""
 
-    during_exit = True
+    gets_answer_during_exit = True
 
     def __init__(self, closing: set[_CloseWaiter]) -> None:
         self._closing = closing

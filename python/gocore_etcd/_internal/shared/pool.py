@@ -58,7 +58,7 @@ class Pool:
         self._is_monitored = False
         self._is_open = False
 
-    def open(self) -> None:
+    def ensure_started(self) -> None:
         """Start the permanent thread. Raises RuntimeError if the system provides none."""
         with self._lock:
             if not self._is_open:
