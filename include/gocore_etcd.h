@@ -1606,7 +1606,7 @@ gocore_etcd_status gocore_etcd_kv_txn_async(gocore_etcd_client *client,
  */
 
 /* Reads the page after `page`, which gocore_etcd_kv_list or this function has read. `*next` is the next page, or NULL
- * if `page` was the last one. Both are GOCORE_ETCD_STATUS_OK.
+ * if `page` was the last one. In both cases it returns GOCORE_ETCD_STATUS_OK.
  *
  * All pages show the store at the revision of the first one. `timeout_ms`: 0 is the client's request timeout. Cost:
  * one request, no proposal.
@@ -2255,7 +2255,7 @@ gocore_etcd_status gocore_etcd_lease_on_lost(gocore_etcd_lease *lease,
  * it is revoked; its keys are deleted then. It does not end with the process or the client that granted it. For a
  * lease that is renewed automatically, use gocore_etcd_lease_grant.
  *
- * Each call is retried until its timeout, because a second copy of these requests has no effect.
+ * Each call is retried until its timeout, because repeating one of these requests has no effect.
  */
 
 /* What to read about a lease. */
@@ -2868,7 +2868,7 @@ typedef struct gocore_etcd_lock_options {
     int32_t once;
     /* Must be zero. */
     int32_t reserved;
-    /* Hold the lock once fewer than this many others are ahead. If all use the same limit, there are never more
+    /* Hold the lock once fewer than this many contenders are ahead. If all use the same limit, there are never more
        holders than that. 1 is the exclusive lock. 0: no limit with `shared`, otherwise 1. Since 0.3. */
     int64_t limit;
     /* 1: hold the lock as a reader, together with other readers. Since 0.3. */
@@ -3643,7 +3643,7 @@ typedef struct gocore_etcd_register_options {
     /* Set by GOCORE_ETCD_REGISTER_OPTIONS_INIT. */
     size_t struct_size;
     /* How long after this process dies or loses its network other clients still see the instance. 0 is the default of
-       15 s; anything else is rounded up to whole seconds, and what the server grants counts. */
+       15 s; anything else is rounded up to whole seconds, and the TTL that the server grants applies. */
     int64_t ttl_ms;
     /* 1: refuse an id that is already registered, with ALREADY_EXISTS. 0: take it over. */
     int32_t exclusive;
@@ -4160,7 +4160,8 @@ gocore_etcd_status gocore_etcd_publication_pause_async(gocore_etcd_publication *
                                                        gocore_etcd_user_free user_free,
                                                        gocore_etcd_error **err);
 
-/* Ends the effect of gocore_etcd_publication_pause. If another process has written the key meanwhile, it keeps it.
+/* Ends the effect of gocore_etcd_publication_pause. If another process has written the key meanwhile, that process
+ * keeps the key.
  *
  * `timeout_ms`: 0 is the client's request timeout, which is also the maximum.
  *
@@ -4516,8 +4517,8 @@ typedef struct gocore_etcd_view_options {
     /* Set by GOCORE_ETCD_VIEW_OPTIONS_INIT. */
     size_t struct_size;
     /* When no instance is left in etcd, for how many milliseconds the view keeps showing the last ones: in case all
-       instances lose their connection to etcd but keep working. Those that have left the list within 30 s before count
-       as the last ones. As soon as one is registered again, the list is that of etcd. 0: not at all. */
+       instances lose their connection to etcd but keep working. Instances that left the list up to 30 s before it
+       became empty count as the last ones. As soon as one is registered again, the list matches etcd. 0: not at all. */
     int64_t keep_last_ms;
 } gocore_etcd_view_options;
 
@@ -5924,7 +5925,7 @@ typedef struct gocore_etcd_election_options {
     /* Set by GOCORE_ETCD_ELECTION_OPTIONS_INIT. */
     size_t struct_size;
     /* How long after this process dies or loses its network the next candidate can lead. 0 is the default of 15 s;
-       anything else is rounded up to whole seconds, and what the server grants counts. */
+       anything else is rounded up to whole seconds, and the TTL that the server grants applies. */
     int64_t ttl_ms;
     /* 1: try only once. If another client leads or campaigns, the call fails with DEADLINE_EXCEEDED at once. 0: wait
        for the leadership. gocore_etcd_election_candidacy and gocore_etcd_election_run ignore this field. */
@@ -6276,7 +6277,7 @@ gocore_etcd_status gocore_etcd_election_observe(gocore_etcd_client *client,
                                                 gocore_etcd_error **err);
 
 /* Observes who leads this leadership's election, also after the leadership has ended. As gocore_etcd_election_observe,
- * but without the key below the prefix. `*subscription` is the subscription; it does not keep the leadership held.
+ * but the caller need not pass `key`. `*subscription` is the subscription; it does not keep the leadership held.
  *
  * Cost: that of gocore_etcd_election_observe.
  *
@@ -6368,7 +6369,8 @@ int32_t gocore_etcd_candidacy_state(const gocore_etcd_candidacy *candidacy);
 
 /* How many candidates are ahead in the queue while it waits: 1 when only the leader is. 0 until it has entered the
  * queue and counted them, and when it does not wait. This is an upper bound: they are counted once, including keys
- * that belong to longer names, and after that the number drops by one whenever the direct predecessor leaves.
+ * of nested elections (`jobs/1` for `jobs`), and after that the number drops by one whenever the direct predecessor
+ * leaves.
  *
  * Ownership: borrows `candidacy`; returns 0 if it is NULL. Threads: any; never waits. Errors: none; 0 in a forked
  * child. Since 0.1.
@@ -6490,13 +6492,14 @@ typedef void (*gocore_etcd_run_stop_callback)(void *user_data, int64_t token);
  * first, then twice as long each time, at most 2 s (±10 %).
  *
  * The run is ended by the functions for its subscription, which call `stop` if the work is running, and by
- * gocore_etcd_client_close, which waits for the work to return (but not for a client that dispatches). The leadership
- * is kept until the work has returned. Only closing the client releases it at once. `user_free` runs when everything
- * has ended. The run leaves the election in the background, so a try to campaign right afterwards may still find it.
+ * gocore_etcd_client_close, which waits for the work to return (but not if the program dispatches callbacks itself).
+ * The leadership is kept until the work has returned. Only closing the client releases it at once. `user_free` runs
+ * when everything has ended. The run leaves the election in the background, so an attempt to campaign right afterwards
+ * may still find the run's key.
  *
- * `start` and `stop` run on threads of the library, also for clients that dispatch, because work that blocks does not
- * belong in an event loop. A program with an event loop uses gocore_etcd_election_candidacy. A process that they start
- * inherits blocked signals: the first page of this header shows how to unblock them.
+ * `start` and `stop` run on threads of the library, even if the program dispatches callbacks itself, because work that
+ * blocks does not belong in an event loop. A program with an event loop uses gocore_etcd_election_candidacy. A process
+ * that `start` or `stop` spawns inherits blocked signals: the first page of this header shows how to unblock them.
  *
  * Cost: that of gocore_etcd_election_candidacy for each leadership, and one thread.
  *

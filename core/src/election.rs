@@ -25,7 +25,7 @@ use crate::error::{Error, Result};
 use crate::keyspace;
 use crate::lease_client::Ttl;
 use crate::lock_queue::{AcquireRequest, LockMode};
-use crate::monitoring::HoldingKind;
+use crate::monitoring::StatusEntryKind;
 use crate::time::Deadline;
 
 mod candidacy;
@@ -161,7 +161,7 @@ impl Candidate {
         let Self { op, key, identity, ttl } = self;
         AcquireRequest {
             op,
-            kind: HoldingKind::Leadership,
+            kind: StatusEntryKind::Leadership,
             mode: LockMode::Exclusive,
             key,
             value: identity.as_bytes(),

@@ -11,7 +11,7 @@ use crate::client::Client;
 use crate::error::{Error, ErrorKind, Result};
 use crate::lease_client::{self, CLIENT_CLOSED, LeasePurpose, Ttl};
 use crate::loss_reason::LossReason;
-use crate::monitoring::{HoldingKind, StatusGuard};
+use crate::monitoring::{StatusEntryKind, StatusGuard};
 use crate::time::Deadline;
 
 mod by_id;
@@ -56,7 +56,7 @@ impl Client {
         self.check_open(OP)?;
         let kv_client = self.kv_client().clone().with_op(OP);
         let lease = self.lease_client().grant(&kv_client, ttl, LeasePurpose::UserKeys).await?;
-        let status_guard = self.monitor().add_status_entry(HoldingKind::Lease, Arc::new(lease.clone()));
+        let status_guard = self.monitor().add_status_entry(StatusEntryKind::Lease, Arc::new(lease.clone()));
         let (release_requested, end_confirmed) = (CancellationToken::new(), watch::Sender::new(None));
         let handle = Lease {
             lease,
@@ -98,7 +98,7 @@ impl Lease {
                 () = release_requested.cancelled() => RELEASED,
                 () = tasks.closing() => CLIENT_CLOSED,
                 () = lease.lost() => {
-                    monitor.metrics().record_loss(HoldingKind::Lease, lease.loss_reason());
+                    monitor.metrics().record_loss(StatusEntryKind::Lease, lease.loss_reason());
                     "it was lost"
                 }
             };
@@ -127,13 +127,13 @@ impl Lease {
         let lease = self.lease.clone();
         async move {
             lease.lost().await;
-            !matches!(lease.end_description(), Some(RELEASED | CLIENT_CLOSED))
+            !matches!(lease.loss_description(), Some(RELEASED | CLIENT_CLOSED))
         }
     }
 
     /// The reason the lease was lost. None while it is alive and after it was released.
     pub fn loss_reason(&self) -> Option<LossReason> {
-        let was_lost = !self.is_alive() && self.lease.end_description() != Some(RELEASED);
+        let was_lost = !self.is_alive() && self.lease.loss_description() != Some(RELEASED);
         was_lost.then(|| self.lease.loss_reason())
     }
 

@@ -260,7 +260,7 @@ impl Lease {
 
     /// The reason why this lease, which is no longer held, was lost.
     pub(crate) fn loss_reason(&self) -> LossReason {
-        match self.end_description() {
+        match self.loss_description() {
             Some(CLIENT_CLOSED) => LossReason::Closed,
             _ if self.has_expired() => LossReason::Expired,
             _ => LossReason::Deleted,

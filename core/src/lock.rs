@@ -23,7 +23,7 @@ use crate::kv_client::{Guard, PutOptions};
 use crate::lease_client::Ttl;
 use crate::lock_queue::{AcquireRequest, LockMode, Owner};
 use crate::loss_reason::LossReason;
-use crate::monitoring::HoldingKind;
+use crate::monitoring::StatusEntryKind;
 use crate::time::Deadline;
 
 mod contenders;
@@ -74,7 +74,16 @@ impl LockRequest {
     /// The request for the contender queue, with this deadline.
     fn with_deadline(&self, deadline: Deadline) -> AcquireRequest<'_> {
         let Self { op, key, ttl, mode, value } = self;
-        AcquireRequest { op, kind: HoldingKind::Lock, mode: *mode, key, value, ttl: *ttl, deadline, on_position: None }
+        AcquireRequest {
+            op,
+            kind: StatusEntryKind::Lock,
+            mode: *mode,
+            key,
+            value,
+            ttl: *ttl,
+            deadline,
+            on_position: None,
+        }
     }
 }
 

@@ -31,7 +31,7 @@ use crate::error::{Error, ErrorKind, Result};
 use crate::kv_client::{KeyValue, KvClient};
 use crate::lease_client::Ttl;
 use crate::lock_session::Sessions;
-use crate::monitoring::{HoldingKind, operation_span};
+use crate::monitoring::{StatusEntryKind, operation_span};
 use crate::tasks::Tasks;
 use crate::time::Deadline;
 use crate::transport::CallKind;
@@ -66,7 +66,7 @@ pub(crate) struct ContenderQueue {
 #[derive(Clone, Copy)]
 pub(crate) struct AcquireRequest<'a> {
     pub(crate) op: &'static str,
-    pub(crate) kind: HoldingKind,
+    pub(crate) kind: StatusEntryKind,
     pub(crate) mode: LockMode,
     /// The lock's or election's key, without a trailing slash.
     pub(crate) key: &'a str,

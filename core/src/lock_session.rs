@@ -185,7 +185,7 @@ impl Session {
 
     /// The error for operations that depended on this session.
     pub(crate) fn lost_error(&self, op: &'static str, key: &str) -> Error {
-        let why = self.0.lease.end_description().unwrap_or("its TTL has passed");
+        let why = self.0.lease.loss_description().unwrap_or("its TTL has passed");
         if why == CLIENT_CLOSED {
             return Error::closed(op).with_key(key);
         }

@@ -16,11 +16,11 @@ mod metrics;
 mod status;
 mod status_entries;
 
-use self::activity::Activity;
+use self::activity::LastAnswerTimes;
 pub(crate) use self::metrics::{Metrics, WatchMetrics, check_label};
 pub use self::status::{ClientStatus, EndpointStatus, HoldingStatus, LastError};
 use self::status_entries::StatusEntries;
-pub(crate) use self::status_entries::{HoldingKind, StatusGuard, StatusSource};
+pub(crate) use self::status_entries::{StatusEntryKind, StatusGuard, StatusSource};
 
 /// Collects what a client reports. Clones share it.
 #[derive(Clone, Debug, Default)]
@@ -29,7 +29,7 @@ pub(crate) struct Monitor(Arc<Inner>);
 #[derive(Debug, Default)]
 struct Inner {
     metrics: Metrics,
-    activity: Activity,
+    activity: LastAnswerTimes,
     status_entries: StatusEntries,
     last_error: Mutex<Option<LastError>>,
 }
@@ -39,7 +39,7 @@ impl Monitor {
         &self.0.metrics
     }
 
-    pub(crate) fn last_answer_times(&self) -> &Activity {
+    pub(crate) fn last_answer_times(&self) -> &LastAnswerTimes {
         &self.0.activity
     }
 
@@ -49,7 +49,7 @@ impl Monitor {
     }
 
     /// Lists `holding` in the status of the client until the result is dropped.
-    pub(crate) fn add_status_entry(&self, kind: HoldingKind, holding: Arc<dyn StatusSource>) -> StatusGuard {
+    pub(crate) fn add_status_entry(&self, kind: StatusEntryKind, holding: Arc<dyn StatusSource>) -> StatusGuard {
         StatusGuard::new(self.clone(), kind, holding)
     }
 
@@ -58,7 +58,7 @@ impl Monitor {
     }
 
     /// What the client holds or watches, in the order in which it began.
-    pub(crate) fn status_entries(&self, kind: HoldingKind) -> Vec<HoldingStatus> {
+    pub(crate) fn status_entries(&self, kind: StatusEntryKind) -> Vec<HoldingStatus> {
         self.0.status_entries.statuses_of_kind(kind)
     }
 }

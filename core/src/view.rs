@@ -29,13 +29,13 @@ impl Progress {
         self.revision = match update {
             Err(error) => {
                 self.denial_count += 1;
-                self.refusal = Some(error.clone());
+                self.denial = Some(error.clone());
                 return false;
             }
             Ok(Update::Connected(_) | Update::Events { is_consistent: false, .. }) => return false,
             Ok(Update::Events { revision, .. }) => *revision,
             Ok(Update::Resync(snapshot)) => {
-                self.refusal = None;
+                self.denial = None;
                 snapshot.revision
             }
         };
@@ -79,7 +79,7 @@ impl<C> Writer<C> {
     pub(crate) async fn next(&mut self) -> Option<Result<Update>> {
         tokio::select! {
             () = self.content.closed() => None,
-            update = self.watch.try_next() => Some(update.map_err(|error| error.with_op(self.op))),
+            update = self.watch.next_or_error() => Some(update.map_err(|error| error.with_op(self.op))),
         }
     }
 
@@ -137,7 +137,7 @@ impl<C: Content> Reader<C> {
     pub(crate) async fn wait_synced(&self, min_len: usize) -> Result<()> {
         let synced = |content: &C| match content.progress() {
             Progress { version: 1.., .. } if content.len() >= min_len => Some(Ok(())),
-            progress => progress.refusal.clone().map(Err),
+            progress => progress.denial.clone().map(Err),
         };
         self.until(synced).await?
     }
@@ -148,7 +148,7 @@ impl<C: Content> Reader<C> {
     /// Safe.
     pub(crate) async fn next<T>(&self, seen: &mut ChangeCursor, read: impl Fn(&C) -> T) -> Result<T> {
         let if_unseen = |content: &C| match content.progress() {
-            Progress { refusal: Some(error), denial_count, .. } if *denial_count != seen.denial_count => {
+            Progress { denial: Some(error), denial_count, .. } if *denial_count != seen.denial_count => {
                 seen.denial_count = *denial_count;
                 Some(Err(error.clone()))
             }

@@ -49,7 +49,7 @@ impl Drop for gocore_etcd_client {
         if let Ok(shared) = self.shared.get("client.free")
             && let CallbackExecutor::Dispatch(queue) = &shared.executor
         {
-            queue.abandon();
+            queue.switch_to_library_threads();
         }
     }
 }

@@ -15,7 +15,7 @@ use gocore_etcd_core::{Descriptor, Result};
 use crate::common::args::{VersionedStruct, array, read_handle_or, string, versioned_struct};
 use crate::common::entry_point::{OK, ffi_call};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::common::out::{self, BorrowedString, Out, OutValue};
+use crate::common::out::{self, Out, OutValue, StringLentToC};
 
 /// One entry of an instance's metadata.
 #[derive(Clone, Copy)]
@@ -87,11 +87,11 @@ pub struct gocore_etcd_instance(Arc<Content>);
 
 /// The content, shared by all clones.
 struct Content {
-    name: BorrowedString,
-    id: BorrowedString,
-    address: BorrowedString,
+    name: StringLentToC,
+    id: StringLentToC,
+    address: StringLentToC,
     /// Sorted by key.
-    metadata: Vec<(BorrowedString, BorrowedString)>,
+    metadata: Vec<(StringLentToC, StringLentToC)>,
 }
 
 impl From<Descriptor> for gocore_etcd_instance {
@@ -104,7 +104,7 @@ impl From<Descriptor> for gocore_etcd_instance {
 impl gocore_etcd_instance {
     /// A descriptor with only the name, id and address, which identify the instance.
     pub(crate) fn without_metadata(&self) -> Descriptor {
-        let text = |text: &BorrowedString| String::from_utf8_lossy(text.as_bytes()).into_owned();
+        let text = |text: &StringLentToC| String::from_utf8_lossy(text.as_bytes()).into_owned();
         Descriptor::new(text(&self.0.name), text(&self.0.id), text(&self.0.address))
     }
 }
@@ -132,7 +132,7 @@ pub extern "C" fn gocore_etcd_instance_new(
 fn string_field(
     instance: *const gocore_etcd_instance,
     len: *mut usize,
-    select: impl FnOnce(&Content) -> Option<&BorrowedString>,
+    select: impl FnOnce(&Content) -> Option<&StringLentToC>,
 ) -> *const c_char {
     let len = OutValue::new(len);
     read_handle_or(instance, ptr::null(), |instance| {

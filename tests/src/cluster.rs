@@ -118,7 +118,7 @@ impl Cluster {
         let ports: Vec<Ports> = (0..members).map(|_| Ports::reserve()).collect();
         let start_peer_proxy = |ports: &Ports| {
             let pids = pids.clone();
-            Proxy::start_identifying(ports.peer.address(), move |from| source::owning_process(from, &pids))
+            Proxy::start_with_source_lookup(ports.peer.address(), move |from| source::owning_process(from, &pids))
         };
         let peers: Vec<Proxy> = ports.iter().map(start_peer_proxy).collect();
         let name = |i: usize| format!("m{i}");

@@ -93,7 +93,7 @@ impl Proxy {
     /// # Panics
     /// If there is no free loopback port.
     pub fn start(target: SocketAddr) -> Proxy {
-        Proxy::start_identifying(target, |_| None)
+        Proxy::start_with_source_lookup(target, |_| None)
     }
 
     /// Like [`start`](Proxy::start), with sources that can be muted individually.
@@ -281,6 +281,6 @@ async fn connect(shared: &Shared, epoch: u64) -> io::Result<TcpStream> {
     let mut gate = shared.gate.subscribe();
     tokio::select! {
         target = TcpStream::connect(shared.target) => target,
-        _ = gate.wait_for(|gate| gate.cuts(epoch)) => Err(io::ErrorKind::ConnectionReset.into()),
+        _ = gate.wait_for(|gate| gate.must_reset(epoch)) => Err(io::ErrorKind::ConnectionReset.into()),
     }
 }

@@ -14,7 +14,9 @@ fn crates(selection: &[&str]) -> BTreeSet<String> {
 #[test]
 fn the_dependencies_of_xtask_have_the_same_features_as_in_the_tests() {
     // Cargo chooses the features of macros and build scripts separately, so they could hide a difference in the others.
-    for (xtask_edges, test_edges) in [("normal,build", "normal,build,dev"), ("normal,no-proc-macro", "normal,dev,no-proc-macro")] {
+    for (xtask_edges, test_edges) in
+        [("normal,build", "normal,build,dev"), ("normal,no-proc-macro", "normal,dev,no-proc-macro")]
+    {
         let of_xtask = crates(&["--package=xtask", "--edges", xtask_edges]);
         assert!(of_xtask.iter().any(|line| line.starts_with("clap v")), "{of_xtask:?}");
         let of_tests = crates(&["--edges", test_edges]);

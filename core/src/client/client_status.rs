@@ -1,7 +1,7 @@
 //! The state of a client and its metrics.
 
 use super::Client;
-use crate::monitoring::{ClientStatus, HoldingKind, Monitor};
+use crate::monitoring::{ClientStatus, Monitor, StatusEntryKind};
 
 impl Client {
     /// The state of the client: its connection, the last error, and what it holds. Sends no request.
@@ -17,24 +17,24 @@ impl Client {
     /// ```
     pub fn status(&self) -> ClientStatus {
         let (transport, monitor) = (self.kv_client().transport(), self.monitor());
-        let (connected, since) = transport.connected_since();
+        let (connected, since) = transport.connected_and_changed_at();
         let held = |kind| monitor.status_entries(kind);
         ClientStatus {
             connected: connected && !self.tasks().is_closing(),
             since,
             endpoints: transport.endpoint_status(),
             last_error: monitor.last_error(),
-            locks: held(HoldingKind::Lock),
-            leaderships: held(HoldingKind::Leadership),
-            instances: held(HoldingKind::Instance),
-            leases: held(HoldingKind::Lease),
-            watches: held(HoldingKind::Watch),
+            locks: held(StatusEntryKind::Lock),
+            leaderships: held(StatusEntryKind::Leadership),
+            instances: held(StatusEntryKind::Instance),
+            leases: held(StatusEntryKind::Lease),
+            watches: held(StatusEntryKind::Watch),
         }
     }
 
     /// Whether the client is connected to etcd: [`ClientStatus::connected`], without collecting the rest of the status.
     pub fn is_connected(&self) -> bool {
-        self.kv_client().transport().connected_since().0 && !self.tasks().is_closing()
+        self.kv_client().transport().connected_and_changed_at().0 && !self.tasks().is_closing()
     }
 
     /// The metrics of the client since it was created, in the text format of Prometheus (`text/plain; version=0.0.4`).

@@ -63,7 +63,7 @@ impl fmt::Debug for Pem {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Bytes(bytes) => write!(f, "Bytes({} bytes)", bytes.len()),
-            Self::File(path) if is_path(path) => f.debug_tuple("File").field(path).finish(),
+            Self::File(path) if is_certainly_path(path) => f.debug_tuple("File").field(path).finish(),
             Self::File(_) => f.write_str("File(not found)"),
         }
     }

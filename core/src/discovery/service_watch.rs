@@ -49,7 +49,7 @@ impl ServiceWatch {
             let update = tokio::select! {
                 biased;
                 () = self.client.tasks().closing() => return Err(Error::closed(OP)),
-                update = self.watch.try_next() => update.map_err(|error| error.with_op(OP))?,
+                update = self.watch.next_or_error() => update.map_err(|error| error.with_op(OP))?,
             };
             self.pending = self.tracker.update(update).into();
         }

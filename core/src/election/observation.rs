@@ -62,7 +62,7 @@ impl Observation {
             let update = tokio::select! {
                 biased;
                 () = self.client.tasks().closing() => return Err(Error::closed(OP)),
-                update = self.watch.try_next() => update.map_err(|error| error.with_op(OP))?,
+                update = self.watch.next_or_error() => update.map_err(|error| error.with_op(OP))?,
             };
             if let Some(leader) = self.candidates.update(update) {
                 return leader.map(|leader| Leader::read(OP, leader)).transpose();

@@ -152,7 +152,7 @@ impl KvWatch {
             let update = tokio::select! {
                 biased;
                 () = self.tasks.closing() => return Err(Error::closed("kv.watch")),
-                update = self.watch.try_next() => update.map_err(|error| error.with_op("kv.watch"))?,
+                update = self.watch.next_or_error() => update.map_err(|error| error.with_op("kv.watch"))?,
             };
             if let Some(update) = self.to_public_update(update) {
                 return Ok(update);

@@ -71,7 +71,7 @@ impl Kv {
             let update = tokio::select! {
                 biased;
                 () = self.client.tasks().closing() => return Err(Error::closed(WAIT_FOR)),
-                update = watch.try_next() => update?,
+                update = watch.next_or_error() => update?,
             };
             let found = match update {
                 Update::Resync(mut snapshot) => snapshot.kvs.pop(),

@@ -21,7 +21,7 @@ impl KvClient {
     pub(crate) async fn acquire_slot<'a>(&self, limit: &'a ConcurrencyLimit) -> Result<(Permit<'a>, Deadline)> {
         let started = SuspendAwareInstant::now();
         let deadline = || {
-            let silence = started.max(self.transport.monitor().activity().last_result_time()).elapsed();
+            let silence = started.max(self.transport.monitor().last_answer_times().last_result_time()).elapsed();
             self.deadline.min(Deadline::after(self.request_timeout.saturating_sub(silence)))
         };
         // Kept across timeouts, because it has our position in the queue.

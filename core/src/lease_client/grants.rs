@@ -162,13 +162,13 @@ impl LeaseClient {
     /// its TTL.
     pub(crate) async fn end(&self, lease: &Lease, why: &'static str) {
         // After an outage, many leases may be lost at once, and no caller waits for them.
-        let awaited = lease.end_description().is_none();
+        let awaited = lease.loss_description().is_none();
         lease.mark_lost(why);
         for stream in locked(&self.0.streams).iter() {
             // If the task has ended, there is nothing to remove.
             stream.commands.send(Command::Forget(lease.id())).unwrap_or_default();
         }
-        if lease.end_description() != Some(LEASE_NOT_FOUND) {
+        if lease.loss_description() != Some(LEASE_NOT_FOUND) {
             self.revoke(lease.id(), lease.ttl(), awaited).await;
         }
     }

@@ -174,7 +174,8 @@ impl Renewals {
         let Some(entry) = self.entries.get_mut(&id) else { return RenewalOutcome::Unexpected };
         let Renewal::InFlight(sent) = entry.renewal else { return RenewalOutcome::Unexpected };
         let is_confirmed = ttl > 0 && entry.lease.record_renewal(Ttl::granted(ttl), sent, now);
-        let may_exist = ttl > 0 && !entry.lease.purpose().ends_at_deadline() && entry.lease.end_description().is_none();
+        let may_exist =
+            ttl > 0 && !entry.lease.purpose().ends_at_deadline() && entry.lease.loss_description().is_none();
         if !is_confirmed && !may_exist {
             entry.lease.mark_lost(if ttl <= 0 { LEASE_NOT_FOUND } else { "its TTL had passed" });
             self.remove(id);

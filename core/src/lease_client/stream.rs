@@ -194,7 +194,7 @@ impl KeepAliveTask {
         };
         (self.failures, self.last_failure) = (0, None);
         let now = SuspendAwareInstant::now();
-        self.transport.monitor().activity().stream_answered(now);
+        self.transport.monitor().last_answer_times().stream_answered(now);
         self.renewals.handle_response(id, ttl, now);
         Ok(())
     }

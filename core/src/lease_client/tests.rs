@@ -105,5 +105,5 @@ async fn a_loss_wakes_all_waiters_and_keeps_the_first_reason() {
     for waiter in waiters {
         waiter.await.expect("woken");
     }
-    assert_eq!((lease.is_held(), lease.end_description()), (false, Some("first")));
+    assert_eq!((lease.is_held(), lease.loss_description()), (false, Some("first")));
 }

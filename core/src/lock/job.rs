@@ -17,7 +17,7 @@ use crate::error::{Error, Result};
 use crate::keyspace;
 use crate::lease_client::Ttl;
 use crate::lock_queue::{AcquireRequest, LockMode};
-use crate::monitoring::HoldingKind;
+use crate::monitoring::StatusEntryKind;
 use crate::time::{Backoff, Deadline, wall_clock};
 
 mod listing;
@@ -170,7 +170,7 @@ async fn start(store: JobStore, period: Period, ttl: Ttl) -> Result<Option<Run>>
     let key = client.keyspace().lock_key(job);
     let request = AcquireRequest {
         op: OP,
-        kind: HoldingKind::Lock,
+        kind: StatusEntryKind::Lock,
         mode: LockMode::Exclusive,
         key: &key,
         value: b"",

@@ -117,7 +117,7 @@ impl Owner {
         if !lease.is_held() {
             return Err(session.lost_error(op, key));
         }
-        let contenders = entry.contenders.clone();
+        let contenders = entry.client_state.clone();
         let ended = lease.lost_token().child_token();
         let state = Arc::new(OwnershipState {
             released_or_deleted: AtomicBool::new(false),
@@ -183,13 +183,13 @@ impl Owner {
         let (state, lease) = (self.state.clone(), self.lease.clone());
         async move {
             state.ended.cancelled().await;
-            !state.released.load(Ordering::Acquire) && lease.end_description() != Some(CLIENT_CLOSED)
+            !state.released.load(Ordering::Acquire) && lease.loss_description() != Some(CLIENT_CLOSED)
         }
     }
 
     /// Whether it was released by its owner, including by closing the client.
     pub(crate) fn was_released(&self) -> bool {
-        self.state.released.load(Ordering::Acquire) || self.lease.end_description() == Some(CLIENT_CLOSED)
+        self.state.released.load(Ordering::Acquire) || self.lease.loss_description() == Some(CLIENT_CLOSED)
     }
 
     /// Why it was lost. None while it is held, and if it was released.
@@ -204,10 +204,10 @@ impl Owner {
 
     /// The error for an operation after the ownership has ended, with the reason.
     pub(crate) fn lost_error(&self, op: &'static str) -> Error {
-        if self.lease.end_description() == Some(CLIENT_CLOSED) {
+        if self.lease.loss_description() == Some(CLIENT_CLOSED) {
             return Error::closed(op).with_key(&self.key);
         }
-        let why = match (self.state.key_gone.load(Ordering::Acquire), self.lease.end_description()) {
+        let why = match (self.state.key_gone.load(Ordering::Acquire), self.lease.loss_description()) {
             (true, _) => "its key was deleted by another client",
             (false, Some(why)) => why,
             (false, None) if self.lease.is_held() => "it was released",

@@ -43,7 +43,7 @@ impl QueueEntry {
         let reservation = session.reserve_key(&request.mode.key_prefix(&queue));
         let key = reservation.key();
         let (session_and_reservation, gone) = (Some((session, reservation)), CancellationToken::new());
-        Self { contenders, queue, key, presence: Presence::Absent, session_and_reservation, gone }
+        Self { client_state: contenders, queue, key, presence: Presence::Absent, session_and_reservation, gone }
     }
 
     /// Cancelled once the entry was left or withdrawn: its key was deleted, or its lease has ended.
@@ -82,10 +82,10 @@ impl Drop for QueueEntry {
         if self.presence == Presence::Absent {
             return;
         }
-        let kv_client = self.contenders.kv_client.clone().with_op("contender.withdraw").allow_while_closing();
+        let kv_client = self.client_state.kv_client.clone().with_op("contender.withdraw").allow_while_closing();
         let (key, presence, gone) = (std::mem::take(&mut self.key), self.presence, self.gone_token());
-        let withdrawal = self.contenders.withdrawals.start(std::mem::take(&mut self.queue), key.clone());
-        self.contenders.tasks.spawn_surviving_close(async move {
+        let withdrawal = self.client_state.withdrawals.start(std::mem::take(&mut self.queue), key.clone());
+        self.client_state.tasks.spawn_surviving_close(async move {
             withdraw(&kv_client, &session, &key, presence).await;
             gone.cancel();
             drop(withdrawal);

@@ -175,7 +175,7 @@ impl Sessions {
         let (why, lost) = tokio::select! {
             biased;
             () = tasks.closing() => (CLIENT_CLOSED, false),
-            () = state.lease.lost() => (state.lease.end_description().unwrap_or("lost"), true),
+            () = state.lease.lost() => (state.lease.loss_description().unwrap_or("lost"), true),
             () = state.record_gone(watches) => ("its record was deleted: the lease was revoked or expired", true),
             () = state.retire_when_idle_for(state.lease.ttl()) => ("idle", false),
             never = state.log_overdue_renewals() => match never {},

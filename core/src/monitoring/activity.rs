@@ -11,7 +11,7 @@ pub(crate) struct LastAnswerTimes {
     stream: AtomicU64,
 }
 
-impl Activity {
+impl LastAnswerTimes {
     pub(crate) fn request_answered(&self, now: SuspendAwareInstant) {
         self.request.store(now.as_nanos(), Ordering::Relaxed);
     }

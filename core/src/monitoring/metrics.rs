@@ -14,7 +14,7 @@ use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::{Registry, Unit};
 
 use super::status::{ClientStatus, HoldingStatus};
-use super::status_entries::HoldingKind;
+use super::status_entries::StatusEntryKind;
 use crate::error::{self, ErrorKind};
 use crate::loss_reason::LossReason;
 use crate::sync::locked;
@@ -146,7 +146,7 @@ impl Default for Metrics {
             watches: WatchMetrics::default(),
         };
         // Create the series at 0: Prometheus sees no increase in a series that first appears with 1.
-        for kind in [HoldingKind::Lock, HoldingKind::Leadership, HoldingKind::Lease] {
+        for kind in [StatusEntryKind::Lock, StatusEntryKind::Leadership, StatusEntryKind::Lease] {
             for reason in [LossReason::Expired, LossReason::Deleted, LossReason::Closed] {
                 metrics.losses(kind, reason);
             }
@@ -187,11 +187,11 @@ impl Metrics {
         self.late_renewals.inc_by(count);
     }
 
-    pub(crate) fn record_loss(&self, kind: HoldingKind, reason: LossReason) {
+    pub(crate) fn record_loss(&self, kind: StatusEntryKind, reason: LossReason) {
         self.losses(kind, reason).inc();
     }
 
-    fn losses(&self, kind: HoldingKind, reason: LossReason) -> Counter {
+    fn losses(&self, kind: StatusEntryKind, reason: LossReason) -> Counter {
         let reason = match reason {
             LossReason::Expired => "expired",
             LossReason::Deleted => "deleted",
@@ -261,11 +261,11 @@ fn held(status: &ClientStatus) -> Family<KindLabels, Gauge> {
         |held: &&HoldingStatus| matches!(held.state, "held" | "registered" | "suspect" | "current" | "behind");
     let family = Family::<KindLabels, Gauge>::default();
     for (kind, listed) in [
-        (HoldingKind::Lock, &status.locks),
-        (HoldingKind::Leadership, &status.leaderships),
-        (HoldingKind::Instance, &status.instances),
-        (HoldingKind::Lease, &status.leases),
-        (HoldingKind::Watch, &status.watches),
+        (StatusEntryKind::Lock, &status.locks),
+        (StatusEntryKind::Leadership, &status.leaderships),
+        (StatusEntryKind::Instance, &status.instances),
+        (StatusEntryKind::Lease, &status.leases),
+        (StatusEntryKind::Watch, &status.watches),
     ] {
         let count = i64::try_from(listed.iter().filter(is_held).count()).unwrap_or(i64::MAX);
         family.get_or_create(&KindLabels { kind: kind.name() }).set(count);

@@ -21,7 +21,7 @@ pub(crate) enum StatusEntryKind {
     Watch,
 }
 
-impl HoldingKind {
+impl StatusEntryKind {
     /// The name in metrics.
     pub(crate) fn name(self) -> &'static str {
         match self {
@@ -59,7 +59,7 @@ struct Entries {
 
 #[derive(Clone)]
 struct Entry {
-    kind: HoldingKind,
+    kind: StatusEntryKind,
     /// When the entry was added, in seconds since 1970.
     since: u64,
     holding: Arc<dyn StatusSource>,
@@ -72,7 +72,7 @@ impl fmt::Debug for Entry {
 }
 
 impl StatusEntries {
-    pub(super) fn statuses_of_kind(&self, kind: HoldingKind) -> Vec<HoldingStatus> {
+    pub(super) fn statuses_of_kind(&self, kind: StatusEntryKind) -> Vec<HoldingStatus> {
         // The entries are described after the list was unlocked, because reading their state takes other locks.
         let entries: Vec<_> = locked(&self.0).entries.values().filter(|entry| entry.kind == kind).cloned().collect();
         let describe = |Entry { since, holding, .. }: Entry| HoldingStatus {
@@ -93,7 +93,7 @@ pub(crate) struct StatusGuard {
 }
 
 impl StatusGuard {
-    pub(super) fn new(monitor: Monitor, kind: HoldingKind, holding: Arc<dyn StatusSource>) -> Self {
+    pub(super) fn new(monitor: Monitor, kind: StatusEntryKind, holding: Arc<dyn StatusSource>) -> Self {
         let entry = Entry { kind, since: unix_seconds(), holding };
         let number = {
             let mut status_entries = locked(&monitor.0.status_entries.0);

@@ -1,7 +1,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::{ClientStatus, HoldingKind, HoldingStatus, Monitor, StatusSource, check_label};
+use super::{ClientStatus, HoldingStatus, Monitor, StatusEntryKind, StatusSource, check_label};
 use crate::client::Client;
 use crate::client_config::ClientConfig;
 use crate::error::{Error, ErrorKind};
@@ -27,12 +27,12 @@ impl StatusSource for FakeWatch {
 fn status_entries_are_listed_in_insertion_order_until_they_are_dropped() {
     let monitor = Monitor::default();
     let listed: Vec<_> =
-        ["b", "a", "c"].map(|key| monitor.add_status_entry(HoldingKind::Watch, Arc::new(FakeWatch(key)))).into();
+        ["b", "a", "c"].map(|key| monitor.add_status_entry(StatusEntryKind::Watch, Arc::new(FakeWatch(key)))).into();
     let keys = || {
         monitor
             .0
             .status_entries
-            .statuses_of_kind(HoldingKind::Watch)
+            .statuses_of_kind(StatusEntryKind::Watch)
             .into_iter()
             .map(|held| held.key)
             .collect::<Vec<_>>()
@@ -55,7 +55,7 @@ async fn the_prometheus_text_has_each_metric_and_escapes_keys() {
     metrics.record_endpoint_change("http://127.0.0.1:1".to_owned(), "down");
     metrics.record_endpoint_change("http://removed:1".to_owned(), "down");
     metrics.record_overdue_renewals(2);
-    metrics.record_loss(HoldingKind::Lock, LossReason::Expired);
+    metrics.record_loss(StatusEntryKind::Lock, LossReason::Expired);
     metrics.record_reregistration();
     metrics.watches().record_received(5);
     metrics.watches().update_backlog(0, 4);

@@ -12,7 +12,7 @@ use super::status::{KeyKind, LOG, PublishSpec, PublisherState, RegistrationState
 use crate::descriptor::Descriptor;
 use crate::error::{Error, ErrorKind, Result, printable};
 use crate::lease_client::{CLIENT_CLOSED, Lease, LeaseClient, Ttl};
-use crate::monitoring::{HoldingKind, StatusGuard};
+use crate::monitoring::{StatusEntryKind, StatusGuard};
 use crate::tasks::Tasks;
 use crate::time::Backoff;
 use crate::watch::{OWN_KEY_WATCH_DELAY, Watch, Watches};
@@ -61,7 +61,7 @@ impl Task {
                 .kv_client
                 .transport()
                 .monitor()
-                .add_status_entry(HoldingKind::Instance, shared.clone()),
+                .add_status_entry(StatusEntryKind::Instance, shared.clone()),
             shared,
             ttl: spec.ttl,
             exclusive: spec.exclusive,
@@ -174,7 +174,7 @@ impl Task {
         loop {
             // From here on, no change of the lease is missed.
             let lease_changed = lease.changed();
-            match lease.end_description() {
+            match lease.loss_description() {
                 Some(CLIENT_CLOSED) => return KeyState::Outdated,
                 Some(why) => {
                     let what = shared.key_kind.instance_or_key("a registration", "a published key");

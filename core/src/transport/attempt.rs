@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex};
 
 use super::endpoint::{Endpoint, EndpointId};
 use super::health::HealthSignal;
-use super::http2::message_body::Outgoing;
+use super::http2::message_body::OutgoingBody;
 use super::http2::unsent_message::UnsentMessage;
 use super::token::TokenVersion;
 use crate::sync::locked;
@@ -39,7 +39,7 @@ pub(super) struct AttemptTarget {
 }
 
 impl Attempt {
-    pub(super) fn new(message: Outgoing, avoid: Vec<EndpointId>, at_stream_endpoint: bool) -> Arc<Self> {
+    pub(super) fn new(message: OutgoingBody, avoid: Vec<EndpointId>, at_stream_endpoint: bool) -> Arc<Self> {
         Arc::new(Self { unsent: UnsentMessage::new(message), avoid, at_stream_endpoint, ..Self::default() })
     }
 

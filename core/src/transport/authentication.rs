@@ -57,7 +57,7 @@ impl Transport {
     }
 
     async fn authenticate(&self, op: &'static str, user: Login) -> Result<AuthOutcome> {
-        let deadline = Deadline::after(self.0.renewal_timeout);
+        let deadline = Deadline::after(self.0.token_renewal_timeout);
         let call = Call { op, key: &[], deadline, kind: CallKind::Repeatable, sent: None };
         let request = AuthenticateRequest { name: user.name, password: user.password.to_string() };
         match self.call_without_token_renewal(call, &request).await {
@@ -77,7 +77,7 @@ impl Transport {
         while refused.changed().await.is_ok() {
             let seen = *refused.borrow_and_update();
             if let Some(seen) = seen
-                && let Err(error) = self.refresh_token(seen, Deadline::after(self.0.renewal_timeout)).await
+                && let Err(error) = self.refresh_token(seen, Deadline::after(self.0.token_renewal_timeout)).await
             {
                 tracing::warn!(%error, "no new token could be obtained");
             }

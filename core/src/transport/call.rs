@@ -50,7 +50,7 @@ impl Transport {
             .as_ref()
             .is_err_and(|error| matches!(error.kind(), ErrorKind::Unavailable | ErrorKind::DeadlineExceeded))
         {
-            self.monitor().activity().request_answered(now);
+            self.monitor().last_answer_times().request_answered(now);
         }
         if let Err(error) = &response {
             self.monitor().record_error(error);

@@ -88,7 +88,7 @@ impl Transport {
             connection_settings: settings,
             next_id: AtomicU32::new(0),
             uses_tls,
-            renewal_timeout: config.request_timeout.max(MIN_TOKEN_TIMEOUT),
+            token_renewal_timeout: config.request_timeout.max(MIN_TOKEN_TIMEOUT),
             tasks: tasks.clone(),
         }));
         transport.add_addresses(&resolved.addresses).map_err(|error| Error::invalid(OP, "endpoints", error))?;

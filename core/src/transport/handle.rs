@@ -61,7 +61,7 @@ impl Transport {
 
     /// Whether an endpoint answers, and when that last changed, in seconds since 1970.
     pub(crate) fn connected_and_changed_at(&self) -> (bool, u64) {
-        self.0.router.shared.connected_since()
+        self.0.router.shared.connected_and_changed_at()
     }
 
     /// Whether all endpoints are unreachable.

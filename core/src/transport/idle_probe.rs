@@ -18,9 +18,9 @@ impl Transport {
     pub(super) async fn probe_while_idle(self) {
         let mut probed_at = SuspendAwareInstant::now();
         loop {
-            let last_activity = self.monitor().activity().last_message_time().max(probed_at);
+            let last_activity = self.monitor().last_answer_times().last_message_time().max(probed_at);
             sleep_until(last_activity.plus(jittered(IDLE_INTERVAL))).await;
-            if self.monitor().activity().last_message_time() > last_activity {
+            if self.monitor().last_answer_times().last_message_time() > last_activity {
                 continue;
             }
             probed_at = SuspendAwareInstant::now();

@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::Poll;
 
 use super::attempt::Attempt;
-use super::http2::message_body::Outgoing;
+use super::http2::message_body::OutgoingBody;
 use super::retry_policy::{CallKind, MAX_ATTEMPTS};
 
 /// Does not use `FuturesUnordered`, which wakes its task once more for every future it found pending. For a single
@@ -26,7 +26,7 @@ struct InFlightAttempt<F> {
 
 impl<F: Future> InFlightAttempts<'_, F> {
     /// Starts another attempt, at an endpoint that the others do not use.
-    pub(super) fn start(&mut self, message: Outgoing, kind: CallKind, send: impl FnOnce(Arc<Attempt>) -> F) {
+    pub(super) fn start(&mut self, message: OutgoingBody, kind: CallKind, send: impl FnOnce(Arc<Attempt>) -> F) {
         let targets = self.attempts.iter().filter_map(|attempt| attempt.attempt.target());
         let avoid = targets.map(|target| target.endpoint.id()).collect();
         let attempt = Attempt::new(message, avoid, kind == CallKind::ReadAtStreamEndpoint);
@@ -93,7 +93,7 @@ impl<'a, F> InFlightAttempts<'a, F> {
             return 1;
         }
         // Otherwise the request keeps its attempts, because the first response is used.
-        if kind != CallKind::Write || self.withdraw_unsent() > 0 {
+        if kind != CallKind::Write || self.withdraw_unsent_and_count_sent() > 0 {
             return 0;
         }
         let withdrawn = self.attempts.len() as u32;
@@ -111,7 +111,7 @@ impl<'a, F> InFlightAttempts<'a, F> {
 impl<F> Drop for InFlightAttempts<'_, F> {
     fn drop(&mut self) {
         if let Some(sent) = self.sent
-            && self.withdraw_unsent() > 0
+            && self.withdraw_unsent_and_count_sent() > 0
         {
             sent.store(true, Ordering::Relaxed);
         }

@@ -16,7 +16,7 @@ use tonic::Status;
 use super::error_class;
 use super::handle::Transport;
 use super::http2::grpc;
-use super::http2::message_body::Outgoing;
+use super::http2::message_body::OutgoingBody;
 use super::in_flight::InFlightAttempts;
 use super::retry_policy::{CallKind, RetryDecision, RetryPolicy};
 use super::router::{self, SILENCE_TIMEOUT};
@@ -108,7 +108,7 @@ impl Transport {
                     // Do not send after the deadline: the response could still arrive before the timer fires.
                     return Outcome::Response(Err(deadline_error(call, policy, &attempts, last_failure)));
                 }
-                let message = Outgoing::Message(message.clone());
+                let message = OutgoingBody::Message(message.clone());
                 if !attempts.is_empty() || last_failure.is_some() {
                     self.monitor().metrics().record_retry(call.op);
                 }
@@ -131,7 +131,7 @@ impl Transport {
                         sent.store(true, Ordering::Relaxed);
                     }
                     if matches!(next, RetryDecision::Stop | RetryDecision::NewToken) {
-                        policy.on_attempts_dropped(attempts.withdraw_unsent());
+                        policy.on_attempts_dropped(attempts.withdraw_unsent_and_count_sent());
                     }
                     match next {
                         RetryDecision::Stop => {
@@ -183,7 +183,7 @@ fn deadline_error<F>(
     attempts: &InFlightAttempts<'_, F>,
     last_failure: Option<Status>,
 ) -> Error {
-    let maybe_applied = policy.maybe_applied(attempts.withdraw_unsent());
+    let maybe_applied = policy.maybe_applied(attempts.withdraw_unsent_and_count_sent());
     match last_failure {
         Some(status) if attempts.is_empty() => call.server_error(&status, maybe_applied),
         last_failure => {

@@ -28,7 +28,7 @@ use super::guarded_body::{GuardedBody, abandoned_error};
 use super::health::{HealthSignal, HealthState};
 use super::http2::failure::{self, ConnectError};
 use super::http2::grpc;
-use super::http2::message_body::{Incoming, Outgoing};
+use super::http2::message_body::{Incoming, OutgoingBody};
 use super::picker::Picker;
 use super::shared_state::SharedState;
 use super::traffic_class::{TrafficClass, needs_auth_token};
@@ -72,7 +72,7 @@ pub(super) fn route(
     on_status: impl Fn(&str) + Send + Sync + Unpin + 'static,
 ) -> impl Future<Output = Result<Response<Body>, Status>> {
     let (head, body) = request.into_parts();
-    attempt.unsent.put(Outgoing::Stream(body));
+    attempt.unsent.put(OutgoingBody::Stream(body));
     async move {
         let routed = RoutedRequest::new(&router, head, &attempt, true);
         let class = routed.class;
@@ -173,7 +173,7 @@ impl<'a> RoutedRequest<'a> {
     }
 
     fn pick(&self) -> Option<Arc<Endpoint>> {
-        match self.attempt.is_at_preferred_endpoint() {
+        match self.attempt.prefers_stream_endpoint() {
             true => self.router.picker.pick_stream_endpoint(&self.avoid),
             false => self.router.picker.pick(self.class, &self.avoid),
         }

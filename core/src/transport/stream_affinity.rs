@@ -72,7 +72,7 @@ impl StreamAffinity {
     /// preferred for a pause. The pause grows with `failed_moves`, the number of moves that did not help.
     pub(super) async fn wait_until_should_move(&self, endpoint: EndpointId, failed_moves: u32) {
         let pause = MOVE_DELAY * 2u32.pow(failed_moves.min(MAX_DOUBLINGS));
-        self.wait_until_moved(endpoint, pause.mul_f64(0.5 + fastrand::f64())).await;
+        self.wait_until_other_endpoint_preferred(endpoint, pause.mul_f64(0.5 + fastrand::f64())).await;
     }
 
     /// Returns when another endpoint than `endpoint` is preferred and answers renewals, both before and after `pause`.

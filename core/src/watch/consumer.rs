@@ -14,7 +14,7 @@ use super::target::Target;
 use super::{ResyncCause, Update, Watches, stream};
 use crate::error::{ErrorKind, Result, printable};
 use crate::kv_client::{Range, Snapshot};
-use crate::monitoring::{HoldingKind, StatusGuard};
+use crate::monitoring::{StatusEntryKind, StatusGuard};
 use crate::tasks::PendingRead;
 use crate::time::{Backoff, SuspendAwareInstant};
 
@@ -108,7 +108,7 @@ impl Watch {
     /// Lists the watch in the client's status. The library's internal watches are not listed.
     pub(super) fn listed_in_status(mut self) -> Self {
         let monitor = self.watches.0.kv_client.transport().monitor();
-        self.status_entry = Some(monitor.add_status_entry(HoldingKind::Watch, self.target.clone()));
+        self.status_entry = Some(monitor.add_status_entry(StatusEntryKind::Watch, self.target.clone()));
         self
     }
 
@@ -135,7 +135,7 @@ impl Watch {
     /// Safe: an update is removed only when it is returned.
     pub(crate) async fn next(&mut self) -> Update {
         loop {
-            match self.try_next().await {
+            match self.next_or_error().await {
                 Ok(update) => return update,
                 Err(error) => {
                     tracing::warn!(%error, "a watch cannot start; trying again")

@@ -206,7 +206,7 @@ impl Task {
                 response = responses.message() => {
                     let response = response?.ok_or_else(|| failed("the server ended the stream"))?;
                     let (now, revision) = (SuspendAwareInstant::now(), response.header.as_ref().map_or(0, |header| header.revision));
-                    self.transport.monitor().activity().stream_answered(now);
+                    self.transport.monitor().last_answer_times().stream_answered(now);
                     responded_at = Some(now);
                     if heartbeat.record_response(revision, response.created && response.canceled, now) {
                         continue;
@@ -237,7 +237,7 @@ impl Task {
                 }
                 () = sleep_until_restart(delayed_restarts.front()) => {
                     let refused = delayed_restarts.pop_front().and_then(|(_, id)| self.watches.remove(&id));
-                    refused.iter().for_each(|watch| watch.invalidated(ResyncCause::Refused));
+                    refused.iter().for_each(|watch| watch.invalidate(ResyncCause::Refused));
                 }
                 () = overdue.wait_until_passed() => {
                     let has_responded = responded_at.is_some_and(|at| at.elapsed() < OPEN_TIMEOUT);
@@ -327,7 +327,7 @@ impl Task {
     fn end_all_watches(&mut self, why: &Error) {
         tracing::warn!(error = %why, watches = self.watches.len(), "the server refuses the user of these watches");
         for (_, watch) in self.watches.drain() {
-            watch.invalidated(ResyncCause::Refused);
+            watch.invalidate(ResyncCause::Refused);
         }
         self.load.store(self.commands.len(), Ordering::Relaxed);
     }
@@ -405,7 +405,7 @@ impl Drop for Task {
     fn drop(&mut self) {
         // When the client closes, this has no effect. After a panic, the consumers start again on another stream.
         for watch in self.watches.values() {
-            watch.invalidated(ResyncCause::StreamGone);
+            watch.invalidate(ResyncCause::StreamGone);
         }
     }
 }

@@ -84,7 +84,7 @@ impl Subscription {
                 Progress::Continues
             }
             Step::Invalidated(why) => {
-                self.invalidated(why);
+                self.invalidate(why);
                 Progress::NeedsSnapshot
             }
             Step::CanceledByServer => {
@@ -96,7 +96,7 @@ impl Subscription {
 
     /// The consumer must start again with a snapshot.
     pub(super) fn invalidate(&self, why: ResyncCause) {
-        self.buffer.invalidated(why);
+        self.buffer.invalidate(why);
     }
 
     pub(super) fn set_connected(&mut self, connected: bool) {
@@ -130,7 +130,7 @@ impl Subscription {
         if self.connected != Some(false) {
             self.buffer.set_connected(false);
         }
-        self.invalidated(ResyncCause::Unanswered);
+        self.invalidate(ResyncCause::Unanswered);
     }
 
     pub(super) fn start_revision(&self) -> i64 {

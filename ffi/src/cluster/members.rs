@@ -10,7 +10,7 @@ use std::ptr;
 use gocore_etcd_core::{Member, MemberStatus};
 
 use crate::common::args::read_handle_or;
-use crate::common::out::{self, BorrowedString, OutValue};
+use crate::common::out::{self, OutValue, StringLentToC};
 
 /// The members of a cluster.
 ///
@@ -20,12 +20,12 @@ pub struct gocore_etcd_member_listing(Vec<MemberEntry>);
 /// A member, with its strings as C needs them.
 struct MemberEntry {
     status: MemberStatus,
-    name: BorrowedString,
-    client_urls: Vec<BorrowedString>,
-    peer_urls: Vec<BorrowedString>,
-    error: Option<BorrowedString>,
-    version: BorrowedString,
-    alarms: Vec<BorrowedString>,
+    name: StringLentToC,
+    client_urls: Vec<StringLentToC>,
+    peer_urls: Vec<StringLentToC>,
+    error: Option<StringLentToC>,
+    version: StringLentToC,
+    alarms: Vec<StringLentToC>,
 }
 
 impl gocore_etcd_member_listing {
@@ -39,12 +39,12 @@ impl gocore_etcd_member_listing {
     }
 
     pub(crate) fn from_status(members: Vec<MemberStatus>) -> Self {
-        let texts = |strings: &[String]| strings.iter().cloned().map(BorrowedString::from).collect();
+        let texts = |strings: &[String]| strings.iter().cloned().map(StringLentToC::from).collect();
         let entry = |status: MemberStatus| MemberEntry {
             name: status.member.name.clone().into(),
             client_urls: texts(&status.member.client_urls),
             peer_urls: texts(&status.member.peer_urls),
-            error: status.error.clone().map(BorrowedString::from),
+            error: status.error.clone().map(StringLentToC::from),
             version: status.version.clone().into(),
             alarms: texts(&status.alarms),
             status,
@@ -53,7 +53,7 @@ impl gocore_etcd_member_listing {
     }
 }
 
-fn string_or_null(text: Option<&BorrowedString>) -> *const c_char {
+fn string_or_null(text: Option<&StringLentToC>) -> *const c_char {
     text.map_or(ptr::null(), |text| text.as_ptr_and_len(&OutValue::new(ptr::null_mut())))
 }
 

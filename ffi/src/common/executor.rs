@@ -59,7 +59,7 @@ impl CallbackExecutor {
     /// job on the same thread.
     pub(crate) fn push_as_last_action(&self, job: Job) {
         match self {
-            CallbackExecutor::Threads => pool::push_next(job),
+            CallbackExecutor::Threads => pool::push_as_last_action(job),
             CallbackExecutor::Dispatch(_) | CallbackExecutor::Dedicated(_) => self.push(job),
         }
     }

@@ -46,7 +46,7 @@ impl Out<c_char> {
 /// string.
 pub(crate) struct StringLentToC(Vec<u8>);
 
-impl From<String> for BorrowedString {
+impl From<String> for StringLentToC {
     fn from(text: String) -> Self {
         let mut bytes = text.into_bytes();
         bytes.reserve_exact(1);
@@ -55,7 +55,7 @@ impl From<String> for BorrowedString {
     }
 }
 
-impl BorrowedString {
+impl StringLentToC {
     pub(crate) fn as_bytes(&self) -> &[u8] {
         &self.0[..self.0.len() - 1]
     }

@@ -10,7 +10,7 @@ use gocore_etcd_core::{Descriptor, Instances};
 
 use crate::common::args::read_handle_or;
 use crate::common::error::gocore_etcd_error;
-use crate::common::out::{self, BorrowedString, OutValue};
+use crate::common::out::{self, OutValue, StringLentToC};
 use crate::descriptor::gocore_etcd_instance;
 
 /// The instances of a service, sorted by id.
@@ -25,7 +25,7 @@ struct Content {
     instances: Vec<gocore_etcd_instance>,
     revision: i64,
     /// The entries that could not be read, with their keys.
-    problems: Vec<(BorrowedString, gocore_etcd_error)>,
+    problems: Vec<(StringLentToC, gocore_etcd_error)>,
 }
 
 impl From<Instances> for gocore_etcd_instance_listing {
@@ -134,7 +134,7 @@ pub extern "C" fn gocore_etcd_instance_listing_free(listing: *mut gocore_etcd_in
 /// The names of services, sorted.
 ///
 /// Ownership: freed with gocore_etcd_service_listing_free. Threads: any number may read it at once.
-pub struct gocore_etcd_service_listing(Vec<BorrowedString>);
+pub struct gocore_etcd_service_listing(Vec<StringLentToC>);
 
 impl From<Vec<String>> for gocore_etcd_service_listing {
     fn from(names: Vec<String>) -> Self {

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use gocore_etcd_core::Leader;
 
 use crate::common::args::read_handle_or;
-use crate::common::out::{self, BorrowedString, OutValue};
+use crate::common::out::{self, OutValue, StringLentToC};
 
 /// The leader of an election.
 ///
@@ -20,7 +20,7 @@ pub struct gocore_etcd_leader(Arc<Content>);
 
 /// The content, shared by all clones.
 struct Content {
-    identity: BorrowedString,
+    identity: StringLentToC,
     token: i64,
     revision: i64,
 }

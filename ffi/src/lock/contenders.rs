@@ -15,16 +15,16 @@ use crate::common::args::{handle, parse_timeout, read_handle_or, string};
 use crate::common::callback::completion::{AsyncCall, ffi_call_async};
 use crate::common::entry_point::{OK, ffi_call};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::common::out::{self, BorrowedString, Out, OutValue};
+use crate::common::out::{self, Out, OutValue, StringLentToC};
 use crate::common::subscription::gocore_etcd_user_free;
 
 /// A holder of a lock or leadership, or a waiter for it.
 ///
 /// Ownership: borrowed from its listing. Threads: any number may read it at once.
 pub struct gocore_etcd_contender {
-    identity: BorrowedString,
-    host: BorrowedString,
-    program: BorrowedString,
+    identity: StringLentToC,
+    host: StringLentToC,
+    program: StringLentToC,
     value: Contender,
 }
 

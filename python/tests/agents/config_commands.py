@@ -30,7 +30,9 @@ class Configuration:
 
     def do_configure(self, name="", path=""):
         overlay = self.client.config_source(name)
-        settings = self.config_module.Manager(name, defaults=Settings(), path=path, overlays=[overlay], validate=validate)
+        settings = self.config_module.Manager(
+            name, defaults=Settings(), path=path, overlays=[overlay], validate=validate
+        )
         settings.on_change(lambda old, new: emit("changed", old=str(old), new=str(new), at_ns=boottime_ns()))
         settings.on_error(lambda error: emit("refused", message=str(error), at_ns=boottime_ns()))
         yield settings.start_watch()

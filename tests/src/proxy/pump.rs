@@ -95,7 +95,7 @@ impl Pump<'_, '_> {
 
     fn allows(&mut self) -> io::Result<bool> {
         let gate = self.gate.borrow_and_update();
-        if gate.cuts(self.epoch) {
+        if gate.must_reset(self.epoch) {
             return Err(io::ErrorKind::ConnectionReset.into());
         }
         Ok(gate.allows(self.direction, self.source))
@@ -105,7 +105,7 @@ impl Pump<'_, '_> {
     /// mode has returned.
     fn forward(&mut self, to: &OwnedWriteHalf) -> io::Result<()> {
         let gate = self.gate.borrow();
-        if gate.cuts(self.epoch) || !gate.allows(self.direction, self.source) {
+        if gate.must_reset(self.epoch) || !gate.allows(self.direction, self.source) {
             return Ok(());
         }
         while let Some(chunk) = self.queue.ready() {

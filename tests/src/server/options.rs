@@ -39,7 +39,8 @@ pub(crate) enum Certificate {
 
 impl Timing {
     /// etcd's default timing. Leases last at least 2 s.
-    pub(crate) const ETCD_DEFAULT: Timing = Timing { heartbeat: Duration::from_millis(100), election: Duration::from_secs(1) };
+    pub(crate) const ETCD_DEFAULT: Timing =
+        Timing { heartbeat: Duration::from_millis(100), election: Duration::from_secs(1) };
     /// For a single server, which waits for no other member. It leads after 0.2 s instead of 1.2 s, and leases last at
     /// least 1 s.
     pub(crate) const SINGLE_MEMBER: Timing =

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::process::Command;
 
 use gocore_etcd_tests::python::Python;
-use gocore_etcd_tests::skip::is_left_to_ci;
+use gocore_etcd_tests::skip::skips_long_test_outside_ci;
 use gocore_etcd_tests::skip_or_fail_in_ci;
 
 use crate::fixtures::{check_unless_cached, compiler, has_cplusplus, library, root, run_successfully};
@@ -141,7 +141,7 @@ fn it_compiles_as_c23() {
     let (header, dir) = (header(), tempfile::tempdir().expect("a directory"));
     let mut system = ["gcc", "clang"].map(|name| vec![name.to_owned()]).into_iter();
     let system = system.find(|program| supports_c23(dir.path(), program));
-    if system.is_none() && is_left_to_ci("the C header as C23, for which a compiler must be downloaded") {
+    if system.is_none() && skips_long_test_outside_ci("the C header as C23, for which a compiler must be downloaded") {
         return;
     }
     let Some(program) = system.or_else(|| zig_cc_command().filter(|program| supports_c23(dir.path(), program))) else {

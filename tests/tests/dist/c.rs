@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use gocore_etcd_release::dist;
 use gocore_etcd_release::platform::Platform;
 use gocore_etcd_tests::documents;
-use gocore_etcd_tests::skip::{is_left_to_ci, skips_long_test};
+use gocore_etcd_tests::skip::{skips_long_test, skips_long_test_outside_ci};
 
 use crate::{UserMachine, example_source, packages_dir, release_files_ending_in, run_checked};
 
@@ -52,7 +52,7 @@ fn build_with_cmake(user: &UserMachine, name: &str, import: &str, prefix: &Path)
 
 #[tokio::test]
 async fn the_archive_works_for_c_and_cpp_in_any_directory() {
-    if is_left_to_ci("the C library from its archive") {
+    if skips_long_test_outside_ci("the C library from its archive") {
         return;
     }
     let user = UserMachine::new().await;
@@ -93,7 +93,7 @@ async fn fetch_content_of_cmake_takes_the_archive() {
 
 #[tokio::test]
 async fn the_packages_of_debian_work_in_a_root_of_their_own() {
-    if is_left_to_ci("the C library from its .deb") {
+    if skips_long_test_outside_ci("the C library from its .deb") {
         return;
     }
     let user = UserMachine::new().await;

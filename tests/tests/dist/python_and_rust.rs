@@ -5,13 +5,13 @@ use std::fs;
 use gocore_etcd_release::dist;
 use gocore_etcd_release::python::Python;
 use gocore_etcd_tests::documents;
-use gocore_etcd_tests::skip::{is_left_to_ci, skips_long_test};
+use gocore_etcd_tests::skip::{skips_long_test, skips_long_test_outside_ci};
 
 use crate::{UserMachine, packages_dir, release_files_ending_in, root, run_checked};
 
 #[tokio::test]
 async fn pip_installs_the_wheel_without_an_index() {
-    if is_left_to_ci("the wheel from a file") {
+    if skips_long_test_outside_ci("the wheel from a file") {
         return;
     }
     let user = UserMachine::new().await;
@@ -30,7 +30,7 @@ async fn pip_installs_the_wheel_without_an_index() {
 
 #[test]
 fn auditwheel_accepts_every_wheel_for_glibc() {
-    if is_left_to_ci("the wheels with auditwheel") {
+    if skips_long_test_outside_ci("the wheels with auditwheel") {
         return;
     }
     let tools = Python::with_tools().expect("the tools");
@@ -47,7 +47,7 @@ fn auditwheel_accepts_every_wheel_for_glibc() {
 
 #[test]
 fn the_checksums_name_every_file() {
-    if is_left_to_ci("the checksums of a release") {
+    if skips_long_test_outside_ci("the checksums of a release") {
         return;
     }
     let sums = fs::read_to_string(packages_dir().join(dist::CHECKSUMS_FILE)).expect("the checksums");

@@ -13,7 +13,7 @@ use futures_util::{FutureExt, StreamExt};
 use gocore_etcd_tests::agents::{Artifacts, Language, Program, Programs};
 use gocore_etcd_tests::c::built_for_tests;
 use gocore_etcd_tests::process::{Event, LastLines};
-use gocore_etcd_tests::skip::is_left_to_ci;
+use gocore_etcd_tests::skip::skips_long_test_outside_ci;
 use gocore_etcd_tests::{
     Agent, Etcd, Server, ServerOptions, eventually, fixtures, skip_or_fail_in_ci, skip_unsupported,
 };
@@ -163,7 +163,7 @@ fn programs() -> Option<&'static [Program; 2]> {
 /// One etcd of each release line that the library supports, the newest first.
 static ETCDS: LazyLock<Vec<Etcd>> = LazyLock::new(|| {
     let mut etcds = vec![Etcd::find().clone()];
-    if is_left_to_ci("the library on etcd 3.4, 3.5 and 3.6, which must be built or downloaded") {
+    if skips_long_test_outside_ci("the library on etcd 3.4, 3.5 and 3.6, which must be built or downloaded") {
         return etcds;
     }
     for line in ["3.6", "3.5"] {

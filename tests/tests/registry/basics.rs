@@ -106,8 +106,7 @@ async fn a_registration_can_start_in_the_background_while_etcd_is_unavailable() 
     let error = ours.register_in_background(billing_descriptor(" "), LONG_TTL, options).expect_err("no address");
     assert_eq!(error.kind(), ErrorKind::InvalidArgument, "{error}");
     let options = RegisterOptions { timeout: Some(Duration::from_millis(500)), ..options };
-    let error =
-        ours.register_with(Descriptor::new("other", "1", "h:1"), LONG_TTL, options).await.expect_err("no etcd");
+    let error = ours.register_with(Descriptor::new("other", "1", "h:1"), LONG_TTL, options).await.expect_err("no etcd");
     assert!(!error.maybe_applied() && error.to_string().contains("refused"), "it names the cause: {error}");
     proxy.end_fault();
     until_state(&registration, RegistrationState::Registered).await;

@@ -34,14 +34,14 @@ pub(crate) fn ours_queued(ours: &Client, plain: &PlainClient) -> impl Work {
                 let (ours, last_release) = (ours.clone(), last_release.clone());
                 async move {
                     let lock = ours.lock("queued", TTL).await?;
-                    let took = last_release.record().into_iter().collect();
+                    let took = last_release.record_and_time_since_previous().into_iter().collect();
                     lock.unlock().await?;
                     Ok(took)
                 }
             };
             let first_release = async {
                 all_queued(plain, "/go-core/locks/queued/").await?;
-                last_release.record();
+                last_release.record_and_time_since_previous();
                 Ok(first_owner.unlock().await?)
             };
             let (took, ()) = tokio::try_join!(in_parallel(WAITERS, waiter), first_release)?;
@@ -64,14 +64,14 @@ pub(crate) fn plain_queued(plain: &PlainClient, leases: Vec<i64>, owner_lease: i
                 let (mut locks, last_release, lease) = (plain.lock_client(), last_release.clone(), leases[index]);
                 async move {
                     let lock = locks.lock("/bench/queued", options(lease)).await?;
-                    let took = last_release.record().into_iter().collect();
+                    let took = last_release.record_and_time_since_previous().into_iter().collect();
                     locks.unlock(lock.key()).await?;
                     Ok(took)
                 }
             };
             let first_release = async {
                 all_queued(plain, "/bench/queued/").await?;
-                last_release.record();
+                last_release.record_and_time_since_previous();
                 Ok(plain.lock_client().unlock(first_owner.key()).await?)
             };
             let (took, _) = tokio::try_join!(in_parallel(WAITERS, waiter), first_release)?;
@@ -101,7 +101,7 @@ pub(crate) fn ours(ours: &Client) -> impl Work {
                 let mut took = Vec::new();
                 while Instant::now() < until {
                     let lock = ours.lock("passed on", TTL).await?;
-                    took.extend(last_release.record());
+                    took.extend(last_release.record_and_time_since_previous());
                     lock.unlock().await?;
                 }
                 Ok(took)
@@ -122,7 +122,7 @@ pub(crate) fn plain(plain: &PlainClient, leases: Vec<i64>) -> impl Work {
                 while Instant::now() < until {
                     let options = LockOptions::new().with_lease(lease);
                     let lock = locks.lock("/bench/passed on", Some(options)).await?;
-                    took.extend(last_release.record());
+                    took.extend(last_release.record_and_time_since_previous());
                     locks.unlock(lock.key()).await?;
                 }
                 Ok(took)

@@ -15,11 +15,11 @@ pub(crate) type RoundDurations = Result<Vec<Duration>>;
 /// One side of a comparison, for example our client or the plain etcd-client.
 pub(crate) trait Work {
     /// Repeats the operation until this time.
-    fn round(&mut self, until: Instant) -> Pin<Box<dyn Future<Output = Round> + '_>>;
+    fn round(&mut self, until: Instant) -> Pin<Box<dyn Future<Output = RoundDurations> + '_>>;
 }
 
-impl<F: AsyncFnMut(Instant) -> Round> Work for F {
-    fn round(&mut self, until: Instant) -> Pin<Box<dyn Future<Output = Round> + '_>> {
+impl<F: AsyncFnMut(Instant) -> RoundDurations> Work for F {
+    fn round(&mut self, until: Instant) -> Pin<Box<dyn Future<Output = RoundDurations> + '_>> {
         Box::pin(self(until))
     }
 }
@@ -93,7 +93,7 @@ pub(crate) async fn alternate_all(what: &str, time: Duration, sides: &mut [&mut 
 pub(crate) async fn repeat<E: Into<anyhow::Error>>(
     until: Instant,
     mut operation: impl AsyncFnMut() -> Result<(), E>,
-) -> Round {
+) -> RoundDurations {
     let mut latencies = Vec::new();
     while Instant::now() < until {
         let start = Instant::now();

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use tokio::runtime::Runtime;
 
 use super::build::{self, OTHER_PYTHON_CLIENTS};
-use super::measure::{Round, Samples, Work, alternate_all};
+use super::measure::{RoundDurations, Samples, Work, alternate_all};
 use super::report::millis;
 use super::work;
 use super::worker::Worker;
@@ -47,7 +47,7 @@ impl MultiThreadClient {
 }
 
 impl Work for &MultiThreadClient {
-    fn round(&mut self, until: Instant) -> Pin<Box<dyn Future<Output = Round> + '_>> {
+    fn round(&mut self, until: Instant) -> Pin<Box<dyn Future<Output = RoundDurations> + '_>> {
         let Some(runtime) = &self.runtime else { return Box::pin(async { Err(anyhow!("the runtime has shut down")) }) };
         let mut get = work::get(&self.client);
         // This blocks the thread, which is fine because no other side works during this round.

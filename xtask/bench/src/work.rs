@@ -7,7 +7,7 @@ use etcd_client::{Client as PlainClient, LockOptions, ResignOptions};
 use gocore_etcd_core::{Client, Descriptor, Op, ServiceView, Txn};
 use tokio::task::JoinSet;
 
-use super::measure::{Round, Work, repeat};
+use super::measure::{RoundDurations, Work, repeat};
 
 /// The TTL of locks, long enough that none expires during the benchmark.
 pub(crate) const TTL: Duration = Duration::from_secs(60);
@@ -193,11 +193,11 @@ pub(crate) fn picks(pick: impl Fn() -> Option<Descriptor>) -> impl Work {
 }
 
 /// Runs `count` tasks at the same time and returns the results of all.
-pub(crate) async fn in_parallel<F>(count: usize, task: impl Fn(usize) -> F) -> Round
+pub(crate) async fn in_parallel<F>(count: usize, task: impl Fn(usize) -> F) -> RoundDurations
 where
-    F: Future<Output = Round> + Send + 'static,
+    F: Future<Output = RoundDurations> + Send + 'static,
 {
-    let mut tasks: JoinSet<Round> = (0..count).map(task).collect();
+    let mut tasks: JoinSet<RoundDurations> = (0..count).map(task).collect();
     let mut all = Vec::new();
     while let Some(done) = tasks.join_next().await {
         all.extend(done??);

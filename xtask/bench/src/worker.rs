@@ -13,7 +13,7 @@ use anyhow::{Context, Result, bail};
 use etcd_client::{Client as PlainClient, Txn, TxnOp};
 use tokio::task::JoinSet;
 
-use super::measure::{Round, Work};
+use super::measure::{RoundDurations, Work};
 use super::work::VALUE;
 
 /// The number of events in one round. It is less than a watch buffers for a slow consumer.
@@ -50,7 +50,7 @@ impl Worker {
     }
 
     /// Sends a command and waits for the answer.
-    pub(crate) fn request(&mut self, command: &str, number: usize) -> Round {
+    pub(crate) fn request(&mut self, command: &str, number: usize) -> RoundDurations {
         self.send(command, number)?;
         self.read_response()
     }
@@ -60,7 +60,7 @@ impl Worker {
         writeln!(commands, "{command} {number}").with_context(|| format!("{}: {command}", self.name))
     }
 
-    pub(crate) fn read_response(&mut self) -> Round {
+    pub(crate) fn read_response(&mut self) -> RoundDurations {
         let mut line = String::new();
         if self.responses.read_line(&mut line).context(self.name)? == 0 {
             let why = self.exit_reason();

@@ -74,7 +74,7 @@ impl Environment {
         let prefix = format!("{}{parent}", options.prefix);
         let proxy = Proxy::start(reachable_address(&endpoints[0]).await?);
         let cache = tempfile::tempdir()?;
-        Ok(Environment { etcd, endpoints, proxy, prefix, cache, client, private })
+        Ok(Environment { etcd_description: etcd, endpoints, proxy, prefix, cache, client, private })
     }
 
     /// The full key of a contest (a lock or an election), without the part that identifies the contender.

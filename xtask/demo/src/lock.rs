@@ -27,7 +27,7 @@ pub(crate) async fn run(
     let workers_description =
         format!("{}: each is a process that uses the library like any other program", workers.names().join(", "));
     let mut parameters = vec![
-        ("etcd", environment.etcd.as_str()),
+        ("etcd", environment.etcd_description.as_str()),
         ("lock", &description),
         ("workers", &workers_description),
         ("time", "seconds on CLOCK_BOOTTIME, which all processes share; each process measures its own events"),

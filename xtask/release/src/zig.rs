@@ -40,7 +40,7 @@ impl Zig {
 
     /// A `cargo rustc` command for every Linux of this platform: with glibc 2.28 or newer, or with musl.
     pub(crate) fn rustc(&self, platform: Platform) -> Result<Command> {
-        let (mut target, mut cargo) = (platform.target()?, self.cargo());
+        let (mut target, mut cargo) = (platform.installed_target()?, self.cargo());
         self.build_for(platform, &mut cargo)?;
         cargo.arg("rustc");
         if platform.is_musl() {

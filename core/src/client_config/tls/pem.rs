@@ -11,7 +11,7 @@ use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use zeroize::Zeroizing;
 
-use super::{Pem, is_path};
+use super::{Pem, is_certainly_path};
 
 /// The start of every PEM document. Other text may precede it.
 const BEGIN: &[u8] = b"-----BEGIN ";
@@ -43,7 +43,7 @@ impl Pem {
             }
             Pem::File(path) => path,
         };
-        read_file(path).map_err(|error| match is_path(path) {
+        read_file(path).map_err(|error| match is_certainly_path(path) {
             true => format!("cannot read {}: {error}", path.display()),
             false => format!("is neither PEM text nor the path of a file that can be read: {error}"),
         })
@@ -56,7 +56,7 @@ impl Pem {
 
     /// The path of the file, for messages. None if it could be a secret instead.
     pub(super) fn file_name(&self) -> Option<String> {
-        self.file().filter(|path| is_path(path)).map(|path| path.display().to_string())
+        self.file().filter(|path| is_certainly_path(path)).map(|path| path.display().to_string())
     }
 }
 

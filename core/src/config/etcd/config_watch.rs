@@ -113,7 +113,7 @@ impl ConfigWatch {
             tokio::select! {
                 biased;
                 () = self.source.client.tasks().closing() => return Err(Error::closed(OP)),
-                update = self.watch.try_next() => {
+                update = self.watch.next_or_error() => {
                     // Discard a deletion check that started before this update.
                     self.deletion_check = PendingRead::none();
                     let update = update.map_err(|error| {

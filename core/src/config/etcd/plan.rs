@@ -125,7 +125,8 @@ pub(super) fn leaves(document: &flatten::Leaves, known: &Leaves) -> Leaves {
         }
         // `leaf.map_keys` lists the map keys that lead to the value, if its path is ambiguous. It is stored as a
         // comment.
-        let text = write_inline_as_written(&value) + &leaf.map_keys.as_deref().map(map_keys_comment::comment).unwrap_or_default();
+        let text = write_inline_as_written(&value)
+            + &leaf.map_keys.as_deref().map(map_keys_comment::comment).unwrap_or_default();
         let leaf = Leaf::new(&key, text.as_bytes(), PENDING_REVISION);
         (key, leaf)
     };

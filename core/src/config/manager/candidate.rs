@@ -169,7 +169,7 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
         let missing = settings.required.iter().filter(|path| value_at(&self.document, &path.join(".")).is_err());
         let describe = |path: &Vec<String>| {
             let sources = settings.sources.iter().map(|source| format!("in {}", source.name()));
-            let variable = settings.environment.as_ref().map(|prefix| environment::name_of(prefix, path));
+            let variable = settings.environment_prefix.as_ref().map(|prefix| environment::name_of(prefix, path));
             let variable = variable.map(|name| format!("in the environment variable {name}"));
             let flag = has_flags.then(|| format!("with the flag {}", flags::name_of(path)));
             let places: Vec<_> = sources.chain(variable).chain(flag).collect();

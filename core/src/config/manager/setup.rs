@@ -91,7 +91,7 @@ pub(super) struct Settings {
     pub(super) start_with_last_accepted: bool,
     pub(super) untagged: Vec<Vec<String>>,
     /// What the names of environment variables start with. None if they are not used.
-    pub(super) environment: Option<String>,
+    pub(super) environment_prefix: Option<String>,
 }
 
 impl Settings {
@@ -133,7 +133,7 @@ impl Settings {
             strict: setup.strict && !setup.is_typed,
             start_with_last_accepted: setup.start_with_last_accepted,
             untagged: setup.untagged,
-            environment: setup.environment_prefix.or_else(|| setup.environment.then(|| name.to_owned())),
+            environment_prefix: setup.environment_prefix.or_else(|| setup.environment.then(|| name.to_owned())),
         })
     }
 

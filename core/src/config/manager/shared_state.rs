@@ -125,7 +125,7 @@ impl<V: Clone> SharedState<V> {
         let before = self.active();
         let (new, old) = (accepted.generation, before.generation);
         if new.reset_count == old.reset_count && new.number > old.number {
-            layers.forget_refusal();
+            layers.clear_config_refused_problem();
             if accepted.document != before.document {
                 layers.forget_handler_failure();
                 let has_overlays = self.settings.sources.len() > 1;

@@ -139,7 +139,7 @@ impl<V: Clone + Send + Sync + 'static> Watch<V> {
             self.shared.layers().mark_applied();
             // The document that was refused is no longer stored.
             if self.offered.take().is_some() {
-                self.shared.layers().forget_refusal();
+                self.shared.layers().clear_config_refused_problem();
             }
             return None;
         }

@@ -33,7 +33,7 @@ pub(super) enum MissingBase {
 impl<V: Clone + Send + Sync + 'static> SharedState<V> {
     pub(super) fn load_environment(&self) -> Result<()> {
         let settings = self.settings();
-        let Some(prefix) = &settings.environment else { return Ok(()) };
+        let Some(prefix) = &settings.environment_prefix else { return Ok(()) };
         let found = environment::read(prefix, &settings.fields, &|name| std::env::var_os(name))?;
         let mut layers = self.layers();
         layers.set_environment(found);

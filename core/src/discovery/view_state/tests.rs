@@ -58,7 +58,7 @@ fn the_version_increases_at_the_first_read_and_when_the_instances_change() {
 fn a_permission_error_lasts_until_the_next_snapshot() {
     let mut updater = updater();
     updater.update(Err(Error::new(ErrorKind::PermissionDenied, "x")), at(6));
-    assert!(updater.state().progress.refusal.is_some());
+    assert!(updater.state().progress.denial.is_some());
     updater.update(Ok(Update::Resync(Snapshot { revision: 5, kvs: Vec::new() })), at(7));
-    assert!(updater.state().progress.refusal.is_none());
+    assert!(updater.state().progress.denial.is_none());
 }

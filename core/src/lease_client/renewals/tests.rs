@@ -169,7 +169,7 @@ fn the_lease_of_a_registration_outlives_its_deadline_until_the_server_says_that_
         assert_eq!(renewals.next_to_send(now), Some(1));
         let response = renewals.handle_response(1, if exists { 10 } else { 0 }, now);
         assert_eq!(response, if exists { RenewalOutcome::Renewed } else { RenewalOutcome::Gone });
-        assert_eq!((lease.is_held(), lease.end_description()), (exists, (!exists).then_some(LEASE_NOT_FOUND)));
+        assert_eq!((lease.is_held(), lease.loss_description()), (exists, (!exists).then_some(LEASE_NOT_FOUND)));
     }
 }
 
@@ -184,7 +184,7 @@ fn a_response_about_a_registration_that_took_longer_than_the_ttl_is_checked_agai
     assert!(renewals.take_expired(late).is_empty());
     assert_eq!(renewals.handle_response(1, 10, late), RenewalOutcome::Late);
     assert_eq!(renewals.next_to_send(late), Some(1), "at once");
-    assert_eq!(lease.end_description(), None);
+    assert_eq!(lease.loss_description(), None);
 }
 
 proptest! {

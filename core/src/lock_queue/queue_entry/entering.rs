@@ -19,8 +19,8 @@ const MAX_LOST_RESPONSES: u32 = 4;
 impl QueueEntry {
     /// Puts the key, or finds that an earlier attempt whose response was lost has put it.
     pub(crate) async fn enter(&mut self, request: AcquireRequest<'_>) -> Result<EnterResult> {
-        let sessions = self.contenders.sessions.clone();
-        let kv_client = self.contenders.kv_client.clone().with_op(request.op).with_deadline(request.deadline);
+        let sessions = self.client_state.sessions.clone();
+        let kv_client = self.client_state.kv_client.clone().with_op(request.op).with_deadline(request.deadline);
         let (_slot, deadline) =
             kv_client.acquire_slot(sessions.queue_entry_limit()).await.map_err(|error| error.with_key(request.key))?;
         // Only the first attempt has the short timeout, so that a slow cluster gets the full time afterwards.
@@ -146,7 +146,7 @@ impl QueueEntry {
         let session = self.session()?;
         let raised = tokio::select! {
             biased;
-            () = self.contenders.tasks.closing() => Err(Error::closed(request.op)),
+            () = self.client_state.tasks.closing() => Err(Error::closed(request.op)),
             raised = session.raise_fence(request.deadline) => raised,
         };
         raised.map_err(|error| match error.kind() {

@@ -28,12 +28,12 @@ struct QueueRead {
 impl QueueEntry {
     /// Waits until this contender holds the lock or leads.
     pub(crate) async fn wait_for_turn(&self, request: AcquireRequest<'_>, entered: EnterResult) -> Result<()> {
-        let kv_client = self.contenders.kv_client.clone().with_op(request.op).with_deadline(request.deadline);
+        let kv_client = self.client_state.kv_client.clone().with_op(request.op).with_deadline(request.deadline);
         let EnterResult { revision: own_revision, mut predecessors } = entered;
         let mut backoff = Backoff::new(MIN_PAUSE, MAX_PAUSE);
         let mut position = None;
         let mut someone_left = false;
-        let mut watches = BlockerWatches::new(&self.contenders.watches, &self.queue, own_revision);
+        let mut watches = BlockerWatches::new(&self.client_state.watches, &self.queue, own_revision);
         loop {
             match self.blockers(&kv_client, request, own_revision, predecessors.take(), someone_left).await {
                 Ok((blockers, _)) if blockers.is_empty() => return Ok(()),
@@ -92,11 +92,11 @@ impl QueueEntry {
         let session = self.session()?;
         tokio::select! {
             biased;
-            () = self.contenders.tasks.closing() => Err(Error::closed(request.op).with_key(request.key)),
+            () = self.client_state.tasks.closing() => Err(Error::closed(request.op).with_key(request.key)),
             () = session.lease().lost() => Err(session.lost_error(request.op, request.key)),
             () = event => Ok(()),
             () = request.deadline.wait_until_passed() => {
-                let transport = self.contenders.kv_client.transport();
+                let transport = self.client_state.kv_client.transport();
                 Err(transport.with_endpoint_failures(Error::new(ErrorKind::DeadlineExceeded, request.op)).with_key(request.key))
             }
         }

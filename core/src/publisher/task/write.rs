@@ -154,8 +154,8 @@ impl Task {
 
     /// The current lease, or a new one if it was lost.
     async fn held_lease(&mut self) -> Result<Lease> {
-        if let Some(lease) = self.lease.take_if(|lease| lease.end_description().is_some()) {
-            if lease.end_description() == Some(LEASE_NOT_FOUND) {
+        if let Some(lease) = self.lease.take_if(|lease| lease.loss_description().is_some()) {
+            if lease.loss_description() == Some(LEASE_NOT_FOUND) {
                 self.ownership.record_lease_gone();
             }
             self.earlier_leases.push(lease);

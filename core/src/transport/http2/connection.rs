@@ -22,7 +22,7 @@ use super::dialer::{DialResult, Http2, dial};
 use super::failure::{self, ConnectError};
 use super::grpc;
 use super::liveness::Liveness;
-use super::message_body::{Incoming, Outgoing, Upload, poll_capacity, remove_status_details};
+use super::message_body::{Incoming, OutgoingBody, Upload, poll_capacity, remove_status_details};
 use super::target::Target;
 use super::unsent_message::UnsentMessage;
 use crate::sync::locked;
@@ -106,7 +106,7 @@ impl Connection {
         if let Some(token) = token {
             head.headers_mut().insert("token", token.clone());
         }
-        let message = Outgoing::Message(grpc::encode_frame(request).unwrap_or_default());
+        let message = OutgoingBody::Message(grpc::encode_frame(request).unwrap_or_default());
         let response = self.send(head, &UnsentMessage::new(message)).await;
         grpc::read_unary_response(response.map_err(failure::unavailable)?, max_len, || {}).await
     }
@@ -123,12 +123,12 @@ impl Connection {
             return Ok(None);
         }
         let mut upload = match message.take().ok_or("the request was withdrawn")? {
-            Outgoing::Message(message) => {
+            OutgoingBody::Message(message) => {
                 // Sent together with the headers. If the stream has ended already, its response shows that.
                 stream.send_data(message, true).unwrap_or_default();
                 return Ok(None);
             }
-            Outgoing::Stream(body) => Upload::new(body, stream),
+            OutgoingBody::Stream(body) => Upload::new(body, stream),
         };
         // Polled once here, so that a request of `Client::raw()` with a single message is also sent at once.
         match poll_fn(|cx| Poll::Ready(Pin::new(&mut upload).poll(cx))).await {

@@ -2,7 +2,7 @@
 
 use std::sync::Mutex;
 
-use super::message_body::Outgoing;
+use super::message_body::OutgoingBody;
 use crate::sync::locked;
 
 /// The message of a request until a connection sends it or the caller withdraws it. Only one of them gets it.
@@ -11,19 +11,19 @@ use crate::sync::locked;
 /// can be withdrawn, the request can be sent to another endpoint, even if it is a write. Error codes are less exact:
 /// `Unavailable` and `Cancelled` occur both before and after sending.
 #[derive(Default)]
-pub(in crate::transport) struct UnsentMessage(Mutex<Option<Outgoing>>);
+pub(in crate::transport) struct UnsentMessage(Mutex<Option<OutgoingBody>>);
 
 impl UnsentMessage {
-    pub(in crate::transport) fn new(message: Outgoing) -> Self {
+    pub(in crate::transport) fn new(message: OutgoingBody) -> Self {
         Self(Mutex::new(Some(message)))
     }
 
     /// Sets the message of a streaming request, whose body exists only after the attempt was created.
-    pub(in crate::transport) fn put(&self, message: Outgoing) {
+    pub(in crate::transport) fn put(&self, message: OutgoingBody) {
         *locked(&self.0) = Some(message);
     }
 
-    pub(in crate::transport) fn take(&self) -> Option<Outgoing> {
+    pub(in crate::transport) fn take(&self) -> Option<OutgoingBody> {
         locked(&self.0).take()
     }
 

@@ -11,7 +11,7 @@ const WATCH: bool = false;
 
 /// Whether a watch stream at [`HERE`] would move to another endpoint.
 async fn moves(affinity: &StreamAffinity) -> bool {
-    tokio::time::timeout(MOVE_DELAY * 2, affinity.wait_until_moved(HERE, MOVE_DELAY)).await.is_ok()
+    tokio::time::timeout(MOVE_DELAY * 2, affinity.wait_until_other_endpoint_preferred(HERE, MOVE_DELAY)).await.is_ok()
 }
 
 #[tokio::test(start_paused = true)]

@@ -196,7 +196,7 @@ impl Subscriber {
             state.scheduled = true;
             let subscriber = self.clone();
             let job = Box::new(move || subscriber.run());
-            if state.is_urgent { self.executor.push_urgent(job) } else { self.executor.push_next(job) }
+            if state.is_urgent { self.executor.push_urgent(job) } else { self.executor.push_as_last_action(job) }
         }
     }
 

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use gocore_etcd_core::ConfigChange;
 
 use crate::common::args::read_handle_or;
-use crate::common::out::{self, BorrowedString, OutValue};
+use crate::common::out::{self, OutValue, StringLentToC};
 use crate::config::source::json;
 
 /// One change of a watched document.
@@ -22,7 +22,7 @@ pub struct gocore_etcd_config_change(Arc<Content>);
 struct Content {
     json: Option<CString>,
     revision: i64,
-    paths: Vec<BorrowedString>,
+    paths: Vec<StringLentToC>,
 }
 
 impl From<ConfigChange> for gocore_etcd_config_change {

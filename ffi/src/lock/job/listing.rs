@@ -14,7 +14,7 @@ use crate::common::args::{handle, parse_timeout, read_handle_or};
 use crate::common::callback::completion::{AsyncCall, ffi_call_async};
 use crate::common::entry_point::{OK, ffi_call};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
-use crate::common::out::{self, BorrowedString, Out, OutValue};
+use crate::common::out::{self, Out, OutValue, StringLentToC};
 use crate::common::subscription::gocore_etcd_user_free;
 
 /// The run holds the lock and has no result yet.
@@ -40,9 +40,9 @@ fn state_number(state: JobState) -> i32 {
 ///
 /// Ownership: borrowed from its listing. Threads: any number may read it at once.
 pub struct gocore_etcd_job {
-    name: BorrowedString,
-    reason: BorrowedString,
-    host: BorrowedString,
+    name: StringLentToC,
+    reason: StringLentToC,
+    host: StringLentToC,
     value: Job,
 }
 

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt, BufReader, stdin};
 
 use crate::hand_over::LastRelease;
-use crate::measure::Round;
+use crate::measure::RoundDurations;
 use crate::work::{TTL, VALUE, in_parallel};
 
 const SERVICE_TTL: Duration = Duration::from_secs(15);
@@ -44,7 +44,7 @@ pub(super) async fn run(prefix: &str, endpoint: &str) -> Result<()> {
 }
 
 impl Bench {
-    async fn measure(&mut self, operation: &str, count: usize) -> Round {
+    async fn measure(&mut self, operation: &str, count: usize) -> RoundDurations {
         let client = &self.client;
         let (kv, key) = (client.kv(), client.key(["key"]));
         match operation {
@@ -115,7 +115,7 @@ impl Bench {
     }
 
     /// Measures from the start of an unlock until the next owner has the lock. Each owner queues again immediately.
-    async fn hand_over(&self, count: usize) -> Round {
+    async fn hand_over(&self, count: usize) -> RoundDurations {
         let last_release = LastRelease::default();
         let contender = |_| {
             let (client, last_release) = (self.client.clone(), last_release.clone());
@@ -123,7 +123,7 @@ impl Bench {
                 let mut took = Vec::new();
                 for _ in 0..count / CONTENDERS {
                     let lock = client.lock("shared", TTL).await?;
-                    took.extend(last_release.record());
+                    took.extend(last_release.record_and_time_since_previous());
                     lock.unlock().await?;
                 }
                 Ok(took)
@@ -132,7 +132,7 @@ impl Bench {
         in_parallel(CONTENDERS, contender).await
     }
 
-    async fn register_all(&mut self, count: usize) -> Round {
+    async fn register_all(&mut self, count: usize) -> RoundDurations {
         let start = Instant::now();
         let each = count / REGISTRARS;
         let mut registrars = tokio::task::JoinSet::new();
@@ -153,7 +153,7 @@ impl Bench {
         Ok(vec![start.elapsed()])
     }
 
-    async fn deregister_all(&mut self) -> Round {
+    async fn deregister_all(&mut self) -> RoundDurations {
         let each = self.registered.len().div_ceil(REGISTRARS).max(1);
         let mut registrars = tokio::task::JoinSet::new();
         while !self.registered.is_empty() {
@@ -180,7 +180,7 @@ impl Bench {
 
     /// Saves a document with new values each time; `save_one` changes one value of 100, and `save_recorded` also
     /// records the version in the history.
-    async fn save(&mut self, operation: &str, count: usize) -> Round {
+    async fn save(&mut self, operation: &str, count: usize) -> RoundDurations {
         let value_count = if operation == "save_10" { 10 } else { 100 };
         let mut source = self.source(operation)?;
         if operation == "save_recorded" {
@@ -211,7 +211,10 @@ fn settings(value_count: usize, version: usize, change_one: bool) -> BTreeMap<St
     sections
 }
 
-async fn time_each<T, E: Into<anyhow::Error>>(count: usize, mut operation: impl AsyncFnMut() -> Result<T, E>) -> Round {
+async fn time_each<T, E: Into<anyhow::Error>>(
+    count: usize,
+    mut operation: impl AsyncFnMut() -> Result<T, E>,
+) -> RoundDurations {
     let mut took = Vec::with_capacity(count);
     for _ in 0..count {
         let start = Instant::now();

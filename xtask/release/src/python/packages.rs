@@ -30,7 +30,7 @@ pub fn wheel(profile: &str, out: &Path) -> Result<PathBuf> {
 /// # Errors
 /// The output of maturin, or why the platform's standard library or zig is missing.
 pub fn portable_wheel(platform: Platform, profile: &str, out: &Path) -> Result<PathBuf> {
-    let (target, zig) = (platform.target()?, Zig::get()?);
+    let (target, zig) = (platform.installed_target()?, Zig::get()?);
     let portable = ["--zig", "--compatibility", platform.wheel_tag(), "--target", &target];
     let build = [&["build", "--locked", "--strip", "--profile", profile], &portable[..]].concat();
     run_maturin(&format!("{}.whl", platform.architecture()), out, &build, Some((&zig, platform)))

@@ -9,7 +9,7 @@ fn job_chain(left: usize, thread_ids: Sender<ThreadId>) -> Job {
     Box::new(move || {
         thread_ids.send(thread::current().id()).expect("waited for");
         if left > 0 {
-            push_next(job_chain(left - 1, thread_ids));
+            push_as_last_action(job_chain(left - 1, thread_ids));
         }
     })
 }

@@ -8,7 +8,7 @@ use tokio::time::timeout;
 
 use super::peer::*;
 use crate::transport::http2::failure::{is_connect_error, is_unsent};
-use crate::transport::http2::message_body::Outgoing;
+use crate::transport::http2::message_body::OutgoingBody;
 use crate::transport::http2::unsent_message::UnsentMessage;
 
 const HPACK_STATUS_200: u8 = 0x88;
@@ -240,7 +240,7 @@ async fn the_error_of_a_request_body_is_reported() {
     let connection = connection(&address, |config| config);
     let failing = futures_util::stream::iter([Err::<http_body::Frame<Bytes>, _>(tonic::Status::out_of_range("large"))]);
     let body = tonic::body::Body::new(http_body_util::StreamBody::new(failing));
-    let message = UnsentMessage::new(Outgoing::Stream(body));
+    let message = UnsentMessage::new(OutgoingBody::Stream(body));
     let error = timeout(LONG_TIMEOUT, connection.send(request_head(), &message)).await.unwrap().err().unwrap();
     assert_eq!(crate::transport::http2::failure::unavailable(error).code(), tonic::Code::OutOfRange);
     drop(listener);

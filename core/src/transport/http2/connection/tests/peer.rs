@@ -9,7 +9,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::time::timeout;
 use tower::BoxError;
 
-use super::{Connection, Incoming, Outgoing, UnsentMessage};
+use super::{Connection, Incoming, OutgoingBody, UnsentMessage};
 use crate::client_config::{Address, ClientConfig};
 use crate::transport::http2::target::ConnectionSettings;
 
@@ -132,12 +132,12 @@ pub(in crate::transport) fn streamed_messages(messages: tokio::sync::mpsc::Recei
         let message = messages.recv().await?;
         Some((Ok::<_, tonic::Status>(http_body::Frame::data(message)), messages))
     });
-    UnsentMessage::new(Outgoing::Stream(tonic::body::Body::new(http_body_util::StreamBody::new(frames))))
+    UnsentMessage::new(OutgoingBody::Stream(tonic::body::Body::new(http_body_util::StreamBody::new(frames))))
 }
 
 /// A request with a single message.
 pub(in crate::transport) fn message(text: &'static str) -> UnsentMessage {
-    UnsentMessage::new(Outgoing::Message(Bytes::from_static(text.as_bytes())))
+    UnsentMessage::new(OutgoingBody::Message(Bytes::from_static(text.as_bytes())))
 }
 
 pub(in crate::transport) async fn send(connection: &Connection) -> Result<Response<Incoming>, BoxError> {
