@@ -223,7 +223,7 @@ impl Lease {
         self.until_renewed_on_time_is(true).await;
     }
 
-    /// The next change of [`is_renewed_on_time`](Lease::is_renewed_on_time) or [`Lease::end_description`], from this
+    /// The next change of [`is_renewed_on_time`](Lease::is_renewed_on_time) or [`Lease::loss_description`], from this
     /// call on.
     pub(crate) fn changed(&self) -> Notified<'_> {
         self.0.state_changed.notified()

@@ -14,7 +14,7 @@ class EndpointStatus(TypedDict):
     cluster_id: str | None
     """The id of the cluster that has answered there last, in hexadecimal digits."""
     state: Literal["healthy", "suspect", "down"]
-    """It is ``suspect`` while it is being checked or has no quorum."""
+    """It is ``suspect`` until a check at the start or after a failure ends, and for its first 3 s without quorum."""
     in_use: bool
     """Whether watches and renewals use it. Other requests use all healthy endpoints in turn."""
     failure: str | None
@@ -65,4 +65,4 @@ class ClientStatus(TypedDict):
     leases: list[HoldingStatus]
     """With the states of locks."""
     watches: list[HoldingStatus]
-    """Each is ``current``, or ``behind`` while it is disconnected or has not read its first state."""
+    """Each is ``current``, or ``behind`` while it is disconnected or has yet to read or reread its state."""

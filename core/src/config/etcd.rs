@@ -4,10 +4,10 @@
 //! `billing` is stored as `8080` under `{prefix}/config/billing/server.port`. The Go package `go-core/etcd` uses the
 //! same layout.
 //!
-//! `leaves.rs` converts between keys and documents, `name.rs` handles the YAML comment that lists a value's map keys if
-//! its etcd key does not show them, `plan.rs` builds the transaction of a save, and `tracker.rs` decides what a watch
-//! reports. None of them does any I/O. `known.rs` remembers what is stored, and passes it to the cache on disk.
-//! `history.rs` records versions, and `edits.rs` changes single values for the command line.
+//! `leaves.rs` converts between keys and documents, `map_keys_comment.rs` handles the YAML comment that lists a value's
+//! map keys if its etcd key does not show them, `plan.rs` builds the transaction of a save, and `tracker.rs` decides
+//! what a watch reports. None of them does any I/O. `known.rs` remembers what is stored, and passes it to the cache on
+//! disk. `history.rs` records versions, and `edits.rs` changes single values for the command line.
 
 use std::fmt;
 use std::sync::Arc;

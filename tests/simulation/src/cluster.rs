@@ -349,7 +349,7 @@ impl Cluster {
         loop {
             changed.borrow_and_update();
             let has_leader = term.borrow_and_update().leader.is_some();
-            let next = self.store(Store::next_expiry).filter(|_| has_leader);
+            let next = self.read_store(Store::next_expiry).filter(|_| has_leader);
             let expired = async {
                 match next {
                     Some((at, _)) => sleep_until(at).await,

@@ -104,11 +104,14 @@ impl Member {
             "LeaseTimeToLive" => respond!(request: PbLeaseTimeToLiveRequest => {
                 let clock = self.cluster.clock();
                 let revision = self.cluster.catch_up(self.index).await;
-                revision.map(|at| (at, self.cluster.store(|store| store.time_to_live(request.id, request.keys, clock))))
+                revision.map(|at| {
+                    (at, self.cluster.read_store(|store| store.time_to_live(request.id, request.keys, clock)))
+                })
             }),
             "LeaseLeases" => respond!(_request: PbLeaseLeasesRequest => {
                 let revision = self.cluster.catch_up(self.index).await;
-                let ids: Vec<_> = self.cluster.store(|store| store.lease_ids().map(|id| PbLeaseStatus { id }).collect());
+                let ids: Vec<_> =
+                    self.cluster.read_store(|store| store.lease_ids().map(|id| PbLeaseStatus { id }).collect());
                 revision.map(|revision| (revision, PbLeaseLeasesResponse { header: None, leases: ids }))
             }),
             "Authenticate" => respond!(request: PbAuthenticateRequest => {
@@ -180,7 +183,7 @@ impl Member {
         }
         let revision = self.read_revision(request.serializable).await?;
         self.cluster.check_permission(self.caller()?, &request.ranges())?;
-        Ok((revision, self.cluster.store(|store| store.range(request, revision))?))
+        Ok((revision, self.cluster.read_store(|store| store.range(request, revision))?))
     }
 
     async fn txn(&self, request: &PbTxnRequest) -> Result<(i64, etcd_client::proto::PbTxnResponse), RpcError> {

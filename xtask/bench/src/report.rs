@@ -15,7 +15,7 @@ const GO_PUT: Duration = Duration::from_micros(600);
 /// A target: the upper limit for our median.
 #[derive(Clone, Copy)]
 pub(crate) enum Target {
-    /// This multiple of the median of the plain client, the etcd-client crate.
+    /// This multiple of the baseline's median. The baseline is the etcd-client crate, unless the row names another.
     TimesBaseline(f64),
     /// This duration.
     Absolute(Duration),

@@ -30,7 +30,7 @@ pub async fn assert_none_after_ttl(world: &World) {
 /// Checks that etcd has no key and no lease of a client at this moment.
 pub fn assert_none(world: &World) {
     let everything = PbRangeRequest { key: vec![0], range_end: vec![0], ..Default::default() };
-    let (kvs, leases) = world.cluster.store(|store: &Store| {
+    let (kvs, leases) = world.cluster.read_store(|store: &Store| {
         let range = store.range(&everything, store.revision());
         (range.map(|range| range.kvs).unwrap_or_default(), store.lease_ids().count())
     });

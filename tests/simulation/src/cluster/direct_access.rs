@@ -9,7 +9,7 @@ impl Cluster {
     /// Deletes the key that was created at this revision.
     pub(crate) fn delete_by_create_revision(&self, revision: i64) {
         let everything = PbRangeRequest { key: vec![0], range_end: vec![0], ..Default::default() };
-        let kvs = self.store(|store| store.range(&everything, store.revision()).map(|range| range.kvs));
+        let kvs = self.read_store(|store| store.range(&everything, store.revision()).map(|range| range.kvs));
         if let Some(kv) = kvs.unwrap_or_default().into_iter().find(|kv| kv.create_revision == revision) {
             self.commit(|store, _| store.delete(&PbDeleteRequest { key: kv.key, ..Default::default() }));
         }
@@ -21,7 +21,8 @@ impl Cluster {
 
     /// Replaces the value of a key, which keeps its lease. Does nothing if there is no such key.
     pub(crate) fn overwrite(&self, key: &str, value: &str) {
-        let Some(lease) = self.store(|store| store.key_at(key.as_bytes(), store.revision()).map(|kv| kv.lease)) else {
+        let Some(lease) = self.read_store(|store| store.key_at(key.as_bytes(), store.revision()).map(|kv| kv.lease))
+        else {
             return;
         };
         let put = PbPutRequest { key: key.into(), value: value.into(), lease, ..Default::default() };
@@ -50,20 +51,20 @@ impl Cluster {
 
     /// How often a key was written. 0 if it does not exist.
     pub(crate) fn version(&self, key: &str) -> i64 {
-        self.store(|store| store.key_at(key.as_bytes(), store.revision()).map_or(0, |kv| kv.version))
+        self.read_store(|store| store.key_at(key.as_bytes(), store.revision()).map_or(0, |kv| kv.version))
     }
 
     /// The number of keys below `prefix`.
     pub(crate) fn count(&self, prefix: &str) -> usize {
         let range_end = prefix_end(prefix);
         let below = PbRangeRequest { key: prefix.into(), range_end, count_only: true, ..Default::default() };
-        self.store(|store| store.range(&below, store.revision()).map_or(0, |range| range.count as usize))
+        self.read_store(|store| store.range(&below, store.revision()).map_or(0, |range| range.count as usize))
     }
 
     /// Whether a key below `prefix` has changed after the revision `after` and before `until`.
     pub(crate) fn changed_between(&self, prefix: &str, after: i64, until: i64) -> bool {
         let is_below = |key: &[u8]| contains(prefix.as_bytes(), &prefix_end(prefix), key);
-        self.store(|store: &Store| {
+        self.read_store(|store: &Store| {
             store.changes(after, until - 1).any(|event| event.kv.as_ref().is_some_and(|kv| is_below(&kv.key)))
         })
     }

@@ -64,7 +64,7 @@ impl Cluster {
 
     /// Refuses a request for keys for which the caller has no permission.
     pub(crate) fn check_permission(&self, caller: Caller, keys: &[KeyRange]) -> Result<(), RpcError> {
-        locked(&self.0.users).permit(caller, keys)
+        locked(&self.0.users).check_permission(caller, keys)
     }
 
     /// An operator changes the permissions of users. This invalidates their tokens, and requests in flight are refused.

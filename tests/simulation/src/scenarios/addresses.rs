@@ -82,7 +82,7 @@ pub(super) async fn run(world: World) {
                 ));
             }
         }
-        if stray.store(|store| store.revision() > STRAY_REVISION || Store::lease_ids(store).count() > 0) {
+        if stray.read_store(|store| store.revision() > STRAY_REVISION || Store::lease_ids(store).count() > 0) {
             report_violation("a client has written to the stray cluster".to_owned());
         }
     }

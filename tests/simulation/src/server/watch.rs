@@ -53,7 +53,7 @@ pub(super) async fn serve(
                 let created = PbWatchResponse { created: true, ..member.response(*id, revision) };
                 responses.send(&created)?;
             }
-            if watch.seen + 1 < member.cluster.store(Store::compact_revision) {
+            if watch.seen + 1 < member.cluster.read_store(Store::compact_revision) {
                 cancelled.push(*id);
                 continue;
             }
@@ -69,7 +69,7 @@ pub(super) async fn serve(
         }
         for id in cancelled {
             watches.remove(&id);
-            let compact_revision = member.cluster.store(Store::compact_revision);
+            let compact_revision = member.cluster.read_store(Store::compact_revision);
             let reason = rpc_error::COMPACTED.message.to_owned();
             let mut end = PbWatchResponse { canceled: true, compact_revision, ..member.response(id, 0) };
             end.cancel_reason = reason;
@@ -151,7 +151,7 @@ impl Watch {
         }
         let is_watched = |event: &&PbEvent| event.kv.as_ref().is_some_and(|kv| contains(&self.key, &self.end, &kv.key));
         let changes = |store: &Store| store.changes(self.seen, revision).filter(is_watched).cloned().collect();
-        let mut events: Vec<PbEvent> = member.cluster.store(changes);
+        let mut events: Vec<PbEvent> = member.cluster.read_store(changes);
         self.seen = revision;
         if events.is_empty() {
             return Ok(());
