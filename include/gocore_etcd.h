@@ -1157,7 +1157,7 @@ typedef struct gocore_etcd_range_options {
 typedef struct gocore_etcd_put_options {
     /* Set by GOCORE_ETCD_PUT_OPTIONS_INIT. */
     size_t struct_size;
-    /* The id of the key's lease: when the lease ends, the key is deleted. 0 is none. */
+    /* The id of the key's lease: when the lease ends, the key is deleted. 0 means no lease. */
     int64_t lease;
 } gocore_etcd_put_options;
 

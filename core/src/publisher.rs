@@ -119,8 +119,8 @@ impl Publisher {
         op: &'static str,
         change: impl FnOnce(&[u8]) -> Result<Vec<u8>>,
     ) -> Result<WriteFuture> {
-        let version = self.shared.change(|status| change(status.value()).map(|value| status.replace(value)))?;
-        Ok(self.write_future(op, version))
+        let generation = self.shared.change(|status| change(status.value()).map(|value| status.replace(value)))?;
+        Ok(self.write_future(op, generation))
     }
 
     /// Pauses or resumes. The desired state changes before this returns; the future waits until etcd has it.
@@ -132,10 +132,10 @@ impl Publisher {
         self.write_future(op, self.shared.change(|status| status.pause(is_paused)))
     }
 
-    fn write_future(&self, op: &'static str, version: u64) -> WriteFuture {
+    fn write_future(&self, op: &'static str, generation: u64) -> WriteFuture {
         let shared = self.shared.clone();
         Box::pin(async move {
-            until_stored(&shared, op, version, Deadline::after(shared.kv_client.request_timeout())).await
+            until_stored(&shared, op, generation, Deadline::after(shared.kv_client.request_timeout())).await
         })
     }
 
@@ -178,9 +178,9 @@ impl Drop for Publisher {
 /// Waits until a change is in etcd.
 pub(crate) type WriteFuture = futures_util::future::BoxFuture<'static, Result<()>>;
 
-/// Waits until this version of the desired state, or a newer one, is in etcd.
-async fn until_stored(shared: &PublisherState, op: &'static str, version: u64, deadline: Deadline) -> Result<()> {
-    if let Ok(outcome) = deadline.run_within(shared.until(|status| status.outcome(shared.key_kind, version))).await {
+/// Waits until this generation of the desired state, or a newer one, is in etcd.
+async fn until_stored(shared: &PublisherState, op: &'static str, generation: u64, deadline: Deadline) -> Result<()> {
+    if let Ok(outcome) = deadline.run_within(shared.until(|status| status.outcome(shared.key_kind, generation))).await {
         return outcome.map_err(|error| error.with_op(op).with_key_if_missing(&shared.key));
     }
     let error = Error::new(ErrorKind::DeadlineExceeded, op).with_key(&shared.key).with_maybe_applied(true);

@@ -57,7 +57,7 @@ unsafe impl VersionedStruct for gocore_etcd_get_options {
 pub struct gocore_etcd_put_options {
     /// Set by GOCORE_ETCD_PUT_OPTIONS_INIT.
     pub struct_size: usize,
-    /// The id of the key's lease: when the lease ends, the key is deleted. 0 is none.
+    /// The id of the key's lease: when the lease ends, the key is deleted. 0 means no lease.
     pub lease: i64,
 }
 

@@ -21,11 +21,11 @@ struct Op {
     Range range;
     /// The value of a put.
     std::string bytes;
-    /// The lease id of a put. Zero is none.
+    /// The lease id of a put. Zero means no lease.
     int64_t under = 0;
     std::shared_ptr<const Txn> inner;
 
-    /// Writes a key. `lease`: the id of the key's lease; when the lease ends, the key is deleted. Zero is none.
+    /// Writes a key. `lease`: the id of the key's lease; when the lease ends, the key is deleted. Zero means no lease.
     static Op put(std::string_view key, std::string_view value, int64_t lease = 0)
     {
         return {GOCORE_ETCD_OP_PUT, Range(key), std::string(value), lease, nullptr};

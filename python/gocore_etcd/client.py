@@ -126,5 +126,5 @@ class Client(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
         if not self._is_from_parent_process():
-            with BlockExit(self._outage_wait_time, error) as timeout:
+            with BlockExit(self._time_waited_in_outage, error) as timeout:
                 self._close(timeout)

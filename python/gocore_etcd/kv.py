@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, overload
 
 from ._internal.kv.calls import KvBase
-from ._internal.kv.publication import keep_alive_in_client
+from ._internal.kv.publication import retain_in_client
 from ._internal.shared.call import run_sync
 from ._time import DEFAULT, Seconds, Timeout
 from .kv_view import KvView
@@ -149,9 +149,7 @@ class Kv(KvBase):
             AlreadyExistsError: the key exists, and ``exclusive`` is set.
 
         """
-        return keep_alive_in_client(
-            run_sync(self._publish(Publication, key, value, ttl, (exclusive, background), timeout))
-        )
+        return retain_in_client(run_sync(self._publish(Publication, key, value, ttl, (exclusive, background), timeout)))
 
     def view(self, key: Key | Range) -> KvView:
         """Create a local copy of a range, or of one key, that is kept up to date. Starting never waits.

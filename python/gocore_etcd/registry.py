@@ -6,7 +6,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from ._internal.client import ClientBase
-from ._internal.kv.publication import keep_alive_in_client
+from ._internal.kv.publication import retain_in_client
 from ._internal.registry import calls
 from ._internal.shared import lazy_imports
 from ._internal.shared.call import run_sync
@@ -154,6 +154,6 @@ class WithRegistry(ClientBase):
         if check is not None and is_async(check):
             raise TypeError("check must be a plain function: an async one needs gocore_etcd.aio")
         start_check = partial(health.start, self, THREAD_RUNNER)
-        return keep_alive_in_client(
+        return retain_in_client(
             run_sync(calls.register(self, Registration, descriptor, ttl, exclusive, background, start_check, timeout))
         )

@@ -106,13 +106,13 @@ impl PublisherState {
             value: spec.value.as_slice().into(),
             is_paused: false,
             is_healthy: (!spec.has_health_check).then_some(true),
-            version: 1,
+            generation: 1,
             is_ended_by_owner: false,
-            awaited_version: u64::from(!spec.background),
+            awaited_generation: u64::from(!spec.background),
             lease: None,
             exists: false,
             state: RegistrationState::Recovering,
-            stored_version: 0,
+            stored_generation: 0,
             failure: None,
             removed: None,
         };
@@ -209,9 +209,9 @@ pub(super) struct Status {
     /// The result of the health check; true without one. None while the task waits for the first.
     is_healthy: Option<bool>,
     /// Counts the changes of the desired state, from 1.
-    version: u64,
-    /// The newest version for which a caller waits and which was not tried yet. 0 if there is none.
-    awaited_version: u64,
+    generation: u64,
+    /// The newest generation for which a caller waits and which was not tried yet. 0 if there is none.
+    awaited_generation: u64,
     /// Whether the owner has ended the registration.
     pub(super) is_ended_by_owner: bool,
 
@@ -221,18 +221,18 @@ pub(super) struct Status {
     exists: bool,
     /// The state that was last reported to the waiters.
     state: RegistrationState,
-    /// The newest version that was stored.
-    stored_version: u64,
-    /// The last failure, with the version that it concerns.
+    /// The newest generation that was stored.
+    stored_generation: u64,
+    /// The last failure, with the generation that it concerns.
     failure: Option<(u64, Error)>,
     /// Whether the removal from etcd was confirmed; None before the end.
     pub(super) removed: Option<bool>,
 }
 
 impl Status {
-    /// The value that the key must have, or None if it must be absent; and the number of this version.
+    /// The value that the key must have, or None if it must be absent; and the number of this generation.
     pub(super) fn desired(&self) -> (Option<Arc<[u8]>>, u64) {
-        (self.is_wanted().then(|| self.value.clone()), self.version)
+        (self.is_wanted().then(|| self.value.clone()), self.generation)
     }
 
     fn is_wanted(&self) -> bool {
@@ -243,32 +243,32 @@ impl Status {
         &self.value
     }
 
-    /// Sets the newest value and returns the number of its version.
+    /// Sets the newest value and returns the number of its generation.
     pub(super) fn replace(&mut self, value: Vec<u8>) -> u64 {
         if *value != *self.value {
             self.value = value.into();
-            self.begin_version();
+            self.begin_generation();
         }
         self.stop_awaiting_health_check();
-        self.version
+        self.generation
     }
 
-    /// Pauses or resumes the registration, and returns the number of that version.
+    /// Pauses or resumes the registration, and returns the number of that generation.
     pub(super) fn pause(&mut self, is_paused: bool) -> u64 {
         let was_wanted = self.is_wanted();
         self.is_paused = is_paused;
         if self.is_wanted() != was_wanted {
-            self.begin_version();
+            self.begin_generation();
         }
         self.stop_awaiting_health_check();
-        self.version
+        self.generation
     }
 
-    /// Sets the result of the health check. The first result does not start a new version.
+    /// Sets the result of the health check. The first result does not start a new generation.
     pub(super) fn set_healthy(&mut self, is_healthy: bool) {
         let was_wanted = self.is_wanted();
         if self.is_healthy.replace(is_healthy).is_some() && self.is_wanted() != was_wanted {
-            self.version += 1;
+            self.generation += 1;
         }
     }
 
@@ -282,9 +282,9 @@ impl Status {
         self.is_healthy.get_or_insert(false);
     }
 
-    fn begin_version(&mut self) {
-        self.version += 1;
-        self.awaited_version = self.version;
+    fn begin_generation(&mut self) {
+        self.generation += 1;
+        self.awaited_generation = self.generation;
     }
 
     /// The state. It compares clocks itself, so it is correct even if the background task had no time to run.
@@ -300,13 +300,13 @@ impl Status {
     }
 
     /// The instance is not in etcd, or no longer ours, for the reason that `state` says.
-    pub(super) fn set_gone(&mut self, state: RegistrationState) {
+    pub(super) fn set_not_registered(&mut self, state: RegistrationState) {
         (self.exists, self.state) = (false, state);
     }
 
-    /// Whether a caller waits for the next attempt, because it is the first one for the newest version.
+    /// Whether a caller waits for the next attempt, because it is the first one for the newest generation.
     pub(super) fn take_caller_waits(&mut self) -> bool {
-        std::mem::take(&mut self.awaited_version) == self.version
+        std::mem::take(&mut self.awaited_generation) == self.generation
     }
 
     /// Whether the background task has stopped writing the key.
@@ -319,47 +319,47 @@ impl Status {
         self.is_ended_by_owner || self.has_task_stopped() || self.state == RegistrationState::Conflict
     }
 
-    /// Whether etcd does not have the newest version yet.
+    /// Whether etcd does not have the newest generation yet.
     pub(super) fn is_outdated(&self) -> bool {
-        self.version > self.stored_version
+        self.generation > self.stored_generation
     }
 
-    /// Records that this version is in etcd. Returns whether the instance was missing although it had been registered
-    /// before.
-    pub(super) fn set_stored(&mut self, version: u64) -> bool {
-        let is_back = self.stored_version > 0 && self.state == RegistrationState::Recovering;
-        self.stored_version = self.stored_version.max(version);
+    /// Records that this generation is in etcd. Returns whether the instance was missing although it had been
+    /// registered before.
+    pub(super) fn set_stored(&mut self, generation: u64) -> bool {
+        let is_back = self.stored_generation > 0 && self.state == RegistrationState::Recovering;
+        self.stored_generation = self.stored_generation.max(generation);
         self.failure = None;
         (self.exists, self.state) = (true, RegistrationState::Registered);
         is_back
     }
 
-    /// Records that the key is absent, as this version desires: it is paused, or its health check fails.
-    pub(super) fn set_withdrawn(&mut self, version: u64) {
-        self.stored_version = self.stored_version.max(version);
+    /// Records that the key is absent, as this generation desires: it is paused, or its health check fails.
+    pub(super) fn set_withdrawn(&mut self, generation: u64) {
+        self.stored_generation = self.stored_generation.max(generation);
         self.failure = None;
-        self.set_gone(RegistrationState::Paused);
+        self.set_not_registered(RegistrationState::Paused);
     }
 
-    pub(super) fn fail(&mut self, version: u64, error: Error) {
-        self.failure = Some((version, error));
+    pub(super) fn fail(&mut self, generation: u64, error: Error) {
+        self.failure = Some((generation, error));
     }
 
     pub(super) fn last_error(&self) -> Option<&Error> {
         self.failure.as_ref().map(|(_, error)| error)
     }
 
-    /// The result of storing this version; None while it is pending.
-    pub(super) fn outcome(&self, key_kind: KeyKind, version: u64) -> Option<Result<()>> {
+    /// The result of storing this generation; None while it is pending.
+    pub(super) fn outcome(&self, key_kind: KeyKind, generation: u64) -> Option<Result<()>> {
         match (self.state, &self.failure) {
             (RegistrationState::Conflict, Some((_, error))) => Some(Err(error.clone())),
             (RegistrationState::Deregistered, _) => {
                 let why = key_kind.instance_or_key("it was deregistered", "it was unpublished");
                 Some(Err(Error::new(ErrorKind::Closed, key_kind.op()).with_detail(why)))
             }
-            _ if self.stored_version >= version => Some(Ok(())),
+            _ if self.stored_generation >= generation => Some(Ok(())),
             // It is still tried again, but only the owner can fix the cause.
-            (_, Some((failed, error))) if *failed >= version && !error.is_retryable() => Some(Err(error.clone())),
+            (_, Some((failed, error))) if *failed >= generation && !error.is_retryable() => Some(Err(error.clone())),
             _ => None,
         }
     }

@@ -130,7 +130,7 @@ impl Task {
 
     /// Calls [`Task::write`]. A failure is logged and stored in the status.
     async fn attempt(&mut self) -> Result<Option<Vec<u8>>> {
-        let (_, version) = self.shared.status().desired();
+        let (_, generation) = self.shared.status().desired();
         self.write().await.inspect_err(|error| {
             // There may be no caller to receive this error, and only an operator can fix its cause.
             let is_new_error = self.shared.status().last_error().is_none_or(|last| last.kind() != error.kind());
@@ -144,14 +144,14 @@ impl Task {
             } else {
                 tracing::debug!(target: LOG, %error, key, "registering failed, will be tried again");
             }
-            self.shared.change(|status| status.fail(version, error.clone()));
+            self.shared.change(|status| status.fail(generation, error.clone()));
         })
     }
 
     /// Removes the instance from etcd, also while the client closes.
     async fn remove(&mut self, why: &'static str) {
         self.watch = None;
-        self.shared.change(|status| status.set_gone(RegistrationState::Deregistered));
+        self.shared.change(|status| status.set_not_registered(RegistrationState::Deregistered));
         let leases: Vec<Lease> = self.earlier_leases.drain(..).chain(self.lease.take()).collect();
         let ending = async {
             for lease in &leases {
@@ -197,7 +197,7 @@ impl Task {
                 taken => return taken,
             }
         }
-        shared.change(|status| status.set_gone(RegistrationState::Recovering));
+        shared.change(|status| status.set_not_registered(RegistrationState::Recovering));
         if ownership.is_gone() {
             // Its lease may be about to end too: when a lease is revoked, the watch reports the deleted key first.
             self.earlier_leases.extend(self.lease.take());
@@ -249,9 +249,9 @@ impl Task {
             self.leases.end_in_background(lease, what);
         }
         self.shared.change(|status| {
-            // The failure applies to every version of the value.
+            // The failure applies to every generation of the value.
             status.fail(u64::MAX, error);
-            status.set_gone(RegistrationState::Conflict);
+            status.set_not_registered(RegistrationState::Conflict);
         });
         std::future::pending().await
     }
@@ -270,7 +270,7 @@ impl Drop for Task {
     fn drop(&mut self) {
         if self.shared.status().removed.is_none() {
             self.shared.change(|status| {
-                status.set_gone(RegistrationState::Deregistered);
+                status.set_not_registered(RegistrationState::Deregistered);
                 status.removed = Some(false);
             });
         }

@@ -66,7 +66,7 @@ class ClientBase:
         self._kept_alive: dict[object, None] = {}
         """Objects that the client keeps alive until it is closed. A dict serves as a set: adding to it needs no
         function call, and Python may run a signal handler after any call."""
-        self._outage_wait_time = OutageWaitTime()
+        self._time_waited_in_outage = OutageWaitTime()
         """How long the exits of ``with`` blocks have recently waited for an unavailable etcd."""
         self._finish_init()
 

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, overload
 
 from gocore_etcd._internal.client import ClientBase
 from gocore_etcd._internal.kv.calls import KvBase
-from gocore_etcd._internal.kv.publication import keep_alive_in_client
+from gocore_etcd._internal.kv.publication import retain_in_client
 from gocore_etcd._internal.shared.call_async import run_async
 from gocore_etcd._internal.shared.pending import Pending
 from gocore_etcd._time import DEFAULT, Seconds, Timeout
@@ -85,13 +85,14 @@ class Kv(KvBase):
         background: bool = False,
         timeout: Timeout = DEFAULT,
     ) -> Pending[Publication]:
-        """Publish a key, as :meth:`gocore_etcd.Kv.publish`. Await it, or use ``async with``.
+        """Write a key that stays in etcd as long as this program lives, as :meth:`gocore_etcd.Kv.publish`.
 
+        Await it, or use ``async with``.
         If the task is cancelled while it waits, the key is removed in the background.
         """
 
         async def publish() -> Publication:
-            return keep_alive_in_client(
+            return retain_in_client(
                 await run_async(self._publish(Publication, key, value, ttl, (exclusive, background), timeout))
             )
 

@@ -6,7 +6,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from gocore_etcd._internal.client import ClientBase
-from gocore_etcd._internal.kv.publication import keep_alive_in_client
+from gocore_etcd._internal.kv.publication import retain_in_client
 from gocore_etcd._internal.registry import calls
 from gocore_etcd._internal.registry.health_check_async import HealthCheck
 from gocore_etcd._internal.shared.call_async import run_async
@@ -88,6 +88,6 @@ class WithRegistry(ClientBase):
 
         async def register() -> Registration:
             call = calls.register(self, Registration, descriptor, ttl, exclusive, background, start_check, timeout)
-            return keep_alive_in_client(await run_async(call))
+            return retain_in_client(await run_async(call))
 
         return Pending("register(...)", register())

@@ -19,7 +19,7 @@ class Settings:
 
 def validate(settings):
     if not 0 < settings.port < 65536:
-        raise ValueError("port: is none")
+        raise ValueError("port: must be from 1 to 65535")
 
 
 class Configuration:

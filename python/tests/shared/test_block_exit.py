@@ -82,9 +82,9 @@ def test_blocks_end_without_etcd_and_pass_on_their_exception(proxied, caplog, mo
 
 @each_api
 def test_a_block_that_starts_after_an_outage_has_the_whole_timeout(client):
-    client._outage_wait_time.add(block_exit.TIMEOUT)
+    client._time_waited_in_outage.add(block_exit.TIMEOUT)
     with client.lock("k"):
-        assert client._outage_wait_time.waited() == 0
+        assert client._time_waited_in_outage.waited() == 0
 
 
 @each_api

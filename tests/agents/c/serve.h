@@ -178,7 +178,7 @@ static inline bool is_valid(void *user_data, const char *json, char *why, size_t
     (void)user_data;
     if (port > 0 && port < 65536)
         return true;
-    snprintf(why, why_len, "port: is none");
+    snprintf(why, why_len, "port: must be from 1 to 65535");
     return false;
 }
 

@@ -108,7 +108,7 @@ private:
         settings.defaults = R"({"greeting":"hello","port":80})";
         settings.validate = [](std::string_view json) -> std::string {
             const auto port = number_field(std::string(json).c_str(), "port");
-            return port > 0 && port < 65536 ? "" : "port: is none";
+            return port > 0 && port < 65536 ? "" : "port: must be from 1 to 65535";
         };
         manager_ = etcd::ConfigManager::create(settings);
         change_subscription_ = manager_.on_change([](std::string_view before, std::string_view after) {

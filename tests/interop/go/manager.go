@@ -18,7 +18,7 @@ type settings struct {
 // Validate implements config.Config.
 func (s *settings) Validate() error {
 	if s.Port < 1 || s.Port > 65535 {
-		return errors.New("port: is none")
+		return errors.New("port: must be from 1 to 65535")
 	}
 	return nil
 }

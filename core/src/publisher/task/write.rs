@@ -23,7 +23,7 @@ impl Task {
 
     /// Deletes the key of a paused registration, and keeps the lease. If an exclusive registration (one that must not
     /// replace an existing key) begins paused and another process has the key, returns its value.
-    async fn withdraw(&mut self, version: u64) -> Result<Option<Vec<u8>>> {
+    async fn withdraw(&mut self, generation: u64) -> Result<Option<Vec<u8>>> {
         let shared = self.shared.clone();
         let key = &*shared.key;
         // The request also shows whether etcd is available and permits writing the key.
@@ -48,7 +48,7 @@ impl Task {
             self.watch.get_or_insert_with(|| self.watches.changes_after(key, result.revision));
         }
         self.end_earlier_leases();
-        self.shared.change(|status| status.set_withdrawn(version));
+        self.shared.change(|status| status.set_withdrawn(generation));
         Ok(None)
     }
 
@@ -58,11 +58,11 @@ impl Task {
         let mut has_lost_lease = false;
         loop {
             let wanted = self.shared.status().desired();
-            if let (None, version) = wanted {
-                return self.withdraw(version).await;
+            if let (None, generation) = wanted {
+                return self.withdraw(generation).await;
             }
             let lease = self.held_lease().await?;
-            let (Some(value), version) = self.shared.status().desired() else { continue };
+            let (Some(value), generation) = self.shared.status().desired() else { continue };
             let timeout = self.shared.kv_client.request_timeout();
             let timeout = if self.ownership.is_uncertain() { timeout } else { timeout.min(WRITE_RESPONSE_TIMEOUT) };
             let kv_client = self.kv_client(timeout);
@@ -101,7 +101,7 @@ impl Task {
                     return Err(error);
                 }
             };
-            self.record_stored(revision, value, version);
+            self.record_stored(revision, value, generation);
             return Ok(None);
         }
     }
@@ -119,8 +119,8 @@ impl Task {
         }
     }
 
-    /// Records that this version of the value was written at `revision`, and makes sure that the key is watched.
-    fn record_stored(&mut self, revision: i64, value: Arc<[u8]>, version: u64) {
+    /// Records that this generation of the value was written at `revision`, and makes sure that the key is watched.
+    fn record_stored(&mut self, revision: i64, value: Arc<[u8]>, generation: u64) {
         self.ownership.record_write(revision, value);
         self.caller_awaits_result = false;
         // After an outage, the watch would begin with a snapshot, which may be older than this write.
@@ -128,7 +128,7 @@ impl Task {
             self.watch = Some(self.watches.changes_after(&self.shared.key, revision));
         }
         self.end_earlier_leases();
-        if self.shared.change(|status| status.set_stored(version)) {
+        if self.shared.change(|status| status.set_stored(generation)) {
             self.shared.log_restored();
         }
     }
@@ -159,7 +159,7 @@ impl Task {
                 self.ownership.record_lease_gone();
             }
             self.earlier_leases.push(lease);
-            self.shared.change(|status| status.set_gone(RegistrationState::Recovering));
+            self.shared.change(|status| status.set_not_registered(RegistrationState::Recovering));
         }
         if let Some(lease) = &self.lease {
             return Ok(lease.clone());

@@ -82,7 +82,7 @@ class PublishedBase(ReleasableBase):
         return Call(call.op, start, call.finish, cancellable=call.cancellable)
 
 
-def keep_alive_in_client(published: P) -> P:
+def retain_in_client(published: P) -> P:
     """Make the client keep the key in etcd, even if this object is no longer referenced."""
     kept, native = published._client._kept_alive, published._native  # noqa: SLF001
     # Signal handlers run only after function calls, and no call follows. So either the caller gets the object, or a

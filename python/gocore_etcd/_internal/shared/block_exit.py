@@ -56,14 +56,16 @@ class BlockExit:
     """
 
     def __init__(self, outage: OutageWaitTime, body_error: BaseException | None) -> None:
-        self._outage_wait_time = outage
+        self._time_waited_in_outage = outage
         self._body_error = body_error
         self._started = 0.0
 
     def __enter__(self) -> Timeout:
         error = self._body_error
         waited = (
-            self._outage_wait_time.waited() if error is None else max(self._outage_wait_time.waited(), _waited(error))
+            self._time_waited_in_outage.waited()
+            if error is None
+            else max(self._time_waited_in_outage.waited(), _waited(error))
         )
         self._started = monotonic()
         return max(TIMEOUT - waited, _MIN_TIMEOUT)
@@ -79,7 +81,7 @@ class BlockExit:
         if not isinstance(failure, Exception):
             return False
         if was_unavailable := isinstance(failure, UnavailableError | DeadlineExceededError):
-            self._outage_wait_time.add(waited)
+            self._time_waited_in_outage.add(waited)
         if body_error is None:
             if was_unavailable:
                 emit(logging.WARNING, "etcd was unavailable, so not everything could be released: %s", failure)

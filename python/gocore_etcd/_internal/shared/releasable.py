@@ -44,11 +44,11 @@ class ReleasableBase:
         """Begin a ``with`` block."""
         self._check_held_on_enter()
         # Forget how long earlier releases waited for an unavailable etcd, which would shorten the next one's timeout.
-        self._client._outage_wait_time.reset()  # noqa: SLF001
+        self._client._time_waited_in_outage.reset()  # noqa: SLF001
 
     def _release_context(self, error: BaseException | None) -> BlockExit:
         """Return the context manager for the release at the end of a ``with`` block, whose body raised ``error``."""
-        return BlockExit(self._client._outage_wait_time, error)  # noqa: SLF001
+        return BlockExit(self._client._time_waited_in_outage, error)  # noqa: SLF001
 
     def _check_held_on_enter(self) -> None:
         """Raise if it is no longer held, before the body of a ``with`` runs."""
