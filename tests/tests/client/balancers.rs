@@ -66,6 +66,14 @@ pub(crate) async fn assert_unharmed(holders: &mut [Holder], member: &Server, fau
     assert_eq!(problems, [""; 0], "{fault}");
 }
 
+/// Waits until a member applies writes again. It knows the leader earlier, when the next fault would still cost the
+/// quorum.
+async fn until_caught_up(member: &Server) {
+    let etcd = member.client().await;
+    let writes = async || etcd.kv_client().put("/caught-up", "", None).await.ok();
+    eventually(2 * WAIT_TIMEOUT, "the member applies a write", writes).await;
+}
+
 #[tokio::test]
 async fn connections_that_reach_a_learner_are_replaced() {
     const TTL: Duration = Duration::from_secs(6);
@@ -128,11 +136,11 @@ async fn behind_nginx_and_haproxy_locks_and_instances_survive_one_failed_member(
     cluster.freeze(one);
     assert_unharmed(&mut holders, cluster.server(leader), "frozen").await;
     cluster.thaw(one);
-    cluster.leader().await;
+    until_caught_up(cluster.server(one)).await;
     cluster.isolate(other);
     assert_unharmed(&mut holders, cluster.server(leader), "cut off").await;
     cluster.heal(other);
-    cluster.leader().await;
+    until_caught_up(cluster.server(other)).await;
     cluster.kill(one);
     assert_unharmed(&mut holders, cluster.server(leader), "killed").await;
     cluster.restart_as_own_cluster(one).await;
