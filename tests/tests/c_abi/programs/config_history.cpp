@@ -22,9 +22,7 @@ template <typename T, typename Start> static T await_result(Start start)
 int main(int argc, char **argv)
 {
     CHECK(argc > 1);
-    etcd::Config config;
-    config.endpoints = {argv[1]};
-    auto client = etcd::Client::connect(config);
+    auto client = etcd::Client::connect(config_of(argv));
     const auto folder = std::filesystem::temp_directory_path() / ("gocore-etcd-history-" + std::to_string(getpid()));
     std::filesystem::create_directory(folder);
     std::ofstream(folder / "app.yaml") << "zip: 01234\n";
