@@ -52,6 +52,8 @@ impl CacheFile {
     /// # Errors
     /// FileTooLarge if this state can never be written.
     pub(super) fn write(&self, snapshot: Snapshot, age: Duration) -> io::Result<()> {
+        // Before the slow steps, which would make the content seem newer than that of the range's other file.
+        let modified = ago(age);
         let content = encode(&self.identity, snapshot);
         if content.len() > MAX_BYTES {
             // The old content would be wrong forever.
@@ -64,7 +66,7 @@ impl CacheFile {
         // Its mode is 0600.
         let mut temporary = tempfile::Builder::new().prefix(&prefix).suffix(".tmp").tempfile_in(&self.directory)?;
         temporary.write_all(&content)?;
-        temporary.as_file().set_modified(ago(age))?;
+        temporary.as_file().set_modified(modified)?;
         // Without this, the file could be empty after a power failure, when etcd is most likely to be unavailable.
         temporary.as_file().sync_data()?;
         temporary.persist(self.path())?;

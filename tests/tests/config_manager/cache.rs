@@ -29,6 +29,14 @@ fn files(cache: &Path) -> Vec<std::path::PathBuf> {
     fs::read_dir(cache).expect("a directory").map(|entry| entry.expect("an entry").path()).collect()
 }
 
+/// Gives all files the same time. A manager would prefer the file with etcd's last response if that seemed newer.
+fn make_a_day_old(cache: &Path) {
+    let yesterday = SystemTime::now() - DAY;
+    for file in files(cache) {
+        File::open(file).and_then(|file| file.set_modified(yesterday)).expect("a file of yesterday");
+    }
+}
+
 #[tokio::test]
 async fn a_program_that_restarts_while_etcd_is_frozen_serves_with_yesterdays_configuration_and_instances() {
     let server = Server::plain().await;
@@ -44,9 +52,7 @@ async fn a_program_that_restarts_while_etcd_is_frozen_serves_with_yesterdays_con
         view.wait_synced(1).await.expect("synced");
         client.close().await.expect("close");
     }
-    for file in files(cache.path()) {
-        File::open(file).and_then(|file| file.set_modified(SystemTime::now() - DAY)).expect("a file of yesterday");
-    }
+    make_a_day_old(cache.path());
 
     server.freeze();
     let client = lazy_client(&server.endpoint(), cache.path()).await;
@@ -213,9 +219,7 @@ async fn a_restarted_program_may_start_with_the_last_accepted_configuration_and_
     let client = restarted().await;
     etcd_manager(&client).write(settings("b", 81)).await.expect("write");
     client.close().await.expect("close");
-    for file in files(cache.path()) {
-        File::open(file).and_then(|file| file.set_modified(SystemTime::now() - DAY)).expect("a file of yesterday");
-    }
+    make_a_day_old(cache.path());
     direct.kv().put(format!("{PREFIX}server.port"), "0").await.expect("put");
 
     let client = restarted().await;
@@ -239,9 +243,7 @@ async fn cache_before_a_refused_port(server: &Server) -> tempfile::TempDir {
     let client = lazy_client(&server.endpoint(), cache.path()).await;
     etcd_manager(&client).write(settings("b", 81)).await.expect("write");
     client.close().await.expect("close");
-    for file in files(cache.path()) {
-        File::open(file).and_then(|file| file.set_modified(SystemTime::now() - DAY)).expect("a file of yesterday");
-    }
+    make_a_day_old(cache.path());
     client_of(server).await.kv().put(format!("{PREFIX}server.port"), "0").await.expect("put");
     cache
 }
