@@ -1,4 +1,4 @@
-//! Compares docs/parity.md with the public names of each language, in both directions, and their lists of errors.
+//! Compares names.md with the public names of each language, in both directions, and their lists of errors.
 
 mod surface;
 mod table;
@@ -21,7 +21,7 @@ fn apis() -> [BTreeSet<String>; 4] {
 }
 
 fn capabilities() -> Vec<Row> {
-    table::rows(&read(&workspace_path("docs/parity.md")), "capability")
+    table::rows(&read(&workspace_path("tests/tests/parity/names.md")), "capability")
 }
 
 /// The names that asyncio takes from the blocking package, because they never wait.
@@ -29,7 +29,7 @@ const SHARED_WITH_ASYNCIO: [&str; 4] = ["Guard", "Range.next_page", "Subscriptio
 
 /// The features that have a different form in each language.
 fn language_specific() -> Vec<Row> {
-    table::rows(&read(&workspace_path("docs/parity.md")), "different in each language")
+    table::rows(&read(&workspace_path("tests/tests/parity/names.md")), "different in each language")
 }
 
 #[test]
@@ -61,7 +61,7 @@ fn every_public_name_of_every_language_is_in_the_table() {
     let (rows, specific) = (capabilities(), language_specific());
     for (language_index, (names, language)) in apis().iter().zip(LANGUAGES).enumerate() {
         let missing = missing(names, language_index, &rows, &specific);
-        assert!(missing.is_empty(), "{language} has, and docs/parity.md has not: {missing:?}");
+        assert!(missing.is_empty(), "{language} has, and names.md has not: {missing:?}");
     }
 }
 

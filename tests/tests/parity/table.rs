@@ -1,4 +1,4 @@
-//! Parses the two tables of docs/parity.md. Each cell lists names of one language's API, or the reason why it has none.
+//! Parses the two tables of names.md. Each cell lists names of one language's API, or the reason why it has none.
 
 use std::collections::BTreeSet;
 
