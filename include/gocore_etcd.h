@@ -88,12 +88,16 @@
  * FORK
  *   Handles made before a fork are unusable in the child: calls return WRONG_CONTEXT, freeing does nothing (it leaks,
  *   runs no user_free, releases nothing of the parent's). Clients made in the child work there. The parent is not
- *   disturbed.
+ *   disturbed. Functions without a status return NULL or 0 there, except for constants such as a fencing token, and a
+ *   manager has no last error; so do not use them for a health check in the child.
  *
  * EXIT AND SIGNALS
  *   A program closes its clients (gocore_etcd_client_close) before it exits; otherwise its keys expire with their TTL.
  *   The library runs nothing at exit. Its own threads block all signals but those of their own faults; it installs no
  *   handler. A call blocks the signals of its thread while it uses state that the library needs to renew leases.
+ *   Signal handlers run during the rest of a wait and in callbacks, except the filter that picks a service instance.
+ *   Leases are renewed however long a handler takes, unless it blocks while it has interrupted malloc, or handles a
+ *   fault (SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGTRAP, SIGSYS) on a thread of the library.
  *   Callbacks and the work of a leader run on the library's threads, so a process that they start inherits the blocked
  *   signals: SIGTERM does not end it. Between fork and exec, unblock them (or use posix_spawnattr_setsigmask):
  *
@@ -2854,6 +2858,11 @@ void gocore_etcd_raw_response_free(gocore_etcd_raw_response *response);
  *
  * Programs that use the Go package go-core/etcd contend for the same locks. Do not take a lock with a shorter name
  * ("jobs") while holding one with a longer name ("jobs/1"): a Go program may wait on "jobs" for every key below it.
+ *
+ * An outage is survived for certain only if it lasts at most half of the TTL, including the time to reconnect: the
+ * last renewal may be more than a third of the TTL old when it begins. Waiters with short timeouts can starve each
+ * other at an overloaded semaphore, because each counts as ahead while it waits. Use gocore_etcd_lock_try_acquire
+ * there.
  */
 
 /* Options for acquiring a lock. */
@@ -3626,7 +3635,7 @@ void gocore_etcd_instance_free(gocore_etcd_instance *instance);
  * Registration
  *
  * Keeps an instance of a service in etcd while its process lives. If the instance disappears for another reason than
- * deregistration (an outage longer than the TTL, a revoked lease, a deleted key), it is written again, with the newest
+ * deregistration (an expired or revoked lease, a deleted key), it is written again, with the newest
  * descriptor, as soon as etcd answers, until the owner deregisters it. When another process registers the same id, the
  * newer registration wins; the older one reports a conflict and stops.
  *
@@ -5340,6 +5349,11 @@ gocore_etcd_status gocore_etcd_config_source_forget_history_async(gocore_etcd_co
  *
  * If sources of a manager are in etcd, its callbacks run where those of the first such source's client run, and end
  * when that client is closed. Without any client they run on threads of the library.
+ *
+ * Manager::write and Manager::strict in the Rust reference have the exact rules for writing and for the types of
+ * values, which hold in all languages. Change callbacks also run if only the spelling of a value differs, as between
+ * 1.1 and 1.10: the JSON may then be the same, but the snapshot is not. JSON keeps a value as it was written only
+ * where its default is a string.
  */
 
 /* The settings of a manager. */
@@ -5844,6 +5858,17 @@ void gocore_etcd_config_snapshot_free(gocore_etcd_config_snapshot *snapshot);
  * the reason to `why`: a string that ends with NUL, at most `why_len` bytes in total, without secrets. Return
  * UNAVAILABLE if the store cannot be reached: a manager then continues without the overlay, or with its last known
  * values. NOT_FOUND counts as UNAVAILABLE: it does not mean that nothing is stored.
+ *
+ * Of two programs that save at the same time, the last one wins. A watch loads the document at each poll interval, and
+ * at once after a notification; a notification without a watch logs a warning once. After a failure, a watch tries
+ * again after 1 s, and then less often, down to once a minute or the poll interval.
+ *
+ * The library cannot interrupt a load or a save. After the source's timeout, 30 s by default, the call fails, but the
+ * source stays unavailable until the function returns, so give its network calls a timeout. If the load of a watch
+ * hangs, the manager's age shows it after 1 s, and its last error after 3 s.
+ *
+ * Documents are JSON, in which stored numbers stay as they are written. A value that is copied from another source and
+ * is not JSON, such as 01234 or NO, arrives as 668 or false, and a warning names it.
  */
 
 /* Loads the document: passes it to gocore_etcd_config_draft_set and returns GOCORE_ETCD_STATUS_OK. If it passes none,

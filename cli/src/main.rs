@@ -76,14 +76,21 @@ enum Command {
     Services,
     Discover(discover::Arguments),
     /// Show who holds each lock, and who waits for it
-    #[command(after_help = "Example: gocore-etcd locks")]
+    #[command(
+        after_help = "SESSION SINCE is when the client's lease started, which several locks share, so the lock may be \
+                      younger. Programs that use the Go package have no host, program or time.\n\n\
+                      Example: gocore-etcd locks"
+    )]
     Locks,
     Leader(leader::Arguments),
     Jobs(jobs::JobsArguments),
     Config(config::Arguments),
     /// Check the endpoints, versions, latency, clocks, and permissions below the prefix; exit code 1 if something is
     /// wrong
-    #[command(after_help = "Example: gocore-etcd check")]
+    #[command(
+        after_help = "With --json, the report is printed also if the check fails, with the reason in `error` or in \
+                      the `problems` of an endpoint.\n\nExample: gocore-etcd check"
+    )]
     Check,
     TestServer(test_server::Arguments),
     /// Print a script for the completion of a shell

@@ -17,6 +17,21 @@ use crate::watchdog::{Options, Program};
 mod checks;
 
 /// Register an instance of a service while a command runs
+///
+/// Without a check, the command starts once the instance is registered. With one, the command starts first, and each
+/// change of the check is printed with its reason. With both --check and --check-command, both must pass. The interval
+/// is at least 10 ms, and after a failure at most 0.5 s.
+///
+/// The standard error of a check command is the reason for its failure. Its process group is killed when it exits, at
+/// the timeout, and if gocore-etcd is killed. Processes with a group of their own, such as `timeout`, are killed only
+/// at the timeout, and only if their parent still runs.
+///
+/// If the command exits, the instance is deregistered at once, even if other processes of it still run. Signals other
+/// than SIGINT and SIGTERM do not deregister it, because many programs keep running after them.
+///
+/// The command keeps running while etcd is unavailable, and if another program takes over the id. With --lazy or a
+/// check, it also does if etcd refuses the registration, which is printed and tried again.
+#[command(verbatim_doc_comment)]
 #[derive(Args)]
 #[command(
     after_help = "Before SIGINT and SIGTERM are passed on, the instance is deregistered.\n\nExample: gocore-etcd register \

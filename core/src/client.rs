@@ -67,6 +67,21 @@ impl Client {
     /// Must be called within a tokio runtime; the client's background tasks run on it. A [lazy](ClientConfig::lazy)
     /// client returns without this read and fails only for an invalid configuration.
     ///
+    /// The client uses one cluster, which it recognizes by the id in etcd's responses. The id 0 means unknown and is
+    /// accepted. Endpoints with the same IP address and port count once.
+    ///
+    /// - At the start, it chooses the cluster of the majority of the addresses that answer within 0.5 s of the first. A
+    ///   tie is an Unavailable error that names the ids.
+    /// - It refuses a connection to another cluster. The log and the status name the id.
+    /// - It changes to a new cluster when most addresses have reported its id on six connections in a row and for 1 s,
+    ///   and none reports the old one. Addresses that have never answered do not count. All locks, leaderships and
+    ///   leases are then lost, instances are registered again, and watches report a snapshot.
+    ///
+    /// Each new connection for reads and writes first asks for the id: one request, or two if etcd has users, and no
+    /// Raft proposal. Watches and renewals change no key, so the id in their first response is checked instead. Before
+    /// its first lease, a client with a password also reads the list of members, which shows whether it is connected to
+    /// etcd's gRPC proxy.
+    ///
     /// # Errors
     /// - InvalidArgument: `config` is invalid; the message lists every problem with its field's name.
     /// - Unauthenticated: the user name or password is wrong.
@@ -142,6 +157,9 @@ impl Client {
     /// this before that change, or within half of the shortest TTL after it. Then no lock, leadership or
     /// registered instance is lost.
     ///
+    /// Until etcd accepts the new password, the client falls back to the old one. If it never learns the new one, the
+    /// log says that etcd refuses the user, and names that as the cause of each loss.
+    ///
     /// # Errors
     /// Unauthenticated if the client has no user; Closed.
     pub fn set_password(&self, password: impl Into<String>) -> Result<()> {
@@ -184,8 +202,9 @@ impl Client {
         self.close_within(CLOSE_TIMEOUT + Duration::from_secs(1)).await
     }
 
-    /// [`Client::close`], but waits for at most `limit`, which may be less than 5 s. This call is enough for a service
-    /// that must exit soon after SIGTERM, because it also deregisters instances and releases locks.
+    /// [`Client::close`], but waits for at most `limit`. A limit above 5 s does not give releasing more time. This
+    /// call is enough for a service that must exit soon after SIGTERM, because it also deregisters instances and
+    /// releases locks.
     ///
     /// # Errors
     /// Same as for [`Client::close`]. After a shorter timeout, releasing continues in the background until the 5 s are

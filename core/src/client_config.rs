@@ -85,6 +85,11 @@ impl ClientConfig {
     /// string may list several, separated by commas or semicolons. All addresses of a host name are used.
     ///
     /// The client uses the cluster that most addresses report, and refuses members of any other.
+    ///
+    /// A host name stands for up to 32 addresses, each with its own health and its own entry in the status. While one
+    /// fails, the name is looked up again: after half a second at first, then at growing intervals of up to 30 s. New
+    /// addresses are added, and failing ones that the name no longer has are removed. TLS checks the name, not the
+    /// address.
     pub fn new<E: Into<String>>(endpoints: impl IntoIterator<Item = E>) -> Self {
         Self {
             endpoints: endpoints.into_iter().map(Into::into).collect(),
@@ -152,6 +157,9 @@ impl ClientConfig {
 
     /// How often the client asks the cluster for its members. An interval below 100 ms is refused. Default: `None`,
     /// never, because members often advertise addresses that only work inside their own network.
+    ///
+    /// An advertised address is used only after a member of the same cluster has answered there. If etcd does not let
+    /// the user list the members, a warning is logged.
     pub fn auto_sync_interval(mut self, interval: Option<Duration>) -> Self {
         self.auto_sync_interval = interval.filter(|interval| !interval.is_zero());
         self
@@ -160,6 +168,9 @@ impl ClientConfig {
     /// The interval and timeout of pings on connections that carry a request or a stream. Default: a ping every 10 s,
     /// answered within 3 s. An interval below 5 s is refused, because etcd closes connections that ping more often. A
     /// timeout below 100 ms is refused too.
+    ///
+    /// If a server allows even fewer pings, as the gRPC proxy of etcd 3.4 does, the client sends small requests
+    /// instead.
     pub fn keep_alive(mut self, interval: Duration, timeout: Duration) -> Self {
         self.ping_interval = or_default(interval, PING_INTERVAL);
         self.ping_timeout = or_default(timeout, PING_TIMEOUT);
@@ -185,6 +196,20 @@ impl ClientConfig {
     /// The directory is created with mode 0700, and its files can only be read by their owner, because a configuration
     /// may contain secrets. Several programs may use the same directory. Each file belongs to the endpoints, the user
     /// and the prefix of the client: with other endpoints, nothing is found.
+    ///
+    /// - There is one file for each configuration and each service, with etcd's last response. That may be an outdated
+    ///   one, "nothing is stored", or a lower revision after a restore. A manager has a second file, with the last
+    ///   configuration that it has accepted. Views of keys have no file.
+    /// - A change is written within about a second, and when the client is closed. If the user loses the permission to
+    ///   read the keys, their files are deleted.
+    /// - Once a client has read or saved a configuration, or read a service, its further sources, managers and views
+    ///   never start with an older one.
+    /// - A source that has started from a file reads the document again in the background. Otherwise the files cost no
+    ///   requests.
+    /// - Files may be deleted at any time: a running program writes them again within a few seconds, and when it
+    ///   closes.
+    /// - A file that is damaged, or larger than 32 MiB, is ignored. If the disk is full, nothing is written. In both
+    ///   cases a warning is logged, and the program continues.
     pub fn cache_dir(mut self, directory: impl Into<PathBuf>) -> Self {
         self.cache_dir = Some(directory.into()).filter(|directory| !directory.as_os_str().is_empty());
         self

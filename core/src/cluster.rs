@@ -73,6 +73,8 @@ impl Cluster {
     ///
     /// 1 request, and 1 on a new connection for each of these addresses. No proposal.
     ///
+    /// A client with TLS never uses an `http://` URL.
+    ///
     /// # Errors
     /// Only if no member answers with the list of members; see [`Cluster`].
     ///

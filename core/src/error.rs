@@ -226,6 +226,18 @@ impl Error {
 
     /// Whether the request may have been applied, or may still be, although it failed. False means that it was not and
     /// will not be.
+    ///
+    /// Such a write is not sent again, except for those of the library whose second copy changes nothing, however late
+    /// it arrives:
+    ///
+    /// - proclaiming an identity and leaving the queue of a lock or election, because the key's revision is a
+    ///   condition;
+    /// - claiming a period of a job and recording its result, because the record's revision is a condition;
+    /// - granting a lease under an id that the client has chosen, and revoking it;
+    /// - the record of a session, which only makes older writes of this session fail.
+    ///
+    /// A contender's key and a registered instance are written again only under a condition that is false if the first
+    /// write was applied.
     pub fn maybe_applied(&self) -> bool {
         self.0.maybe_applied
     }

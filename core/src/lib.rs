@@ -40,7 +40,7 @@
 //!   that [`lock`](mod@lock) names.
 //! - [`Client::close`] releases everything that the client holds and leaves no task running.
 //!
-//! `docs/guarantees.md` in the repository lists all guarantees with their conditions, and `docs/performance.md` the
+//! `docs/errors.md` in the repository lists all guarantees with their conditions, and `docs/performance.md` the
 //! costs of all operations.
 //!
 //! # Cancel safety

@@ -4,7 +4,7 @@
 //!
 //! # Guarantees
 //! A lock is reported as lost before the server can give it to the next contender, if clocks run at nearly the same
-//! rate and the server keeps its leases. `docs/guarantees.md` in the repository gives the exact conditions. Even if
+//! rate and the server keeps its leases. `docs/errors.md` in the repository gives the exact conditions. Even if
 //! they do not hold, etcd refuses writes under a [`Guard`] once there is another owner. Other systems can check
 //! [`Lock::token`].
 //!
@@ -102,6 +102,9 @@ impl Client {
     /// 1 request, 1 proposal; 2 more of each if this client has held no lock or leadership of the same TTL within the
     /// last TTL. Nothing is sent while it waits.
     ///
+    /// An outage is survived for certain only if it lasts at most half of the TTL, including the time to reconnect: the
+    /// last renewal may be more than a third of the TTL old when it begins.
+    ///
     /// # Errors
     /// - InvalidArgument: `key` or `ttl` is invalid. Nothing was sent.
     /// - Lost: the session expired while waiting, and with it the position in the queue. Call again.
@@ -136,6 +139,14 @@ impl Client {
     /// It sends as many requests as [`Client::lock`]. With a limit of N up to 32, a waiter watches N predecessors, and
     /// a release wakes at most N waiters. With a higher limit, each waiter watches the queue, and only the next one
     /// reads it.
+    ///
+    /// A reader cannot become a writer: it must unlock first. Each contender obeys its own limit. If limits differ,
+    /// there are never more holders than the highest, and a contender with a higher limit can overtake one with a lower
+    /// limit. Readers count as holders, but obey no limit. The locks of the Go package and of version 0.2 act as
+    /// writers.
+    ///
+    /// Waiters with short timeouts can starve each other at an overloaded semaphore, because each counts as ahead while
+    /// it waits. Use [`Client::try_lock_with`] there.
     ///
     /// # Errors
     /// Same as for [`Client::lock`]. InvalidArgument if the limit is 0.
@@ -249,6 +260,10 @@ impl Lock {
     ///
     /// Holders of a shared lock have different fencing tokens, in order of arrival, and all of them are valid. Each is
     /// higher than the token of every earlier exclusive owner, and lower than that of every later one.
+    ///
+    /// So a system that checks tokens compares a reader's token with the highest token of a writer, and a writer's with
+    /// the highest of all. Permits are not numbered. Tokens cannot tell a lost permit from one that is still held;
+    /// [`Lock::put`] and [`Lock::guard`] can.
     pub fn token(&self) -> i64 {
         self.owner.token()
     }

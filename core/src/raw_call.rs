@@ -18,6 +18,9 @@ impl Client {
     ///
     /// 1 request. The number of Raft proposals depends on the method.
     ///
+    /// For a call that affects only one member, such as `Defragment`, use a client with one endpoint. Streams (`Watch`,
+    /// `LeaseKeepAlive`, `Snapshot`, `Observe`) and methods that etcd 3.7 does not have are refused.
+    ///
     /// # Errors
     /// InvalidArgument if `method` is not a unary method of etcd, or if etcd cannot decode `request`. The error of the
     /// server. DeadlineExceeded or Unavailable if etcd cannot be reached within the request timeout; see

@@ -1,9 +1,9 @@
 //! Service registration: keeps an instance in etcd while its process lives, and restores it when it disappears.
 //!
-//! The instance is one key under a lease of its own. If the key disappears unexpectedly (an outage longer than the TTL,
-//! a revoked lease, a deleted key), it is written again under a new lease as soon as etcd answers, with the newest
-//! descriptor, until the owner deregisters it. When another process registers the same id, the newer registration wins;
-//! the older one reports [`RegistrationState::Conflict`] and stops.
+//! The instance is one key under a lease of its own. If the key disappears unexpectedly (a lease that expired in an
+//! outage, a revoked lease, a deleted key), it is written again under a new lease as soon as etcd answers, with the
+//! newest descriptor, until the owner deregisters it. When another process registers the same id, the newer
+//! registration wins; the older one reports [`RegistrationState::Conflict`] and stops.
 //!
 //! Programs that use the Go package `go-core/etcd` register under the same keys, so both discover each other.
 //!
@@ -61,6 +61,11 @@ impl Client {
     ///
     /// While etcd is unavailable, it waits until the timeout. [`Client::register_in_background`] does not wait.
     ///
+    /// The log warns if an instance is replaced, and if no other machine can reach the address: it has no host,
+    /// `0.0.0.0` or `[::]`. After an outage, nothing is written if the lease still exists. Otherwise a client writes at
+    /// most 32 instances at a time, and fewer if requests fail, so that they do not overload an etcd that has just
+    /// started. That takes 2 requests and proposals, or 3 if the loss of the key is noticed before that of the lease.
+    ///
     /// # Errors
     /// InvalidArgument for `descriptor` or `ttl`; nothing was sent. DeadlineExceeded when etcd is unavailable.
     /// PermissionDenied, Unauthenticated, ResourceExhausted as etcd reports. Closed. After an error, whatever was
@@ -108,6 +113,9 @@ impl Client {
     /// it has passed, the instance is registered when this returns. Otherwise the state is `Paused` until a check
     /// passes; one request then shows whether the instance could be registered, so that the errors are the same in both
     /// cases.
+    ///
+    /// An instance that has never been listed does not watch its id. When its check first passes, it registers like a
+    /// new one, and takes the id over unless it is exclusive.
     ///
     /// # Errors
     /// Same as for [`Client::register_with`]; InvalidArgument for a setting of `check`.

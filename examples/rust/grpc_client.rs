@@ -2,6 +2,9 @@
 //!
 //! Run with `cargo run --bin grpc_client [ENDPOINT]...` (default: 127.0.0.1:2379), and start some `grpc_server`. It
 //! exits when the last instance is gone.
+//!
+//! The channel reports a dead endpoint as ready and keeps using it. So when a call fails, this client removes the
+//! endpoints that refuse connections, and repeats the call. Repeat only calls that may run twice.
 
 use std::collections::BTreeSet;
 use std::error::Error;

@@ -13,6 +13,11 @@
 //!
 //! Programs that use the Go package go-core/etcd contend for the same locks. Do not take a lock with a shorter name
 //! ("jobs") while holding one with a longer name ("jobs/1"): a Go program may wait on "jobs" for every key below it.
+//!
+//! An outage is survived for certain only if it lasts at most half of the TTL, including the time to reconnect: the
+//! last renewal may be more than a third of the TTL old when it begins. Waiters with short timeouts can starve each
+//! other at an overloaded semaphore, because each counts as ahead while it waits. Use gocore_etcd_lock_try_acquire
+//! there.
 
 pub mod callbacks;
 pub mod contenders;

@@ -1,7 +1,7 @@
 //! Registration
 //!
 //! Keeps an instance of a service in etcd while its process lives. If the instance disappears for another reason than
-//! deregistration (an outage longer than the TTL, a revoked lease, a deleted key), it is written again, with the newest
+//! deregistration (an expired or revoked lease, a deleted key), it is written again, with the newest
 //! descriptor, as soon as etcd answers, until the owner deregisters it. When another process registers the same id, the
 //! newer registration wins; the older one reports a conflict and stops.
 //!

@@ -79,5 +79,8 @@ class WithCluster(ClientBase):
             InvalidArgumentError: ``method`` is not a unary method of etcd, or etcd cannot decode ``request``.
             EtcdError: the error of the server, or etcd is unavailable; see ``maybe_applied``.
 
+        For a call that affects only one member, such as ``Defragment``, use a client with one endpoint. Streams
+        (``Watch``, ``LeaseKeepAlive``, ``Snapshot``, ``Observe``) and methods that etcd 3.7 does not have are refused.
+
         """
         return run_sync(raw_call(self, method, request, timeout))

@@ -93,6 +93,52 @@ class Manager(ManagerBase[T]):
         InvalidArgumentError: the name is not a valid file name, or the defaults or overrides cannot be stored.
         TypeError: a configuration cannot hold the type of a field.
 
+    **Types.** A dataclass may have the scalars, ``Path``, ``timedelta`` (stored as ``1h30m``; a number other than 0
+    needs a unit), ``datetime``, ``date`` and ``time`` (ISO 8601), ``Decimal`` (a string, with its digits), enums,
+    ``Literal``, lists, tuples, sets, dicts with string keys, other dataclasses, and unions of these. A dict of defaults
+    gives the values as they are stored, as a string where the default is one, and keeps keys without a default;
+    ``Manager::strict`` in the Rust reference says how they are compared.
+
+    - A field gets the text of an unquoted value such as ``01234`` if its type allows a string and no number.
+    - A section is read as its declared type. Further fields of a subclass are lost, with a warning: declare a union. In
+      a union of classes with a ``Literal`` field, a layer can choose another class than that of the defaults.
+    - A field with ``init=False`` and a private attribute of a model are neither read nor stored.
+    - Settings are stored as the type has converted them, and are converted again when they are read. So validators and
+      ``__post_init__`` must leave a converted value as it is. A warning names a default for which they do not.
+    - If a required field has no value, :meth:`read` raises a MalformedError that names what can set it. If a source
+      that may have it cannot be reached, it is an UnavailableError, after which :meth:`start_watch` keeps watching.
+      Until settings were accepted, :meth:`get` raises WrongContextError.
+    - ``validate`` may also return False. It is a plain function, and runs on the thread that reads or writes, or during
+      a watch where handlers do. An error names the path and the types, but not the value.
+    - In a forked child, :meth:`get` returns the settings of the parent. To follow changes there, make a new client and
+      a new manager.
+
+    **pydantic.** The model converts and validates; pydantic is not installed with this package.
+
+    - A field with ``exclude=True`` is never stored. It has the value from a source, or else that of the defaults or of
+      the last write. An item of a list keeps it as long as its strings stay the same and tell it from the other items.
+      A change of such a field alone calls no handler, and after a write its removal from a source has no effect. So use
+      ``SecretStr`` for a token that is rotated.
+    - A field is written under its ``serialization_alias`` or ``alias``, or else its name. A model is refused if it does
+      not read the field under that key. A field is also read under its name and its ``validation_alias``. If the layers
+      have it under several of these, pydantic's order decides, not that of the layers. A warning names the ignored
+      value, and a write that would have no effect is refused.
+    - A model is stored as its serializers write it, and a warning names a value that they change. If it has secrets or
+      values from the environment, what its serializer methods write is not saved as defaults. To mask a value elsewhere
+      only, use ``SecretStr`` or ``when_used="json"``.
+
+    **pydantic-settings.** What a ``BaseSettings`` has read itself counts as a default, so stored values take
+    precedence. To let its variables win, return ``env_settings`` before ``init_settings`` from its
+    ``settings_customise_sources``; ``environment_prefix`` knows neither its aliases nor ``env_nested_delimiter``.
+
+    - Set ``extra="ignore"``, or it refuses stored values without a field. With ``extra="allow"``, they are part of the
+      settings, and a write that lacks them removes them.
+    - The defaults are read once, so a rotated file in ``secrets_dir`` needs a new manager.
+    - What it has read is also left out of the saved defaults for a model that it contains, as in ``Manager("db",
+      Settings().db)``. Other values do not show where they came from, and are all saved: a dict from ``model_dump()``,
+      a section that is a dict or a dataclass, a value that you copy into another object, or one that a
+      ``default_factory`` takes from the environment.
+
     """
 
     def read(self, *, timeout: Timeout = DEFAULT) -> T:
@@ -137,6 +183,16 @@ class Manager(ManagerBase[T]):
                 stored list that the program has not read. Nothing has changed.
             ReadOnlyError: and other errors of the base. The active settings stay, and ``maybe_applied`` says whether
                 the new ones may be stored.
+
+        Values of other layers are not copied into the base, and the items of a list keep the fields that the program
+        does not know. ``Manager::write`` in the Rust reference has the exact rules, which hold in all languages.
+
+        A new ``BaseSettings`` object, as in ``write(Settings(port=4))``, is refused if it has a string or list from the
+        environment in place of another one; numbers and booleans are stored. Change a copy of the current settings
+        instead. The manager knows what the defaults have read, and what the class reads at the time of the write, but
+        not the files of ``_env_file=`` or ``_secrets_dir=``. Secrets such as ``SecretStr`` are stored as they are.
+        Renaming an entry of a map removes one entry and adds another, which has no excluded fields, and none that the
+        program does not know.
 
         """
         _run(self._write_calls(settings, timeout))

@@ -61,6 +61,11 @@ class DocumentSource(SourceBase):
             ResourceExhaustedError: the document is too large for etcd. Nothing has changed.
             DeadlineExceededError: etcd is unavailable. ``maybe_applied`` says whether the document may still be saved.
 
+        A document can contain None, bool, int (64 bits), float, str, lists and dicts. A loaded Document is saved as it
+        was written. The plain values of ``nested()`` and ``flat()`` keep their written form only under the same key of
+        the source object that has loaded them; elsewhere ``1.10``, ``01234`` and ``NO`` become ``1.1``, ``668`` and
+        ``false``. To replace ``1.10`` by ``1.1``, save a string.
+
         """
         return run_sync(self._save(document, if_revision, message, timeout))
 

@@ -21,6 +21,8 @@ class Run(calls.RunBase, LockLike):
 
     As a context manager it is finished at the end, or recorded as failed with the name of the exception. If it is lost
     or no longer referenced before it has a result, it counts as interrupted.
+
+    If etcd is unavailable at the end of a ``with`` block, a warning is logged and nothing is raised.
     """
 
     def finish(self, *, timeout: Timeout = DEFAULT) -> None:

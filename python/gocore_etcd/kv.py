@@ -148,6 +148,10 @@ class Kv(KvBase):
         Raises:
             AlreadyExistsError: the key exists, and ``exclusive`` is set.
 
+        Conflict is final, also after the other process has removed the key: publish it again. A second publication of
+        the same key by one client counts as another process. The client's status lists publications among its
+        instances.
+
         """
         return retain_in_client(run_sync(self._publish(Publication, key, value, ttl, (exclusive, background), timeout)))
 

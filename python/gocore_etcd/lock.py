@@ -18,7 +18,7 @@ class Lock(calls.LockBase, LockLike):
     """A held lock. It lives until it is unlocked, lost, or no longer referenced. Any thread may use it.
 
     A lock is reported as lost before the server can give it to the next contender, if clocks run at nearly the same
-    rate and the server keeps its leases. ``docs/guarantees.md`` in the repository gives the exact conditions. Even if
+    rate and the server keeps its leases. ``docs/errors.md`` in the repository gives the exact conditions. Even if
     they do not hold, etcd refuses writes with :meth:`put` once there is another owner. Other systems can check
     :attr:`token`.
 
@@ -69,6 +69,13 @@ class WithLocks(ClientBase):
             UnavailableError: etcd is unavailable.
 
         Threads exclude each other as machines do. Ctrl-C ends the wait and leaves the queue.
+
+        An outage is survived for certain only if it lasts at most half of the TTL, including the time to reconnect: the
+        last renewal may be more than a third of the TTL old when it begins.
+
+        A reader cannot become a writer, and one that asks for the same lock again can wait for itself. Each contender
+        obeys its own limit; readers count as holders, but obey none. Waiters with short timeouts can starve each other
+        at an overloaded semaphore, because each counts as ahead while it waits. Use :meth:`try_lock` there.
 
         """
         return run_sync(calls.acquire(self, Lock, key, ttl, timeout, shared=shared, holders=limit))

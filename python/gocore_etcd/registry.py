@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 class Registration(calls.RegistrationBase, Releasable):
     """A registered instance, until it is deregistered or its client is closed. Any thread may use it.
 
-    If anything else removes it from etcd (an outage longer than the TTL, a revoked lease, a deleted key), it is
+    If anything else removes it from etcd (an expired or revoked lease, a deleted key), it is
     registered again with the newest descriptor as soon as etcd answers. This only stops when another process registers
     the same id later. Then the state is CONFLICT.
 
@@ -148,6 +148,22 @@ class WithRegistry(ClientBase):
 
         The client keeps the registration alive, even if you do not keep the result. If the call fails, or Ctrl-C
         interrupts it, whatever was written is removed from etcd.
+
+        The log warns if an instance is replaced, and if no other machine can reach the address: it has no host,
+        ``0.0.0.0`` or ``[::]``. After an outage, nothing is written if the lease still exists. Otherwise a client
+        writes at most 32 instances at a time, and fewer if requests fail, so that they do not overload an etcd that has
+        just started.
+
+        A check has also failed if it returns ``(False, …)``, a result whose ``returncode`` is a number other than 0, as
+        that of ``subprocess.run``, or a response whose ``status_code`` or ``status`` is 400 or higher. Other results
+        count as true or false values, also those of ``subprocess.call`` and ``getstatusoutput``, so compare an exit
+        code yourself. asyncio cancels a check at its timeout, and one that blocks its event loop for longer has failed
+        too. A blocking function must return before the next check can start. An instance that has never been listed
+        does not watch its id. When its check first passes, it registers like a new one, and takes the id over unless it
+        is exclusive.
+
+        The logged reason omits the user information and the query of URLs, values such as that of ``password=`` or
+        ``--password``, and the command in an exception of ``subprocess``. A secret in any other form is logged.
 
         """
         health = lazy_imports.health_check.HealthCheck(check, check_interval, check_timeout, check_failures)

@@ -31,10 +31,15 @@ pub(crate) struct Arguments {
 
 #[derive(Subcommand)]
 enum Command {
-    /// List all configurations
+    /// List all configurations; the values of a nested one count with the outer one
     #[command(after_help = "Example: gocore-etcd config list")]
     List,
     /// Print a configuration, or one of its values
+    ///
+    /// Values are printed as they were written. Only --json prints `1.10`, `01234` and `NO` by the rules of YAML, as
+    /// 1.1, 668 and false, with a warning for each. One value is printed exactly as it is, except to a terminal, where
+    /// control characters are escaped.
+    #[command(verbatim_doc_comment)]
     #[command(after_help = "Example: gocore-etcd config get billing server.port")]
     Get {
         /// The name of the configuration
@@ -43,6 +48,21 @@ enum Command {
         path: Option<String>,
     },
     /// Change one value
+    ///
+    /// It works also while other clients do the same, and if the old value is not valid YAML. The index after the last
+    /// item of a list adds one; to start a list, set it to `[]` first. Several `set`s of the same index write the same
+    /// item, and a new list replaces the whole list.
+    ///
+    /// A dot in a new path starts a nested map, unless the same map already has a name with a dot and the same first
+    /// part: next to `org.app: INFO`, `org.web` is one name. Use `edit` for other names with dots.
+    ///
+    /// The value is YAML: `no` is a boolean and `[1, 2]` a list, in which anchors and aliases work. It is a string if
+    /// YAML would drop a part of it, as in '#alerts'.
+    ///
+    /// It refuses what would lose other values, such as a map with fewer entries, a string for a list or a path through
+    /// a string: `unset` those first. It also refuses to change an item of a list that has an ignored tag, a repeated
+    /// key or a second document: set the whole list.
+    #[command(verbatim_doc_comment)]
     #[command(after_help = "Example: gocore-etcd config set billing server.port 8080")]
     Set {
         /// The name of the configuration
@@ -69,6 +89,10 @@ enum Command {
         history_flags: HistoryFlags,
     },
     /// Delete a configuration
+    ///
+    /// It refuses a configuration with keys that may belong to a nested one, unless you give --recursive or
+    /// --keep-nested. The history keeps the old values until `forget`.
+    #[command(verbatim_doc_comment)]
     #[command(after_help = "Example: gocore-etcd config delete billing")]
     Delete {
         /// The name of the configuration
@@ -83,6 +107,11 @@ enum Command {
         history_flags: HistoryFlags,
     },
     /// Edit a configuration with $VISUAL or $EDITOR, and save it if nobody else did meanwhile. Comments are not kept.
+    ///
+    /// The default editor is vi. If the result cannot be saved, the name of the file with your changes is printed. If
+    /// it is not valid YAML, you can edit it again. While the editor runs, Ctrl-C is left to it. After SIGTERM, nothing
+    /// is saved. The text is read as by `import`.
+    #[command(verbatim_doc_comment)]
     #[command(after_help = "Example: EDITOR='code --wait' gocore-etcd config edit billing")]
     Edit {
         /// The name of the configuration
@@ -114,6 +143,15 @@ enum Command {
         file: String,
     },
     /// Replace a configuration by a YAML file. Comments are not kept.
+    ///
+    /// `{}` is an empty configuration, and an empty file is refused. An ignored tag, a repeated key or a second
+    /// document is a warning. A map that another program has stored in one key is split.
+    ///
+    /// Keys that may belong to a nested configuration are kept if the file lacks them, and `diff` ignores them, unless
+    /// you give --recursive. A key with a dot before the slash, such as labels.k8s.io/app, is an ordinary value. There
+    /// is a warning when keys of either kind are kept or deleted, or those of a nested configuration changed, unless
+    /// the user may not read them.
+    #[command(verbatim_doc_comment)]
     #[command(after_help = "Example: gocore-etcd config import billing billing.yaml")]
     Import {
         /// The name of the configuration

@@ -64,6 +64,29 @@ impl TimingFlags {
 }
 
 /// Run a command while holding a lock, and terminate it if the lock is lost
+///
+/// The lock is released when the command and all processes that it has started have exited. Processes that it leaves
+/// behind get SIGTERM after 1 s, and SIGKILL after --grace more. The time of --wait-for-etcd counts towards --timeout,
+/// unless that is 0; without the flag, the timeout starts after connecting.
+///
+/// Signals, also for `lead` and `once`:
+///
+/// - SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGUSR1 and SIGUSR2 are passed on, and gocore-etcd waits for the command. While
+///   it still waits for the lock, it exits, also at SIGHUP. After SIGINT or SIGTERM, `lead` never starts its command
+///   again.
+/// - After Ctrl-C, it releases the lock and terminates by SIGINT, so that a calling script stops too. If the command
+///   handles SIGINT and exits with a code other than 130, that code is passed on.
+/// - A signal for the whole process group reaches the command once, also if the command has its own group, as `timeout`
+///   has. A script that calls `timeout` must pass it on itself. If the processes are signalled one by one, the command
+///   may get the signal twice.
+/// - Signals that were ignored or blocked at the start, as under `nohup`, stay so, also for the command.
+/// - While it is stopped, it cannot renew the lock. With the defaults, `fg` within 7 s of Ctrl-Z continues the command,
+///   or within 3 s for `lead`.
+/// - As process 1 of a container, it reacts to signals as usual and reaps orphans.
+///
+/// A blocked standard error delays no signal, renewal or health check. Up to 1,000 messages are queued for it, and the
+/// exit waits at most 2 s for them.
+#[command(verbatim_doc_comment)]
 #[derive(Args)]
 #[command(
     after_help = "The command gets the fencing token in $GOCORE_ETCD_LOCK_TOKEN. Its exit code is passed on.\n\n\

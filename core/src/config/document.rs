@@ -19,6 +19,20 @@ const OP: &str = "config.document";
 ///
 /// A document that was read from YAML or from a source also knows how its values were written, and is saved like that:
 /// `1.10` stays `1.10`. Documents are equal if their values and revisions are.
+///
+/// Where a program expects a string, it gets what was written, with or without quotes: where the type of the field is a
+/// string or, without types, where the default is one. Elsewhere the rules of YAML 1.1 apply, as in the Go package:
+/// `no` is a boolean, `1.10` the number 1.1, and `01234` the octal number 668. Only a tag that converts a value changes
+/// its written form: `!!float 010` is `8.0`. A map where a string or a number is expected, also in a list, is an error
+/// that names the value and the types.
+///
+/// JSON and plain values, such as those of [`Document::nested`] and [`Document::flat`], cannot hold the written form.
+/// If plain values are saved with the source object that has loaded them, a value that is still stored under the same
+/// key stays as it was written; so to replace `1.10` by `1.1`, save a string. Under another key or in another source,
+/// `1.10`, `01234` and `NO` become `1.1`, `668` and `false`.
+///
+/// The entries of a map have no order: they are returned and saved sorted by name. Values can be nested up to 64
+/// levels.
 #[derive(Clone, Debug, Default)]
 pub struct Document {
     root: Map,

@@ -51,6 +51,11 @@ const WRITE_GRACE_PERIOD: Duration = Duration::from_millis(50);
 /// A file can be watched before it or its directory exists. Symbolic links on the path are watched too, because
 /// Kubernetes replaces them when a ConfigMap changes. The system sends no notifications for some changes, for example
 /// when another machine writes to a network file system. These are noticed within 10 s.
+///
+/// The file may contain JSON, and may start with `%YAML 1.2`, which changes no value. A tag that YAML does not define,
+/// such as `!secret db`, is ignored, and so is a second document after `---`; a warning names the line. If a value is
+/// removed, the comments on its lines go too, and comments do not move with the items of a list. A single file that is
+/// mounted into a container cannot be replaced: mount its directory.
 #[derive(Clone, Debug)]
 pub struct FileSource(Arc<FileState>);
 

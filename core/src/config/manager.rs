@@ -74,6 +74,11 @@ pub use self::sources_watch::Watch;
 /// The methods that take `self` configure the manager before its first use. Nothing is read or sent before
 /// [`read`](Self::read), [`write`](Self::write) or [`start_watch`](Self::start_watch), which need a tokio runtime.
 ///
+/// A map is combined from all layers, entry by entry. So an entry of the defaults can be changed, but not removed.
+/// `tls: null` disables an optional section, and `tls:` with nothing after it changes nothing. Where the defaults have
+/// one variant of an enum, a layer can choose another one. The default variant's values then do not apply, except
+/// inside `#[serde(flatten)]`, where fields of the same name keep them.
+///
 /// # Examples
 /// ```no_run
 /// use gocore_etcd_core::config::{Manager, changed};
@@ -146,6 +151,10 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
     /// `billing`. Default: false. They can set only fields that the defaults contain; a warning names the others. An
     /// empty variable counts as unset. Lists and maps are written in YAML: `[a, b]`. Each [`read`](Self::read) reads
     /// the variables again.
+    ///
+    /// The variable for `maxConns` is `BILLING_MAX_CONNS`. A single integer in a variable or a flag is decimal: `0644`
+    /// is 644. A value of the wrong type is an error that names the variable. The defaults do not contain fields with
+    /// `skip_serializing_if`, or further entries of maps.
     pub fn environment(self, environment: bool) -> Self {
         self.set_up(|setup| setup.environment = environment)
     }
@@ -167,6 +176,15 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
     /// Then a value of a different type than its default, such as `port: 80a`, is refused instead of logged, and
     /// [`write`](Self::write) and [`update`](Self::update) keep stored values that the defaults have no field for. For
     /// any other `T`, this has no effect.
+    ///
+    /// With a generic map, and with JSON or a dict in other languages, each value is compared with its default:
+    ///
+    /// - A map for a string or a number is always refused.
+    /// - `"80"` for a number and `"true"` for a boolean are converted if strict, and otherwise apply with a warning.
+    /// - `1.5` for an integer and `null` for a map are refused if strict, and otherwise apply.
+    /// - A default of `null` accepts any value. An empty map or list accepts any entries, and a write can remove them.
+    /// - The items of a list are compared with the default's items, if those are all of one kind. If strict, the names
+    ///   in an item get the defaults' spelling, and `null` for a list is an empty list.
     pub fn strict(self, strict: bool) -> Self {
         self.set_up(|setup| setup.strict = strict)
     }
@@ -177,6 +195,8 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
     /// This needs a client with a [`cache_dir`](crate::ClientConfig::cache_dir), and concerns the first read and
     /// [`Manager::start_watch`]. A warning in the log, [`last_error`](Self::last_error) and [`age`](Self::age) say that
     /// the configuration is old.
+    ///
+    /// The client need not be lazy. A later read reports that the configuration in etcd is refused.
     pub fn start_with_last_accepted(self, enabled: bool) -> Self {
         self.set_up(|setup| setup.start_with_last_accepted = enabled)
     }
@@ -207,6 +227,11 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
     /// Nothing after `--` is a flag. From the next [`read`](Self::read) on, the flags that were given take precedence
     /// over everything but overrides. They are never written.
     ///
+    /// Flags cannot be abbreviated. A value that the type or the validator refuses is an error of `read`, which names
+    /// the flag but not the value. The help shows `DURATION` if a default has the form `1m30s`; with a generic map,
+    /// such a flag is checked only if the manager is [strict](Self::strict). Other users of a machine can see the
+    /// arguments of a process, so pass secrets in another way.
+    ///
     /// # Errors
     /// InvalidArgument with the name of the flag, if its value is missing or has another type than the default; no flag
     /// is set then. InvalidArgument if `options` name a path that the defaults do not have.
@@ -233,6 +258,9 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
     /// [`last_error`](Self::last_error) reports the error, unless a watch will report its changes. The call waits for
     /// an overlay as long as its own timeout allows ([`EtcdSource::with_timeout`](super::EtcdSource::with_timeout)).
     ///
+    /// Several programs that start at the same time agree on one document. If the base was deleted or truncated, this
+    /// waits a second, in case somebody is writing it, before the defaults apply.
+    ///
     /// # Errors
     /// After an error, the active configuration stays.
     /// - Malformed: a source cannot be read (the error names the place), or the configuration was refused.
@@ -252,6 +280,51 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
     ///
     /// Values from overrides, environment variables and overlays still take precedence. Stored values for which `T` has
     /// no field are kept.
+    ///
+    /// During a watch, the active configuration may change between `get` and `write`, which would then undo that
+    /// change. Use [`update`](Self::update) if that matters. The spelling of stored names stays; a write is refused if
+    /// it adds the stored spelling of a name beside the one that the program has read. A new integer of more than 64
+    /// bits is refused, because it would be rounded.
+    ///
+    /// # Values of other layers
+    /// Values from overrides, flags, the environment or overlays are not copied into the base:
+    ///
+    /// - Such a value that is unchanged and in its place is not stored.
+    /// - A value that an overlay had earlier is not stored, and a warning names it. If the overlay no longer sets it,
+    ///   the first such write returns Conflict. A further one stores it, as `update` does, unless it is a secret.
+    /// - A present or former secret of such a layer, or of a default that is never saved, is refused under the same
+    ///   key, as in a copied section; a URL or connection string with a password under any key. A secret is recognized
+    ///   by a key that ends with a word such as `password`, `token` or `api_key`, by a map such as `secrets`, or by its
+    ///   type.
+    /// - An entry that is missing or null, where such a layer has one, is removed from the base only, and a warning
+    ///   names it.
+    ///
+    /// Any other value counts as the program's own change and is stored, also one that was computed from a secret. If a
+    /// higher layer sets it too, the stored value applies only to programs without that layer.
+    ///
+    /// # Lists
+    /// A list is stored as one value. An item keeps what the program has not changed, also fields that it does not
+    /// know, if the item is recognized:
+    ///
+    /// - it is unchanged, wherever it has moved in its list;
+    /// - it keeps its `id` or `name`, if that differs between all items, or else it keeps all its string values; or
+    /// - it keeps its position in a list of the same length, and one field has changed. So to replace an item by a
+    ///   similar one, remove it first.
+    ///
+    /// If an item with unknown fields disappears while an unrecognized one appears, the write is refused, because they
+    /// may be the same item: change one item at a time, or remove and add items in separate writes. It is also refused
+    /// if such an item moves to another list, if the program's type has sorted such items or filtered out any, or if it
+    /// removes one of two items that differ only in unknown fields.
+    ///
+    /// If the type converts the strings or numbers of a list, and the write removes or changes a converted one, the
+    /// others are stored as converted. So do not let a validator put secrets into them. A program without a string
+    /// default cannot choose between items with the same value, such as `1.1` and `1.10`, or two integers beyond 64
+    /// bits that round to the same float: declare these as strings.
+    ///
+    /// If a list comes from a higher layer or is a secret of the defaults, the write is refused if the new list has a
+    /// string or number from there that is not stored already, or lacks a stored item that this layer hides. Change the
+    /// list where it is set. A source's own `save` stores whatever it is given, and a write before the first read also
+    /// replaces stored lists.
     ///
     /// # Errors
     /// - Conflict when somebody else has changed the same value since it was read, or when `value` still has a value

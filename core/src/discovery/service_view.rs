@@ -91,6 +91,10 @@ impl ServiceView {
 
     /// Picks an instance as [`ServiceView::pick_with`] does, for a call whose result is reported.
     ///
+    /// If all instances are avoided, they are used in turn, with equal shares, and a call with a key goes to the
+    /// instance whose failure is the oldest. So repeated calls find a working instance. Weighted calls do not use an
+    /// instance with the weight 0 even then, unless all have it.
+    ///
     /// # Examples
     /// ```no_run
     /// # fn send(_: &str) -> std::io::Result<String> { Ok(String::new()) }
@@ -123,6 +127,8 @@ impl ServiceView {
     ///
     /// This affects all clones of this view, and nothing else. It is ignored if the instance is no longer listed at
     /// this address. No request.
+    ///
+    /// It cannot know when the call began, so it also avoids an instance that was registered again meanwhile.
     pub fn report_failure(&self, instance: &Descriptor) {
         if self.update_health(instance, |health| health.record_failure(SuspendAwareInstant::now())) {
             log_failure(instance);

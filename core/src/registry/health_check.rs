@@ -29,6 +29,8 @@ type Outcome = std::result::Result<(), String>;
 /// queries of URLs are removed from the reason, and so are the values of settings such as `password=`. The checks end
 /// with the registration.
 ///
+/// A failure is logged as a warning, a recovery at the level info. A secret in any other form than these is logged.
+///
 /// # Examples
 /// ```
 /// use std::time::Duration;

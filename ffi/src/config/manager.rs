@@ -9,6 +9,11 @@
 //!
 //! If sources of a manager are in etcd, its callbacks run where those of the first such source's client run, and end
 //! when that client is closed. Without any client they run on threads of the library.
+//!
+//! Manager::write and Manager::strict in the Rust reference have the exact rules for writing and for the types of
+//! values, which hold in all languages. Change callbacks also run if only the spelling of a value differs, as between
+//! 1.1 and 1.10: the JSON may then be the same, but the snapshot is not. JSON keeps a value as it was written only
+//! where its default is a string.
 
 pub mod callbacks;
 pub mod flags;

@@ -1,7 +1,7 @@
 //! The recorded versions of a configuration, and rolling back to one.
 //!
 //! `copy.rs` converts the stored keys to one value, and `log.rs` decides what a save adds and prunes; neither does I/O.
-//! `record.rs` saves, and `previous.rs` finds the state before the last change. docs/configuration-history.md has the
+//! `record.rs` saves, and `previous.rs` finds the state before the last change. docs/storage-format.md has the
 //! format.
 //!
 //! Each version has an entry in the log, with its metadata, and a copy of the keys and values that were stored.
@@ -44,6 +44,10 @@ impl EtcdSource {
     /// A save still takes one request after this source has loaded or saved the stored state. Otherwise it reads first,
     /// with two concurrent requests, and so does a load. Copies above 256 KiB take one more request per 256 KiB. A save
     /// whose response was lost cannot overwrite a later one.
+    ///
+    /// The user is the etcd user, or the login name if the client has none. A source without limits of its own uses
+    /// those of the newest version. Large copies are sent before the save, so a configuration can be as large as
+    /// without a history, less the size of a log entry. A damaged entry is listed as `damaged`, and saves continue.
     ///
     /// # Errors
     /// InvalidArgument for a limit outside its range.
@@ -104,6 +108,13 @@ impl EtcdSource {
     ///
     /// With `None`, it undoes the last change. If that was not recorded, the state before it is taken from etcd's own
     /// revisions, or from the newest version once those are compacted. Sends four requests for a version.
+    ///
+    /// A key that other clients have added and deleted again is only found in the last 32 revisions of the cluster;
+    /// after that, the change before it is undone. A configuration includes those nested in it, so a rollback of
+    /// `billing` also rolls back or deletes `billing/eu`.
+    ///
+    /// Values that were written one by one may together exceed etcd's request limit. The save that replaces them gives
+    /// no warning, and a rollback to them fails with ResourceExhausted; [`EtcdSource::load_version`] still reads them.
     ///
     /// # Errors
     /// NotFound for a version that is unknown, was pruned, or is a deletion. Malformed if its entry or copy is damaged.

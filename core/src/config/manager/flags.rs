@@ -39,6 +39,9 @@ impl FlagOptions {
     /// Hides the default of the value at a path, or of all values below it. That also happens without this if the path
     /// contains a word such as `password`, `secret` or `token`, or ends with `key`, and for URLs with a user or a
     /// query.
+    ///
+    /// The words are `pass`, `pwd`, `secret`, `token`, `credential`, `private`, `auth` and `dsn`, and at the end `key`
+    /// or `keys`. Any string with `@` or `=`, and a list of maps, is hidden too.
     pub fn secret(mut self, path: &str) -> Self {
         self.secrets.push(path.to_owned());
         self

@@ -130,6 +130,15 @@ class ServiceViewBase:
         Raises:
             UnavailableError: there is no instance. The block does not run.
 
+        The connection errors and timeouts of gRPC, aiohttp, httpx, requests and urllib3 count too, also in an exception
+        group; httpx's ``PoolTimeout`` does not. The classes of ``failure_if`` also match a cause. If blocks are nested,
+        an exception counts for each block that it leaves. In asyncio, set the timeout of a call inside the block: one
+        outside only cancels the block.
+
+        If all instances are avoided, they are used in turn, with equal shares, and a call with a key goes to the
+        instance whose failure is the oldest. So repeated calls find a working instance. Weighted calls do not use an
+        instance with the weight 0 even then, unless all have it.
+
         """
         return lazy_imports.service_call.ServiceCall(
             self, lambda: self._begin_call(where, prefer, key, weighted=weighted), failure_if
