@@ -135,12 +135,9 @@ mod documents {
         ($($name:ident $path:literal)*) => { $(#[doc = include_str!($path)] struct $name;)* };
     }
     pages! {
-        Readme "../../README.md"
-        Cluster "../../docs/cluster.md"
-        Configuration "../../docs/configuration.md"
-        ConfigurationManager "../../docs/configuration-manager.md"
-        Deployment "../../docs/deployment.md"
+        Connecting "../../docs/connecting.md"
         Elections "../../docs/elections.md"
+        GettingStarted "../../docs/getting-started.md"
         Jobs "../../docs/jobs.md"
         Keys "../../docs/keys.md"
         Locks "../../docs/locks.md"

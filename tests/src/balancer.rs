@@ -1,5 +1,5 @@
 //! Load balancers in front of members: a minimal one for TCP, and Debian's nginx and HAProxy with the settings that
-//! docs/deployment.md prints.
+//! examples/proxies has.
 
 use std::fs::{self, File};
 use std::net::SocketAddr;
@@ -15,7 +15,6 @@ use tokio::task::JoinSet;
 
 use crate::child::ChildGuard;
 use crate::debian::unpack_package;
-use crate::documents::blocks_of;
 use crate::eventually;
 use crate::port::Port;
 
@@ -58,7 +57,7 @@ pub async fn balance(
     (address, running)
 }
 
-/// A configuration in docs/deployment.md.
+/// A configuration in examples/proxies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Setup {
     /// nginx passes TCP connections on.
@@ -75,16 +74,14 @@ impl Setup {
     /// All of them.
     pub const ALL: [Setup; 4] = [Self::NginxStream, Self::NginxGrpc, Self::HaproxyTcp, Self::HaproxyHttp2];
 
-    /// The configuration as the document prints it.
-    fn documented_config(self) -> String {
-        let (language, directive) = match self {
-            Self::NginxStream => ("nginx", "proxy_pass"),
-            Self::NginxGrpc => ("nginx", "grpc_pass"),
-            Self::HaproxyTcp => ("haproxy", "mode tcp"),
-            Self::HaproxyHttp2 => ("haproxy", "mode http"),
-        };
-        let block = blocks_of("docs/deployment.md", language).into_iter().find(|block| block.code.contains(directive));
-        block.unwrap_or_else(|| panic!("docs/deployment.md has no block of {language} with {directive}")).code
+    /// The text of its file.
+    fn documented_config(self) -> &'static str {
+        match self {
+            Self::NginxStream => include_str!("../../examples/proxies/nginx-tcp.conf"),
+            Self::NginxGrpc => include_str!("../../examples/proxies/nginx-grpc.conf"),
+            Self::HaproxyTcp => include_str!("../../examples/proxies/haproxy-tcp.cfg"),
+            Self::HaproxyHttp2 => include_str!("../../examples/proxies/haproxy-http2.cfg"),
+        }
     }
 }
 

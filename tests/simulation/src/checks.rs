@@ -1,4 +1,4 @@
-//! The checks that detect a violation of the guarantees in `docs/guarantees.md`.
+//! The checks that detect a violation of the guarantees in `docs/errors.md`.
 
 pub mod exclusion;
 pub mod history;

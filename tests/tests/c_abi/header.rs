@@ -42,13 +42,13 @@ fn functions(header: &str) -> Vec<&str> {
     declarations(header).into_iter().map(|(name, _)| name).collect()
 }
 
-/// The header must name the same conditions as docs/guarantees.md, which refers to docs/deployment.md for the versions
+/// The header must name the same conditions as docs/errors.md, which refers to docs/deployment.md for the versions
 /// of etcd. No language binding may promise more.
 #[test]
 fn lock_and_election_are_promised_under_all_their_conditions() {
     let normalize_spaces = |text: &str| text.replace('*', " ").split_whitespace().collect::<Vec<_>>().join(" ");
     let page = |name| normalize_spaces(&std::fs::read_to_string(root().join(name)).expect("a page"));
-    let pages = page("docs/guarantees.md") + &page("docs/deployment.md");
+    let pages = page("docs/errors.md") + &page("docs/deployment.md");
     let text = header();
     let section = |title: &str| {
         let section = text.split_once(&format!("==\n * {title}\n")).expect("a section").1;

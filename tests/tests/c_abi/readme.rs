@@ -5,7 +5,8 @@ use gocore_etcd_tests::{Server, debian, documents, skip_or_fail_in_ci};
 use crate::fixtures::{compile_with, has_cplusplus, run, write_source};
 
 /// The keys that the programs leave in etcd, by language.
-const WRITTEN_KEYS: [(&str, &str); 2] = [("c", "/go-core/config/billing/port"), ("cpp", "/apps/billing/cleanup/last")];
+const WRITTEN_KEYS: [(&str, &str); 2] =
+    [("c", "/go-core/config/api/server.port"), ("cpp", "/apps/billing/cleanup/last")];
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_documents_programs_compile_without_a_warning_and_do_what_they_say() {

@@ -1,10 +1,10 @@
-//! Runs the README's Rust program without changes.
+//! Runs the Rust program of docs/getting-started.md without changes.
 
 use std::sync::OnceLock;
 
 use gocore_etcd_tests::Server;
 
-// Defines `billing()`, the README's program. build.rs replaces its address with a call of `endpoint()`.
+// Defines `billing()`, that program. build.rs replaces its address with a call of `endpoint()`.
 include!(concat!(env!("OUT_DIR"), "/readme.rs"));
 
 static ENDPOINT: OnceLock<String> = OnceLock::new();
@@ -14,7 +14,7 @@ fn endpoint() -> String {
 }
 
 #[tokio::test]
-async fn the_readmes_program_locks_registers_and_saves() {
+async fn the_first_program_locks_registers_and_saves() {
     let server = Server::plain().await;
     ENDPOINT.set(server.endpoint()).expect("once");
     billing().await.expect("it does its work");

@@ -10,9 +10,9 @@ use gocore_etcd_tests::skip::{skips_long_test, skips_long_test_outside_ci};
 
 use crate::{UserMachine, example_source, packages_dir, release_files_ending_in, run_checked};
 
-/// The first program in C++ of README.md: a lock, a service and a configuration.
+/// The first program in C++ of docs/getting-started.md: a lock, a service and a configuration.
 fn write_readme_program(user: &UserMachine) -> PathBuf {
-    let program = &documents::blocks_of("README.md", "cpp")[0].code;
+    let program = &documents::blocks_of("docs/getting-started.md", "cpp")[0].code;
     let source = user.path("readme.cpp");
     fs::write(&source, program.replace("127.0.0.1:2379", &user.server.endpoint())).expect("written");
     source
