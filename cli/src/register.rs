@@ -31,9 +31,9 @@ mod checks;
 ///
 /// The command keeps running while etcd is unavailable, and if another program takes over the id. With --lazy or a
 /// check, it also does if etcd refuses the registration, which is printed and tried again.
-#[command(verbatim_doc_comment)]
 #[derive(Args)]
 #[command(
+    verbatim_doc_comment,
     after_help = "Before SIGINT and SIGTERM are passed on, the instance is deregistered.\n\nExample: gocore-etcd register \
                         billing billing-1 10.0.0.5:8080 --check http://127.0.0.1:8080/health -- ./billing"
 )]

@@ -39,8 +39,7 @@ enum Command {
     /// Values are printed as they were written. Only --json prints `1.10`, `01234` and `NO` by the rules of YAML, as
     /// 1.1, 668 and false, with a warning for each. One value is printed exactly as it is, except to a terminal, where
     /// control characters are escaped.
-    #[command(verbatim_doc_comment)]
-    #[command(after_help = "Example: gocore-etcd config get billing server.port")]
+    #[command(verbatim_doc_comment, after_help = "Example: gocore-etcd config get billing server.port")]
     Get {
         /// The name of the configuration
         name: String,
@@ -62,8 +61,7 @@ enum Command {
     /// It refuses what would lose other values, such as a map with fewer entries, a string for a list or a path through
     /// a string: `unset` those first. It also refuses to change an item of a list that has an ignored tag, a repeated
     /// key or a second document: set the whole list.
-    #[command(verbatim_doc_comment)]
-    #[command(after_help = "Example: gocore-etcd config set billing server.port 8080")]
+    #[command(verbatim_doc_comment, after_help = "Example: gocore-etcd config set billing server.port 8080")]
     Set {
         /// The name of the configuration
         name: String,
@@ -92,8 +90,7 @@ enum Command {
     ///
     /// It refuses a configuration with keys that may belong to a nested one, unless you give --recursive or
     /// --keep-nested. The history keeps the old values until `forget`.
-    #[command(verbatim_doc_comment)]
-    #[command(after_help = "Example: gocore-etcd config delete billing")]
+    #[command(verbatim_doc_comment, after_help = "Example: gocore-etcd config delete billing")]
     Delete {
         /// The name of the configuration
         name: String,
@@ -111,8 +108,7 @@ enum Command {
     /// The default editor is vi. If the result cannot be saved, the name of the file with your changes is printed. If
     /// it is not valid YAML, you can edit it again. While the editor runs, Ctrl-C is left to it. After SIGTERM, nothing
     /// is saved. The text is read as by `import`.
-    #[command(verbatim_doc_comment)]
-    #[command(after_help = "Example: EDITOR='code --wait' gocore-etcd config edit billing")]
+    #[command(verbatim_doc_comment, after_help = "Example: EDITOR='code --wait' gocore-etcd config edit billing")]
     Edit {
         /// The name of the configuration
         name: String,
@@ -151,8 +147,7 @@ enum Command {
     /// you give --recursive. A key with a dot before the slash, such as labels.k8s.io/app, is an ordinary value. There
     /// is a warning when keys of either kind are kept or deleted, or those of a nested configuration changed, unless
     /// the user may not read them.
-    #[command(verbatim_doc_comment)]
-    #[command(after_help = "Example: gocore-etcd config import billing billing.yaml")]
+    #[command(verbatim_doc_comment, after_help = "Example: gocore-etcd config import billing billing.yaml")]
     Import {
         /// The name of the configuration
         name: String,

@@ -86,9 +86,9 @@ impl TimingFlags {
 ///
 /// A blocked standard error delays no signal, renewal or health check. Up to 1,000 messages are queued for it, and the
 /// exit waits at most 2 s for them.
-#[command(verbatim_doc_comment)]
 #[derive(Args)]
 #[command(
+    verbatim_doc_comment,
     after_help = "The command gets the fencing token in $GOCORE_ETCD_LOCK_TOKEN. Its exit code is passed on.\n\n\
                         Example: gocore-etcd lock jobs/cleanup --timeout 0 -- ./cleanup --all"
 )]
