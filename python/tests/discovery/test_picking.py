@@ -8,6 +8,7 @@ import ssl
 from collections import Counter
 
 import httpx
+import httpx2
 import pytest
 
 from gocore_etcd import ClosedError, Descriptor, UnavailableError
@@ -155,6 +156,11 @@ def test_blocks_that_share_one_call_each_report_their_own_instance(view, three_i
         (http.client.BadStatusLine(""), True),
         (httpx.ReadTimeout("no response"), True),
         (with_cause(httpx.PoolTimeout("all connections are in use"), TimeoutError()), False),
+        (httpx2.ConnectError("refused"), True),
+        (httpx2.RemoteProtocolError("disconnected"), True),
+        (httpx2.LocalProtocolError("illegal header"), False),
+        (with_cause(httpx2.PoolTimeout("all connections are in use"), TimeoutError()), False),
+        (type("NetworkError", (Exception,), {})(), False),
         (FileNotFoundError(), False),
         (asyncio.CancelledError(), False),
         (UnavailableError("etcd is unavailable"), False),

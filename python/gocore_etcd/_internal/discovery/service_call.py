@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import errno
 import logging
+import string
 import sys
 import typing
 from collections.abc import Callable
@@ -29,15 +30,20 @@ FailureRule: TypeAlias = type[Exception] | tuple[type[Exception], ...] | UnionTy
 UNREACHABLE_ERRNOS: Final = {errno.EHOSTDOWN, errno.EHOSTUNREACH, errno.ENETDOWN, errno.ENETUNREACH}
 """Errors of the network for which Python has no ConnectionError."""
 
-FAILURE_CLASSES_BY_MODULE: Final = {
-    "socket": ("gaierror",),
-    "ssl": ("SSLEOFError", "SSLZeroReturnError"),
-    "http.client": ("IncompleteRead", "BadStatusLine"),
-    "urllib3.exceptions": ("ProtocolError",),
-    "aiohttp": ("ClientConnectionError", "ClientPayloadError"),
-    "httpx": ("NetworkError", "RemoteProtocolError", "TimeoutException"),
+FAILURE_CLASSES: Final = {
+    "socket.gaierror",
+    "ssl.SSLEOFError",
+    "ssl.SSLZeroReturnError",
+    "http.IncompleteRead",
+    "http.BadStatusLine",
+    "urllib.ProtocolError",
+    "aiohttp.ClientConnectionError",
+    "aiohttp.ClientPayloadError",
+    "httpx.NetworkError",
+    "httpx.RemoteProtocolError",
+    "httpx.TimeoutException",
 }
-"""Exceptions of other modules that are neither ConnectionError nor TimeoutError, and have none as their cause."""
+"""Exceptions that are neither ConnectionError nor TimeoutError, and have none as their cause. See ``class_names``."""
 
 
 class ServiceCall:
@@ -137,19 +143,30 @@ def causes(error: BaseException, earlier: BaseException | None) -> Iterator[Base
 
     ``earlier``, the exception that was being handled before the ``with`` block, is left out too.
     """
-    # httpx raises PoolTimeout if its own connections are all in use.
-    caller_side_errors = (EtcdError, getattr(sys.modules.get("httpx"), "PoolTimeout", EtcdError))
     seen: set[int] = set()
     pending: list[BaseException | None] = [error]
     while pending:
         each = pending.pop()
-        if each is None or each is earlier or isinstance(each, caller_side_errors) or id(each) in seen:
+        if each is None or each is earlier or is_on_caller_side(each) or id(each) in seen:
             continue
         yield each
         seen.add(id(each))
         pending.append(each.__cause__ or (None if each.__suppress_context__ else each.__context__))
         if isinstance(each, BaseExceptionGroup):
             pending.extend(each.exceptions)
+
+
+def class_names(error: BaseException) -> set[str]:
+    """Return the exception's class and its bases as ``package.Class``.
+
+    A number at the end of a package's name is left out: it is a version, as in ``urllib3`` and ``httpx2``.
+    """
+    return {f"{each.__module__.partition('.')[0].rstrip(string.digits)}.{each.__name__}" for each in type(error).mro()}
+
+
+def is_on_caller_side(error: BaseException) -> bool:
+    """Whether the error says nothing about the instance. httpx raises PoolTimeout if its connections are all in use."""
+    return isinstance(error, EtcdError) or "httpx.PoolTimeout" in class_names(error)
 
 
 def is_failure(error: BaseException) -> bool:
@@ -161,10 +178,9 @@ def is_failure(error: BaseException) -> bool:
     # asyncio raises this without a cause if it cannot connect to any address of a name.
     if type(error) is OSError and str(error).startswith("Multiple exceptions: "):
         return True
-    # Only modules that were imported can have raised it.
-    for module, names in FAILURE_CLASSES_BY_MODULE.items():
-        if any(isinstance(error, getattr(sys.modules.get(module), name, ())) for name in names):
-            return True
+    if class_names(error) & FAILURE_CLASSES:
+        return True
+    # Only a module that was imported can have raised it.
     grpc = sys.modules.get("grpc")
     if grpc is not None and isinstance(error, grpc.RpcError) and hasattr(error, "code"):
         return error.code() in {grpc.StatusCode.UNAVAILABLE, grpc.StatusCode.DEADLINE_EXCEEDED}
