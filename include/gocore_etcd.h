@@ -5821,6 +5821,17 @@ gocore_etcd_status gocore_etcd_config_snapshot_get_duration_ms(const gocore_etcd
                                                                int64_t *value,
                                                                gocore_etcd_error **err);
 
+/* As gocore_etcd_config_snapshot_get_duration_ms, but `*value` (which may be NULL) is in nanoseconds. More than 292
+ * years are MALFORMED.
+ *
+ * Ownership: borrows `snapshot`; the caller frees `*err`. Threads: any; never waits. Errors: as for
+ * gocore_etcd_config_snapshot_get_int. Since 0.4.
+ */
+gocore_etcd_status gocore_etcd_config_snapshot_get_duration_ns(const gocore_etcd_config_snapshot *snapshot,
+                                                               const char *path,
+                                                               int64_t *value,
+                                                               gocore_etcd_error **err);
+
 /* Reads the length of the list at `path`. `*value` (which may be NULL) is the number of its items.
  *
  * Ownership: borrows `snapshot`; the caller frees `*err`. Threads: any; never waits. Errors: as for

@@ -21,8 +21,9 @@
 // too: RESOURCE_EXHAUSTED. A program may consist of object files with and without exceptions. Their classes are
 // different types, so pass handles of the C interface between them.
 //
-// Timeouts are durations or points in time (Timeout). If you compute a timeout, pass it as a point in time: a remaining
-// duration could be 0, which is the default of a call and often no timeout.
+// Options are plain structs: `client.lock("a", {.ttl = 10s, .shared = true})` in C++20. Every std::chrono::duration is
+// accepted as a time. Timeouts may also be points in time (Timeout). If you compute a timeout, pass it as a point in
+// time: a remaining duration could be 0, which is the default of a call and often no timeout.
 //
 // Handlers are any callable objects that can be moved. They run on threads of the library, or in Client::dispatch. If a
 // handler throws, the exception is logged, and the subscription continues. It is written to stderr instead if the log

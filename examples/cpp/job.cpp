@@ -24,7 +24,7 @@ try {
         std::cout << "this hour's export was started before\n";
         return 0;
     }
-    etcd::SharedLockOptions three_holders;
+    etcd::LockOptions three_holders;
     three_holders.limit = 3;
     const auto permit = client.lock("exports", three_holders);
     std::cout << "exporting\n";

@@ -14,17 +14,17 @@ GOCORE_ETCD_BEGIN
 /// TLS settings. Each PEM document is given as a file name or as a string. If all are empty, the system's CA
 /// certificates are trusted, and there is no client certificate.
 struct Tls {
-    std::string ca_file, ca_pem, cert_file, cert_pem, key_file, key_pem, server_name;
+    std::string ca_file = {}, ca_pem = {}, cert_file = {}, cert_pem = {}, key_file = {}, key_pem = {}, server_name = {};
 };
 
 /// How a client reaches etcd. Empty and zero fields select the default.
 struct Config {
     /// The members, such as "10.0.0.1:2379". One string may name several, separated by commas or semicolons.
-    std::vector<std::string> endpoints;
-    std::string prefix, username, password;
-    std::optional<Tls> tls;
-    Milliseconds dial_timeout{0}, request_timeout{0}, auto_sync_interval{0}, keep_alive_interval{0},
-        keep_alive_timeout{0};
+    std::vector<std::string> endpoints = {};
+    std::string prefix = {}, username = {}, password = {};
+    std::optional<Tls> tls = {};
+    Duration dial_timeout = {}, request_timeout = {}, auto_sync_interval = {}, keep_alive_interval = {},
+             keep_alive_timeout = {};
     /// Run handlers in Client::dispatch instead of on threads of the library.
     bool dispatch = false;
     /// Connecting returns at once and continues in the background, so that a program can start while etcd is
@@ -32,18 +32,18 @@ struct Config {
     /// in the log.
     bool lazy = false;
     /// How long closing the client may take if `close` has no timeout. Zero is the default.
-    std::chrono::duration<int32_t, std::milli> close_timeout{0};
+    BasicDuration<int32_t> close_timeout = {};
 };
 
 /// Further settings of a client, for Client::connect_with. Empty fields select the default.
 struct ConnectOptions {
     /// A directory for the last known instances of services and configurations. See Client::connect.
-    std::string cache_dir;
+    std::string cache_dir = {};
     /// A file with the user's password, in place of Config::password. It is read again whenever the client
     /// authenticates, so the password can change while the client runs.
-    std::string password_file;
+    std::string password_file = {};
     /// Constant labels of all metrics, which distinguish the clients of one program.
-    std::map<std::string, std::string> metric_labels;
+    std::map<std::string, std::string> metric_labels = {};
 };
 
 namespace detail {
@@ -80,11 +80,11 @@ public:
             optional_c_string(config.password, "invalid argument: config.password: must not contain NUL", error);
         if (config.tls)
             set_tls(*config.tls, error);
-        c_value_.dial_timeout_ms = config.dial_timeout.count();
-        c_value_.request_timeout_ms = config.request_timeout.count();
-        c_value_.auto_sync_interval_ms = config.auto_sync_interval.count();
-        c_value_.keep_alive_interval_ms = config.keep_alive_interval.count();
-        c_value_.keep_alive_timeout_ms = config.keep_alive_timeout.count();
+        c_value_.dial_timeout_ms = capped(config.dial_timeout, std::chrono::hours(24));
+        c_value_.request_timeout_ms = capped(config.request_timeout);
+        c_value_.auto_sync_interval_ms = capped(config.auto_sync_interval);
+        c_value_.keep_alive_interval_ms = capped(config.keep_alive_interval);
+        c_value_.keep_alive_timeout_ms = capped(config.keep_alive_timeout);
         c_value_.callbacks = config.dispatch ? GOCORE_ETCD_CALLBACKS_DISPATCH : GOCORE_ETCD_CALLBACKS_THREADS;
         c_value_.lazy = config.lazy ? 1 : 0;
         c_value_.close_timeout_ms = config.close_timeout.count();

@@ -28,9 +28,9 @@ struct CustomSourceOptions {
     /// Its name in errors and in the log. Empty: "custom".
     std::string name = {};
     /// How often a watch loads the document again. Zero: only after `ConfigSource::notify` or a failure.
-    Milliseconds poll_interval{0};
+    Duration poll_interval = {};
     /// How long `load` and `save` may take until their call fails with DEADLINE_EXCEEDED. Zero: 30 s.
-    Milliseconds request_timeout{0};
+    Duration request_timeout = {};
 };
 
 namespace detail {
@@ -83,8 +83,8 @@ inline gocore_etcd_config_source *open_custom(std::shared_ptr<CustomSource> cust
             c_value.name = c_string(options.name, "invalid argument: options.name: must not contain NUL", error);
         c_value.load = load_custom;
         c_value.save = save_custom;
-        c_value.poll_interval_ms = options.poll_interval.count();
-        c_value.request_timeout_ms = options.request_timeout.count();
+        c_value.poll_interval_ms = capped(options.poll_interval);
+        c_value.request_timeout_ms = capped(options.request_timeout);
         if (!custom)
             error = Error(GOCORE_ETCD_STATUS_INVALID_ARGUMENT, "invalid argument: source: must not be null");
         gocore_etcd_config_source *source = nullptr;

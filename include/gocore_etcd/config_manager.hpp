@@ -23,34 +23,36 @@ GOCORE_ETCD_BEGIN
 /// The settings of a manager. Empty fields select the default.
 struct GOCORE_ETCD_ABI_TAG ConfigManagerSettings {
     /// The name of the file, which is also the start of the names of environment variables. Default: "config".
-    std::string name;
+    std::string name = {};
     /// The directory of the file. Default: the current directory.
-    std::string path;
+    std::string path = {};
     /// Where the configuration is stored instead of the file. Only used while the manager is created.
     const ConfigSource *source = nullptr;
     /// Sources whose values are merged on top of the base. The last one takes precedence. Only used while the manager
     /// is created.
-    std::vector<const ConfigSource *> overlays;
+    std::vector<const ConfigSource *> overlays = {};
     /// The defaults apply to settings that have no other value, and are saved if nothing is stored yet. Only settings
     /// with a default can be changed by environment variables.
-    std::string defaults;
+    std::string defaults = {};
     /// Values that take precedence over all others, such as those of command-line options.
-    std::string overrides;
+    std::string overrides = {};
     /// Whether to use environment variables, such as BILLING_SERVER_PORT for the setting "server.port" of "billing".
-    /// ConfigManager::create also takes another prefix for their names.
     bool environment = false;
     /// Whether the defaults are saved if nothing is stored yet.
     bool save_defaults = true;
     /// Returns why a configuration must not be applied, or an empty string to accept it. An exception refuses it too.
     /// It runs on the thread that reads or writes the configuration, and for the watch on the thread that runs
     /// handlers, so it may run on several threads at once.
-    std::function<std::string(std::string_view json)> validate;
+    std::function<std::string(std::string_view json)> validate = {};
     /// Whether the defaults act as a schema. Then a value of another type than its default, such as "80a" for 80, is
     /// refused instead of logged, and write and update keep stored values that the defaults have no field for.
     bool strict = false;
     /// Whether the program starts with the configuration that it has accepted last, if the first read refuses the one
     /// in etcd. That needs a client with a cache_dir. The log, last_error and age say that it is old.
     bool start_with_last_accepted = false;
+    /// The start of the names of environment variables instead of `name`, for example if Kubernetes has a service with
+    /// the name of the configuration. Empty: the name.
+    std::string environment_prefix = {};
 };
 
 namespace detail {
@@ -229,10 +231,9 @@ public:
     /// Creates a manager. At first the defaults are active. Reads and sends nothing yet. Empty on an error.
     static std::optional<ConfigManager> create(const ConfigManagerSettings &settings, Error &error) noexcept
     {
-        return create(settings, std::string(), error);
+        return create(settings, settings.environment_prefix, error);
     }
-    /// As above, with environment variables whose names start with `environment_prefix` instead of the name, for
-    /// example if Kubernetes has a service with the name of the configuration. Empty: the name.
+    /// As above, with this prefix in place of ConfigManagerSettings::environment_prefix.
     static std::optional<ConfigManager> create(const ConfigManagerSettings &settings,
                                                const std::string &environment_prefix, Error &error) noexcept
     {

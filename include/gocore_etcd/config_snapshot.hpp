@@ -17,6 +17,14 @@ template <typename T> inline constexpr bool is_vector = false;
 template <typename T> inline constexpr bool is_vector<std::vector<T>> = true;
 template <typename T> inline constexpr bool is_optional = false;
 template <typename T> inline constexpr bool is_optional<std::optional<T>> = true;
+template <typename Rep, typename Period> std::chrono::duration<Rep, Period> base_of(std::chrono::duration<Rep, Period>);
+template <typename T, typename = void> inline constexpr bool is_duration = false;
+template <typename T> inline constexpr bool is_duration<T, std::void_t<decltype(base_of(std::declval<T>()))>> = true;
+
+inline Error out_of_range(const char *path)
+{
+    return Error(GOCORE_ETCD_STATUS_MALFORMED, std::string("config.get: malformed: out of range key=") + path);
+}
 
 /// Reads a number with the C function `get`, and checks that it fits the type T.
 template <typename T, typename Wide, typename Get>
@@ -28,8 +36,32 @@ T number_at(const gocore_etcd_config_snapshot *snapshot, const char *path, Get g
     const bool is_infinite = Limits::has_infinity && value * 2 == value;
     if (is_infinite || !(value < Limits::lowest() || value > Limits::max()))
         return static_cast<T>(value);
-    failure = Error(GOCORE_ETCD_STATUS_MALFORMED, std::string("config.get: malformed: out of range key=") + path);
+    failure = out_of_range(path);
     return {};
+}
+
+/// Converts a duration that was read, and checks that it fits the type T.
+template <typename T, typename Read> T duration_as(Read read, const char *path, Error &failure)
+{
+    using Exact = std::chrono::duration<long double, typename T::period>;
+    if (Exact(read) < Exact(T::min()) || Exact(read) > Exact(T::max())) {
+        failure = out_of_range(path);
+        return {};
+    }
+    if constexpr (std::is_floating_point_v<typename T::rep>)
+        return T(Exact(read));
+    else
+        return to_ticks<T>(read);
+}
+
+template <typename T> T duration_at(const gocore_etcd_config_snapshot *snapshot, const char *path, Error &failure)
+{
+    int64_t count = 0;
+    if (gocore_etcd_config_snapshot_get_duration_ns(snapshot, path, &count, ErrorOut(failure)) == GOCORE_ETCD_STATUS_OK)
+        return duration_as<T>(std::chrono::nanoseconds(count), path, failure);
+    // Nanoseconds end at 292 years.
+    gocore_etcd_config_snapshot_get_duration_ms(snapshot, path, &count, ErrorOut(failure));
+    return duration_as<T>(Milliseconds(count), path, failure);
 }
 
 template <typename T> T value_at(const gocore_etcd_config_snapshot *snapshot, const std::string &path, Error &failure)
@@ -44,9 +76,8 @@ template <typename T> T value_at(const gocore_etcd_config_snapshot *snapshot, co
         return number_at<T, uint64_t>(snapshot, path.c_str(), gocore_etcd_config_snapshot_get_uint, failure);
     } else if constexpr (std::is_integral_v<T>) {
         return number_at<T, int64_t>(snapshot, path.c_str(), gocore_etcd_config_snapshot_get_int, failure);
-    } else if constexpr (std::is_same_v<T, Milliseconds>) {
-        return T(number_at<int64_t,
-                 int64_t>(snapshot, path.c_str(), gocore_etcd_config_snapshot_get_duration_ms, failure));
+    } else if constexpr (is_duration<T>) {
+        return duration_at<decltype(base_of(T()))>(snapshot, path.c_str(), failure);
     } else if constexpr (is_optional<T>) {
         auto value = value_at<typename T::value_type>(snapshot, path, failure);
         if (!failure)
@@ -98,8 +129,9 @@ public:
         });
     }
     /// The value at a path such as "server.port" or "servers.0.host". T is bool, an integer or floating-point type,
-    /// std::string, Milliseconds (written as "30s" or "1h30m"), or a std::vector or std::optional of one of these. The
-    /// error is MALFORMED if the value does not fit T, and NOT_FOUND if there is none and T is not optional.
+    /// std::string, any std::chrono::duration (written as "30s" or "1h30m"; a fraction of a tick is rounded away from
+    /// zero), or a std::vector or std::optional of one of these. The error is MALFORMED if the value does not fit T,
+    /// and NOT_FOUND if there is none and T is not optional.
     template <typename T> T get(const std::string &path, Error &error) const noexcept
     {
         return detail::catch_oom(error, [&] {

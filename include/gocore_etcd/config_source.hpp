@@ -14,14 +14,10 @@
 GOCORE_ETCD_BEGIN
 
 /// Options for opening a configuration in etcd.
-struct ConfigSourceOptions {
+struct GOCORE_ETCD_ABI_TAG ConfigSourceOptions {
     /// Allows a name with a "/" inside, such as "billing/eu". The keys of this configuration are then also keys of
     /// "billing": loading "billing" returns them too, and saving it deletes them.
     bool allow_nested_name = false;
-};
-
-/// The options of a source with a history. Client::config_source takes these too.
-struct ConfigHistoryOptions : ConfigSourceOptions {
     /// Whether each save that changes something records a version: see ConfigSource::history.
     bool history = false;
     /// How many versions are kept, from 2 to 1,000, and how many bytes their stored documents may have together.
@@ -29,6 +25,8 @@ struct ConfigHistoryOptions : ConfigSourceOptions {
     int64_t history_max_versions = 0;
     int64_t history_max_bytes = 0;
 };
+/// The name of these options in 0.3.0.
+using ConfigHistoryOptions = ConfigSourceOptions;
 
 /// A document that was loaded.
 struct ConfigDocument {
@@ -38,18 +36,16 @@ struct ConfigDocument {
 };
 
 /// Options for saving a document.
-struct ConfigSaveOptions {
+struct GOCORE_ETCD_ABI_TAG ConfigSaveOptions {
     /// Save only if the stored document still has this revision; otherwise the call fails with CONFLICT. 0: only if
     /// nothing is stored. Empty: in any case.
     std::optional<int64_t> if_revision = {};
     Timeout timeout = {};
-};
-
-/// The options of a save with a message. Every function that takes ConfigSaveOptions takes these too.
-struct ConfigMessageOptions : ConfigSaveOptions {
     /// The message that a source with a history records, at most 1,024 bytes. Other sources refuse it.
     std::string message = {};
 };
+/// The name of these options in 0.3.0.
+using ConfigMessageOptions = ConfigSaveOptions;
 
 /// One change of a watched document. Cheap to copy, and may be kept.
 class ConfigChange {
@@ -96,33 +92,21 @@ inline gocore_etcd_config_source_options to_c(const ConfigSourceOptions &options
 {
     gocore_etcd_config_source_options c_value = GOCORE_ETCD_CONFIG_SOURCE_OPTIONS_INIT;
     c_value.allow_nested_name = options.allow_nested_name ? 1 : 0;
-    return c_value;
-}
-
-inline gocore_etcd_config_source_options to_c(const ConfigHistoryOptions &options) noexcept
-{
-    gocore_etcd_config_source_options c_value = detail::to_c(static_cast<const ConfigSourceOptions &>(options));
     c_value.history = options.history ? 1 : 0;
     c_value.history_max_versions = options.history_max_versions;
     c_value.history_max_bytes = options.history_max_bytes;
     return c_value;
 }
 
-inline std::optional<gocore_etcd_config_save_options> to_c(const ConfigSaveOptions &options, Error &) noexcept
+/// The options as a C struct, which borrows the message. Empty if that contains NUL.
+inline std::optional<gocore_etcd_config_save_options> to_c(const ConfigSaveOptions &options, Error &error) noexcept
 {
     gocore_etcd_config_save_options c_value = GOCORE_ETCD_CONFIG_SAVE_OPTIONS_INIT;
     // In C, zero is the default and means no condition.
     if (options.if_revision)
         c_value.if_revision = *options.if_revision == 0 ? -1 : *options.if_revision;
-    return c_value;
-}
-
-/// The options as a C struct, which borrows the message. Empty if that contains NUL.
-inline std::optional<gocore_etcd_config_save_options> to_c(const ConfigMessageOptions &options, Error &error) noexcept
-{
-    auto c_value = detail::to_c(static_cast<const ConfigSaveOptions &>(options), error);
-    c_value->message = c_string(options.message, "invalid argument: options.message: must not contain NUL", error);
-    return c_value->message == nullptr ? std::nullopt : c_value;
+    c_value.message = c_string(options.message, "invalid argument: options.message: must not contain NUL", error);
+    return c_value.message == nullptr ? std::nullopt : std::optional(c_value);
 }
 
 /// A document as a string for C.
@@ -234,8 +218,7 @@ public:
         });
     }
     /// Replaces the whole document. Returns the revision, or 0 for a file.
-    template <typename Options = ConfigSaveOptions>
-    int64_t save(const std::string &json, const Options &options, Error &error) const noexcept
+    int64_t save(const std::string &json, const ConfigSaveOptions &options, Error &error) const noexcept
     {
         const auto given = detail::to_c(options, error);
         const char *document = given ? detail::c_json(json, error) : nullptr;
@@ -246,8 +229,8 @@ public:
         return revision;
     }
     /// As save, without blocking; see load_async. The handler is `handler(int64_t revision, Error)`.
-    template <typename Handler, typename Options = ConfigSaveOptions>
-    bool save_async(const std::string &json, const Options &options, Handler &&handler,
+    template <typename Handler>
+    bool save_async(const std::string &json, const ConfigSaveOptions &options, Handler &&handler,
                     Error &error) const noexcept
     {
         const auto c_value = detail::to_c(options, error);
@@ -262,8 +245,7 @@ public:
     }
     /// Loads the document of `other` and saves it here. Unlike JSON, this keeps how the values were written: 1.10 stays
     /// 1.10. Only a CustomSource gets JSON; a warning names the values that this changes.
-    template <typename Options = ConfigSaveOptions>
-    int64_t save_from(const ConfigSource &other, const Options &options, Error &error) const noexcept
+    int64_t save_from(const ConfigSource &other, const ConfigSaveOptions &options, Error &error) const noexcept
     {
         int64_t revision = 0;
         if (const auto c_value = detail::to_c(options, error))
@@ -272,8 +254,8 @@ public:
         return revision;
     }
     /// As save_from, without blocking; see save_async.
-    template <typename Handler, typename Options = ConfigSaveOptions>
-    bool save_from_async(const ConfigSource &other, const Options &options, Handler &&handler,
+    template <typename Handler>
+    bool save_from_async(const ConfigSource &other, const ConfigSaveOptions &options, Handler &&handler,
                          Error &error) const noexcept
     {
         const auto c_value = detail::to_c(options, error);
@@ -285,7 +267,7 @@ public:
                                                              detail::ErrorOut(error));
         });
     }
-    /// Lists the versions that sources with ConfigHistoryOptions::history have recorded, the oldest first. UNSUPPORTED
+    /// Lists the versions that sources with ConfigSourceOptions::history have recorded, the oldest first. UNSUPPORTED
     /// for a file, as are load_version, rollback and forget_history.
     std::vector<ConfigVersion> history(Timeout timeout, Error &error) const noexcept
     {
@@ -330,8 +312,7 @@ public:
     }
     /// Saves exactly the bytes of a version again, and returns the revision. ConfigVersion::previous undoes the last
     /// change. The errors are those of load_version and save, and CONFLICT if another client saves during the call.
-    template <typename Options = ConfigSaveOptions>
-    int64_t rollback(int64_t version, const Options &options, Error &error) const noexcept
+    int64_t rollback(int64_t version, const ConfigSaveOptions &options, Error &error) const noexcept
     {
         int64_t revision = 0;
         if (const auto c_value = detail::to_c(options, error))
@@ -340,8 +321,8 @@ public:
         return revision;
     }
     /// As rollback, without blocking; see save_async.
-    template <typename Handler, typename Options = ConfigSaveOptions>
-    bool rollback_async(int64_t version, const Options &options, Handler &&handler,
+    template <typename Handler>
+    bool rollback_async(int64_t version, const ConfigSaveOptions &options, Handler &&handler,
                         Error &error) const noexcept
     {
         const auto c_value = detail::to_c(options, error);
@@ -418,24 +399,22 @@ public:
     {
         detail::or_throw([&](Error &error) { return load_async(timeout, std::forward<Handler>(handler), error); });
     }
-    template <typename Options = ConfigSaveOptions>
-    int64_t save(const std::string &json, const Options &options = {}) const
+    int64_t save(const std::string &json, const ConfigSaveOptions &options = {}) const
     {
         return detail::or_throw([&](Error &error) { return save(json, options, error); });
     }
-    template <typename Handler, typename Options = ConfigSaveOptions>
-    void save_async(const std::string &json, const Options &options, Handler &&handler) const
+    template <typename Handler>
+    void save_async(const std::string &json, const ConfigSaveOptions &options, Handler &&handler) const
     {
         detail::or_throw(
             [&](Error &error) { return save_async(json, options, std::forward<Handler>(handler), error); });
     }
-    template <typename Options = ConfigSaveOptions>
-    int64_t save_from(const ConfigSource &other, const Options &options = {}) const
+    int64_t save_from(const ConfigSource &other, const ConfigSaveOptions &options = {}) const
     {
         return detail::or_throw([&](Error &error) { return save_from(other, options, error); });
     }
-    template <typename Handler, typename Options = ConfigSaveOptions>
-    void save_from_async(const ConfigSource &other, const Options &options, Handler &&handler) const
+    template <typename Handler>
+    void save_from_async(const ConfigSource &other, const ConfigSaveOptions &options, Handler &&handler) const
     {
         detail::or_throw([&](Error &error) {
             return save_from_async(other, options, std::forward<Handler>(handler), error);
@@ -463,13 +442,12 @@ public:
             return load_version_async(version, timeout, std::forward<Handler>(handler), error);
         });
     }
-    template <typename Options = ConfigSaveOptions>
-    int64_t rollback(int64_t version, const Options &options = {}) const
+    int64_t rollback(int64_t version, const ConfigSaveOptions &options = {}) const
     {
         return detail::or_throw([&](Error &error) { return rollback(version, options, error); });
     }
-    template <typename Handler, typename Options = ConfigSaveOptions>
-    void rollback_async(int64_t version, const Options &options, Handler &&handler) const
+    template <typename Handler>
+    void rollback_async(int64_t version, const ConfigSaveOptions &options, Handler &&handler) const
     {
         detail::or_throw([&](Error &error) {
             return rollback_async(version, options, std::forward<Handler>(handler), error);
@@ -500,8 +478,7 @@ private:
 template <typename Client> class WithConfigSources {
 public:
     /// Opens the configuration `name` in etcd. An empty name means "config". Sends no request. Empty on an error.
-    template <typename Options = ConfigSourceOptions>
-    std::optional<ConfigSource> config_source(const std::string &name, const Options &options,
+    std::optional<ConfigSource> config_source(const std::string &name, const ConfigSourceOptions &options,
                                               Error &error) const noexcept
     {
         const gocore_etcd_config_source_options given = detail::to_c(options);
@@ -521,8 +498,7 @@ public:
     }
 
 #if GOCORE_ETCD_HAS_EXCEPTIONS
-    template <typename Options = ConfigSourceOptions>
-    ConfigSource config_source(const std::string &name, const Options &options = {}) const
+    ConfigSource config_source(const std::string &name, const ConfigSourceOptions &options = {}) const
     {
         return *detail::or_throw([&](Error &error) { return config_source(name, options, error); });
     }

@@ -104,7 +104,7 @@ public:
     {
         gocore_etcd_view_options c_options = GOCORE_ETCD_VIEW_OPTIONS_INIT;
         // How long the view keeps the last instances after etcd lists none any more.
-        c_options.keep_last_ms = options.keep_last.count();
+        c_options.keep_last_ms = detail::capped(options.keep_last);
         const char *text = detail::c_service_name(name, error);
         if (text == nullptr)
             return {};

@@ -11,7 +11,7 @@ GOCORE_ETCD_BEGIN
 /// Options of a candidate. `ttl`: 0 is the default of 15 s; anything else is rounded up to whole seconds, and what the
 /// server grants counts. `timeout`: 0 is no timeout.
 struct ElectionOptions {
-    Milliseconds ttl{0};
+    Duration ttl = {};
     /// How long campaign waits, and a cancel token that ends the wait early. try_campaign ignores the token,
     /// because it does not wait for other candidates. candidacy and run_as_leader ignore both.
     Timeout timeout = {};

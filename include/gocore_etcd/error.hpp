@@ -28,35 +28,82 @@
 #define GOCORE_ETCD_END } }
 #endif
 
-// A program may contain object files that were compiled with the header of an earlier version. So public classes keep
-// their size, and inline functions in `detail` whose own classes or results have grown get a new name. So does
-// ConfigManagerSettings, which has grown.
-#define GOCORE_ETCD_ABI_TAG [[gnu::abi_tag("v4")]]
+// A program may contain object files that were compiled with the header of an earlier version. So a struct that has
+// grown gets a new name for the linker, and so do inline functions in `detail` whose own classes or results have grown.
+// Options grow at their end only. A struct with this tag cannot be declared before its header is included.
+#define GOCORE_ETCD_ABI_TAG [[gnu::abi_tag("v5")]]
 // The name of GOCORE_ETCD_ABI_TAG in 0.2.0.
 #define GOCORE_ETCD_CHANGED GOCORE_ETCD_ABI_TAG
 
 GOCORE_ETCD_BEGIN
 
-/// A TTL or an interval. Zero selects the default.
 using Milliseconds = std::chrono::milliseconds;
 /// No timeout.
 inline constexpr Milliseconds wait_forever{GOCORE_ETCD_WAIT_FOREVER};
 
-/// How long a call may take: a duration or a point in time. A duration of zero is the call's default, and -1 ms
-/// (`wait_forever`) is no timeout. A duration of more than a year is refused. Computed timeouts are best passed as a
-/// point in time. If that has passed, the call is a single try, as with a duration below -1 ms. A single try only waits
-/// for etcd, within the client's request timeout, and not for other owners of a lock or leadership. A call that can
-/// do nothing but wait then only checks the current state.
+namespace detail {
+
+/// The longest timeout or interval that C accepts.
+inline constexpr Milliseconds year = std::chrono::hours(24 * 365);
+
+/// Converts to a duration with whole ticks. What does not fit becomes max() or min(), and NaN becomes min(). Only zero
+/// becomes zero, which often means a default: fractions are rounded away from zero. A floating-point duration is
+/// otherwise rounded to the nearest tick, because 0.1 s is a little more than 100 ms.
+template <typename To, typename Rep, typename Period>
+constexpr To to_ticks(std::chrono::duration<Rep, Period> from) noexcept
+{
+    const long double exact = std::chrono::duration<long double, typename To::period>(from).count();
+    if (exact >= static_cast<long double>(To::max().count()))
+        return To::max();
+    if (!(exact > static_cast<long double>(To::min().count())))
+        return To::min();
+    const auto whole = static_cast<typename To::rep>(exact);
+    const long double rest = (exact - static_cast<long double>(whole)) * (exact < 0 ? -1 : 1);
+    const bool rounds_away = std::is_floating_point_v<Rep> && whole != 0 ? rest >= 0.5L : rest > 0;
+    return !rounds_away ? To(whole) : exact < 0 ? To(whole) - To(1) : To(whole) + To(1);
+}
+
+/// A timeout or an interval of the settings, for C. Anything longer than `limit`, such as max(), is that limit.
+constexpr int64_t capped(Milliseconds given, Milliseconds limit = year) noexcept
+{
+    return (given > limit ? limit : given).count();
+}
+
+} // namespace detail
+
+/// Milliseconds that every std::chrono::duration converts to. A fraction of a millisecond is rounded, but never to
+/// zero. What does not fit is the longest duration.
+template <typename Count> class BasicDuration : public std::chrono::duration<Count, std::milli> {
+    using Base = std::chrono::duration<Count, std::milli>;
+
+public:
+    constexpr BasicDuration() noexcept : Base(0) {}
+    constexpr explicit BasicDuration(Count milliseconds) noexcept : Base(milliseconds) {}
+    template <typename Rep, typename Period>
+    constexpr BasicDuration(std::chrono::duration<Rep, Period> given) noexcept : Base(detail::to_ticks<Base>(given))
+    {
+    }
+};
+
+/// A TTL, an interval, or a timeout in the settings. Zero selects the default. An interval or a timeout that is too
+/// long, such as max(), is the longest possible. Such a TTL or period of a job is refused.
+using Duration = BasicDuration<Milliseconds::rep>;
+
+/// How long a call may take: any std::chrono::duration, or a point in time. A duration of zero is the call's default.
+/// -1 ms (`wait_forever`) and max() are no timeout; any other duration of more than a year is refused. Computed
+/// timeouts are best passed as a point in time. If that has passed, the call is a single try, as with any other negative
+/// duration, and with NaN. A single try only waits for etcd, within the client's request timeout, and not for other
+/// owners of a lock or leadership. A call that can do nothing but wait then only checks the current state.
 class Timeout : public Milliseconds {
 public:
     constexpr Timeout() noexcept : Milliseconds(0) {}
-    template <typename Rep, typename Period,
-              typename = std::enable_if_t<std::is_convertible_v<std::chrono::duration<Rep, Period>, Milliseconds>>>
-    constexpr Timeout(std::chrono::duration<Rep, Period> limit) noexcept : Milliseconds(saturate(limit))
+    template <typename Rep, typename Period>
+    constexpr Timeout(std::chrono::duration<Rep, Period> limit) noexcept : Milliseconds(encode(limit))
     {
     }
-    constexpr Timeout(std::chrono::steady_clock::time_point until) noexcept
-        : Milliseconds(epoch + std::chrono::duration_cast<std::chrono::microseconds>(until.time_since_epoch()).count())
+    template <typename SinceEpoch>
+    constexpr Timeout(std::chrono::time_point<std::chrono::steady_clock, SinceEpoch> until) noexcept
+        : Milliseconds(epoch + detail::to_ticks<std::chrono::nanoseconds>(until.time_since_epoch()).count() / 1000)
     {
     }
 
@@ -80,30 +127,29 @@ private:
     static constexpr int64_t min_duration = Milliseconds::min().count() / 2;
     static constexpr int64_t epoch = min_duration + min_duration / 2;
 
-    /// The duration in milliseconds, or the longest if it is too long, such as hours::max(). Compared in the unit of
-    /// `timeout`, because converting it could overflow.
     template <typename Rep, typename Period>
-    static constexpr Milliseconds saturate(std::chrono::duration<Rep, Period> timeout) noexcept
+    static constexpr Milliseconds encode(std::chrono::duration<Rep, Period> limit) noexcept
     {
-        using Ticks = std::chrono::duration<int64_t, Period>;
-        constexpr Ticks shortest = std::chrono::duration_cast<Ticks>(Milliseconds(min_duration));
-        if (timeout > -shortest)
+        const auto rounded = detail::to_ticks<Milliseconds>(limit);
+        if (rounded > detail::year && limit >= limit.max())
             return Milliseconds::max();
-        return timeout < timeout.zero() && timeout < shortest ? Milliseconds(min_duration) : Milliseconds(timeout);
+        // A time that has just run out must not be rounded to `wait_forever`.
+        if (rounded == wait_forever && detail::to_ticks<std::chrono::nanoseconds>(limit) != wait_forever)
+            return Milliseconds(-2);
+        return rounded.count() < min_duration ? Milliseconds(min_duration) : rounded;
     }
 
     Milliseconds time_left() const noexcept
     {
         if (count() >= min_duration)
-            return *this;
+            return *this == Milliseconds::max() ? wait_forever : Milliseconds(count());
         const std::chrono::steady_clock::time_point until(std::chrono::microseconds(count() - epoch));
         // Compared first, because the difference to time_point::min() would overflow.
         const auto now = std::chrono::steady_clock::now();
         if (until <= now)
             return Milliseconds(-2);
         const auto left = std::chrono::ceil<Milliseconds>(until - now);
-        // C accepts at most a year. Anything longer, such as time_point::max(), is no timeout.
-        return left > std::chrono::hours(24 * 365) ? wait_forever : left;
+        return left > detail::year ? wait_forever : left;
     }
 };
 

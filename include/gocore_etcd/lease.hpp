@@ -61,7 +61,7 @@ public:
 template <typename Client> class WithLeases {
 public:
     /// Grants a lease and keeps it alive until it is released. Empty on an error.
-    [[nodiscard]] std::optional<Lease> lease(Milliseconds ttl, Timeout timeout, Error &error) const noexcept
+    [[nodiscard]] std::optional<Lease> lease(Duration ttl, Timeout timeout, Error &error) const noexcept
     {
         gocore_etcd_lease *lease = nullptr;
         gocore_etcd_lease_grant(client(), ttl.count(), timeout.for_request(), &lease, detail::ErrorOut(error));
@@ -70,7 +70,7 @@ public:
     /// As lease, without blocking. `handler(std::optional<Lease>, Error)` runs exactly once with the result, possibly
     /// before this returns. False on an error; then the handler never runs.
     template <typename Handler>
-    bool lease_async(Milliseconds ttl, Timeout timeout, Handler &&handler, Error &error) const noexcept
+    bool lease_async(Duration ttl, Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
         return detail::call_async<Lease, gocore_etcd_lease>(
             std::forward<Handler>(handler), error, [&](auto... callback) {
@@ -84,17 +84,17 @@ public:
     Leases leases() const noexcept { return Leases(client()); }
 
     // The same calls with default arguments.
-    [[nodiscard]] std::optional<Lease> lease(Milliseconds ttl, Error &error) const noexcept
+    [[nodiscard]] std::optional<Lease> lease(Duration ttl, Error &error) const noexcept
     {
         return lease(ttl, {}, error);
     }
 
 #if GOCORE_ETCD_HAS_EXCEPTIONS
-    Lease lease(Milliseconds ttl, Timeout timeout = {}) const
+    Lease lease(Duration ttl, Timeout timeout = {}) const
     {
         return *detail::or_throw([&](Error &error) { return lease(ttl, timeout, error); });
     }
-    template <typename Handler> void lease_async(Milliseconds ttl, Timeout timeout, Handler &&handler) const
+    template <typename Handler> void lease_async(Duration ttl, Timeout timeout, Handler &&handler) const
     {
         detail::or_throw(
             [&](Error &error) { return lease_async(ttl, timeout, std::forward<Handler>(handler), error); });

@@ -68,14 +68,14 @@ public:
     /// Grants a lease and returns its id, for PutOptions::lease and Op::put. `ttl`: how long it lives without a
     /// renewal. Values below 1 s are raised to 1 s, and fractions are rounded up. The server may grant a longer TTL,
     /// which then applies. `ttl` has no default.
-    int64_t grant(Milliseconds ttl, Timeout timeout, Error &error) const noexcept
+    int64_t grant(Duration ttl, Timeout timeout, Error &error) const noexcept
     {
         int64_t id = 0;
         gocore_etcd_leases_grant(client_, ttl.count(), timeout.for_request(), &id, detail::ErrorOut(error));
         return id;
     }
     template <typename Handler>
-    bool grant_async(Milliseconds ttl, Timeout timeout, Handler &&handler, Error &error) const noexcept
+    bool grant_async(Duration ttl, Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
         return detail::call_async_with_number<int64_t>(std::forward<Handler>(handler), error, [&](auto... callback) {
             return gocore_etcd_leases_grant_async(client_, ttl.count(), timeout.for_request(), callback...,
@@ -167,7 +167,7 @@ public:
 
     // The same calls with default arguments.
     std::vector<int64_t> list(Error &error) const noexcept { return list({}, error); }
-    int64_t grant(Milliseconds ttl, Error &error) const noexcept { return grant(ttl, {}, error); }
+    int64_t grant(Duration ttl, Error &error) const noexcept { return grant(ttl, {}, error); }
     Milliseconds renew(int64_t id, Error &error) const noexcept { return renew(id, {}, error); }
     std::optional<LeaseInfo> time_to_live(int64_t id, Error &error) const noexcept
     {
@@ -180,11 +180,11 @@ public:
     bool revoke(int64_t id, Error &error) const noexcept { return revoke(id, {}, error); }
 
 #if GOCORE_ETCD_HAS_EXCEPTIONS
-    int64_t grant(Milliseconds ttl, Timeout timeout = {}) const
+    int64_t grant(Duration ttl, Timeout timeout = {}) const
     {
         return detail::or_throw([&](Error &error) { return grant(ttl, timeout, error); });
     }
-    template <typename Handler> void grant_async(Milliseconds ttl, Timeout timeout, Handler &&handler) const
+    template <typename Handler> void grant_async(Duration ttl, Timeout timeout, Handler &&handler) const
     {
         detail::or_throw(
             [&](Error &error) { return grant_async(ttl, timeout, std::forward<Handler>(handler), error); });

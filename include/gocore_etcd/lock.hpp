@@ -13,21 +13,19 @@ GOCORE_ETCD_BEGIN
 
 /// Options for acquiring a lock. `ttl`: 0 is the default of 30 s; anything else is rounded up to whole seconds, and
 /// what the server grants counts. `timeout`: 0 is no timeout.
-struct LockOptions {
-    Milliseconds ttl{0};
+struct GOCORE_ETCD_ABI_TAG LockOptions {
+    Duration ttl = {};
     Timeout timeout = {};
     /// Ends the waiting early. try_lock ignores it, because it does not wait for others.
     const CancelToken *cancel = nullptr;
-};
-
-/// The options of a reader or of a semaphore's permit. Every function that takes LockOptions takes these too.
-struct SharedLockOptions : LockOptions {
     /// Whether to hold the lock as a reader, together with other readers. The plain lock is the writer.
     bool shared = false;
     /// Hold the lock once fewer than this many contenders are ahead. If all use the same limit, there are never more
     /// holders than that. 1 is the exclusive lock. 0: no limit with `shared`, otherwise 1.
     int64_t limit = 0;
 };
+/// The name of these options in 0.3.0.
+using SharedLockOptions = LockOptions;
 
 /// A held lock. The destructor releases it in the background.
 class [[nodiscard]] Lock
@@ -96,17 +94,11 @@ public:
 
 namespace detail {
 
-GOCORE_ETCD_ABI_TAG inline gocore_etcd_lock_options to_c(const LockOptions &options) noexcept
+inline gocore_etcd_lock_options to_c(const LockOptions &options) noexcept
 {
     gocore_etcd_lock_options c_value = GOCORE_ETCD_LOCK_OPTIONS_INIT;
     c_value.ttl_ms = options.ttl.count();
     c_value.once = options.timeout.is_single_try() ? 1 : 0;
-    return c_value;
-}
-
-inline gocore_etcd_lock_options to_c(const SharedLockOptions &options) noexcept
-{
-    gocore_etcd_lock_options c_value = detail::to_c(static_cast<const LockOptions &>(options));
     c_value.shared = options.shared ? 1 : 0;
     c_value.limit = options.limit;
     return c_value;
@@ -124,8 +116,7 @@ inline const char *c_lock_name(const std::string &key, Error &error) noexcept
 template <typename Client> class WithLocks {
 public:
     /// Waits for a lock and acquires it. Empty on an error.
-    template <typename Options = LockOptions>
-    [[nodiscard]] std::optional<Lock> lock(const std::string &key, const Options &options,
+    [[nodiscard]] std::optional<Lock> lock(const std::string &key, const LockOptions &options,
                                            Error &error) const noexcept
     {
         const gocore_etcd_lock_options c_options = detail::to_c(options);
@@ -138,8 +129,7 @@ public:
         return detail::adopt<Lock>(lock);
     }
     /// Acquires a lock if that needs no waiting. Empty otherwise, and on an error.
-    template <typename Options = LockOptions>
-    [[nodiscard]] std::optional<Lock> try_lock(const std::string &key, const Options &options,
+    [[nodiscard]] std::optional<Lock> try_lock(const std::string &key, const LockOptions &options,
                                                Error &error) const noexcept
     {
         const gocore_etcd_lock_options c_options = detail::to_c(options);
@@ -153,8 +143,8 @@ public:
     }
     /// As lock, without blocking. `handler(std::optional<Lock>, Error)` runs exactly once with the result, possibly
     /// before this returns. False on an error; then the handler never runs.
-    template <typename Handler, typename Options = LockOptions>
-    bool lock_async(const std::string &key, const Options &options, Handler &&handler, Error &error) const noexcept
+    template <typename Handler>
+    bool lock_async(const std::string &key, const LockOptions &options, Handler &&handler, Error &error) const noexcept
     {
         const gocore_etcd_lock_options c_options = detail::to_c(options);
         const char *name = detail::c_lock_name(key, error);
@@ -178,18 +168,16 @@ public:
     }
 
 #if GOCORE_ETCD_HAS_EXCEPTIONS
-    template <typename Options = LockOptions>
-    Lock lock(const std::string &key, const Options &options = {}) const
+    Lock lock(const std::string &key, const LockOptions &options = {}) const
     {
         return *detail::or_throw([&](Error &error) { return lock(key, options, error); });
     }
-    template <typename Options = LockOptions>
-    [[nodiscard]] std::optional<Lock> try_lock(const std::string &key, const Options &options = {}) const
+    [[nodiscard]] std::optional<Lock> try_lock(const std::string &key, const LockOptions &options = {}) const
     {
         return detail::or_throw([&](Error &error) { return try_lock(key, options, error); });
     }
-    template <typename Handler, typename Options = LockOptions>
-    void lock_async(const std::string &key, const Options &options, Handler &&handler) const
+    template <typename Handler>
+    void lock_async(const std::string &key, const LockOptions &options, Handler &&handler) const
     {
         detail::or_throw([&](Error &error) { return lock_async(key, options, std::forward<Handler>(handler), error); });
     }

@@ -15,11 +15,11 @@ GOCORE_ETCD_BEGIN
 /// When a job is due, and how it runs. Set either `every` or `due`.
 struct OnceOptions {
     /// The job is due at each multiple of this period since 1970 in UTC.
-    Milliseconds every{0};
+    Duration every = {};
     /// The due time that the call is for. All hosts must pass the same time, to the millisecond.
     std::chrono::system_clock::time_point due = {};
     /// The TTL of the run's lock, as in LockOptions.
-    Milliseconds ttl{0};
+    Duration ttl = {};
     /// Whether to run the job again for the same due time if its last run has failed or was interrupted.
     bool retry = false;
     Timeout timeout = {};

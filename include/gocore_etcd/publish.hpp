@@ -10,7 +10,7 @@ GOCORE_ETCD_BEGIN
 /// Options for publishing a key. `ttl`: 0 is the default of 15 s; anything else is rounded up to whole seconds, and
 /// the TTL that the server grants applies. `timeout`: 0 is the client's request timeout.
 struct PublishOptions {
-    Milliseconds ttl{0};
+    Duration ttl = {};
     Timeout timeout = {};
     /// Refuse a key that exists already, with ALREADY_EXISTS, instead of replacing it.
     bool exclusive = false;

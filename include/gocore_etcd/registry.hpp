@@ -12,7 +12,7 @@ GOCORE_ETCD_BEGIN
 /// Options for registering an instance. `ttl`: 0 is the default of 15 s; anything else is rounded up to whole seconds,
 /// and the server's granted TTL applies. `timeout`: 0 is the client's request timeout.
 struct RegisterOptions {
-    Milliseconds ttl{0};
+    Duration ttl = {};
     Timeout timeout = {};
     /// Refuse an id that is already registered, with ALREADY_EXISTS, instead of taking it over.
     bool exclusive = false;
@@ -29,9 +29,9 @@ struct HealthCheck {
     /// converts to true, so return a comparison instead of such a value. Empty: no check.
     std::function<bool()> check = {};
     /// The time from the end of one check to the start of the next. 0 is the default of 5 s.
-    Milliseconds interval{0};
+    Duration interval = {};
     /// A check that takes longer has failed. The next one starts only after it has returned. 0 is the interval.
-    Milliseconds timeout{0};
+    Duration timeout = {};
     /// How many checks in a row must fail before a listed instance is paused.
     uint32_t failure_threshold = 1;
 };
@@ -57,8 +57,8 @@ inline gocore_etcd_register_options to_c(const RegisterOptions &options, const H
     c_value.ttl_ms = options.ttl.count();
     c_value.exclusive = options.exclusive ? 1 : 0;
     c_value.background = options.background ? 1 : 0;
-    c_value.check_interval_ms = health.interval.count();
-    c_value.check_timeout_ms = health.timeout.count();
+    c_value.check_interval_ms = capped(health.interval);
+    c_value.check_timeout_ms = capped(health.timeout);
     c_value.check_failures = health.failure_threshold;
     if (health.check) {
         using Data = UserData<const std::function<bool()> &>;

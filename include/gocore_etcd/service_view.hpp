@@ -16,7 +16,7 @@ struct ViewOptions {
     /// When no instance is left in etcd, how long the view keeps showing the last ones: in case all instances lose
     /// their connection to etcd but keep working. Those that have left the list within 30 s before it became empty
     /// count as the last ones. As soon as one is registered again, the list is that of etcd. Zero: not at all.
-    Milliseconds keep_last{0};
+    Duration keep_last = {};
 };
 
 /// How to pick an instance. The default returns the instances in turn.

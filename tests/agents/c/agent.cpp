@@ -15,7 +15,7 @@ public:
     void execute(const std::string &command, const std::string &line)
     {
         const auto key = string_field(line, "key");
-        etcd::SharedLockOptions options;
+        etcd::LockOptions options;
         options.ttl = etcd::Milliseconds(number_field(line.c_str(), "ttl_ms"));
         options.shared = number_field(line.c_str(), "shared") == 1;
         if (command == "lock") {
@@ -53,7 +53,7 @@ private:
 
     /// Reads the counter, adds one and writes it back, without a guard. The sum is correct only if the lock excludes
     /// other processes.
-    void increment_counter(const std::string &key, const etcd::SharedLockOptions &options, const std::string &counter)
+    void increment_counter(const std::string &key, const etcd::LockOptions &options, const std::string &counter)
     {
         auto lock = client_.lock(key, options);
         const auto before = client_.kv().get(counter);

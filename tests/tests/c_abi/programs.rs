@@ -245,6 +245,14 @@ async fn a_program_without_exceptions_gets_each_result_or_its_error() {
     }
 }
 
+#[tokio::test]
+async fn the_options_of_every_call_take_designated_initializers() {
+    if has_cplusplus() {
+        let server = Server::plain().await;
+        run(compile_with("options.cpp", &["-std=gnu++20"]), vec![server.endpoint()]).await;
+    }
+}
+
 /// Compiles a program from two object files of the same source. The one with `args` comes first. This is the order in
 /// which the linker would keep its inline functions.
 fn compile_mixed(source: &str, args: &[&str]) -> PathBuf {

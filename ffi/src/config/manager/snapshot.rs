@@ -93,6 +93,14 @@ fn malformed(path: &str, why: &str) -> Error {
     new_error(ErrorKind::Malformed, OP, why).with_key(path)
 }
 
+/// The duration at `path`, in units of `unit` nanoseconds. Fractions are rounded away from zero.
+fn duration_at(document: &Document, path: &str, unit: u128) -> Result<i64> {
+    let nanoseconds = parse_duration(&typed_at::<String>(document, path)?)
+        .ok_or_else(|| malformed(path, "expected a duration with a unit, such as 30s or 1h30m"))?;
+    let rounded = i64::try_from(nanoseconds.unsigned_abs().div_ceil(unit));
+    rounded.map(|units| if nanoseconds < 0 { -units } else { units }).map_err(|_| malformed(path, "out of range"))
+}
+
 /// Reads the integer at `path`. `*value` (which may be NULL) is the integer.
 ///
 /// Ownership: borrows `snapshot`; the caller frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT;
@@ -161,13 +169,22 @@ pub extern "C" fn gocore_etcd_config_snapshot_get_duration_ms(
     value: *mut i64,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    get_scalar((snapshot, path), value, err, |document, path| {
-        let milliseconds = parse_duration(&typed_at::<String>(document, path)?).and_then(|nanoseconds| {
-            let rounded = i64::try_from(nanoseconds.unsigned_abs().div_ceil(1_000_000)).ok()?;
-            Some(if nanoseconds < 0 { -rounded } else { rounded })
-        });
-        milliseconds.ok_or_else(|| malformed(path, "expected a duration with a unit, such as 30s or 1h30m"))
-    })
+    get_scalar((snapshot, path), value, err, |document, path| duration_at(document, path, 1_000_000))
+}
+
+/// As gocore_etcd_config_snapshot_get_duration_ms, but `*value` (which may be NULL) is in nanoseconds. More than 292
+/// years are MALFORMED.
+///
+/// Ownership: borrows `snapshot`; the caller frees `*err`. Threads: any; never waits. Errors: as for
+/// gocore_etcd_config_snapshot_get_int. Since 0.4.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_config_snapshot_get_duration_ns(
+    snapshot: *const gocore_etcd_config_snapshot,
+    path: *const c_char,
+    value: *mut i64,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    get_scalar((snapshot, path), value, err, |document, path| duration_at(document, path, 1))
 }
 
 /// Reads the length of the list at `path`. `*value` (which may be NULL) is the number of its items.

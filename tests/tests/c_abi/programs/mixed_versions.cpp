@@ -1,11 +1,12 @@
 // A program that is linked from object files that were compiled with the current header and with that of version 0.1.0.
-// Public structs have the same size in both, and each object file uses its own copies of the functions whose results
-// have grown. This file is compiled twice, once for each object file. With OLDER, it contains the parts of the older
-// header that the test needs.
+// Public structs have the same size in both, or an ABI tag, and each object file uses its own copies of the functions
+// of what has grown. This file is compiled twice, once for each object file. With OLDER, it contains the parts of the
+// older header that the test needs.
 #ifdef OLDER
 #include <gocore_etcd.h>
 
 #include <chrono>
+#include <vector>
 
 namespace gocore::etcd {
 
@@ -31,15 +32,15 @@ inline gocore_etcd_lock_options to_c(const LockOptions &options) noexcept
 
 int64_t ttl_ms_with_older_header()
 {
-    gocore::etcd::LockOptions options;
-    options.ttl = std::chrono::seconds(3);
-    return gocore::etcd::detail::to_c(options).ttl_ms;
+    std::vector<gocore::etcd::LockOptions> options(2);
+    options[1].ttl = std::chrono::seconds(3);
+    return gocore::etcd::detail::to_c(options[1]).ttl_ms;
 }
 #else
 namespace gocore::etcd {
-// Programs may declare the structs before they include the header.
+// Programs may declare the structs without an ABI tag before they include the header.
 struct Config;
-struct LockOptions;
+struct ElectionOptions;
 } // namespace gocore::etcd
 
 #include "check.hpp"
@@ -69,9 +70,7 @@ static_assert(sizeof(etcd::Range) == sizeof(OlderRange));
 static_assert(offsetof(etcd::Range, revision) == offsetof(OlderRange, revision));
 static_assert(sizeof(etcd::GetOptions) == 2 * sizeof(int64_t));
 static_assert(sizeof(etcd::Config) == sizeof(OlderConfig));
-static_assert(sizeof(etcd::LockOptions) == 2 * sizeof(std::chrono::milliseconds) + sizeof(void *));
-static_assert(sizeof(etcd::ConfigSourceOptions) == sizeof(bool));
-static_assert(sizeof(etcd::ConfigSaveOptions) == sizeof(std::optional<int64_t>) + sizeof(etcd::Timeout));
+static_assert(sizeof(etcd::Duration) == sizeof(std::chrono::milliseconds));
 static_assert(sizeof(etcd::Timeout) == sizeof(std::chrono::milliseconds));
 
 int64_t ttl_ms_with_older_header();
@@ -83,6 +82,10 @@ int main()
     options.timeout = std::chrono::steady_clock::now();
     // `once` (try without waiting) is a field that the older `to_c` does not set.
     CHECK(etcd::detail::to_c(options).once == 1);
+    // The older object file has the same instance of the template, for a smaller struct.
+    const std::vector<etcd::LockOptions> several(3);
+    CHECK(several.size() == 3 && several.end() - several.begin() == 3 && several[2].limit == 0);
+    CHECK(reinterpret_cast<const char *>(&several[1]) - reinterpret_cast<const char *>(&several[0]) == sizeof options);
     return 0;
 }
 #endif

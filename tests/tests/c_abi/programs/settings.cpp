@@ -44,6 +44,19 @@ static etcd::ConfigManager manager_of(const etcd::ConfigSource &source)
     return etcd::ConfigManager::create(settings);
 }
 
+static void durations_are_read_as_any_type()
+{
+    using namespace std::chrono;
+    const auto settings = etcd::ConfigSnapshot::parse(R"({"a": "250us", "b": "1h30m", "c": "-1s", "d": "8760000h"})");
+    CHECK(settings.get<nanoseconds>("a") == 250us && settings.get<milliseconds>("a") == 1ms);
+    CHECK(settings.get<minutes>("b") == 90min && settings.get<hours>("b") == 2h && settings.get<seconds>("c") == -1s);
+    CHECK(settings.get<duration<double>>("a").count() == 0.00025 && settings.get<hours>("d") == 8760000h);
+    CHECK(settings.get<etcd::Timeout>("b") == 90min && !settings.get<std::optional<seconds>>("none"));
+    CHECK(thrown_by([&] { settings.get<nanoseconds>("d"); }) == GOCORE_ETCD_STATUS_MALFORMED);
+    CHECK(thrown_by([&] { settings.get<duration<unsigned>>("c"); }) == GOCORE_ETCD_STATUS_MALFORMED);
+    CHECK(thrown_by([&] { settings.get<duration<int8_t>>("b"); }) == GOCORE_ETCD_STATUS_MALFORMED);
+}
+
 static void values_are_read_by_path_and_type()
 {
     const auto settings = etcd::ConfigSnapshot::parse(R"({"server": {"max_conns": 70000, "timeout": "1m30s"},
@@ -161,6 +174,7 @@ static void an_exception_in_a_change_handler_is_an_error()
 int main(int, char **argv)
 {
     values_are_read_by_path_and_type();
+    durations_are_read_as_any_type();
     strings_without_a_default_are_read_as_they_were_written();
     flags_override_and_are_not_stored();
     a_custom_source_is_followed_through_an_outage_and_destroyed();

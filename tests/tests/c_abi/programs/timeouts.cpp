@@ -1,13 +1,41 @@
 // Timeouts, as durations and as points in time, also if they have already passed.
 #include "check.hpp"
 
+#include <cmath>
 #include <thread>
 
 using Clock = std::chrono::steady_clock;
 
 static_assert(std::is_convertible_v<std::chrono::seconds, etcd::Timeout>);
 static_assert(std::is_convertible_v<Clock::time_point, etcd::Timeout>);
-static_assert(!std::is_convertible_v<std::chrono::nanoseconds, etcd::Timeout>, "rounded, it could become no timeout");
+
+// Fractions of a millisecond never become 0 (the default) or -1 ms (no timeout).
+static_assert(etcd::Timeout(1ns) == 1ms && etcd::Timeout(1001us) == 2ms && etcd::Timeout(1e-9s) == 1ms);
+static_assert(etcd::Timeout(-1ns) == -2ms && etcd::Timeout(-0.9ms) == -2ms && etcd::Timeout(0.0s) == 0ms);
+static_assert(etcd::Timeout(2.5s) == 2500ms && etcd::Duration(std::chrono::duration<double>(0.1)) == 100ms);
+static_assert(etcd::Duration(std::chrono::duration<int, std::ratio<1, 3>>(1)) == 334ms && etcd::Duration(1ns) == 1ms);
+static_assert(etcd::Duration(std::chrono::hours::max()) == std::chrono::milliseconds::max());
+
+template <typename... Durations> static void test_max_is_no_timeout()
+{
+    for (const etcd::Timeout timeout : {etcd::Timeout(Durations::max())...})
+        CHECK(timeout.for_wait() == -1 && timeout.for_request() == -1);
+}
+
+/// Every field and argument for a time takes every type of duration.
+static void test_any_duration(char **argv)
+{
+    etcd::Config config = config_of(argv);
+    config.dial_timeout = config.request_timeout = config.keep_alive_timeout = std::chrono::hours::max();
+    config.close_timeout = std::chrono::nanoseconds::max();
+    const auto client = etcd::Client::connect(config);
+    const auto lock = client.lock("any", {29.5s, std::chrono::hours::max()});
+    CHECK(lock.remaining() > 0s && lock.remaining() <= 30s && !lock.wait_lost(0.001s) && !lock.wait_lost(1ns));
+    CHECK(!lock.wait_lost(Clock::now() + 0.001s) && !lock.wait_lost(std::chrono::duration<double>(std::nan(""))));
+    const int64_t lease = client.leases().grant(1.5min, 60.5s);
+    CHECK(client.leases().time_to_live(lease)->granted_ttl == 90s);
+    CHECK(thrown_by([&] { return client.lease(std::chrono::hours::max()); }) == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
+}
 
 /// Timeouts that do not fit into milliseconds or into a difference of points in time. A single try is a call whose
 /// timeout has already passed.
@@ -100,6 +128,10 @@ int main(int, char **argv)
     auto client = etcd::Client::connect(config_of(argv));
     test_fields_are_durations();
     test_huge_timeouts();
+    using namespace std::chrono;
+    test_max_is_no_timeout<nanoseconds, milliseconds, hours, duration<float>, duration<int32_t>, duration<uint64_t>>();
+    test_any_duration(argv);
+    test_past_deadline(client, -1ns);
     test_past_deadline(client, Clock::now());
     test_past_deadline(client, -2ms);
     test_past_deadline(client, -1h);
