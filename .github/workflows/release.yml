@@ -57,8 +57,8 @@ jobs:
         env:
           GH_TOKEN: ${{ github.token }}
 
-  # Runs only if the repository's variable PUBLISH is "true". PyPI must know this workflow as a trusted publisher, and
-  # the secret CARGO_REGISTRY_TOKEN must hold a token of crates.io.
+  # Runs only if the repository's variable PUBLISH is "true". PyPI must know this workflow as a trusted publisher of
+  # gocore-etcd and gocore-etcd-cli, and the secret CARGO_REGISTRY_TOKEN must hold a token of crates.io.
   publish:
     if: vars.PUBLISH == 'true'
     needs: release

@@ -38,6 +38,10 @@ const TIMING: Timing = Timing { heartbeat: Duration::from_millis(50), election: 
                         Example: gocore-etcd test-server -- pytest tests"
 )]
 pub(crate) struct Arguments {
+    /// Listen on this port of 127.0.0.1, such as 2379, instead of a free one. Without a command, the server then runs
+    /// until Ctrl-C or another signal, and standard input is not read
+    #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
+    port: Option<u16>,
     /// The command and its arguments
     #[arg(last = true)]
     command: Vec<OsString>,
@@ -47,6 +51,7 @@ pub(crate) struct Arguments {
 /// starts a program and terminates its processes, whatever happens to this process.
 pub(crate) struct PreparedServer {
     etcd: PathBuf,
+    port: Option<u16>,
     directory: PathBuf,
     server: ForkedWatchdog,
     command: Option<(ForkedWatchdog, Vec<OsString>)>,
@@ -65,7 +70,7 @@ impl Arguments {
         } else {
             Some((ForkedWatchdog::new(Options { grace: Duration::from_secs(10), cleanup_dir: None })?, self.command))
         };
-        Ok(PreparedServer { etcd, directory, server, command })
+        Ok(PreparedServer { etcd, port: self.port, directory, server, command })
     }
 }
 
@@ -73,13 +78,15 @@ impl PreparedServer {
     pub(crate) async fn run(self, output: Output) -> CliResult<ExitCode> {
         let mut server = self.server.connect()?;
         let mut signals = Signals::listen()?;
-        let started = start(&self.etcd, &self.directory, &mut server, &mut signals).await;
+        let started = start(&self.etcd, self.port, &self.directory, &mut server, &mut signals).await;
         let result = match (started, self.command) {
             (Err(failure), _) => Err(failure),
             (Ok((address, _ports)), Some((forked, command))) => {
                 with_command(&mut server, Supervisor::new(forked, signals)?, command, &address).await
             }
-            (Ok((address, _ports)), None) => until_input_is_closed(&mut server, &address, output, &mut signals).await,
+            (Ok((address, _ports)), None) => {
+                without_command(&mut server, &address, self.port.is_none(), output, &mut signals).await
+            }
         };
         // Stops etcd and removes its data.
         server.finish().await;
@@ -107,12 +114,13 @@ fn find_etcd() -> CliResult<PathBuf> {
 /// Starts etcd and waits until it answers.
 async fn start(
     etcd: &Path,
+    port: Option<u16>,
     directory: &Path,
     server: &mut Watchdog,
     signals: &mut Signals,
 ) -> CliResult<(String, Option<[Port; 2]>)> {
     let reserve = || Port::reserve().map_err(|error| server_failure(&format!("no free port: {error}")));
-    let (client, peer) = (reserve()?, reserve()?);
+    let (client, peer) = (port.map_or_else(reserve, reserve_chosen)?, reserve()?);
     let mut flags = Membership::single(&client, &peer).flags("http", &client, &peer, directory, TIMING);
     flags.push("--log-level=error".to_owned());
     let address = client.address().to_string();
@@ -138,6 +146,16 @@ async fn start(
     Ok((address, ports))
 }
 
+/// Reserves the port of `--port`.
+fn reserve_chosen(port: u16) -> CliResult<Port> {
+    Port::reserve_number(port).map_err(|error| match error.kind() {
+        io::ErrorKind::AddrInUse => server_failure(&format!(
+            "port {port} is in use: stop the program that listens on it, or choose another with --port"
+        )),
+        _ => server_failure(&format!("port {port}: {error}")),
+    })
+}
+
 /// Runs the command, and terminates it if the server exits.
 async fn with_command(
     server: &mut Watchdog,
@@ -157,9 +175,11 @@ async fn with_command(
     result
 }
 
-async fn until_input_is_closed(
+/// Prints the address, and waits for a signal or, with `ends_with_input`, until standard input is closed.
+async fn without_command(
     server: &mut Watchdog,
     address: &str,
+    ends_with_input: bool,
     output: Output,
     signals: &mut Signals,
 ) -> CliResult<ExitCode> {
@@ -168,17 +188,22 @@ async fn until_input_is_closed(
     } else {
         print(&format!("{address}\n"))?;
     }
+    tokio::select! {
+        () = input_closed(), if ends_with_input => Ok(ExitCode::SUCCESS),
+        signal = signals.next() => Err(terminated_by(signal)),
+        end = server.wait() => Err(end.map_or_else(|failure| failure, |_| server_failure("it has exited"))),
+    }
+}
+
+/// Waits until standard input is closed.
+async fn input_closed() {
     // Read on a separate thread, so that the blocking read does not keep this program from exiting.
-    let (send, input_closed) = oneshot::channel();
+    let (send, closed) = oneshot::channel();
     thread::spawn(move || {
         let _ = io::copy(&mut io::stdin().lock(), &mut io::sink());
         let _ = send.send(());
     });
-    tokio::select! {
-        _ = input_closed => Ok(ExitCode::SUCCESS),
-        signal = signals.next() => Err(terminated_by(signal)),
-        end = server.wait() => Err(end.map_or_else(|failure| failure, |_| server_failure("it has exited"))),
-    }
+    let _ = closed.await;
 }
 
 /// Why the server has exited before it answered: the last line of its log.

@@ -112,7 +112,9 @@ impl fmt::Display for Etcd {
             Origin::Environment => write!(f, "{ETCD_BIN}={}", self.path.display())?,
             Origin::Path => write!(f, "{} on PATH", self.path.display())?,
             Origin::Go => write!(f, "built from {} by Go", fetch::GO_MODULE)?,
-            Origin::Wheel => write!(f, "the wheel {} from PyPI", fetch::WHEEL)?,
+            Origin::Wheel => {
+                write!(f, "the wheel {} from PyPI, which a third party builds, not the etcd project", fetch::WHEEL)?
+            }
             Origin::Debian => write!(f, "the package {}", fetch::DEBIAN_PACKAGE)?,
         }
         if !self.has_lease_fixes() {

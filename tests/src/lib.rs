@@ -70,6 +70,7 @@ pub use eventually::eventually;
 pub use gocore_etcd_release::{build_cache, cargo, python};
 pub use grpc_proxy::GrpcProxy;
 pub use metrics::Metrics;
+pub use port::free_port;
 pub use process::Agent;
 pub use proxy::{Mode, Proxy};
 pub use server::{Auth, Server, ServerOptions, Token};

@@ -17,3 +17,12 @@ impl Port {
         bind(self.number())?.listen(1024)
     }
 }
+
+/// A free loopback port for a program that a test starts. On Linux, it stays free while the second value exists.
+///
+/// # Panics
+/// If there is none.
+pub fn free_port() -> (u16, impl Sized) {
+    let port = Port::reserve().expect("a free port");
+    (port.number(), cfg!(target_os = "linux").then_some(port))
+}

@@ -2,8 +2,10 @@
 //! `demo`, `bench` and `header` are programs in the folders of these names, which are built when they run. The
 //! crate `gocore_etcd_release` has the code that builds packages.
 
+mod bench;
 mod check;
 mod dist;
+mod etcd;
 mod install;
 mod run;
 mod simulate;
@@ -21,6 +23,10 @@ use clap::{Args, Parser};
 enum Command {
     /// Show locks, elections, services and configuration in every language, on a private etcd or on yours
     Demo(ForwardedArgs),
+    /// Run the etcd that the tests use on 127.0.0.1:2379, until Ctrl-C
+    Etcd(etcd::Options),
+    /// Run Python with a quick build of the package, for example `cargo xtask python first.py`
+    Python(ForwardedArgs),
     /// Install what the other commands need, and list what the machine has
     Setup,
     /// Check format, lints, types, documentation and the C header: for every commit
@@ -41,7 +47,7 @@ enum Command {
     Dist(dist::Options),
     /// Measure how long operations take, also with plain etcd-client, other Python packages and the Go package
     /// go-core/etcd
-    Bench(ForwardedArgs),
+    Bench(bench::Options),
 }
 
 // The arguments of another program.
@@ -55,17 +61,19 @@ struct ForwardedArgs {
 fn main() -> ExitCode {
     let outcome = match Command::parse() {
         Command::Demo(forwarded) => run::demo(&forwarded.args),
+        Command::Etcd(options) => etcd::run(&options),
+        Command::Python(forwarded) => run::python(&forwarded.args),
         Command::Setup => run::demo(&["--setup".to_owned()]),
         Command::Check => check::run(),
         Command::Header(forwarded) => run::program("header", "dev", &forwarded.args),
         // clap would drop a `--` that comes first, and cargo needs it.
-        Command::Test(_) => test::run(&std::env::args().skip(2).collect::<Vec<_>>()),
+        Command::Test(_) => test::run(&typed_args()),
         Command::Simulate(forwarded) => simulate::run(&forwarded.args),
         Command::Soak(options) => soak::run(&options),
         Command::Install(options) => install::run(&options),
         Command::Wheel(options) => wheel::run(&options),
         Command::Dist(options) => dist::run(options),
-        Command::Bench(forwarded) => run::program("bench", "bench", &forwarded.args),
+        Command::Bench(_) => run::program("bench", "bench", &typed_args()),
     };
     match outcome {
         Ok(()) => ExitCode::SUCCESS,
@@ -74,4 +82,9 @@ fn main() -> ExitCode {
             ExitCode::FAILURE
         }
     }
+}
+
+/// The arguments after the name of the command.
+fn typed_args() -> Vec<String> {
+    std::env::args().skip(2).collect()
 }

@@ -1,11 +1,11 @@
 //! Runs cargo and other programs.
 
 use std::os::unix::process::CommandExt;
-use std::path::Path;
-use std::process::Command;
+use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
 use gocore_etcd_release::cargo::{build_files, cargo, format_command};
+use gocore_etcd_release::python::Python;
 
 /// Prints the command and runs it with inherited output. Fails if its exit code is not 0.
 pub(crate) fn run_command(mut command: Command) -> Result<()> {
@@ -22,7 +22,7 @@ pub(crate) fn demo(args: &[String]) -> Result<()> {
     eprintln!("building the library, the command line and the demo ...");
     let build = cargo(&["build", "--locked", "--lib", "--bin", "demo", "--bin", "agent", "--bin", "gocore-etcd"]);
     let [demo] = build_files(build, ["demo"])?;
-    exec(&demo, args)
+    exec(Command::new(demo).args(args))
 }
 
 /// Builds the program in the folder `name` with one of cargo's profiles, and executes it.
@@ -30,10 +30,15 @@ pub(crate) fn program(name: &str, profile: &str, args: &[String]) -> Result<()> 
     eprintln!("building xtask/{name} ...");
     let build = cargo(&["build", "--locked", "--profile", profile, "--package", &format!("gocore-etcd-{name}")]);
     let [program] = build_files(build, [name])?;
-    exec(&program, args)
+    exec(Command::new(program).args(args))
+}
+
+/// Executes the Python of the environment that has the quick build of the package, which the demo and the tests use too.
+pub(crate) fn python(args: &[String]) -> Result<()> {
+    exec(Python::with_package()?.command().args(args).stdin(Stdio::inherit()))
 }
 
 /// Replaces this process, so that the program gets its signals.
-fn exec(program: &Path, args: &[String]) -> Result<()> {
-    Err(Command::new(program).args(args).exec()).with_context(|| program.display().to_string())
+pub(crate) fn exec(command: &mut Command) -> Result<()> {
+    Err(command.exec()).with_context(|| command.get_program().display().to_string())
 }

@@ -6,8 +6,9 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result};
 use gocore_etcd_release::cargo::cargo;
 
+use crate::etcd::Etcd;
 use crate::run::run_command;
-use crate::test::{Etcd, THREADS};
+use crate::test::THREADS;
 
 /// How many rounds each random scenario runs per iteration. An ordinary test run has few.
 const ROUNDS: &str = "20";

@@ -5,12 +5,13 @@ mod failures;
 mod programs;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::process::{Command, Stdio};
+use std::process::Command;
 use std::{env, fs};
 
-use anyhow::{Context, Result};
-use gocore_etcd_release::cargo::{build_files, cargo};
+use anyhow::Result;
+use gocore_etcd_release::cargo::cargo;
 
+use crate::etcd::Etcd;
 use crate::run::run_command;
 use crate::simulate;
 
@@ -24,22 +25,6 @@ pub(crate) const THREADS: &str = "6";
 /// Terminates a test binary that hangs, so that the others still run. It allows each binary 75 minutes: with
 /// `--all`, three of them share the cores, and one builds the library with sanitizers.
 const TIMEOUT_COMMAND: [&str; 4] = ["timeout", "--foreground", "--kill-after=10", "4500"];
-
-/// The etcd that the tests use.
-pub(crate) struct Etcd {
-    pub(crate) path: String,
-    pub(crate) description: String,
-}
-
-impl Etcd {
-    /// Asks the test harness, which installs one if necessary.
-    pub(crate) fn find() -> Result<Self> {
-        let [find] = build_files(cargo(&["build", "--locked", "--bin", "find-etcd"]), ["find-etcd"])?;
-        let output = String::from_utf8(Command::new(find).stderr(Stdio::inherit()).output()?.stdout)?;
-        let (path, description) = output.trim_end().split_once('\n').context("there is no etcd")?;
-        Ok(Self { path: path.to_owned(), description: description.to_owned() })
-    }
-}
 
 pub(crate) fn run(args: &[String]) -> Result<()> {
     let all = env::var_os("GOCORE_ETCD_ALL").is_some() || args.iter().any(|arg| arg == ALL);

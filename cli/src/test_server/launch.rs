@@ -37,7 +37,12 @@ pub(crate) struct Port {
 
 impl Port {
     pub(crate) fn reserve() -> io::Result<Port> {
-        let socket = bind(0)?;
+        Port::reserve_number(0)
+    }
+
+    /// Reserves this port, or a free one if it is 0. Fails if a program listens on it.
+    pub(crate) fn reserve_number(number: u16) -> io::Result<Port> {
+        let socket = bind(number)?;
         Ok(Port { address: socket.local_addr()?, _reservation: socket })
     }
 

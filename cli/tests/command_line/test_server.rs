@@ -5,6 +5,7 @@ use std::process::Stdio;
 
 use gocore_etcd_core::{Client, ClientConfig};
 use gocore_etcd_tests::fixtures::WAIT_TIMEOUT;
+use gocore_etcd_tests::free_port;
 use gocore_etcd_tests::{Etcd, eventually};
 
 use crate::shell::{Job, Shell};
@@ -54,6 +55,32 @@ async fn the_server_exits_when_standard_input_closes_or_gocore_etcd_is_killed() 
         let refused = tokio::net::TcpStream::connect(address).await;
         assert!(refused.is_err(), "etcd has ended");
     }
+}
+
+#[tokio::test]
+async fn with_a_port_the_server_runs_until_ctrl_c_and_a_second_one_is_refused() {
+    let folder = tempfile::tempdir().unwrap();
+    let shell = shell_with_etcd(&folder).await;
+    let (port, _reservation) = free_port();
+    let port = port.to_string();
+    // Its standard input is closed from the start.
+    let mut job = shell.start(&["test-server", "--port", &port]);
+    let address = job.line().await;
+    assert_eq!(address, format!("127.0.0.1:{port}"));
+
+    let second = shell.run(&["test-server", "--port", &port, "--", "echo", "started"]).await;
+    assert_eq!((second.code, second.out.as_str()), (70, ""), "{second:?}");
+    assert!(second.err.contains(&format!("port {port} is in use")), "{second:?}");
+
+    let client = Client::connect(ClientConfig::new([address.as_str()])).await.unwrap();
+    client.kv().put("/a", "b").await.unwrap();
+    Job::signal(-job.pid(), libc::SIGINT);
+    job.exited().await;
+    until_removed(&folder).await;
+
+    // The connection that was open does not keep the port from being used again.
+    let again = shell.run(&["test-server", "--port", &port, "--", "printenv", "ETCDCTL_ENDPOINTS"]).await;
+    assert_eq!((again.code, again.out.trim()), (0, address.as_str()), "{again:?}");
 }
 
 #[tokio::test]

@@ -35,8 +35,9 @@ fn auditwheel_accepts_every_wheel_for_glibc() {
     }
     let tools = Python::with_tools().expect("the tools");
     // On a machine with glibc, auditwheel cannot read wheels for musl.
+    // The wheel of the command line has a static program, which needs no glibc.
     for wheel in
-        release_files_ending_in(".whl").into_iter().filter(|wheel| wheel.to_string_lossy().contains("manylinux"))
+        release_files_ending_in(".whl").into_iter().filter(|wheel| wheel.to_string_lossy().contains("abi3-manylinux"))
     {
         let wheel = wheel.to_str().expect("text");
         let output = tools.output(["-m", "auditwheel", "show", wheel]).expect("auditwheel");

@@ -7,7 +7,7 @@
 
 mod ours;
 mod process;
-mod rows;
+pub(crate) mod rows;
 mod table;
 
 use std::env;
@@ -20,6 +20,7 @@ use etcd_client::{Client as PlainClient, Txn, TxnOp};
 use gocore_etcd_tests::{Etcd, Server, ServerOptions, go};
 use tokio::task::JoinSet;
 
+use super::options::GoOptions;
 use super::work::VALUE;
 use super::worker::Worker;
 use rows::{Kind, ROWS, Row, registration_rounds};
@@ -32,21 +33,7 @@ const SETTLE_TIME: Duration = Duration::from_secs(5);
 /// How long to measure. It covers two renewals of each registration.
 const MEASURE_TIME: Duration = Duration::from_secs(10);
 
-#[derive(clap::Args)]
-#[group(id = "go_options", requires = "go", multiple = true)]
-pub(crate) struct Options {
-    /// With --go: of how many rounds the median is taken
-    #[arg(long, default_value_t = 9, value_parser = clap::builder::RangedU64ValueParser::<usize>::new().range(1..=1000))]
-    rounds: usize,
-    /// With --go: only these rows
-    #[arg(long, value_delimiter = ',', value_parser = clap::builder::PossibleValuesParser::new(ROWS.iter().map(|row| row.operation)))]
-    rows: Vec<String>,
-    /// With --go: print the table of docs/performance.md
-    #[arg(long)]
-    markdown: bool,
-}
-
-impl Options {
+impl GoOptions {
     fn selects(&self, row: &Row) -> bool {
         self.rows.is_empty() || self.rows.iter().any(|name| name == row.operation)
     }
@@ -57,7 +44,7 @@ pub(crate) async fn run_worker(prefix: &str, endpoint: &str) -> Result<()> {
     ours::run(prefix, endpoint).await
 }
 
-pub(crate) async fn run(options: &Options) -> Result<()> {
+pub(crate) async fn run(options: &GoOptions) -> Result<()> {
     if let Some(why) = go::missing_requirement() {
         bail!(why);
     }

@@ -1,6 +1,7 @@
 //! `cargo xtask bench`: measures how long operations take, compared with the plain etcd-client in the same run.
 //! Each client in a comparison is called a side.
 //!
+//! - [`options`]: the command line
 //! - [`measure`]: measures the compared clients in turns, so that disturbances of the machine affect all alike
 //! - [`work`]: the measured operations, for this library and for the plain client
 //! - [`hand_over`]: the same for a lock that goes from one owner to the next
@@ -14,6 +15,7 @@ mod build;
 mod go;
 mod hand_over;
 mod measure;
+mod options;
 mod report;
 mod scaling;
 mod surfaces;
@@ -21,7 +23,6 @@ mod work;
 mod worker;
 
 use std::fs;
-use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
@@ -32,34 +33,10 @@ use gocore_etcd_core::{Client, ClientConfig};
 use gocore_etcd_tests::{Etcd, Server, ServerOptions};
 use tokio::runtime::{Builder, Runtime};
 
+use go::rows;
 use measure::{Samples, Work, alternate};
+use options::Options;
 use report::{Report, Row, Target};
-
-/// Measures how long operations take, also with plain etcd-client and other packages.
-#[derive(Parser)]
-#[command(bin_name = "cargo xtask bench")]
-struct Options {
-    /// How long each row is measured, all sides together
-    #[arg(long, default_value_t = 8, value_parser = clap::value_parser!(u64).range(1..=3600))]
-    seconds: u64,
-    /// Also write the results to this file
-    #[arg(long)]
-    json: Option<PathBuf>,
-    /// Skip the measurements through other languages
-    #[arg(long = "core")]
-    core_only: bool,
-    /// Run only the measurements through other languages
-    #[arg(long = "surfaces", conflicts_with = "core_only")]
-    surfaces_only: bool,
-    /// Run only the comparison with the Go package, in turns on one server
-    #[arg(long = "go", id = "go", conflicts_with_all = ["seconds", "json", "core_only", "surfaces_only"])]
-    compares_with_go: bool,
-    #[command(flatten)]
-    go: go::Options,
-    /// Run as the process that uses this library in the comparison with the Go package
-    #[arg(long, hide = true, num_args = 2, value_names = ["PREFIX", "ENDPOINT"])]
-    worker: Vec<String>,
-}
 
 fn main() -> ExitCode {
     match run(&Options::parse()) {

@@ -40,8 +40,9 @@ pub fn make(platforms: &[Platform], profile: &str, out: &Path) -> Result<Vec<Pat
                 step(".deb and .rpm");
                 deb_and_rpm::packages(&library, &program, platform, staged)?;
             }
-            step("the wheel");
+            step("the wheels");
             python::portable_wheel(platform, profile, staged)?;
+            program::wheel(&program, platform, staged)?;
         }
         eprintln!("gocore_etcd: packing the sdist and the crate ...");
         python::sdist(staged)?;

@@ -147,6 +147,8 @@ fn pypi_is_the_last_and_comes_before_an_etcd_on_path_that_is_too_old() {
 fn a_python_that_has_no_pip_downloads_with_the_pip_of_a_virtual_environment() {
     let sandbox = Sandbox::empty().python_without_pip("3.5.1");
     assert_eq!(sandbox.find_etcd(), ("3.5.1".to_owned(), Origin::Wheel));
+    let description = sandbox.machine.etcd().expect("an etcd").to_string();
+    assert!(description.contains("a third party"), "{description}");
     assert_eq!(sandbox.run_count("python3 -m venv"), 1);
 }
 

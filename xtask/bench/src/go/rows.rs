@@ -1,19 +1,19 @@
 //! The operations that are measured with this library and with the Go package go-core/etcd.
 
 /// An operation, with its lines in the table.
-pub(super) struct Row {
+pub(crate) struct Row {
     /// The command for the worker processes that run the benchmark, and the name for `--rows`.
-    pub(super) operation: &'static str,
+    pub(crate) operation: &'static str,
     /// A command for the workers that runs once before the measurement.
-    pub(super) setup_command: Option<&'static str>,
+    pub(crate) setup_command: Option<&'static str>,
     /// How many times the operation runs in each round.
-    pub(super) count: usize,
-    pub(super) kind: Kind,
-    pub(super) lines: &'static [Metric],
+    pub(crate) count: usize,
+    pub(crate) kind: Kind,
+    pub(crate) lines: &'static [Metric],
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Kind {
+pub(crate) enum Kind {
     /// How long each operation takes.
     Times,
     /// A burst of events for a watch.
@@ -23,22 +23,22 @@ pub(super) enum Kind {
 }
 
 /// A line of the table.
-pub(super) struct Metric {
-    pub(super) name: &'static str,
-    pub(super) unit: Unit,
+pub(crate) struct Metric {
+    pub(crate) name: &'static str,
+    pub(crate) unit: Unit,
     /// The goals for the ratio of this library's result to Go's: of the median and of the 99th percentile.
-    pub(super) targets: [Option<f64>; 2],
+    pub(crate) targets: [Option<f64>; 2],
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Unit {
+pub(crate) enum Unit {
     Milliseconds,
     Microseconds,
     Seconds,
     Megabytes,
 }
 
-pub(super) const ROWS: &[Row] = &[
+pub(crate) const ROWS: &[Row] = &[
     timed_row("get", 600, &[with_target("get", 0.95)]),
     timed_row("put", 300, &[with_target("put", 0.95)]),
     timed_row("gets", 3200, &[without_target("get, 32 at once")]),
@@ -83,7 +83,7 @@ pub(super) const ROWS: &[Row] = &[
 
 /// The number of rounds for registrations: a third of `rounds`, because they take long. It is rounded up to an even
 /// number, so that each library goes first equally often.
-pub(super) fn registration_rounds(rounds: usize) -> usize {
+pub(crate) fn registration_rounds(rounds: usize) -> usize {
     rounds.div_ceil(6) * 2
 }
 

@@ -1,0 +1,3 @@
+//! Uses the documentation as a new user does.
+
+mod first_steps;

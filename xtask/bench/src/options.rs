@@ -1,0 +1,45 @@
+//! The options of the benchmark. `xtask/src/bench.rs` includes this file too, so it uses no module but `rows`.
+
+use std::path::PathBuf;
+
+use super::rows::ROWS;
+
+/// Measures how long operations take, also with plain etcd-client and other packages.
+#[derive(clap::Parser)]
+#[command(bin_name = "cargo xtask bench")]
+pub(crate) struct Options {
+    /// How long each row is measured, all sides together
+    #[arg(long, default_value_t = 8, value_parser = clap::value_parser!(u64).range(1..=3600))]
+    pub(crate) seconds: u64,
+    /// Also write the results to this file
+    #[arg(long)]
+    pub(crate) json: Option<PathBuf>,
+    /// Skip the measurements through other languages
+    #[arg(long = "core")]
+    pub(crate) core_only: bool,
+    /// Run only the measurements through other languages
+    #[arg(long = "surfaces", conflicts_with = "core_only")]
+    pub(crate) surfaces_only: bool,
+    /// Run only the comparison with the Go package, in turns on one server
+    #[arg(long = "go", id = "go", conflicts_with_all = ["seconds", "json", "core_only", "surfaces_only"])]
+    pub(crate) compares_with_go: bool,
+    #[command(flatten)]
+    pub(crate) go: GoOptions,
+    /// Run as the process that uses this library in the comparison with the Go package
+    #[arg(long, hide = true, num_args = 2, value_names = ["PREFIX", "ENDPOINT"])]
+    pub(crate) worker: Vec<String>,
+}
+
+#[derive(clap::Args)]
+#[group(id = "go_options", requires = "go", multiple = true)]
+pub(crate) struct GoOptions {
+    /// With --go: of how many rounds the median is taken
+    #[arg(long, default_value_t = 9, value_parser = clap::builder::RangedU64ValueParser::<usize>::new().range(1..=1000))]
+    pub(crate) rounds: usize,
+    /// With --go: only these rows
+    #[arg(long, value_delimiter = ',', value_parser = clap::builder::PossibleValuesParser::new(ROWS.iter().map(|row| row.operation)))]
+    pub(crate) rows: Vec<String>,
+    /// With --go: print the table of docs/performance.md
+    #[arg(long)]
+    pub(crate) markdown: bool,
+}
