@@ -130,8 +130,8 @@ class ServiceViewBase:
         Raises:
             UnavailableError: there is no instance. The block does not run.
 
-        The connection errors and timeouts of gRPC, aiohttp, httpx, requests and urllib3 count too, also in an exception
-        group; httpx's ``PoolTimeout`` does not. The classes of ``failure_if`` also match a cause. If blocks are nested,
+        The connection errors and timeouts of gRPC, aiohttp, httpx, httpx2, requests and urllib3 count too, also in an
+        exception group; ``PoolTimeout`` does not. Classes in ``failure_if`` also match a cause. If blocks are nested,
         an exception counts for each block that it leaves. In asyncio, set the timeout of a call inside the block: one
         outside only cancels the block.
 
