@@ -11,8 +11,11 @@ GOCORE_ETCD_BEGIN
 class CancelToken {
 public:
     CancelToken() noexcept : handle_(gocore_etcd_cancel_token_new()) {}
+    /// Cancels every call that the token was or will be passed to. It cannot be reset.
     void cancel() const noexcept { gocore_etcd_cancel_token_cancel(handle_.get()); }
+    /// Whether it was cancelled.
     bool is_cancelled() const noexcept { return gocore_etcd_cancel_token_is_cancelled(handle_.get()); }
+    /// The handle, for functions of the C interface.
     const gocore_etcd_cancel_token *get() const noexcept { return handle_.get(); }
 
 private:

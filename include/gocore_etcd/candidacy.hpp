@@ -55,6 +55,7 @@ public:
     uint64_t place() const noexcept { return gocore_etcd_candidacy_place(handle_.get()); }
     /// The fencing token while it leads.
     int64_t token() const noexcept { return gocore_etcd_candidacy_token(handle_.get()); }
+    /// Whether it leads now. Never waits.
     bool is_leader() const noexcept { return gocore_etcd_candidacy_is_leader(handle_.get()); }
     /// The leadership while it leads. Resigning it ends the candidacy; destroying it does not.
     std::optional<Leadership> leadership() const noexcept

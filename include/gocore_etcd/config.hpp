@@ -12,12 +12,13 @@
 GOCORE_ETCD_BEGIN
 
 /// TLS settings. Each PEM document is given as a file name or as a string. If all are empty, the system's CA
-/// certificates are trusted, and there is no client certificate.
+/// certificates are trusted, and there is no client certificate. The fields are those of gocore_etcd_tls_config.
 struct Tls {
     std::string ca_file = {}, ca_pem = {}, cert_file = {}, cert_pem = {}, key_file = {}, key_pem = {}, server_name = {};
 };
 
-/// How a client reaches etcd. Empty and zero fields select the default.
+/// How a client reaches etcd. Empty and zero fields select the default. gocore_etcd_client_config has the meaning and
+/// the default of each.
 struct Config {
     /// The members, such as "10.0.0.1:2379". One string may name several, separated by commas or semicolons.
     std::vector<std::string> endpoints = {};

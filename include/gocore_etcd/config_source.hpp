@@ -173,6 +173,7 @@ public:
         return custom(std::move(source), {}, error);
     }
 
+    /// The handle, for functions of the C interface.
     const gocore_etcd_config_source *get() const noexcept { return handle_.get(); }
     /// Makes the watches of a source of your own load it now, instead of at the end of their poll interval. Never
     /// waits.

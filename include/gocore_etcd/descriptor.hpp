@@ -22,10 +22,12 @@ struct Descriptor {
     Metadata metadata = {};
 };
 
+/// Whether name, id, address and metadata are the same.
 inline bool operator==(const Descriptor &a, const Descriptor &b)
 {
     return a.name == b.name && a.id == b.id && a.address == b.address && a.metadata == b.metadata;
 }
+/// Whether name, id, address or metadata differ.
 inline bool operator!=(const Descriptor &a, const Descriptor &b) { return !(a == b); }
 
 namespace detail {

@@ -37,6 +37,7 @@
 
 GOCORE_ETCD_BEGIN
 
+/// The unit of the times that calls return.
 using Milliseconds = std::chrono::milliseconds;
 /// No timeout.
 inline constexpr Milliseconds wait_forever{GOCORE_ETCD_WAIT_FOREVER};
@@ -107,6 +108,7 @@ public:
     {
     }
 
+    /// Whether no time is left, so that the call is a single try.
     bool is_single_try() const noexcept { return time_left() < wait_forever; }
     /// The timeout for C functions that send a request.
     int64_t for_request() const noexcept
@@ -205,7 +207,9 @@ public:
         });
     }
 
+    /// The kind of the failure; GOCORE_ETCD_STATUS_OK if there is none.
     gocore_etcd_status status() const noexcept { return status_; }
+    /// The message, with the operation, the kind, the key and the cause. It never contains secrets.
     const char *what() const noexcept override
     {
         const char *message = gocore_etcd_error_message(error_.get());
@@ -215,6 +219,7 @@ public:
     bool retryable() const noexcept { return retryable_; }
     /// Whether the request may have been applied, or may still be, although it failed.
     bool maybe_applied() const noexcept { return maybe_applied_; }
+    /// Whether there is an error.
     explicit operator bool() const noexcept { return status_ != GOCORE_ETCD_STATUS_OK; }
 
 private:

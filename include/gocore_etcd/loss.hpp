@@ -7,6 +7,7 @@
 #if __cplusplus >= 201703L
 GOCORE_ETCD_BEGIN
 
+/// Why a lock, leadership or lease was lost.
 enum class LossReason : int32_t {
     /// It is held, or was released by its owner.
     none = 0,

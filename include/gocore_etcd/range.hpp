@@ -10,18 +10,21 @@
 #if __cplusplus >= 201703L
 GOCORE_ETCD_BEGIN
 
+/// Which keys a Range has: one, all that begin with it, or those from it up to but not including `end`.
 enum class Scope : int32_t {
     key = GOCORE_ETCD_SCOPE_KEY,
     prefix = GOCORE_ETCD_SCOPE_PREFIX,
     between = GOCORE_ETCD_SCOPE_BETWEEN,
 };
 
+/// What is read: keys and values, keys without their values, or only the number of keys.
 enum class Content : int32_t {
     all = GOCORE_ETCD_CONTENT_ALL,
     keys = GOCORE_ETCD_CONTENT_KEYS,
     count = GOCORE_ETCD_CONTENT_COUNT,
 };
 
+/// The order of a listing: by key, or by the revision at which each key was created.
 enum class Order : int32_t {
     key = GOCORE_ETCD_ORDER_KEY,
     oldest_created = GOCORE_ETCD_ORDER_OLDEST_CREATED,

@@ -8,6 +8,7 @@
 #if __cplusplus >= 201703L
 GOCORE_ETCD_BEGIN
 
+/// The state of a Registration.
 enum class RegistrationState : int32_t {
     /// The instance is in etcd, and its lease is renewed.
     registered = GOCORE_ETCD_REGISTRATION_REGISTERED,

@@ -7,6 +7,7 @@
 #if __cplusplus >= 201703L
 GOCORE_ETCD_BEGIN
 
+/// What an event of a service reports.
 enum class ServiceEventKind : int32_t {
     /// The instance was registered, or exists since before the watch started.
     added = GOCORE_ETCD_SERVICE_ADDED,

@@ -30,7 +30,9 @@ struct Op {
     {
         return {GOCORE_ETCD_OP_PUT, Range(key), std::string(value), lease, nullptr};
     }
+    /// Reads a key or a range.
     static Op get(Range range) { return {GOCORE_ETCD_OP_GET, std::move(range), {}, 0, nullptr}; }
+    /// Deletes a key or a range.
     static Op remove(Range range) { return {GOCORE_ETCD_OP_DELETE, std::move(range), {}, 0, nullptr}; }
     /// A nested transaction. If its conditions do not hold, the outer transaction still continues. That
     /// applies to its guards (Txn::guarded_by) too, so put guards on the outer one.
@@ -63,12 +65,16 @@ public:
     /// Adds an operation to run if a condition does not hold.
     Txn &otherwise(Op op) { return else_.push_back(std::move(op)), *this; }
 
+    /// The conditions.
     const std::vector<Compare> &compares() const noexcept { return compares_; }
+    /// The operations that run if all conditions hold.
     const std::vector<Op> &then_ops() const noexcept { return then_; }
+    /// The operations that run if a condition does not hold.
     const std::vector<Op> &else_ops() const noexcept { return else_; }
-    /// The handles of the last Lock and Leadership passed to guarded_by(), valid as long as those objects. Their
-    /// conditions are among `compares`.
+    /// The handle of the last Lock passed to guarded_by(), valid as long as that object. Its condition is among
+    /// `compares`.
     const gocore_etcd_lock *guard() const noexcept { return guard_; }
+    /// As Txn::guard, for the last Leadership.
     const gocore_etcd_leadership *leadership() const noexcept { return leadership_; }
 
 private:

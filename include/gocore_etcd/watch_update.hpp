@@ -9,6 +9,7 @@
 #if __cplusplus >= 201703L
 GOCORE_ETCD_BEGIN
 
+/// What a WatchUpdate reports.
 enum class UpdateKind : int32_t {
     /// All keys of the range at one revision. They replace everything that was received before.
     snapshot = GOCORE_ETCD_UPDATE_SNAPSHOT,
@@ -20,6 +21,7 @@ enum class UpdateKind : int32_t {
     problem = GOCORE_ETCD_UPDATE_PROBLEM,
 };
 
+/// What has happened to a key.
 enum class ChangeKind : int32_t {
     /// There is no change at this index.
     none = 0,
@@ -41,6 +43,7 @@ public:
         return *this;
     }
 
+    /// What the update reports.
     UpdateKind kind() const noexcept { return static_cast<UpdateKind>(gocore_etcd_kv_update_kind(get())); }
     /// The revision of the snapshot or of the changes. 0 for the other kinds. Revisions never decrease, with one
     /// exception: after the cluster was restored from a backup, a snapshot with a lower revision comes. So always
@@ -86,6 +89,7 @@ public:
         const gocore_etcd_kv_entry *entry = gocore_etcd_kv_update_prev_kv(get(), index);
         return entry == nullptr ? std::nullopt : std::optional<Entry>(std::in_place, entry);
     }
+    /// The handle, for functions of the C interface.
     const gocore_etcd_kv_update *get() const noexcept { return handle_.get(); }
 
 private:

@@ -400,9 +400,9 @@ class ServiceView:
     def age(self) -> float: ...
     def close(self) -> None: ...
 
-# A condition for transactions: the lock or leadership is still held.
 @final
-class Guard: ...
+class Guard:
+    """A condition for transactions: the lock or leadership is still held."""
 
 @final
 class ConfigSource:

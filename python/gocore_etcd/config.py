@@ -1,9 +1,11 @@
 """A program's configuration as a type of its own, loaded from a YAML file, from etcd, or from both (blocking).
 
-settings = config.Manager("billing", Settings(), path="/etc/billing", overlays=[client.config_source("billing")])
-settings.on_change(lambda old, new: print("the port is now", new.port))
-settings.start_watch()
-settings.get().port
+For example:
+
+    settings = config.Manager("billing", Settings(), path="/etc/billing", overlays=[client.config_source("billing")])
+    settings.on_change(lambda old, new: print("the port is now", new.port))
+    settings.start_watch()
+    settings.get().port
 """
 
 from __future__ import annotations

@@ -35,3 +35,18 @@ pub fn unpack_package(package: &str, path_in_package: &str) -> Result<PathBuf> {
     build_if_changed(&directory, &[""; 0], path_in_package, || unpack(package, path_in_package, &directory))?;
     Ok(directory)
 }
+
+/// The directory with a whole package, and with all packages that it needs and that are not installed. They are
+/// downloaded once.
+///
+/// # Errors
+/// The output of the tool that failed.
+pub fn unpack_with_dependencies(package: &str) -> Result<PathBuf> {
+    let plan = output_of(Command::new("apt-get").args(["--simulate", "--no-install-recommends", "install", package]))?;
+    let missing: Vec<_> = plan.lines().filter_map(|line| line.strip_prefix("Inst ")?.split(' ').next()).collect();
+    let directory = target().join("debian").join(package);
+    build_if_changed(&directory, &[""; 0], &missing.join(" "), || {
+        missing.iter().try_for_each(|name| unpack(name, ".", &directory))
+    })?;
+    Ok(directory)
+}

@@ -16,6 +16,7 @@ mod wheel;
 use std::process::ExitCode;
 
 use clap::{Args, Parser};
+use gocore_etcd_release::site;
 
 /// The commands for working on gocore_etcd.
 #[derive(Parser)]
@@ -31,6 +32,8 @@ enum Command {
     Setup,
     /// Check format, lints, types, documentation and the C header: for every commit
     Check,
+    /// Build the manual with search and the reference into target/site
+    Docs,
     /// Write include/gocore_etcd.h and ffi/abi/symbols.txt from the sources
     Header(ForwardedArgs),
     /// Run the tests against a real etcd. --all: also those that take long. Other arguments are those of `cargo test`
@@ -65,6 +68,7 @@ fn main() -> ExitCode {
         Command::Python(forwarded) => run::python(&forwarded.args),
         Command::Setup => run::demo(&["--setup".to_owned()]),
         Command::Check => check::run(),
+        Command::Docs => site::build().map(|site| println!("{}", site.join("index.html").display())),
         Command::Header(forwarded) => run::program("header", "dev", &forwarded.args),
         // clap would drop a `--` that comes first, and cargo needs it.
         Command::Test(_) => test::run(&typed_args()),

@@ -6,6 +6,7 @@ use anyhow::Result;
 use gocore_etcd_release::paths::workspace;
 use gocore_etcd_release::platform::Platform;
 use gocore_etcd_release::python::{self, Python};
+use gocore_etcd_release::site;
 
 use crate::run::run_command;
 
@@ -43,10 +44,12 @@ pub(crate) fn check() -> Result<()> {
         command.current_dir(workspace().join("python")).arg("-m").args(args);
         run_command(command)
     };
-    let directories = [".", "../examples/python", "../xtask/bench/clients"];
+    let directories = [".", "../examples/python", "../xtask/bench/clients", "../xtask/docs"];
     tool(&[&["ruff", "format", "--check"], &directories[..]].concat())?;
     tool(&[&["ruff", "check"], &directories[..]].concat())?;
     tool(&["mypy", "--package", "gocore_etcd"])?;
+    let site_python = format!("--python-executable={}", site::tools()?.path().display());
+    tool(&["mypy", "--config-file=../xtask/docs/mypy.ini", &site_python, "../xtask/docs/hooks.py"])?;
     check_stubs_and_examples()
 }
 

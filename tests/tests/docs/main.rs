@@ -1,3 +1,4 @@
 //! Uses the documentation as a new user does.
 
 mod first_steps;
+mod site;

@@ -5,6 +5,7 @@
 //! - [`dist`]: everything that a release consists of; `dist/deb_and_rpm.rs` builds the packages of distributions
 //! - [`library`] builds the C library, [`program`] the command line program; [`install`] lays them out below a prefix
 //! - [`python`]: wheels, the sdist and virtual environments
+//! - [`site`]: the manual and the reference as a web site
 //! - [`licences`]: the licences of the libraries that a package contains
 //! - [`platform`]: the platforms that packages are built for; [`zig`] links for them
 //! - [`cargo`], [`build_cache`], [`paths`]: running cargo, reusing what is up to date, the workspace's directories
@@ -19,4 +20,5 @@ pub mod paths;
 pub mod platform;
 pub mod program;
 pub mod python;
+pub mod site;
 pub mod zig;

@@ -1,0 +1,1 @@
+"""Builds the site; hooks.py lists the modules."""

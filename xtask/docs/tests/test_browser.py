@@ -1,0 +1,62 @@
+"""Uses the built site in headless Chromium, from its files. tests/tests/docs/site.rs provides both."""
+
+import os
+from pathlib import Path
+
+import pytest
+from playwright.sync_api import expect, sync_playwright
+
+SITE = Path(os.environ["SITE"])
+TIMEOUT_MS = 180_000
+
+
+@pytest.fixture(scope="module")
+def page():
+    """A page that must neither ask another host for anything nor raise an error."""
+    problems = []
+    with sync_playwright() as playwright:
+        environment = os.environ | {"LD_LIBRARY_PATH": os.environ["CHROMIUM_LIBRARIES"]}
+        browser = playwright.chromium.launch(executable_path=os.environ["CHROMIUM"], env=environment)
+        page = browser.new_page(viewport={"width": 1400, "height": 1000})
+        page.set_default_timeout(TIMEOUT_MS)
+        expect.set_options(timeout=TIMEOUT_MS)
+        page.route("http*://**", lambda route: (problems.append(route.request.url), route.abort()))
+        page.on("pageerror", problems.append)
+        yield page
+    assert problems == []
+
+
+@pytest.mark.parametrize(("query", "guide"), [("TLS", "connecting.html"), ("ttl", "locks.html")])
+def test_a_search_finds_the_guide_and_the_reference(page, query, guide):
+    page.goto((SITE / "index.html").as_uri())
+    page.locator(".md-search__input").press_sequentially(query)
+    # The links show for which query they were found.
+    results = f'.md-search-result__item:nth-child(-n+5) > a[href*="h={query}" i]'
+    for language in ("python", "c"):
+        expect(page.locator(f'{results}[href*="/reference/{language}/"]').first).to_be_attached()
+    page.locator(f'{results}[href^="{(SITE / guide).as_uri()}"]').first.click()
+    expect(page.locator("article mark").first).to_contain_text(query, ignore_case=True)
+
+
+def test_every_diagram_is_drawn(page):
+    counts = {path: path.read_text().count('<pre class="mermaid">') for path in SITE.glob("*.html")}
+    assert any(counts.values())
+    for path in filter(counts.get, counts):
+        page.goto(path.as_uri())
+        # The theme replaces the text by the drawing, if Mermaid accepts it.
+        expect(page.locator("div.mermaid")).to_have_count(counts[path])
+
+
+@pytest.mark.parametrize(
+    ("path", "text"),
+    [
+        ("python/aio.Client.html", "the name of the lock"),
+        ("c/lock.html", "gocore_etcd_lock_acquire(gocore_etcd_client *client"),
+        ("cpp/lock.html", "void unlock(Timeout timeout = {}) const;"),
+        ("rust/gocore_etcd_core/struct.Client.html", "pub async fn connect"),
+        ("command-line/lock.html", "--ttl <TIME>"),
+    ],
+)
+def test_the_reference_has_each_language(page, path, text):
+    page.goto((SITE / "reference" / path).as_uri())
+    expect(page.locator("body")).to_contain_text(text)
