@@ -22,13 +22,15 @@ const MAX_PAUSE: Duration = Duration::from_secs(2);
 #[derive(Debug)]
 pub(crate) struct ConcurrencyLimit {
     state: Mutex<State>,
+    /// Held by the first waiter, so that a caller that has just freed a slot cannot take it again before that one.
+    queue: tokio::sync::Mutex<()>,
     slot_freed: Notify,
 }
 
 impl ConcurrencyLimit {
     /// A limit that is never above `max`.
     pub(crate) fn new(max: u32) -> Self {
-        Self { state: Mutex::new(State::new(max)), slot_freed: Notify::new() }
+        Self { state: Mutex::new(State::new(max)), queue: tokio::sync::Mutex::default(), slot_freed: Notify::new() }
     }
 
     /// Runs `work` as soon as the limit allows it. An error that is retryable counts as a failure of etcd. Then this
@@ -52,6 +54,7 @@ impl ConcurrencyLimit {
     /// # Cancel safety
     /// Safe.
     pub(crate) async fn permit(&self) -> Permit<'_> {
+        let _first = self.queue.lock().await;
         loop {
             if let Some(reductions) = locked(&self.state).begin() {
                 return Permit { limit: self, reductions };
@@ -70,8 +73,8 @@ pub(crate) struct Permit<'a> {
 
 impl Drop for Permit<'_> {
     fn drop(&mut self) {
-        // Each call wakes the next waiter. If there are fewer waiters, a later one has a spurious wakeup.
-        for _ in 0..locked(&self.limit.state).release_permit() {
+        // If nobody waits, a later waiter has a spurious wakeup.
+        if locked(&self.limit.state).release_permit() > 0 {
             self.limit.slot_freed.notify_one();
         }
     }

@@ -6,7 +6,7 @@ mod lock_keys;
 
 use std::sync::Arc;
 
-pub(crate) use self::lock_keys::SHARED_LOCK_MARKER;
+pub(crate) use self::lock_keys::{SHARED_LOCK_MARKER, fence_key};
 use crate::error::{Error, Result};
 
 /// The default prefix of a client.

@@ -4,15 +4,15 @@
 //! with the lowest create revision is the owner. Its session is a lease, with a key under it: the session's record.
 //! This is the algorithm of etcd's `client/v3/concurrency`, with these additions for safety:
 //!
-//! - A contender enters with one transaction, which compares the mod revision of the session's record (the fence), puts
-//!   the contender's key and reads the newest key before it.
+//! - A contender enters with one transaction, which compares its fence (the mod revision of a key of the session),
+//!   puts the contender's key and reads the newest key before it.
 //! - A waiting contender watches one key, that of the contender directly before it, until that key is deleted or
 //!   created again. Then a read-only transaction confirms that its own key still exists and that no earlier contender
 //!   is left. No contender becomes the owner without this check. A serializable read from the member that sent the
 //!   delete event is enough to confirm the turn. If it does not confirm it, a linearizable read decides.
 //! - An entry in the queue is an RAII guard. If it is dropped at any await, its key is deleted in the background. If a
-//!   response was lost, the session's record is first written again, which raises the fence ([`crate::lock_session`]),
-//!   so that no earlier request can put the key again.
+//!   response was lost, its fence is raised first (`lock_session/fence.rs`), so that no earlier request can put the key
+//!   again. No other contender has that fence, so none is delayed.
 //!
 //! A contender of a lock may share it with others (`mode.rs`). Its key then has the marker `~`. A reader waits for the
 //! newest exclusive predecessor only. A contender with a limit of N reads its N nearest predecessors, and waits for

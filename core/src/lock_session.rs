@@ -2,19 +2,14 @@
 //! it. A contender holds a lock or waits for it, with a key in the lock's queue. The local deadline is the time until
 //! which the client can be sure that the lease has not expired.
 //!
-//! The record, `{prefix}/.gocore/sessions/{lease}`, is put under the lease. It shows which process holds a lock. Its
-//! mod revision also serves as a fence: every transaction with which a contender enters a queue requires the mod
-//! revision that we know. When the response to such a transaction was lost, the record is put again, which is called
-//! raising the fence. After that, no older transaction of this session can succeed, so reading the contender's key
-//! shows for certain whether the transaction was applied. (Otherwise a request that is stuck in a frozen member could
-//! be applied much later.)
+//! The record, `{prefix}/.gocore/sessions/{lease}`, is put under the lease. It shows which process holds a lock.
 //!
 //! The state of a session is derived from clocks. It is Held while renewals are confirmed in time. It is Suspect when a
 //! renewal is overdue; a new contender then starts a new session. It is Lost at the local deadline. If the lease ends
 //! earlier in etcd, the session is Lost within milliseconds, because the record is watched.
 //!
-//! `sessions.rs` starts sessions and ends them, `names.rs` gives the contenders their keys, and `deletion.rs` deletes
-//! these, also those that a restore from a backup has recreated.
+//! `sessions.rs` starts sessions and ends them, `names.rs` gives the contenders their keys, `fence.rs` keeps late
+//! requests from putting these, and `deletion.rs` deletes them, also those that a restore from a backup has recreated.
 //!
 //! # Costs
 //! A new session costs two requests and two Raft proposals (grant, record), one message on the shared watch stream, and
@@ -22,25 +17,25 @@
 //! this.
 
 use std::convert::Infallible;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicI64, Ordering};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use tokio::sync::{Notify, watch};
 
-use crate::error::{Error, ErrorKind, Result};
+use crate::error::{Error, ErrorKind};
 use crate::kv_client::KvClient;
 use crate::lease_client::{CLIENT_CLOSED, Lease};
-use crate::time::Deadline;
-use crate::transport::CallKind;
 use crate::watch::{Update, Watches};
 
 mod deletion;
+mod fence;
 mod names;
 mod process;
 mod sessions;
 
 pub(crate) use self::deletion::delete_unless_recreated;
+pub(crate) use self::fence::Fence;
+use self::fence::Fences;
 pub(crate) use self::names::KeyReservation;
 use self::names::KeyReservations;
 pub(crate) use self::process::{MAX_UNIX_SECONDS, Process};
@@ -53,8 +48,9 @@ struct State {
     record_key: String,
     /// The value of the record.
     value: Vec<u8>,
-    /// The fence: the last known mod revision of the record.
-    record_revision: AtomicI64,
+    /// The revision at which the record was put.
+    record_revision: i64,
+    fences: Mutex<Fences>,
     /// Notified when the watch of the record has reconnected.
     reconnected: Notify,
     key_reservations: Arc<KeyReservations>,
@@ -68,23 +64,16 @@ const RETIRED: usize = usize::MAX;
 /// The target of the log records, which programs filter by.
 const LOG: &str = "gocore_etcd_core::session";
 
-/// Puts the session's record. Returns its mod revision. The request may be sent twice, because a second put only raises
-/// the fence.
-async fn put_record(kv_client: &KvClient, record: &str, value: Vec<u8>, lease: i64) -> Result<i64> {
-    kv_client.put(record.into(), value, lease, CallKind::Repeatable).await
-}
-
 impl State {
     /// Waits until the record is gone, which means that the lease has ended.
     async fn record_gone(&self, watches: &Watches) {
-        let mut record =
-            watches.changes_after(self.record_key.as_bytes(), self.record_revision.load(Ordering::Acquire));
+        let mut record = watches.changes_after(self.record_key.as_bytes(), self.record_revision);
         let mut was_connected = false;
         loop {
             match record.next().await {
                 Update::Connected(true) if std::mem::replace(&mut was_connected, true) => self.reconnected.notify_one(),
-                // Only a delete counts, whatever the create revision. That revision is unknown, because the first put
-                // may have been sent twice and raising the fence puts the record again.
+                // Only a delete counts, whatever the create revision. That revision is unknown, because the put
+                // may have been sent twice.
                 update if update.shows_key_gone(None) => return,
                 _ => {}
             }
@@ -157,30 +146,9 @@ impl Session {
         &self.0.lease
     }
 
-    /// The key of the record, whose revision guards the transactions.
+    /// The key of the record.
     pub(crate) fn record_key(&self) -> &str {
         &self.0.record_key
-    }
-
-    /// The revision that the record must have for a transaction to succeed.
-    pub(crate) fn fence(&self) -> i64 {
-        self.0.record_revision.load(Ordering::Acquire)
-    }
-
-    /// Records that the record was seen at this revision: another contender of this session has raised the fence.
-    pub(crate) fn update_fence(&self, revision: i64) {
-        self.0.record_revision.fetch_max(revision, Ordering::AcqRel);
-    }
-
-    /// Raises the fence. After that, no older transaction of this session can be applied.
-    ///
-    /// # Errors
-    /// The errors of a put. `NotFound` means that the lease is gone.
-    pub(crate) async fn raise_fence(&self, deadline: Deadline) -> Result<()> {
-        let kv_client = self.0.kv_client.clone().allow_while_closing().with_deadline(deadline);
-        let revision = put_record(&kv_client, &self.0.record_key, self.0.value.clone(), self.0.lease.id()).await?;
-        self.update_fence(revision);
-        Ok(())
     }
 
     /// The error for operations that depended on this session.

@@ -19,8 +19,7 @@ impl Keyspace {
         self.key(["elections", name])
     }
 
-    /// The key of a session's record, which is put under the session's lease and serves as the fence of its
-    /// transactions: they compare its mod revision, so putting it again makes delayed ones fail.
+    /// The key of a session's record, which is put under the session's lease.
     pub(crate) fn session_key(&self, lease: i64) -> String {
         self.key([".gocore", "sessions", &format!("{lease:x}")])
     }
@@ -29,4 +28,10 @@ impl Keyspace {
     pub(crate) fn job_key(&self, name: &str) -> String {
         self.key([".gocore", "jobs", name])
     }
+}
+
+/// The key of one of a session's fences. It is below the key of the session's record, so a user who may start a session
+/// has the permission for it.
+pub(crate) fn fence_key(session_key: &str, number: u64) -> String {
+    format!("{session_key}/{number}")
 }

@@ -8,7 +8,7 @@ use super::withdrawal::{Presence, withdraw};
 use super::{AcquireRequest, ContenderQueue};
 use crate::error::{Error, ErrorKind, Result};
 use crate::kv_client::{KeyValue, KvClient, OpResult};
-use crate::lock_session::{KeyReservation, Session, delete_unless_recreated};
+use crate::lock_session::{Fence, KeyReservation, Session, delete_unless_recreated};
 use crate::transport::CallKind;
 
 mod entering;
@@ -22,10 +22,16 @@ pub(super) struct QueueEntry {
     queue: String,
     pub(super) key: String,
     presence: Presence,
-    /// The session (a lease shared by the client's locks with the same TTL) and the reservation of the key's name. None
-    /// once the key is withdrawn (deleted in the background) or known to be gone.
-    session_and_reservation: Option<(Session, KeyReservation)>,
+    /// None once the key is withdrawn (deleted in the background) or known to be gone.
+    reserved: Option<Reserved>,
     gone: CancellationToken,
+}
+
+/// What a contender has of its session (a lease shared by the client's locks with the same TTL).
+struct Reserved {
+    session: Session,
+    name: KeyReservation,
+    fence: Fence,
 }
 
 /// The result of entering the queue: the key exists.
@@ -40,10 +46,10 @@ impl QueueEntry {
     /// Creates an entry in the queue, with a unique name. Sends nothing.
     pub(super) fn new(contenders: ContenderQueue, request: AcquireRequest<'_>, session: Session) -> Self {
         let queue = format!("{}/", request.key);
-        let reservation = session.reserve_key(&request.mode.key_prefix(&queue));
-        let key = reservation.key();
-        let (session_and_reservation, gone) = (Some((session, reservation)), CancellationToken::new());
-        Self { client_state: contenders, queue, key, presence: Presence::Absent, session_and_reservation, gone }
+        let (name, fence) = (session.reserve_key(&request.mode.key_prefix(&queue)), session.reserve_fence());
+        let key = name.key();
+        let (reserved, gone) = (Some(Reserved { session, name, fence }), CancellationToken::new());
+        Self { client_state: contenders, queue, key, presence: Presence::Absent, reserved, gone }
     }
 
     /// Cancelled once the entry was left or withdrawn: its key was deleted, or its lease has ended.
@@ -52,9 +58,11 @@ impl QueueEntry {
     }
 
     pub(super) fn session(&self) -> Result<&Session> {
-        // None only after the key is gone or while the entry is being dropped.
-        let missing = || Error::new(ErrorKind::Internal, "contender").with_detail("the queue entry has no session");
-        self.session_and_reservation.as_ref().map(|(session, _)| session).ok_or_else(missing)
+        self.reserved.as_ref().map(|reserved| &reserved.session).ok_or_else(no_session)
+    }
+
+    fn reserved(&mut self) -> Result<&mut Reserved> {
+        self.reserved.as_mut().ok_or_else(no_session)
     }
 
     /// Deletes our key unless it was created again since. Returns whether it existed. With `Repeatable`, the request
@@ -70,15 +78,20 @@ impl QueueEntry {
     /// for the entry to be dropped.
     pub(super) fn release_reservation_if_gone(&mut self) {
         if self.presence == Presence::Absent {
-            self.session_and_reservation = None;
+            self.reserved = None;
             self.gone.cancel();
         }
     }
 }
 
+/// The error for an entry that is used after its key is gone, or while it is being dropped.
+fn no_session() -> Error {
+    Error::new(ErrorKind::Internal, "contender").with_detail("the queue entry has no session")
+}
+
 impl Drop for QueueEntry {
     fn drop(&mut self) {
-        let Some((session, name)) = self.session_and_reservation.take() else { return };
+        let Some(Reserved { session, name, mut fence }) = self.reserved.take() else { return };
         if self.presence == Presence::Absent {
             return;
         }
@@ -86,7 +99,7 @@ impl Drop for QueueEntry {
         let (key, presence, gone) = (std::mem::take(&mut self.key), self.presence, self.gone_token());
         let withdrawal = self.client_state.withdrawals.start(std::mem::take(&mut self.queue), key.clone());
         self.client_state.tasks.spawn_surviving_close(async move {
-            withdraw(&kv_client, &session, &key, presence).await;
+            withdraw(&kv_client, &session, &mut fence, &key, presence).await;
             gone.cancel();
             drop(withdrawal);
             drop(name);

@@ -1,8 +1,7 @@
 //! Deletes a contender's key in the background and retries until the key is gone.
 //!
 //! A contender is a key in the queue of a lock or election. A session is the lease that a client's contenders share.
-//! The fence is the mod revision of the session's record (a key that describes its process). Raising it makes all
-//! earlier transactions of the session fail (see [`crate::lock_session`]).
+//! Raising a contender's fence makes its earlier transactions fail (see `lock_session/fence.rs`).
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex};
@@ -12,9 +11,9 @@ use tokio_util::sync::CancellationToken;
 
 use crate::error::{Error, ErrorKind};
 use crate::kv_client::KvClient;
-use crate::lock_session::{Session, delete_unless_recreated};
+use crate::lock_session::{Fence, Session, delete_unless_recreated};
 use crate::sync::locked;
-use crate::time::{Backoff, Deadline, SuspendAwareInstant};
+use crate::time::{Backoff, SuspendAwareInstant};
 use crate::transport::CallKind;
 
 /// The pause between two attempts after a failure.
@@ -77,12 +76,18 @@ impl Drop for Withdrawal {
 
 /// Deletes a contender's key. Retries, also while etcd cannot be reached, until the key is gone or its lease has ended,
 /// which also deletes it.
-pub(super) async fn withdraw(kv_client: &KvClient, session: &Session, key: &str, presence: Presence) {
+pub(super) async fn withdraw(
+    kv_client: &KvClient,
+    session: &Session,
+    fence: &mut Fence,
+    key: &str,
+    presence: Presence,
+) {
     let lease = session.lease();
     let mut give_up_at = SuspendAwareInstant::now().plus(lease.ttl());
     let mut backoff = Backoff::new(MIN_PAUSE, MAX_PAUSE);
     while lease.is_held() {
-        match try_withdraw(kv_client, session, key, presence).await {
+        match try_withdraw(kv_client, session, fence, key, presence).await {
             Ok(()) => return,
             Err(WithdrawError { error, is_absent }) => {
                 tracing::debug!(%error, key, "withdrawing a contender failed; trying again");
@@ -121,6 +126,7 @@ impl From<Error> for WithdrawError {
 async fn try_withdraw(
     kv_client: &KvClient,
     session: &Session,
+    fence: &mut Fence,
     key: &str,
     presence: Presence,
 ) -> Result<(), WithdrawError> {
@@ -128,10 +134,10 @@ async fn try_withdraw(
         Presence::Absent => return Ok(()),
         Presence::CreatedAt(revision) => revision,
         Presence::Unknown => {
-            let raised = session.raise_fence(Deadline::after(kv_client.request_timeout())).await;
+            let raised = fence.raise(kv_client).await;
             // The key can be deleted even if the fence was not raised. But only the fence ensures that no earlier
             // request puts it again.
-            session.delete_key(kv_client, key).await?;
+            session.delete_key(kv_client, key, fence.revision()).await?;
             return raised.map_err(|error| WithdrawError { error, is_absent: true });
         }
     };

@@ -32,13 +32,13 @@ pub(crate) fn delete_unless_recreated(key: &str, revision: i64) -> Txn {
 }
 
 impl Session {
-    /// Deletes `key` if it is under this session's lease. Call this after raising the fence (the mod revision of the
-    /// session's record, which each contender's put requires), so that no earlier request can put the key again.
+    /// Deletes `key` if it is under this session's lease. Call this after raising the contender's fence, so that no
+    /// earlier request can put the key again. `min_revision` is the revision of that fence.
     ///
     /// # Errors
     /// The errors of a read, of a transaction and of [`State::delete_key`].
-    pub(crate) async fn delete_key(&self, kv_client: &KvClient, key: &str) -> Result<()> {
-        self.0.delete_key(kv_client, key, self.fence()).await.map(drop)
+    pub(crate) async fn delete_key(&self, kv_client: &KvClient, key: &str, min_revision: i64) -> Result<()> {
+        self.0.delete_key(kv_client, key, min_revision.max(self.0.record_revision)).await.map(drop)
     }
 }
 
@@ -80,14 +80,16 @@ impl State {
 
     /// Deletes the contenders under this session's lease whose names are not in use. 1 request, and 2 for each of them.
     async fn delete_unused_keys(&self) -> Result<()> {
-        let kv_client = self.kv_client.clone().with_op("session.clean_up");
+        let kv_client = &self.kv_client;
         let request = LeaseTimeToLiveRequest { id: self.lease.id(), keys: true };
         let found = kv_client.call(&request, &[], CallKind::Read).await?;
         let revision = found.header.map_or(0, |header| header.revision);
-        for key in found.keys.iter().filter_map(|key| str::from_utf8(key).ok()).filter(|key| *key != self.record_key) {
+        let keys = found.keys.iter().filter_map(|key| str::from_utf8(key).ok());
+        // The keys of the fences are below the record.
+        for key in keys.filter(|key| !key.starts_with(&self.record_key)) {
             // The name stays in use until the key is gone, so that no new contender mistakes the key for its own.
             if let Some(_reservation) = KeyReservations::reserve_unused(&self.key_reservations, key)
-                && self.delete_key(&kv_client, key, revision).await?
+                && self.delete_key(kv_client, key, revision).await?
             {
                 tracing::warn!(
                     target: super::LOG, key,

@@ -4,14 +4,13 @@
 //! waiters. A session's record is a key on that lease that describes this process.
 
 use std::collections::HashMap;
-use std::sync::atomic::AtomicI64;
 use std::sync::{Arc, Mutex};
 
 use futures_util::future::{BoxFuture, FutureExt, Shared};
 use tokio::sync::{Notify, watch};
 
 use super::names::KeyReservations;
-use super::{Process, Session, State, put_record};
+use super::{Process, Session, State};
 use crate::concurrency_limit::ConcurrencyLimit;
 use crate::error::{Error, ErrorKind, Result};
 use crate::keyspace::Keyspace;
@@ -20,6 +19,7 @@ use crate::lease_client::{CLIENT_CLOSED, Lease, LeaseClient, LeasePurpose, Ttl};
 use crate::sync::locked;
 use crate::tasks::Tasks;
 use crate::time::Deadline;
+use crate::transport::CallKind;
 use crate::watch::Watches;
 
 /// How many sessions to try if each one has ended or become suspect (a renewal is overdue) before it could be
@@ -41,8 +41,7 @@ struct Inner {
 }
 
 /// How many contenders (calls that acquire a lock or leadership) of a client enter their queues at the same time. If a
-/// slow etcd got more, it would answer them too late. Then each would invalidate the transactions in flight of the
-/// session that they share, and all other contenders would have to start again.
+/// slow etcd got more, it would answer them too late, and each would have to raise its fence and start again.
 const MAX_ENTERING_CONTENDERS: u32 = 32;
 
 /// A session that has started or is starting. All callers that wait for it share this future.
@@ -149,7 +148,8 @@ impl Sessions {
         let revoke_guard = RevokeOnDrop { leases, lease: Some(lease.clone()) };
         let record = keyspace.session_key(lease.id());
         let value = serde_json::to_vec(&Process::current()).unwrap_or_default();
-        let revision = put_record(&kv_client, &record, value.clone(), lease.id()).await.map_err(|error| {
+        let put = kv_client.put(record.as_str().into(), value.clone(), lease.id(), CallKind::Repeatable).await;
+        let revision = put.map_err(|error| {
             let is_lease_gone = error.kind() == ErrorKind::NotFound;
             if is_lease_gone { Error::new(ErrorKind::Lost, "session.begin").with_source(error) } else { error }
         })?;
@@ -159,10 +159,11 @@ impl Sessions {
             lease,
             record_key: record,
             value,
-            record_revision: AtomicI64::new(revision),
+            record_revision: revision,
+            fences: Mutex::default(),
             reconnected: Notify::new(),
             users: watch::Sender::new(0),
-            kv_client: self.0.kv_client.clone().with_op("session.fence"),
+            kv_client: self.0.kv_client.clone().with_op("session.clean_up"),
         });
         tasks.spawn_surviving_close(self.clone().supervise(state.clone()));
         Ok(state)

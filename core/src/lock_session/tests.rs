@@ -4,6 +4,7 @@ use super::*;
 use crate::client::Client;
 use crate::client_config::ClientConfig;
 use crate::lease_client::Ttl;
+use crate::time::Deadline;
 
 #[test]
 fn a_key_can_be_reserved_only_if_no_contender_uses_it() {
@@ -39,9 +40,8 @@ async fn a_key_that_is_missing_in_an_old_response_does_not_count_as_deleted() {
     let sessions = Sessions::new(kv_client.clone(), tasks, leases, watches, client.keyspace().clone());
     let ttl = Ttl::new("test", Duration::ZERO, Duration::from_secs(10)).expect("valid");
     let session = sessions.join(ttl, "test", Deadline::NEVER).await.expect("a session");
-    session.delete_key(kv_client, "/k").await.expect("there is none");
-    // From here on, all responses are older than the fence: the last known mod revision of the session's own key.
-    session.update_fence(i64::MAX);
-    let error = session.delete_key(kv_client, "/k").await.expect_err("it may exist");
+    session.delete_key(kv_client, "/k", 0).await.expect("there is none");
+    // Every response is older than this revision of a fence.
+    let error = session.delete_key(kv_client, "/k", i64::MAX).await.expect_err("it may exist");
     assert!(error.is_retryable(), "{error}");
 }

@@ -18,6 +18,7 @@ mod lock;
 mod loss;
 mod member;
 mod pages;
+mod progress;
 mod services;
 mod shared;
 mod status;
@@ -37,6 +38,11 @@ pub const ALL: &[Scenario] = &[
     Scenario { name: "shared", run: |options, settings| run(options, settings, shared::run) },
     Scenario { name: "job", run: |options, settings| run(options, settings, job::run) },
     Scenario { name: "healthy", run: |options, settings| run(options, settings, healthy::run) },
+    Scenario {
+        name: "progress",
+        // Without users, because a new token takes further round trips.
+        run: |options, settings| run(options, Settings { auth_token_ttl: None, ..settings }, progress::run),
+    },
     Scenario { name: "loss", run: |options, settings| run(options, settings, loss::run) },
     Scenario { name: "late", run: |options, settings| run(options, settings, late::run) },
     Scenario { name: "kv", run: |options, settings| run(options, settings, kv::run) },

@@ -2,12 +2,13 @@
 
 use std::time::Duration;
 
-use gocore_etcd_core::Client;
-use gocore_etcd_tests::Server;
+use gocore_etcd_core::{Client, Range};
 use gocore_etcd_tests::fixtures::{dropped_at_every_await, poll_at_most};
+use gocore_etcd_tests::{Proxy, Server};
+use tokio::time::timeout;
 
-use crate::fixtures::{SHORT_WAIT, client_of};
-use crate::lock_or_election::for_lock_and_election;
+use crate::fixtures::{SHORT_WAIT, WAIT_TIMEOUT, client, client_of};
+use crate::lock_or_election::{Kind, for_lock_and_election};
 
 const TTL: Duration = Duration::from_secs(20);
 
@@ -61,4 +62,47 @@ async fn a_release_dropped_at_any_await_is_finished_in_the_background() {
         }
     })
     .await;
+}
+
+#[tokio::test]
+async fn calls_that_time_out_on_a_slow_network_do_not_keep_others_from_a_free_lock() {
+    let server = Server::plain().await;
+    let (proxy, etcd) = (Proxy::start(server.address()), server.client().await);
+    let ours = client([proxy.endpoint()]).await;
+    let _neighbour = ours.lock("neighbour", TTL).await.expect("lock");
+    let delay = Duration::from_millis(100);
+    proxy.delay(delay);
+    let impatient = async {
+        loop {
+            timeout(delay, ours.lock("polled", TTL)).await.expect_err("a round trip takes longer");
+        }
+    };
+    let patient = for_lock_and_election(async |kind| {
+        for _ in 0..3 {
+            let owned = timeout(WAIT_TIMEOUT, kind.acquire(&ours, "free", TTL)).await.expect("in time");
+            owned.expect("free").release().await.expect("release");
+        }
+    });
+    tokio::select! { () = impatient => {}, () = patient => {} }
+    Kind::Lock.until_contenders(&etcd, "polled", 0).await;
+}
+
+#[tokio::test]
+async fn calls_that_time_out_one_after_another_use_the_same_fence() {
+    let server = Server::plain().await;
+    let (proxy, other) = (Proxy::start(server.address()), client_of(&server).await);
+    let (ours, etcd) = (client([proxy.endpoint()]).await, server.client().await);
+    let _neighbour = ours.lock("neighbour", TTL).await.expect("lock");
+    for _ in 0..3 {
+        proxy.hold_responses();
+        tokio::select! {
+            locked = ours.lock("k", TTL) => panic!("no response arrives: {locked:?}"),
+            _ = Kind::Lock.until_contenders(&etcd, "k", 1) => {}
+        }
+        proxy.end_fault();
+        let lock = ours.try_lock("k", TTL).await.expect("it waits for the withdrawal").expect("free");
+        lock.unlock().await.expect("unlock");
+    }
+    let keys = other.kv().list(Range::prefix("/go-core/.gocore/sessions/")).await.expect("list").kvs;
+    assert_eq!(keys.iter().map(|kv| kv.version).collect::<Vec<_>>(), [1, 3], "the record and one fence");
 }

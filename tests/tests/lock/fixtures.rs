@@ -33,8 +33,9 @@ pub(crate) async fn put(etcd: &etcd_client::Client, key: impl Into<Vec<u8>>, val
 
 /// The lease id at the end of the key of a contender (a holder or waiter).
 pub(crate) fn lease_of(key: &str) -> i64 {
-    let name = key.rsplit('/').next().expect("a name");
-    i64::from_str_radix(name, 16).expect("the name of a session's only contender is its lease")
+    // A number follows the lease while the session still withdraws an earlier contender.
+    let lease = key.rsplit('/').next().and_then(|name| name.split('-').next()).expect("a name");
+    i64::from_str_radix(lease, 16).expect("the name of a contender begins with its lease")
 }
 
 /// Compacts everything before `revision`.

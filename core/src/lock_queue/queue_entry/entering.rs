@@ -1,15 +1,13 @@
 //! Enters the queue of a lock or election: puts the contender's key once, also if responses are lost.
 //!
-//! The fence is the mod revision of the session's record, a key under the session's lease. Raising it makes all earlier
-//! transactions of the session fail (see [`crate::lock_session`]).
+//! Raising a contender's fence makes its earlier transactions fail (see `lock_session/fence.rs`).
 
-use super::{EnterResult, QueueEntry};
-use crate::error::{Error, ErrorKind, Result};
-use crate::kv_client::{Cmp, Compare, KeyValue, Op, OpResult, Txn, WRITE_RESPONSE_TIMEOUT};
+use super::{EnterResult, QueueEntry, Reserved, no_session};
+use crate::error::{ErrorKind, Result};
+use crate::kv_client::{Cmp, Compare, KeyValue, KvClient, Op, OpResult, Txn, WRITE_RESPONSE_TIMEOUT};
 use crate::lease_client::LEASE_NOT_FOUND;
 use crate::lock_queue::AcquireRequest;
 use crate::lock_queue::withdrawal::Presence;
-use crate::lock_session::Session;
 use crate::time::Deadline;
 use crate::transport::CallKind;
 
@@ -28,11 +26,10 @@ impl QueueEntry {
         let mut lost_responses = 0;
         loop {
             let session = self.session()?;
-            let fence = session.fence();
             if !session.lease().is_held() {
                 return Err(session.lost_error(request.op, request.key));
             }
-            let txn = self.enter_txn(session, fence, request);
+            let txn = self.enter_txn(request)?;
             let previous_presence = std::mem::replace(&mut self.presence, Presence::Unknown);
             let result = match attempt.commit(txn, CallKind::Write).await {
                 Ok(result) => result,
@@ -70,7 +67,7 @@ impl QueueEntry {
                     }
                     attempt = kv_client.clone();
                     tracing::debug!(%error, key = self.key, "the response was lost: raising the fence");
-                    self.raise_fence(request).await?;
+                    self.raise_fence(&kv_client, request).await?;
                     // No older transaction can be applied any more. The next attempt shows whether one was.
                     continue;
                 }
@@ -83,8 +80,8 @@ impl QueueEntry {
             let entered = if result.succeeded {
                 EnterResult { revision: result.revision, predecessors: Some(results.flatten().collect()) }
             } else {
-                let mut next = || results.next().unwrap_or_default();
-                match self.handle_failed_compare(fence, next().pop(), next().pop(), request)? {
+                let found = std::array::from_fn(|_| results.next().unwrap_or_default().pop());
+                match self.handle_failed_compare(found, request)? {
                     Some(revision) => EnterResult { revision, predecessors: None },
                     None => continue,
                 }
@@ -94,78 +91,63 @@ impl QueueEntry {
         }
     }
 
-    /// The transaction that puts our key and reads its predecessors. It succeeds only if the session's record has the
-    /// mod revision `fence` and our key is absent.
-    fn enter_txn(&self, session: &Session, fence: i64, request: AcquireRequest<'_>) -> Txn {
+    /// The transaction that puts our key and reads its predecessors. It succeeds only if the session's record exists,
+    /// our fence was not raised since, and our key is absent.
+    fn enter_txn(&self, request: AcquireRequest<'_>) -> Result<Txn> {
+        let Reserved { session, fence, .. } = self.reserved.as_ref().ok_or_else(no_session)?;
+        let lease = session.lease().id();
         // These reads must come before the put, otherwise they would return our own key.
         let reading =
             request.mode.predecessor_ranges(&self.queue, 0).into_iter().map(Op::Get).fold(Txn::new(), Txn::then);
-        reading
-            .when(Compare::mod_revision(session.record_key(), Cmp::Equal, fence))
+        Ok(reading
+            .when(Compare::lease(session.record_key(), Cmp::Equal, lease))
+            .when(fence.not_raised())
             .when(Compare::absent(self.key.as_str()))
-            .then(Op::put_under(self.key.as_str(), request.value, session.lease().id()))
+            .then(Op::put_under(self.key.as_str(), request.value, lease))
             // With values, because etcd 3.7 omits the lease of keys that are read without values.
             .otherwise(Op::get(self.key.as_str()))
             .otherwise(Op::get(session.record_key()))
+            .otherwise(Op::get(fence.key())))
     }
 
-    /// Handles a transaction whose conditions did not hold. If our key already exists, returns its create revision. If
-    /// the fence or our key's name has changed, returns None: try again.
+    /// Handles a transaction whose conditions did not hold, with the keys that it has read. If our key already exists,
+    /// returns its create revision. If the fence or our key's name has changed, returns None: try again.
     fn handle_failed_compare(
         &mut self,
-        fence: i64,
-        mine: Option<KeyValue>,
-        record: Option<KeyValue>,
+        [mine, record, fence_key]: [Option<KeyValue>; 3],
         request: AcquireRequest<'_>,
     ) -> Result<Option<i64>> {
-        let session = self.session()?;
+        let Reserved { session, name, fence } = self.reserved()?;
         let lease = session.lease().id();
-        // The session's record is gone, was overwritten, or is older than we have seen it (a restored cluster). It no
-        // longer works as a fence.
-        let Some(record) = record.filter(|record| record.lease == lease && record.mod_revision >= fence) else {
+        if record.is_none_or(|record| record.lease != lease) {
             session.lease().mark_lost("its record is gone");
             return Err(session.lost_error(request.op, request.key));
-        };
+        }
+        fence.update(request.op, fence_key).map_err(|_| session.lost_error(request.op, request.key))?;
         match mine {
             // The key is ours only if it is under our lease, because any client may write a key with that name.
-            Some(mine) if mine.lease == lease && record.mod_revision == fence => Ok(Some(mine.create_revision)),
-            Some(mine) if mine.lease != lease => {
-                self.presence = Presence::Absent;
-                self.reserve_another_key(request);
-                Ok(None)
+            Some(mine) if mine.lease == lease => return Ok(Some(mine.create_revision)),
+            // The name is not used again until the session ends.
+            Some(_) => {
+                let another = session.reserve_key(&request.mode.key_prefix(&format!("{}/", request.key)));
+                std::mem::replace(name, another).keep_reserved();
+                (self.key, self.presence) = (name.key(), Presence::Absent);
             }
-            // Another contender of this session has raised the fence.
-            _ => {
-                session.update_fence(record.mod_revision);
-                Ok(None)
-            }
+            None => {}
         }
+        Ok(None)
     }
 
-    async fn raise_fence(&self, request: AcquireRequest<'_>) -> Result<()> {
-        let session = self.session()?;
-        let raised = tokio::select! {
-            biased;
-            () = self.client_state.tasks.closing() => Err(Error::closed(request.op)),
-            raised = session.raise_fence(request.deadline) => raised,
-        };
-        raised.map_err(|error| match error.kind() {
+    async fn raise_fence(&mut self, kv_client: &KvClient, request: AcquireRequest<'_>) -> Result<()> {
+        let Reserved { session, fence, .. } = self.reserved()?;
+        fence.raise(kv_client).await.map_err(|error| match error.kind() {
             ErrorKind::NotFound => {
                 session.lease().mark_lost(LEASE_NOT_FOUND);
                 session.lost_error(request.op, request.key)
             }
+            ErrorKind::Lost => session.lost_error(request.op, request.key),
             // Dropping the entry withdraws the key, but that may not have happened yet.
-            _ => error.with_op(request.op).with_key(request.key).with_maybe_applied(true),
+            _ => error.with_key(request.key).with_maybe_applied(true),
         })
-    }
-
-    /// Another client wrote a key with our name that is not under our lease. The name is not reused until the session
-    /// ends.
-    fn reserve_another_key(&mut self, request: AcquireRequest<'_>) {
-        if let Some((session, reservation)) = &mut self.session_and_reservation {
-            let another = session.reserve_key(&request.mode.key_prefix(&self.queue));
-            std::mem::replace(reservation, another).keep_reserved();
-            self.key = reservation.key();
-        }
     }
 }
