@@ -320,7 +320,7 @@ typedef struct gocore_etcd_raw_response gocore_etcd_raw_response;
 typedef struct gocore_etcd_registration gocore_etcd_registration;
 
 /* A started run of a job. It holds the job's lock. If it is freed or lost before gocore_etcd_run_finish, it counts as
- * interrupted.
+ * interrupted. Freeing it without a result logs a warning.
  *
  * Ownership: freed with gocore_etcd_run_free; it keeps its client alive. Threads: any number at once.
  */
@@ -3346,9 +3346,12 @@ gocore_etcd_lock *gocore_etcd_run_lock(const gocore_etcd_run *run);
  * `failure` may be NULL: the run has succeeded. Otherwise it has failed, and the first 200 characters are stored as
  * the reason. `timeout_ms`: 0 is the client's request timeout for each request.
  *
+ * If etcd does not answer in time, the result is written in the background for as long as the lock is held, also after
+ * the run was freed. Another call waits for that. Closing the client leaves it the time that closing may take.
+ *
  * Ownership: borrows `run`; the caller frees `*err`. Threads: any; blocks for two requests. Errors: INVALID_ARGUMENT;
- * LOST if the lock was lost or released before; UNAVAILABLE or DEADLINE_EXCEEDED if etcd is unavailable; CLOSED. After
- * an error the run may count as interrupted. Since 0.3.
+ * LOST if the lock was lost or released before; UNAVAILABLE or DEADLINE_EXCEEDED if etcd is unavailable; CLOSED. If
+ * the result may not have been recorded in the end, a warning is logged. Since 0.3.
  */
 gocore_etcd_status gocore_etcd_run_finish(gocore_etcd_run *run,
                                           const char *failure,

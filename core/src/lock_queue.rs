@@ -25,6 +25,7 @@
 //! between reading the queue and starting the watch. If a write gets no response within 1.5 s, its outcome is
 //! determined another way: entering raises the fence and tries again, leaving deletes again.
 
+use tokio_util::task::task_tracker::TaskTrackerToken;
 use tracing::Instrument;
 
 use crate::error::{Error, ErrorKind, Result};
@@ -120,6 +121,11 @@ impl ContenderQueue {
     /// `name` must differ from that of every other contender.
     pub(crate) fn announce_withdrawal(&self, key: &str, name: String) -> Withdrawal {
         self.withdrawals.start(format!("{key}/"), name)
+    }
+
+    /// See [`Sessions::announce_final_write`].
+    pub(crate) fn announce_final_write(&self) -> TaskTrackerToken {
+        self.sessions.announce_final_write()
     }
 
     /// The current owner's key and value, whichever client wrote it. 1 request; more only if the prefix also has keys

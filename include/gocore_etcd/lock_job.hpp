@@ -26,6 +26,7 @@ struct OnceOptions {
 };
 
 /// A started run of a job. If it is destroyed or lost before finish or fail, it counts as interrupted.
+/// Destroying it without a result logs a warning.
 class [[nodiscard]] JobRun {
 public:
     JobRun() noexcept = default;
@@ -40,7 +41,7 @@ public:
     const Lock &lock() const noexcept { return lock_; }
 
     /// Records that the run has succeeded, and releases the lock. False on an error. Of several calls of finish and
-    /// fail, the first one counts.
+    /// fail, the first one counts. After a timeout, the result is written in the background while the lock is held.
     bool finish(Timeout timeout, Error &error) const noexcept { return end(nullptr, timeout, error); }
     /// Records that the run has failed, and releases the lock. False on an error.
     bool fail(const std::string &reason, Timeout timeout, Error &error) const noexcept

@@ -20,9 +20,11 @@ class Run(calls.RunBase, LockLike):
     """A started run of a job. It holds the job's lock: as a :class:`Lock`, it has a fencing token and can be lost.
 
     As a context manager it is finished at the end, or recorded as failed with the name of the exception. If it is lost
-    or no longer referenced before it has a result, it counts as interrupted.
+    or no longer referenced before it has a result, it counts as interrupted, and a warning is logged. So keep a
+    reference: ``if client.once(...):`` releases the lock before the work begins.
 
-    If etcd is unavailable at the end of a ``with`` block, a warning is logged and nothing is raised.
+    If etcd is unavailable at the end of a ``with`` block, a warning is logged and nothing is raised. The result is then
+    written in the background, as for :meth:`finish`.
     """
 
     def finish(self, *, timeout: Timeout = DEFAULT) -> None:
@@ -30,7 +32,8 @@ class Run(calls.RunBase, LockLike):
 
         Raises:
             LostError: the lock had been lost before.
-            UnavailableError: etcd is unavailable. The run may then count as interrupted.
+            UnavailableError: etcd is unavailable. After this or a timeout, the result is written in the background for
+                as long as the lock is held, or until the client has closed. Another call waits for that.
 
         """
         run_sync(self._release(timeout))

@@ -3,18 +3,19 @@
 use std::ffi::OsString;
 use std::io;
 use std::process::ExitCode;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, SystemTime};
 
 use clap::{ArgGroup, Args};
 use gocore_etcd_core::lock::DEFAULT_LOCK_TTL;
-use gocore_etcd_core::{Client, Job, OnceOptions};
+use gocore_etcd_core::{Client, Error, Job, OnceOptions, Run};
 use serde_json::json;
 use tracing_subscriber::EnvFilter;
 
 use super::lock_and_lead::{TimingFlags, lock_lost, run_under_lock, token_variable};
+use super::schedule::{due_time, period};
 use crate::failure::{self, CliResult, Failure, print_message};
 use crate::output::{self, Output};
-use crate::settings::{ConnectMode, parse_duration};
+use crate::settings::ConnectMode;
 use crate::supervisor::{Outcome, Supervisor};
 use crate::watchdog::{Options, Program};
 
@@ -29,10 +30,10 @@ use crate::watchdog::{Options, Program};
 pub(crate) struct OnceArguments {
     /// The name of the job, and of its lock
     name: String,
-    /// The length of a period. Periods count from 1970 in UTC
-    #[arg(long, group = "schedule", value_name = "TIME", value_parser = parse_duration)]
+    /// The length of a period. Periods count from 1970 in UTC. For months and years, use --due
+    #[arg(long, group = "schedule", value_name = "TIME", value_parser = period)]
     every: Option<Duration>,
-    /// The due time instead of a period: seconds since 1970, or UTC as in 2026-05-01T03:00:00Z
+    /// The due time instead of a period: seconds since 1970, or as in 2026-05-01T03:00:00Z or 2026-05-01T05:00:00+02:00
     #[arg(long, group = "schedule", value_name = "DATE", value_parser = due_time)]
     due: Option<SystemTime>,
     /// Start the period again if its last run has failed or was interrupted
@@ -43,15 +44,6 @@ pub(crate) struct OnceArguments {
     /// The command and its arguments
     #[arg(last = true, required = true)]
     command: Vec<OsString>,
-}
-
-fn due_time(text: &str) -> Result<SystemTime, String> {
-    match text.parse() {
-        Ok(seconds) => UNIX_EPOCH.checked_add(Duration::from_secs(seconds)).ok_or_else(|| "is out of range".to_owned()),
-        Err(_) => {
-            humantime::parse_rfc3339(text).map_err(|error| format!("{error}, write it as in 2026-05-01T03:00:00Z"))
-        }
-    }
 }
 
 impl OnceArguments {
@@ -79,11 +71,20 @@ impl OnceArguments {
             Ok(Outcome::Exited(status)) => run.fail(&format!("exit code {}", failure::exit_code_of(*status))).await,
             Err(failure) => run.fail(&failure.why).await,
         };
-        if let Err(error) = recorded {
-            print_message(&format!("the result of the job {name} may not be recorded: {error}"));
+        // The library warns of a result that may not be recorded.
+        if recorded.as_ref().is_err_and(Error::is_retryable) && run.is_held() {
+            print_message(&format!("waiting for etcd to record the result of the job {name}"));
+            // A signal ends only the waiting: the exit code is still that of the command.
+            supervisor.interruptible(until_recorded(&run)).await.unwrap_or_default();
         }
         outcome.map(Outcome::exit_code)
     }
+}
+
+/// Waits until the result that was given to `run` is recorded, or its lock is lost.
+async fn until_recorded(run: &Run) -> CliResult<()> {
+    run.lost().await;
+    Ok(())
 }
 
 /// Show the last run of each job of `once`

@@ -5,3 +5,4 @@ pub(crate) mod contenders;
 pub(crate) mod jobs;
 pub(crate) mod list;
 pub(crate) mod lock_and_lead;
+mod schedule;

@@ -5,7 +5,7 @@ use std::time::{Duration, UNIX_EPOCH};
 use gocore_etcd_core::{LockOptions, OnceOptions};
 use serde_json::{Value, json};
 
-use crate::shell::Shell;
+use crate::shell::{Job, Shell};
 
 // The exit codes of sysexits.h.
 const EX_USAGE: i32 = 64;
@@ -86,4 +86,69 @@ async fn a_lock_is_shared_with_readers_or_up_to_a_limit() {
     }
     let locks = run_json(&shell, "locks").await;
     assert_eq!(json!([locks[0]["shared"], locks[1]["state"], locks[1]["limit"]]), json!([true, "held", 2]));
+}
+
+#[tokio::test]
+async fn a_due_time_may_have_an_offset() {
+    let shell = Shell::open().await;
+    let once = async |due| shell.run(&["once", due, "--due", due, "--", "printenv", "GOCORE_ETCD_JOB_DUE"]).await;
+    for due in [
+        "2025-07-01T03:00:00+02:00",
+        "2025-06-30 21:30:00-03:30",
+        "2025-07-01T06:45:00,000+0545",
+        "2025-07-01T02:00:00+01",
+    ] {
+        assert_eq!(once(due).await.out, "2025-07-01T01:00:00Z\n", "{due}");
+    }
+    for offset in ["", "+", "+2", "+24:00", "+02:60", "+02:", "+02:00:00", "Z+02:00", "+é:00"] {
+        let refused = shell.run(&["once", "a", "--due", &format!("2025-07-01T03:00:00{offset}"), "--", "true"]).await;
+        assert!(refused.code == EX_USAGE && refused.err.contains("+02:00"), "{offset}: {refused:?}");
+    }
+}
+
+#[tokio::test]
+async fn months_and_years_are_refused_as_a_period() {
+    let shell = Shell::open().await;
+    for every in ["1month", "3 months", "1M", "1y", "2years", "1day 1M"] {
+        let refused = shell.run(&["once", "a", "--every", every, "--", "true"]).await;
+        assert!(refused.code == EX_USAGE && refused.err.contains("--due"), "{every}: {refused:?}");
+    }
+    for every in ["1m", "5weeks", "365d", "1e3"] {
+        assert_eq!(shell.run(&["once", every, "--every", every, "--", "true"]).await.code, 0, "{every}");
+    }
+}
+
+#[tokio::test]
+async fn a_verbose_call_says_why_it_is_skipped() {
+    let shell = Shell::open().await;
+    let assert_skipped = async |flags: &[&str], why| {
+        let skipped = shell.run(&[&["-v", "once", "a"], flags, &["--", "false"]].concat()).await;
+        assert!(skipped.code == 0 && skipped.err.contains(why), "{why}: {skipped:?}");
+    };
+    let options = OnceOptions::due(UNIX_EPOCH + Duration::from_secs(60)).retry(true);
+    let run = shell.client.once_with("a", options).await.unwrap().unwrap();
+    assert_skipped(&["--due=60"], "this period was started before").await;
+    assert_skipped(&["--due=60", "--retry"], "is in progress").await;
+    assert_skipped(&["--due=30"], "a later period").await;
+    run.fail("").await.unwrap();
+    assert_skipped(&["--due=60"], "has failed").await;
+    shell.client.once_with("a", options).await.unwrap().unwrap().finish().await.unwrap();
+    assert_skipped(&["--due=60"], "has succeeded").await;
+}
+
+#[tokio::test]
+async fn the_program_waits_until_the_result_is_recorded() {
+    let (shell, proxy) = Shell::open().await.behind_proxy();
+    let script = "trap 'exit 3' USR1; echo $$; while :; do sleep 0.1; done";
+    let mut job = shell.start(&["once", "a", "--due", "60", "--", "sh", "-c", script]);
+    let command = job.line().await.parse().unwrap();
+    proxy.reset_and_refuse_connections();
+    Job::signal(command, libc::SIGUSR1);
+    let message = job.stderr_line().await;
+    assert!(message.contains("waiting for etcd"), "{message:?}");
+    // Longer than closing the client may take.
+    tokio::time::sleep(Duration::from_secs(6)).await;
+    proxy.end_fault();
+    assert_eq!(job.exited().await.code(), Some(3));
+    assert_eq!(shell.client.jobs().await.unwrap()[0].reason, "exit code 3");
 }

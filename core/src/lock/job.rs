@@ -16,21 +16,25 @@ use crate::client::Client;
 use crate::error::{Error, Result};
 use crate::keyspace;
 use crate::lease_client::Ttl;
-use crate::lock_queue::{AcquireRequest, LockMode};
+use crate::lock_queue::{AcquireRequest, LockMode, Owner};
 use crate::monitoring::StatusEntryKind;
 use crate::time::{Backoff, Deadline, wall_clock};
 
 mod listing;
 mod record;
+mod recording;
 mod run;
 mod store;
 
 pub use self::listing::{Job, JobState};
-use self::record::{Period, Record, Verdict, to_unix_millis};
+use self::record::{Period, Record, RunResult, Verdict, to_unix_millis};
 pub use self::run::Run;
-use self::store::{JobStore, ReplaceOutcome};
+use self::store::{JobStore, ReplaceOutcome, StoredRecord};
 
 const OP: &str = "job.once";
+
+/// The target of the log records, which programs filter by.
+const LOG: &str = module_path!();
 
 /// How long to wait for a holder of the lock that has no run in the record. It is probably about to claim the period.
 const CLAIM_TIMEOUT: Duration = Duration::from_secs(2);
@@ -58,7 +62,8 @@ enum Schedule {
 
 impl OnceOptions {
     /// The job is due at each multiple of `period` since 1970 in UTC. The call tries to start the run for the last such
-    /// time by this host's clock. The period counts in whole milliseconds, and is at least one.
+    /// time by this host's clock. The period counts in whole milliseconds, and is at least one. Months and years
+    /// have no fixed length: use [`OnceOptions::due`] for them.
     pub fn every(period: Duration) -> Self {
         Self { schedule: Schedule::Every(period), ttl: Duration::ZERO, retry: false }
     }
@@ -108,7 +113,8 @@ impl Client {
     /// - `every`: the length of a period, see [`OnceOptions::every`].
     ///
     /// If an earlier run is still in progress, or another client holds the lock, the call logs a warning and returns
-    /// None. The period stays unclaimed, so a later call can start it. Missed periods are not run later.
+    /// None. The period stays unclaimed, so a later call can start it. Missed periods are not run later. If
+    /// the period was started before, the reason is logged at the level info.
     ///
     /// 1 request and no Raft proposal if the period was already started, else 4 requests and 2 proposals; more for a
     /// new TTL, as for [`Client::lock`]. The whole call has the client's request timeout.
@@ -164,55 +170,22 @@ impl Client {
 
 /// Takes the lock and claims the period, unless the period was started or the lock stays taken.
 async fn start(store: JobStore, period: Period, ttl: Ttl) -> Result<Option<Run>> {
-    let (client, job) = (store.client.clone(), store.name.as_str());
-    let timeout = client.kv_client().request_timeout();
-    let (deadline, claim_deadline) = (Deadline::after(timeout), Deadline::after(CLAIM_TIMEOUT.min(timeout / 2)));
-    let key = client.keyspace().lock_key(job);
-    let request = AcquireRequest {
-        op: OP,
-        kind: StatusEntryKind::Lock,
-        mode: LockMode::Exclusive,
-        key: &key,
-        value: b"",
-        ttl,
-        deadline,
-        on_position: None,
-    };
-    let mut backoff = Backoff::new(MIN_PAUSE, MAX_PAUSE);
+    let callers_deadline = Deadline::from_task_scope();
+    let deadline = store.client.kv_client().deadline().min(callers_deadline);
     let mut is_lock_taken = false;
-    let (owner, mut stored) = loop {
-        let stored = store.read(OP, deadline).await?;
-        if !may_start(&store, period, stored.record.as_ref())? {
-            return Ok(None);
+    let locked = match take_lock(&store, period, ttl, deadline, &mut is_lock_taken).await {
+        // The caller has no time to find out more about the holder.
+        Err(error) if is_lock_taken && error.is_retryable() && callers_deadline.has_passed() => {
+            warn_of_taken_lock(&store);
+            None
         }
-        if is_lock_taken {
-            if let Some(last) = stored.record.as_ref().filter(|last| last.end.is_none())
-                && client
-                    .contender_queue()
-                    .owner(OP, &key, deadline)
-                    .await?
-                    .is_some_and(|kv| kv.create_revision == last.token)
-            {
-                if last.due < period.due {
-                    tracing::warn!(job, host = last.host, "a job was not started: an earlier run is still in progress");
-                }
-                return Ok(None);
-            }
-            if claim_deadline.has_passed() {
-                tracing::warn!(job, "a job was not started: another client holds its lock");
-                return Ok(None);
-            }
-            backoff.pause().await;
-        }
-        match client.contender_queue().try_acquire(request).await? {
-            Some(owner) => break (owner, stored),
-            None => is_lock_taken = true,
-        }
+        locked => locked?,
     };
+    let Some((owner, mut stored)) = locked else { return Ok(None) };
     // The record was read without the lock, so another run may have started and finished since.
     loop {
         let claim = Record::claim(period, owner.token(), stored.record.as_ref());
-        match store.replace(OP, &owner, stored.revision, &claim, deadline).await? {
+        match store.claim(OP, &owner, stored.revision, &claim, deadline).await? {
             ReplaceOutcome::StoredAt(_) if !owner.is_held() => {
                 return Err(owner.lost_error(OP).with_maybe_applied(true));
             }
@@ -226,12 +199,78 @@ async fn start(store: JobStore, period: Period, ttl: Ttl) -> Result<Option<Run>>
     }
 }
 
+/// Takes the job's lock, and returns it with the record as it was before. None if the period was started or the lock
+/// stays taken. Sets `is_lock_taken` once it has found another holder.
+async fn take_lock(
+    store: &JobStore,
+    period: Period,
+    ttl: Ttl,
+    deadline: Deadline,
+    is_lock_taken: &mut bool,
+) -> Result<Option<(Owner, StoredRecord)>> {
+    let (queue, job) = (store.client.contender_queue(), store.name.as_str());
+    let claim_deadline =
+        Deadline::after(deadline.remaining().map_or(CLAIM_TIMEOUT, |left| CLAIM_TIMEOUT.min(left / 2)));
+    let key = store.client.keyspace().lock_key(job);
+    let request = AcquireRequest {
+        op: OP,
+        kind: StatusEntryKind::Lock,
+        mode: LockMode::Exclusive,
+        key: &key,
+        value: b"",
+        ttl,
+        deadline,
+        on_position: None,
+    };
+    let mut backoff = Backoff::new(MIN_PAUSE, MAX_PAUSE);
+    loop {
+        let stored = store.read(OP, deadline).await?;
+        if !may_start(store, period, stored.record.as_ref())? {
+            return Ok(None);
+        }
+        if *is_lock_taken {
+            if let Some(last) = stored.record.as_ref().filter(|last| last.end.is_none())
+                && queue.owner(OP, &key, deadline).await?.is_some_and(|kv| kv.create_revision == last.token)
+            {
+                if last.due < period.due {
+                    tracing::warn!(job, host = last.host, "a job was not started: an earlier run is still in progress");
+                } else {
+                    tracing::info!(job, host = last.host, "a job was not started: this period's run is in progress");
+                }
+                return Ok(None);
+            }
+            if claim_deadline.has_passed() {
+                warn_of_taken_lock(store);
+                return Ok(None);
+            }
+            claim_deadline.run_within(backoff.pause()).await.unwrap_or_default();
+        }
+        match queue.try_acquire(request).await? {
+            Some(owner) => return Ok(Some((owner, stored))),
+            None => *is_lock_taken = true,
+        }
+    }
+}
+
+fn warn_of_taken_lock(store: &JobStore) {
+    tracing::warn!(job = store.name, "a job was not started: another client holds its lock");
+}
+
 /// Whether the period may be started after the run `last`, once that no longer holds the lock.
 fn may_start(store: &JobStore, period: Period, last: Option<&Record>) -> Result<bool> {
     let Some(last) = last else { return Ok(true) };
     match period.verdict_after(last) {
         Verdict::MayStart => Ok(true),
-        Verdict::AlreadyStarted => Ok(false),
+        Verdict::AlreadyStarted => {
+            let why = match &last.end {
+                _ if last.due > period.due => "a later period was started",
+                None => "this period was started before",
+                Some(RunResult { failure: None, .. }) => "this period's run has succeeded",
+                Some(_) => "this period's run has failed, and retry is off",
+            };
+            tracing::info!(job = store.name, host = last.host, "a job was not started: {why}");
+            Ok(false)
+        }
         Verdict::DueInFuture(by) => {
             let (seconds, host) = (by.as_secs(), crate::error::printable(last.host.as_bytes()));
             let why = format!(

@@ -227,17 +227,6 @@ impl Owner {
         self.state.mark_released();
     }
 
-    /// Ends the ownership and deletes the key in the background, as dropping the owner does.
-    pub(crate) fn release_in_background(&self) {
-        // If it was lost, a later release must still report that. If the mutex is locked, a release is in progress.
-        if self.is_held()
-            && let Ok(mut release) = self.release.try_lock()
-        {
-            self.state.mark_released();
-            release.entry = None;
-        }
-    }
-
     /// Releases the lock or leadership. It counts as no longer held as soon as the call begins.
     ///
     /// # Errors

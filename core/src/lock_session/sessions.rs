@@ -8,6 +8,8 @@ use std::sync::{Arc, Mutex};
 
 use futures_util::future::{BoxFuture, FutureExt, Shared};
 use tokio::sync::{Notify, watch};
+use tokio_util::task::TaskTracker;
+use tokio_util::task::task_tracker::TaskTrackerToken;
 
 use super::names::KeyReservations;
 use super::{Process, Session, State};
@@ -38,6 +40,8 @@ struct Inner {
     keyspace: Keyspace,
     current: Mutex<HashMap<Ttl, Slot>>,
     entering: ConcurrencyLimit,
+    /// See [`Sessions::announce_final_write`].
+    final_writes: TaskTracker,
 }
 
 /// How many contenders (calls that acquire a lock or leadership) of a client enter their queues at the same time. If a
@@ -63,7 +67,16 @@ impl Sessions {
     ) -> Self {
         let current = Mutex::new(HashMap::new());
         let entering = ConcurrencyLimit::new(MAX_ENTERING_CONTENDERS);
-        Self(Arc::new(Inner { kv_client, tasks, leases, watches, keyspace, current, entering }))
+        let final_writes = TaskTracker::new();
+        // A closed tracker still gives out tokens. Waiting for it ends whenever there are none.
+        final_writes.close();
+        Self(Arc::new(Inner { kv_client, tasks, leases, watches, keyspace, current, entering, final_writes }))
+    }
+
+    /// Until the result is dropped, closing the client does not revoke the leases of its sessions. For a write that
+    /// etcd accepts only while a lock is held.
+    pub(crate) fn announce_final_write(&self) -> TaskTrackerToken {
+        self.0.final_writes.token()
     }
 
     /// Limits the contenders that enter their queues at the same time.
@@ -172,7 +185,7 @@ impl Sessions {
     /// Runs for the lifetime of the session. Ends the session when it was idle for a TTL, when the client closes, or
     /// when it is lost.
     async fn supervise(self, state: Arc<State>) {
-        let Inner { tasks, leases, watches, .. } = &*self.0;
+        let Inner { tasks, leases, watches, final_writes, .. } = &*self.0;
         let (why, lost) = tokio::select! {
             biased;
             () = tasks.closing() => (CLIENT_CLOSED, false),
@@ -190,6 +203,9 @@ impl Sessions {
         }
         locked(&self.0.current)
             .retain(|_, slot| !matches!(slot.pending.peek(), Some(Ok(current)) if Arc::ptr_eq(current, &state)));
+        if why == CLIENT_CLOSED {
+            final_writes.wait().await;
+        }
         leases.end(&state.lease, why).await;
     }
 }

@@ -57,3 +57,10 @@ def test_invalid_arguments_are_refused_by_name(client):
     ]:
         with pytest.raises(InvalidArgumentError, match=f"{name}: "):
             client.once("report", **arguments)
+
+
+@each_api
+def test_a_short_timeout_returns_nothing_if_the_lock_is_held(client, other_client):
+    with other_client.lock("report"):
+        assert client.once("report", every=3600, timeout=1) is None
+    assert client.jobs() == []

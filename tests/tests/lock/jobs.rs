@@ -7,7 +7,7 @@ use gocore_etcd_tests::{Log, Proxy, Server, eventually};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-use crate::fixtures::{WAIT_TIMEOUT, client, client_of};
+use crate::fixtures::{WAIT_TIMEOUT, client, client_of, client_with_short_timeout};
 use crate::lock_or_election::Kind;
 
 /// The key that records the last run of the job named "job".
@@ -152,18 +152,60 @@ async fn a_claim_and_a_result_whose_responses_are_lost_are_recognized() {
 }
 
 #[tokio::test]
-async fn a_finish_that_times_out_releases_the_lock_and_warns_of_the_result() {
+async fn a_result_is_recorded_in_the_background_while_the_lock_is_held() {
     let server = Server::plain().await;
     let log = Log::capture("gocore_etcd_core::lock::job=warn");
     let proxy = Proxy::start(server.address());
-    let (ours, etcd) = (client([proxy.endpoint()]).await, server.client().await);
+    let (other, etcd) = (client_of(&server).await, server.client().await);
+    let ours = client_with_short_timeout(&proxy, Duration::from_secs(4)).await;
     let run = once(&ours, due(1)).await.expect("the first");
-    proxy.hold_requests();
-    timeout(Duration::from_millis(50), run.finish()).await.expect_err("no answer");
-    assert!(!run.is_held());
-    assert_eq!(log.lines(&["WARN", "result may not be recorded"]).len(), 1);
-    proxy.end_fault();
-    let is_released = async || Kind::Lock.contenders(&etcd, "job").await.is_empty().then_some(());
-    eventually(WAIT_TIMEOUT, "the lock is released while the run exists", is_released).await;
+    proxy.reset_and_refuse_connections();
+    timeout(Duration::from_millis(50), run.fail("the first result")).await.expect_err("no answer");
+    let error = run.finish().await.expect_err("no answer");
+    assert!(error.is_retryable() && error.to_string().contains("in the background") && run.is_held(), "{error}");
     drop(run);
+    proxy.end_fault();
+    Kind::Lock.until_contenders(&etcd, "job", 0).await;
+    assert_eq!(other.jobs().await.expect("jobs")[0].reason, "the first result");
+    assert_eq!(log.lines(&["WARN"]), [""; 0]);
+}
+
+#[tokio::test]
+async fn closing_records_a_pending_result_before_it_releases_the_lock() {
+    let server = Server::plain().await;
+    let proxy = Proxy::start(server.address());
+    let (ours, other) = (client([proxy.endpoint()]).await, client_of(&server).await);
+    let run = once(&ours, due(1)).await.expect("the first");
+    proxy.reset_and_refuse_connections();
+    timeout(Duration::from_millis(50), run.finish()).await.expect_err("no answer");
+    let (closed, ()) = tokio::join!(ours.close_within(WAIT_TIMEOUT), async {
+        run.lost().await;
+        proxy.end_fault();
+    });
+    closed.expect("close");
+    assert_eq!(state(&other).await, JobState::Succeeded);
+    assert!(other.try_lock("job", Duration::ZERO).await.expect("try_lock").is_some());
+}
+
+#[tokio::test]
+async fn a_result_that_is_not_recorded_before_the_lock_is_lost_is_a_warning() {
+    let server = Server::plain().await;
+    let log = Log::capture("gocore_etcd_core::lock::job=warn");
+    let proxy = Proxy::start(server.address());
+    let ours = client([proxy.endpoint()]).await;
+    let run = once(&ours, due(1).ttl(Duration::from_secs(3))).await.expect("the first");
+    proxy.reset_and_refuse_connections();
+    assert_eq!(run.finish().await.expect_err("no answer").kind(), ErrorKind::Lost);
+    log.until(WAIT_TIMEOUT, &["WARN", "result may not be recorded"]).await;
+}
+
+#[tokio::test]
+async fn a_run_that_is_dropped_without_a_result_is_a_warning() {
+    let server = Server::plain().await;
+    let log = Log::capture("gocore_etcd_core::lock::job=warn");
+    let client = client_of(&server).await;
+    once(&client, due(1)).await.expect("the first").finish().await.expect("finish");
+    assert_eq!(log.lines(&["WARN"]), [""; 0]);
+    assert!(once(&client, due(2)).await.is_some());
+    assert_eq!(log.lines(&["WARN", "dropped without a result"]).len(), 1);
 }

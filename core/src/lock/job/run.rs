@@ -2,11 +2,13 @@
 
 use std::fmt;
 use std::ops::Deref;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::SystemTime;
 
+use super::LOG;
 use super::record::{Record, RunResult, from_unix_millis};
-use super::store::{JobStore, ReplaceOutcome};
+use super::recording::Recording;
+use super::store::JobStore;
 use crate::error::Result;
 use crate::lock::Lock;
 use crate::lock_queue::Owner;
@@ -19,7 +21,7 @@ const MAX_REASON_CHARS: usize = 200;
 /// writes and can be lost.
 ///
 /// End it with [`Run::finish`] or [`Run::fail`]. If it is dropped, unlocked or lost before that, it counts as
-/// interrupted.
+/// interrupted. Dropping it without a result logs a warning.
 pub struct Run {
     lock: Arc<Lock>,
     store: JobStore,
@@ -27,38 +29,15 @@ pub struct Run {
     /// The mod revision of the record that started this run.
     revision: i64,
     started: SuspendAwareInstant,
-    result_state: tokio::sync::Mutex<ResultState>,
-}
-
-/// The progress of recording the result.
-#[derive(Default)]
-struct ResultState {
-    /// The result that the first call of `finish` or `fail` gave. Later calls send the same one, so that they can tell
-    /// whether it is already in etcd.
-    first_result: Option<RunResult>,
-    is_recorded: bool,
-}
-
-/// Abandons a run if recording its result fails or is cancelled, as by the timeout of a call in Python or C.
-struct AbandonOnDrop<'a>(Option<&'a Run>);
-
-impl Drop for AbandonOnDrop<'_> {
-    fn drop(&mut self) {
-        if let Some(run) = self.0 {
-            tracing::warn!(
-                job = run.store.name,
-                "a job's result may not be recorded: the run may count as interrupted"
-            );
-            run.lock.owner().release_in_background();
-        }
-    }
+    /// Started by the first call of `finish` or `fail`.
+    recording: OnceLock<Recording>,
 }
 
 impl Run {
     pub(super) fn new(store: JobStore, owner: Owner, start_record: Record, revision: i64) -> Self {
         let lock = Arc::new(Lock::new(owner, store.client.clone()));
         let started = SuspendAwareInstant::now();
-        Self { lock, store, start_record, revision, started, result_state: Default::default() }
+        Self { lock, store, start_record, revision, started, recording: OnceLock::new() }
     }
 
     /// The due time that this run is for.
@@ -77,11 +56,15 @@ impl Run {
     /// 2 requests, 2 raft proposals.
     ///
     /// # Errors
-    /// Lost if the lock was lost or released before. Unavailable or DeadlineExceeded if etcd is unavailable; the lock
-    /// is then released in the background. After an error, the run may count as interrupted.
+    /// - Unavailable, DeadlineExceeded: etcd has not answered within the client's request timeout. The result is then
+    ///   written in the background for as long as the lock is held, and the lock is released afterwards. Another call
+    ///   waits for that. Closing the client leaves it the time that closing may take.
+    /// - Lost: the lock was lost or released before the result was recorded.
+    ///
+    /// If the result may not have been recorded in the end, a warning is logged, and the run may count as interrupted.
     ///
     /// # Cancel safety
-    /// When the future is dropped, the result may or may not be recorded, and the lock is released in the background.
+    /// Once the future was polled, the result is written in the background, also if the run is dropped.
     pub async fn finish(&self) -> Result<()> {
         Box::pin(self.end("job.finish", None)).await
     }
@@ -99,28 +82,32 @@ impl Run {
 
     /// Records the result, a success if `failure` is None, and releases the lock.
     async fn end(&self, op: &'static str, failure: Option<String>) -> Result<()> {
-        let (owner, deadline) = (self.lock.owner(), self.store.client.kv_client().deadline());
-        let mut result_state = self.result_state.lock().await;
-        if !result_state.is_recorded {
+        let recording = self.recording.get_or_init(|| {
             let duration = u64::try_from(self.started.elapsed().as_millis()).unwrap_or(u64::MAX);
-            let end = result_state.first_result.get_or_insert(RunResult { duration, failure }).clone();
-            let record = Record { end: Some(end), ..self.start_record.clone() };
-            let mut abandon_on_drop = AbandonOnDrop(Some(self));
-            if let ReplaceOutcome::Changed(_) = self.store.replace(op, owner, self.revision, &record, deadline).await? {
-                // Another run may have started. The release below reports it if the lock was lost.
-                tracing::info!(job = self.store.name, "a job's record changed during its run");
-            }
-            abandon_on_drop.0.take();
-            result_state.is_recorded = true;
-        }
-        drop(result_state);
-        owner.release(op).await
+            let record = Record { end: Some(RunResult { duration, failure }), ..self.start_record.clone() };
+            Recording::start(op, self.store.clone(), self.lock.clone(), self.revision, record)
+        });
+        let kv_client = self.store.client.kv_client().clone().with_op(op);
+        recording.wait(&kv_client).await.map_err(|error| error.with_key_if_missing(self.key()))?;
+        self.lock.owner().release(op).await
     }
 
     /// The lock, for a separate handle in C.
     #[cfg(feature = "bridge")]
     pub(crate) fn shared_lock(&self) -> Arc<Lock> {
         self.lock.clone()
+    }
+}
+
+impl Drop for Run {
+    fn drop(&mut self) {
+        if self.recording.get().is_none() {
+            tracing::warn!(
+                target: LOG, job = self.store.name,
+                "a job's run was dropped without a result and counts as interrupted: keep it until its work is done, \
+                 then call finish or fail"
+            );
+        }
     }
 }
 

@@ -4,12 +4,13 @@ use super::record::Record;
 use crate::client::Client;
 use crate::error::{Error, ErrorKind, Result};
 use crate::keyspace::DEFAULT_PREFIX;
-use crate::kv_client::{Cmp, Compare, KeyValue, Op, OpResult, Txn, WRITE_RESPONSE_TIMEOUT};
+use crate::kv_client::{Cmp, Compare, KeyValue, KvClient, Op, OpResult, Txn, WRITE_RESPONSE_TIMEOUT};
 use crate::lock_queue::Owner;
 use crate::time::Deadline;
 use crate::transport::CallKind;
 
 /// Access to the record of one job. Keeps the client alive.
+#[derive(Clone)]
 pub(super) struct JobStore {
     pub(super) client: Client,
     pub(super) name: String,
@@ -52,6 +53,30 @@ impl JobStore {
         Ok(StoredRecord { record: Some(record), revision: found.mod_revision })
     }
 
+    /// Claims a period with [`JobStore::replace`]. If there is no response, asks once more.
+    pub(super) async fn claim(
+        &self,
+        op: &'static str,
+        owner: &Owner,
+        revision: i64,
+        record: &Record,
+        deadline: Deadline,
+    ) -> Result<ReplaceOutcome> {
+        let replace = async |deadline| {
+            let kv_client = self.client.kv_client().clone().with_op(op).with_deadline(deadline);
+            owner.while_held(op, self.replace(&kv_client, owner, revision, record)).await
+        };
+        owner.check_held(op)?;
+        // Only the first attempt has the short timeout, so that a slow cluster gets the full time afterwards.
+        match replace(deadline.min(Deadline::after(WRITE_RESPONSE_TIMEOUT))).await {
+            Err(first) if first.is_retryable() && !deadline.has_passed() => replace(deadline).await.map_err(|second| {
+                let maybe_applied = first.maybe_applied() || second.maybe_applied();
+                second.with_maybe_applied(maybe_applied)
+            }),
+            result => result,
+        }
+    }
+
     /// Writes `record` if `owner` still holds the lock and the stored record still has the mod revision `revision`.
     ///
     /// The transaction may be sent twice: once one attempt was applied, the record has another mod revision, so the
@@ -63,12 +88,12 @@ impl JobStore {
     /// `Lost` if the lock is no longer held. Otherwise the errors of a transaction.
     pub(super) async fn replace(
         &self,
-        op: &'static str,
+        kv_client: &KvClient,
         owner: &Owner,
         revision: i64,
         record: &Record,
-        deadline: Deadline,
     ) -> Result<ReplaceOutcome> {
+        let op = kv_client.op();
         let value =
             serde_json::to_vec(record).map_err(|error| Error::new(ErrorKind::Internal, op).with_source(error))?;
         let txn = Txn::new()
@@ -76,20 +101,7 @@ impl JobStore {
             .when(Compare::mod_revision(self.key.as_str(), Cmp::Equal, revision))
             .then(Op::put(self.key.as_str(), value.as_slice()))
             .otherwise(Op::get(self.key.as_str()));
-        let kv_client = self.client.kv_client().clone().with_op(op);
-        let commit = async |deadline| {
-            let kv_client = kv_client.clone().with_deadline(deadline);
-            owner.while_held(op, kv_client.commit(txn.clone(), CallKind::Repeatable)).await
-        };
-        owner.check_held(op)?;
-        // Only the first attempt has the short timeout, so that a slow cluster gets the full time afterwards.
-        let result = match commit(deadline.min(Deadline::after(WRITE_RESPONSE_TIMEOUT))).await {
-            Err(first) if first.is_retryable() && !deadline.has_passed() => commit(deadline).await.map_err(|second| {
-                let maybe_applied = first.maybe_applied() || second.maybe_applied();
-                second.with_maybe_applied(maybe_applied)
-            }),
-            result => result,
-        }?;
+        let result = kv_client.commit(txn, CallKind::Repeatable).await?;
         if result.succeeded {
             return Ok(ReplaceOutcome::StoredAt(result.revision));
         }

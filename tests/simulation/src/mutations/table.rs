@@ -328,6 +328,13 @@ pub const ALL: &[Mutation] = &[
         new: "if MUTATED { self.deadline } else { self.deadline.min(Deadline::after(self.request_timeout)) }",
     },
     Mutation {
+        name: "result-abandoned",
+        scenario: "progress",
+        file: "lock/job/recording.rs",
+        old: "if error.is_retryable()",
+        new: "if error.is_retryable() && !MUTATED",
+    },
+    Mutation {
         name: "silence-not-counted-in-the-age",
         scenario: "status",
         file: "watch/stream.rs",

@@ -37,6 +37,12 @@ static void test_jobs(const etcd::Client &client)
     CHECK(!client.once("job", options, error) && error.status() == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
     const etcd::WallTime due(std::chrono::milliseconds(1234567));
     options.due = due;
+    {
+        const auto held = client.lock("held");
+        auto impatient = options;
+        impatient.timeout = std::chrono::seconds(2);
+        CHECK(!client.once("held", impatient, error) && !error);
+    }
     const auto run = client.once("job", options);
     CHECK(run && run->due() == due && run->attempt() == 1 && run->lock().is_held());
     CHECK(client.jobs().at(0).state == etcd::JobState::running);
