@@ -4,13 +4,13 @@
 //! - `status`: the desired and the actual state
 //! - `ownership`: whether the key in etcd is ours
 //! - `task`: the background task that writes the key
-//! - `removals`: the keys that are being removed
+//! - `by_key`: the order of a client's publishers of one key
 
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use self::removals::Removals;
+use self::by_key::PublishersByKey;
 use self::status::PublisherState;
 pub(crate) use self::status::{KeyKind, PublishSpec};
 pub use self::status::{RegistrationChanges, RegistrationState};
@@ -22,8 +22,8 @@ use crate::tasks::Tasks;
 use crate::time::Deadline;
 use crate::watch::Watches;
 
+mod by_key;
 mod ownership;
-mod removals;
 mod status;
 mod task;
 
@@ -34,28 +34,27 @@ pub(crate) struct Publishers {
     tasks: Tasks,
     leases: LeaseClient,
     watches: Watches,
-    removals: Arc<Removals>,
+    by_key: Arc<PublishersByKey>,
 }
 
 impl Publishers {
     pub(crate) fn new(kv_client: KvClient, tasks: Tasks, leases: LeaseClient, watches: Watches) -> Self {
-        Self { kv_client, tasks, leases, watches, removals: Arc::default() }
+        Self { kv_client, tasks, leases, watches, by_key: Arc::default() }
     }
 
     /// Starts to publish in the background.
     pub(crate) fn start(&self, spec: PublishSpec) -> Publisher {
         let shared = Arc::new(PublisherState::new(&spec, self.kv_client.clone().with_op(spec.key_kind.op())));
         let services = (self.leases.clone(), self.watches.clone(), self.tasks.clone());
-        let task = Task::new(shared.clone(), services, self.removals.clone(), &spec);
+        let task = Task::new(shared.clone(), services, self.by_key.clone(), &spec);
         self.tasks.spawn_self_terminating(Box::new(task).run());
-        Publisher { shared, is_background: spec.background, removals: self.removals.clone(), removed: OnceLock::new() }
+        Publisher { shared, is_background: spec.background, removed: OnceLock::new() }
     }
 }
 
 /// A key that is kept in etcd. Dropping it removes the key in the background.
 pub(crate) struct Publisher {
     shared: Arc<PublisherState>,
-    removals: Arc<Removals>,
     is_background: bool,
     removed: OnceLock<Result<()>>,
 }
@@ -81,6 +80,10 @@ impl Publisher {
         }
         // Version 1 is the initial desired state.
         let Err(error) = until_stored(shared, shared.key_kind.op(), 1, deadline).await else { return Ok(()) };
+        if error.kind() == ErrorKind::Conflict {
+            // A later call of this client was faster. The result is the same as if it had replaced our key.
+            return Ok(());
+        }
         // A request in flight is cancelled before the state changes. Then it is known whether it was sent.
         self.end();
         shared.until(|status| status.has_task_stopped().then_some(())).await;
@@ -160,12 +163,7 @@ impl Publisher {
     }
 
     fn end(&self) {
-        self.shared.change(|status| {
-            // With the status locked, so that the task cannot remove its entry from `removals` before it is added.
-            if !std::mem::replace(&mut status.is_ended_by_owner, true) && status.removed.is_none() {
-                self.removals.add(&self.shared);
-            }
-        });
+        self.shared.change(|status| status.is_ended_by_owner = true);
     }
 }
 

@@ -8,8 +8,9 @@
 //! Programs that use the Go package `go-core/etcd` register under the same keys, so both discover each other.
 //!
 //! # Costs
-//! `register` is 2 requests and 2 Raft proposals, `update`, `pause`, `resume` and `deregister` 1 each. In between only
-//! lease renewals are sent, one per third of the TTL, as messages on a stream that about 900 registrations share.
+//! `register` is 2 requests and 2 Raft proposals, `update`, `pause`, `resume` and `deregister` 1 each. Replacing
+//! another registration takes one more. In between only lease renewals are sent, one per third of the TTL, as messages
+//! on a stream that about 900 registrations share.
 
 use std::collections::BTreeMap;
 use std::fmt;

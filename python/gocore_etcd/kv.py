@@ -148,9 +148,9 @@ class Kv(KvBase):
         Raises:
             AlreadyExistsError: the key exists, and ``exclusive`` is set.
 
-        Conflict is final, also after the other process has removed the key: publish it again. A second publication of
-        the same key by one client counts as another process. The client's status lists publications among its
-        instances.
+        Conflict is final, also after the other process has removed the key: publish it again. Of two publications of
+        the same key by one client, the later keeps it, and the earlier has that state. The client's status lists
+        publications among its instances.
 
         """
         return retain_in_client(run_sync(self._publish(Publication, key, value, ttl, (exclusive, background), timeout)))

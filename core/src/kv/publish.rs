@@ -50,15 +50,16 @@ impl Kv {
     /// - `ttl`: how long after this process dies or loses its network other clients see the key. 0 is the default of
     ///   15 s; anything else is rounded up to whole seconds, and the TTL that the server grants applies.
     ///
-    /// If the key disappears (an expired or revoked lease, a delete), or is overwritten without a
-    /// lease, it is written again with the newest value as soon as etcd answers. If another process writes it under a
-    /// lease, that process keeps it, and the state becomes `Conflict`.
+    /// If the key disappears (an expired or revoked lease, a delete), or is overwritten without a lease, it is written
+    /// again with the newest value as soon as etcd answers. If another process writes it under a lease, that process
+    /// keeps it, and the state becomes `Conflict`.
     ///
-    /// 2 requests, 2 Raft proposals. [`Kv::with_timeout`] limits the whole call.
+    /// 2 requests, 2 Raft proposals; one more of each to replace a key that has a lease. [`Kv::with_timeout`] limits
+    /// the whole call.
     ///
-    /// Conflict is final, also after the other process has removed the key: publish it again. A second publication of
-    /// the same key by one client counts as another process. The client's status lists publications among its
-    /// instances.
+    /// Conflict is final, also after the other process has removed the key: publish it again. Of two publications of
+    /// the same key by one client, the later keeps it, whichever write reaches etcd first, and the earlier has the
+    /// state `Conflict`. The client's status lists publications among its instances.
     ///
     /// # Errors
     /// InvalidArgument for `key`, `value` or `ttl`; nothing was sent. DeadlineExceeded when etcd is unavailable.

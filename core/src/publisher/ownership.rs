@@ -1,12 +1,13 @@
 //! Decides from what etcd returns whether the key of a service instance belongs to this registration. No I/O.
 //!
 //! "Registration" also stands for a published key. The key belongs to this registration while it is under one of its
-//! leases. Every write but the first is guarded by the key's last known state, so that a delayed write never replaces a
+//! leases. Every write is guarded by the key's last known state, so that a delayed write never replaces a
 //! newer one.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
 
+use super::by_key::Writer;
 use crate::kv_client::KeyValue;
 use crate::watch::{Change, Snapshot, Update};
 
@@ -16,8 +17,9 @@ const MAX_LEASES: usize = 8;
 /// The condition of the next write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Precondition {
-    /// No condition: the newer registration wins.
-    Unconditional,
+    /// The key is under this lease, which is not ours. 0 if it has none or does not exist. This is for the first write:
+    /// it replaces another registration however often that changes its value, but not one that has come since.
+    Lease(i64),
     /// The key does not exist.
     Absent,
     /// The key's mod revision is still this one.
@@ -31,8 +33,8 @@ pub(super) enum KeyState {
     Ours(i64),
     /// It must be written again.
     Outdated,
-    /// Another process has registered the id. Contains its value.
-    TakenByOther(Vec<u8>),
+    /// Another registration has the id. Contains its key.
+    TakenByOther(KeyValue),
 }
 
 #[derive(Debug)]
@@ -54,7 +56,7 @@ pub(super) struct Ownership {
 
 impl Ownership {
     pub(super) fn new(exclusive: bool) -> Self {
-        let precondition = if exclusive { Precondition::Absent } else { Precondition::Unconditional };
+        let precondition = if exclusive { Precondition::Absent } else { Precondition::Lease(0) };
         let (leases, value) = (VecDeque::new(), Arc::default());
         Self {
             precondition,
@@ -122,27 +124,34 @@ impl Ownership {
         (self.is_withdrawn, self.uncertain) = (true, false);
     }
 
-    /// The response to a write was lost. The write may have been applied or may still be, so the next one is
-    /// conditional.
+    /// The response to a write was lost. The write may have been applied or may still be.
     pub(super) fn record_lost_response(&mut self) {
         self.uncertain = true;
-        if self.precondition == Precondition::Unconditional {
-            self.precondition = Precondition::Absent;
-        }
     }
 
     /// A write of `value` under `lease` was refused because its condition did not hold; `found` is the current key.
-    pub(super) fn on_failed_compare(&mut self, found: Option<KeyValue>, value: &[u8], lease: i64) -> KeyState {
+    /// `writer` says who has a lease.
+    pub(super) fn on_failed_compare(
+        &mut self,
+        found: Option<KeyValue>,
+        value: &[u8],
+        lease: i64,
+        writer: impl Fn(i64) -> Writer,
+    ) -> KeyState {
         match found {
             None => self.precondition = Precondition::Absent,
             // An earlier write of ours whose response was lost.
             Some(found) if found.lease == lease && found.value == value => return KeyState::Ours(found.mod_revision),
-            // The first write of a registration replaces any other one, unless the registration is exclusive.
-            Some(found) if self.may_replace(&found) || !(self.was_stored || self.exclusive) => {
+            // The first write replaces any other registration but a later one of this client, unless it is exclusive.
+            Some(found) if !(self.was_stored || self.exclusive || self.is_ours(&found)) => match writer(found.lease) {
+                Writer::Later => return KeyState::TakenByOther(found),
+                Writer::Earlier | Writer::Foreign => self.precondition = Precondition::Lease(found.lease),
+            },
+            Some(found) if self.may_replace(&found, writer) => {
                 self.seen_revision = found.mod_revision;
                 self.precondition = Precondition::ModRevision(found.mod_revision);
             }
-            Some(found) => return KeyState::TakenByOther(found.value),
+            Some(found) => return KeyState::TakenByOther(found),
         }
         KeyState::Outdated
     }
@@ -153,9 +162,13 @@ impl Ownership {
     ///   time.
     /// - It replaced ours and has no lease. So it was written manually and would never be removed. Programs register
     ///   under a lease. While the registration is paused, there is nothing of ours to replace.
-    fn may_replace(&self, key: &KeyValue) -> bool {
+    /// - It came after ours from a registration that this client has started earlier.
+    fn may_replace(&self, key: &KeyValue, writer: impl Fn(i64) -> Writer) -> bool {
         let replaced_ours = self.was_stored && !self.is_withdrawn;
-        self.is_ours(key) || key.mod_revision < self.seen_revision || (replaced_ours && key.lease == 0)
+        self.is_ours(key)
+            || key.mod_revision < self.seen_revision
+            || (replaced_ours && key.lease == 0)
+            || (self.was_stored && writer(key.lease) == Writer::Earlier)
     }
 
     /// Whether a key is under one of our leases.
@@ -164,31 +177,31 @@ impl Ownership {
     }
 
     /// Applies an update of the watch on the key.
-    pub(super) fn on_update(&mut self, update: Update) -> KeyState {
+    pub(super) fn on_update(&mut self, update: Update, writer: impl Fn(i64) -> Writer) -> KeyState {
         match update {
             Update::Events { changes, .. } => {
                 // Only the newest change matters. Each revision has one change, and coalesced changes are a single one.
                 let newest = changes.into_iter().rfind(|change| change.revision() > self.seen_revision);
                 newest.map_or(KeyState::Ours(self.seen_revision), |change| match change {
-                    Change::Put { kv, .. } => self.on_key(Some(kv)),
+                    Change::Put { kv, .. } => self.on_key(Some(kv), writer),
                     Change::Delete { revision, .. } => {
                         self.seen_revision = revision;
-                        self.on_key(None)
+                        self.on_key(None, writer)
                     }
                 })
             }
-            Update::Resync(Snapshot { mut kvs, .. }) => self.on_key(kvs.pop()),
+            Update::Resync(Snapshot { mut kvs, .. }) => self.on_key(kvs.pop(), writer),
             Update::Connected(_) => KeyState::Ours(self.seen_revision),
         }
     }
 
-    fn on_key(&mut self, key: Option<KeyValue>) -> KeyState {
+    fn on_key(&mut self, key: Option<KeyValue>, writer: impl Fn(i64) -> Writer) -> KeyState {
         let Some(kv) = key else {
             self.precondition = Precondition::Absent;
             return KeyState::Outdated;
         };
-        if !self.may_replace(&kv) {
-            return KeyState::TakenByOther(kv.value);
+        if !self.may_replace(&kv, writer) {
+            return KeyState::TakenByOther(kv);
         }
         self.seen_revision = kv.mod_revision;
         self.precondition = Precondition::ModRevision(kv.mod_revision);

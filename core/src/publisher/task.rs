@@ -6,11 +6,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::by_key::{PublishersByKey, Writer};
 use super::ownership::{KeyState, Ownership};
-use super::removals::Removals;
 use super::status::{KeyKind, LOG, PublishSpec, PublisherState, RegistrationState, Status};
 use crate::descriptor::Descriptor;
 use crate::error::{Error, ErrorKind, Result, printable};
+use crate::kv_client::KeyValue;
 use crate::lease_client::{CLIENT_CLOSED, Lease, LeaseClient, Ttl};
 use crate::monitoring::{StatusEntryKind, StatusGuard};
 use crate::tasks::Tasks;
@@ -33,10 +34,10 @@ pub(super) struct Task {
     exclusive: bool,
     /// Whether the caller still waits to learn from etcd whether the key can be written.
     caller_awaits_result: bool,
-    /// Earlier publishers of this client whose key must be gone before the first write.
+    /// Earlier publishers of this client whose key must be gone before the first write. Otherwise, an exclusive
+    /// publisher would be refused because of a key that its own client is about to remove.
     predecessors: Vec<Arc<PublisherState>>,
-    /// This client's publishers whose key is being removed.
-    removals: Arc<Removals>,
+    by_key: Arc<PublishersByKey>,
     ownership: Ownership,
     /// The current lease, and earlier ones that the key may still be under.
     lease: Option<Lease>,
@@ -50,9 +51,10 @@ impl Task {
     pub(super) fn new(
         shared: Arc<PublisherState>,
         (leases, watches, tasks): (LeaseClient, Watches, Tasks),
-        removals: Arc<Removals>,
+        by_key: Arc<PublishersByKey>,
         spec: &PublishSpec,
     ) -> Self {
+        by_key.add(&shared);
         Self {
             leases,
             watches,
@@ -66,8 +68,8 @@ impl Task {
             ttl: spec.ttl,
             exclusive: spec.exclusive,
             caller_awaits_result: !spec.background,
-            predecessors: if spec.exclusive { removals.publishers_of_key(&spec.key) } else { Vec::new() },
-            removals,
+            predecessors: if spec.exclusive { by_key.being_removed(&spec.key) } else { Vec::new() },
+            by_key,
             ownership: Ownership::new(spec.exclusive),
             lease: None,
             earlier_leases: Vec::new(),
@@ -129,7 +131,7 @@ impl Task {
     }
 
     /// Calls [`Task::write`]. A failure is logged and stored in the status.
-    async fn attempt(&mut self) -> Result<Option<Vec<u8>>> {
+    async fn attempt(&mut self) -> Result<Option<KeyValue>> {
         let (_, generation) = self.shared.status().desired();
         self.write().await.inspect_err(|error| {
             // There may be no caller to receive this error, and only an operator can fix its cause.
@@ -168,7 +170,7 @@ impl Task {
         if self.shared.status().state() == RegistrationState::Paused {
             return Box::pin(self.until_resumed()).await;
         }
-        let Self { shared, lease, watch, ownership, tasks, .. } = self;
+        let Self { shared, lease, watch, ownership, tasks, by_key, .. } = self;
         let (Some(lease), Some(watch)) = (lease.as_ref(), watch.as_mut()) else { return KeyState::Outdated };
         let needs_action = |status: &Status| (status.is_ended_by_owner || status.is_outdated()).then_some(());
         loop {
@@ -188,7 +190,7 @@ impl Task {
                 biased;
                 () = tasks.closing() => return KeyState::Outdated,
                 () = lease_changed => continue,
-                update = watch.next() => ownership.on_update(update),
+                update = watch.next() => ownership.on_update(update, |lease| by_key.writer(shared, lease)),
                 () = shared.until(needs_action) => return KeyState::Outdated,
             };
             match found {
@@ -208,7 +210,7 @@ impl Task {
     /// Waits until a paused registration is resumed or ends, or the key must be deleted again. If the lease ends
     /// meanwhile, the next write takes a new one.
     async fn until_resumed(&mut self) -> KeyState {
-        let Self { shared, watch, ownership, tasks, .. } = self;
+        let Self { shared, watch, ownership, tasks, by_key, .. } = self;
         let needs_action = |status: &Status| (status.is_ended_by_owner || status.is_outdated()).then_some(());
         while !ownership.may_exist() {
             let update = async {
@@ -222,28 +224,30 @@ impl Task {
                 () = tasks.closing() => break,
                 () = shared.until(needs_action) => break,
                 // Another process that has registered the id meanwhile keeps it. `write` finds out.
-                update = update => drop(ownership.on_update(update)),
+                update = update => drop(ownership.on_update(update, |lease| by_key.writer(shared, lease))),
             }
         }
         KeyState::Outdated
     }
 
-    /// Another process has the id, with the value `other`: removes whatever we still have in etcd, reports the conflict
+    /// Another publisher has written `other` and keeps it: removes whatever we still have in etcd, reports the conflict
     /// and waits for the end.
-    async fn stop_on_conflict(&mut self, other: &[u8]) {
+    async fn stop_on_conflict(&mut self, other: &KeyValue) {
         let is_refused = self.exclusive && !self.ownership.was_stored();
         let kind = if is_refused { ErrorKind::AlreadyExists } else { ErrorKind::Conflict };
         let key_kind = self.shared.key_kind;
         let what = match is_refused {
             // The other publisher may be in this process too.
             true => key_kind.instance_or_key("the id is registered already", "the key exists already"),
+            false if self.by_key.writer(&self.shared, other.lease) == Writer::Later => key_kind
+                .instance_or_key("this client has registered the id again", "this client has published the key again"),
             false => key_kind
                 .instance_or_key("another process has registered the same id", "another process has written the key"),
         };
-        let address = address_of(key_kind, other);
+        let address = address_of(key_kind, &other.value);
         let why = address.as_ref().map_or(what.to_owned(), |address| format!("{what}, with the address {address}"));
         let error = Error::new(kind, key_kind.op()).with_key(&self.shared.key).with_detail(why);
-        tracing::warn!(target: LOG, key = self.shared.printable_key(), address, "{what}; this client no longer writes it");
+        tracing::warn!(target: LOG, key = self.shared.printable_key(), address, "{what}; this handle no longer writes it");
         self.watch = None;
         for lease in self.earlier_leases.drain(..).chain(self.lease.take()) {
             self.leases.end_in_background(lease, what);
@@ -274,6 +278,6 @@ impl Drop for Task {
                 status.removed = Some(false);
             });
         }
-        self.removals.remove(&self.shared);
+        self.by_key.remove(&self.shared);
     }
 }

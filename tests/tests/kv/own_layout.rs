@@ -17,6 +17,33 @@ async fn wait_for_view_keys(view: &KvView, wanted: &[&str]) {
 }
 
 #[tokio::test]
+async fn of_two_publications_of_one_client_the_later_keeps_the_key() {
+    let (_server, client) = server_and_client().await;
+    let (kv, background) = (client.kv(), PublishOptions::new().background(true));
+    let publish_twice = async |number: usize| {
+        let key = format!("/key/{number}");
+        let earlier = kv.publish_with(key.as_str(), "earlier", LONG_TTL, background).await.expect("publish");
+        // A paused publication writes the key for the first time when it is resumed, after the later one.
+        let is_late = number.is_multiple_of(2);
+        if is_late {
+            earlier.pause().await.expect("pause");
+        }
+        let later = kv.publish(key.as_str(), "later", LONG_TTL).await.expect("publish");
+        if is_late {
+            earlier.resume().await.expect_err("the later one has the key");
+        }
+        let has_ended = async || (earlier.state() == RegistrationState::Conflict).then_some(());
+        eventually(WAIT_TIMEOUT, "the earlier one gives way", has_ended).await;
+        let error = earlier.update("again").await.expect_err("it has ended").to_string();
+        assert!(error.contains("this client has published the key again"), "{error}");
+        earlier.unpublish().await.expect("unpublish");
+        let stored = kv.get(key).await.expect("get").expect("it exists");
+        assert_eq!((stored.value.as_slice(), stored.lease), (&b"later"[..], later.lease_id()));
+    };
+    join_all((0..40).map(publish_twice)).await;
+}
+
+#[tokio::test]
 async fn a_published_key_comes_back_after_an_outage_with_its_newest_value() {
     let (server, other) = server_and_client().await;
     let proxy = Proxy::start(server.address());

@@ -22,15 +22,15 @@ impl Task {
     }
 
     /// Deletes the key of a paused registration, and keeps the lease. If an exclusive registration (one that must not
-    /// replace an existing key) begins paused and another process has the key, returns its value.
-    async fn withdraw(&mut self, generation: u64) -> Result<Option<Vec<u8>>> {
+    /// replace an existing key) begins paused and another process has the key, returns it.
+    async fn withdraw(&mut self, generation: u64) -> Result<Option<KeyValue>> {
         let shared = self.shared.clone();
         let key = &*shared.key;
         // The request also shows whether etcd is available and permits writing the key.
         while self.ownership.may_exist() || self.caller_awaits_result {
             let unchanged = match self.ownership.precondition() {
                 Precondition::ModRevision(revision) => Compare::mod_revision(key, Cmp::Equal, revision),
-                Precondition::Absent | Precondition::Unconditional => Compare::absent(key),
+                Precondition::Absent | Precondition::Lease(_) => Compare::absent(key),
             };
             let txn = Txn::new().when(unchanged).then(Op::delete(key)).otherwise(Op::get(key));
             let kv_client = self.kv_client(shared.kv_client.request_timeout());
@@ -41,7 +41,7 @@ impl Task {
             if std::mem::take(&mut self.caller_awaits_result)
                 && let Some(other) = found.as_ref().filter(|found| self.exclusive && !self.ownership.is_ours(found))
             {
-                return Ok(Some(other.value.clone()));
+                return Ok(Some(other.clone()));
             }
             self.ownership.record_withdrawal(found.as_ref(), result.revision);
             // A write whose response was lost may still arrive.
@@ -53,8 +53,8 @@ impl Task {
     }
 
     /// Writes the newest value under the current lease, or a new one. If another process has registered the id,
-    /// returns the value of its instance.
-    pub(super) async fn write(&mut self) -> Result<Option<Vec<u8>>> {
+    /// returns its key.
+    pub(super) async fn write(&mut self) -> Result<Option<KeyValue>> {
         let mut has_lost_lease = false;
         loop {
             let wanted = self.shared.status().desired();
@@ -75,12 +75,10 @@ impl Task {
                         self.warn_of_replaced(found.as_ref());
                         result.revision
                     } else {
-                        match self.ownership.on_failed_compare(found.clone(), &value, lease.id()) {
+                        let writer = |lease| self.by_key.writer(&self.shared, lease);
+                        match self.ownership.on_failed_compare(found, &value, lease.id(), writer) {
                             KeyState::Ours(revision) => revision,
-                            KeyState::Outdated => {
-                                self.warn_of_replaced(found.as_ref());
-                                continue;
-                            }
+                            KeyState::Outdated => continue,
                             KeyState::TakenByOther(other) => return Ok(Some(other)),
                         }
                     }
@@ -111,7 +109,11 @@ impl Task {
         let key = &*self.shared.key;
         let put = Txn::new().then(Op::put_under(key, value, lease));
         match self.ownership.precondition() {
-            Precondition::Unconditional => Txn::new().then(Op::get(key)).then(Op::put_under(key, value, lease)),
+            Precondition::Lease(replaced) => Txn::new()
+                .when(Compare::lease(key, Cmp::Equal, replaced))
+                .then(Op::get(key))
+                .then(Op::put_under(key, value, lease))
+                .otherwise(Op::get(key)),
             Precondition::Absent => put.when(Compare::absent(key)).otherwise(Op::get(key)),
             Precondition::ModRevision(revision) => {
                 put.when(Compare::mod_revision(key, Cmp::Equal, revision)).otherwise(Op::get(key))
