@@ -89,8 +89,9 @@ async fn take_free_permits(alice: &Client, bob: &Client) {
 async fn run_job_with_lost_responses(world: &World, alice: &Client, bob: &Client) {
     let delay = random::millis(20..200);
     slow_down(world, 2 * delay);
+    let record = alice.key([".gocore", "jobs", "job"]);
     let lose_response = async {
-        while world.cluster.version(&alice.key([".gocore", "jobs", "job"])) == 0 {
+        while world.cluster.version(&record) == 0 {
             sleep(delay / 4).await;
         }
         let (duration, resets_at_end) = (random::millis(1..3000), true);
@@ -116,6 +117,7 @@ async fn run_job_with_lost_responses(world: &World, alice: &Client, bob: &Client
     if state != JobState::Succeeded {
         report_violation(format!("alice has finished her run during a short outage, but it is {state:?}"));
     }
+    world.cluster.delete(&record);
 }
 
 /// Slows down the network between alice and all members.
