@@ -29,6 +29,8 @@ mod writer;
 
 pub(crate) use self::fallback::{CacheFallback, Cached, ResponseOrCached};
 use self::file::CacheFile;
+#[cfg(any(test, feature = "fuzz"))]
+pub(crate) use self::format::fuzz;
 use self::format::{CacheIdentity, checksum};
 pub(crate) use self::stamp::ResponseStamp;
 use self::writer::CacheFileWriter;

@@ -71,6 +71,9 @@ mod descriptor;
 pub mod discovery;
 pub mod election;
 mod error;
+#[cfg(any(test, feature = "fuzz"))]
+#[doc(hidden)]
+pub mod fuzz;
 #[cfg(feature = "tls")]
 #[doc(hidden)]
 pub mod https;

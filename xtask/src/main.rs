@@ -1,11 +1,12 @@
 //! The project's own commands: `cargo xtask <command>`. Each has its own file, except those that need large libraries:
-//! `demo`, `bench` and `header` are programs in the folders of these names, which are built when they run. The
+//! `demo`, `bench`, `fuzz` and `header` are programs in the folders of these names, which are built when they run. The
 //! crate `gocore_etcd_release` has the code that builds packages.
 
 mod bench;
 mod check;
 mod dist;
 mod etcd;
+mod fuzz;
 mod install;
 mod run;
 mod simulate;
@@ -40,6 +41,8 @@ enum Command {
     Test(ForwardedArgs),
     /// Run the library in simulated time, with faults: many random sequences of faults, or that of one seed
     Simulate(ForwardedArgs),
+    /// Run the parsers with inputs that libFuzzer generates. Needs a C++ compiler
+    Fuzz(fuzz::Options),
     /// Repeat the integration tests, each time with another seed
     Soak(soak::Options),
     /// Install the C library, its headers and the files for pkg-config and CMake
@@ -73,6 +76,7 @@ fn main() -> ExitCode {
         // clap would drop a `--` that comes first, and cargo needs it.
         Command::Test(_) => test::run(&typed_args()),
         Command::Simulate(forwarded) => simulate::run(&forwarded.args),
+        Command::Fuzz(options) => fuzz::run(&options),
         Command::Soak(options) => soak::run(&options),
         Command::Install(options) => install::run(&options),
         Command::Wheel(options) => wheel::run(&options),

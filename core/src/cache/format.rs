@@ -89,5 +89,14 @@ pub(super) fn checksum(bytes: &[u8]) -> u64 {
     bytes.iter().fold(0xcbf2_9ce4_8422_2325, |sum, byte| (sum ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3))
 }
 
+/// The fuzz target: a snapshot that was read is the same after it was written again. It adds the checksum.
+#[cfg(any(test, feature = "fuzz"))]
+pub(crate) fn fuzz(content: &[u8]) {
+    let identity = CacheIdentity { cluster: "/".into(), prefix: String::new(), is_for_config_manager: false };
+    drop(decode(&identity, content));
+    let Ok(read) = decode(&identity, &[VERSION, &checksum(content).to_le_bytes(), content].concat()) else { return };
+    assert_eq!(decode(&identity, &encode(&identity, read.clone())), Ok(read));
+}
+
 #[cfg(test)]
 mod tests;

@@ -40,6 +40,8 @@ mod tracker;
 
 pub use self::config_watch::ConfigWatch;
 pub use self::edits::{Editor, NestedKeys, NestedPolicy, PreviousValue};
+#[cfg(any(test, feature = "fuzz"))]
+pub(crate) use self::history::fuzz as fuzz_history_copy;
 pub use self::history::{ConfigVersion, HistoryOptions, RecordResult};
 
 /// How often reading starts again because etcd compacted the revision between two pages.
@@ -267,4 +269,11 @@ impl fmt::Debug for EtcdSource {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("EtcdSource").field("prefix", &self.prefix).finish_non_exhaustive()
     }
+}
+
+/// For a fuzz target: the document that is loaded after these leaves were saved.
+#[cfg(any(test, feature = "fuzz"))]
+pub(super) fn stored_and_loaded(document: &super::flatten::Leaves) -> Document {
+    let leaves = plan::leaves(document, &leaves::Leaves::new()).into();
+    leaves::StoredState { revision: 0, leaves }.readable_document("/")
 }

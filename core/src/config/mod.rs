@@ -38,6 +38,8 @@ mod edit;
 mod etcd;
 mod file;
 mod flatten;
+#[cfg(any(test, feature = "fuzz"))]
+pub(crate) mod fuzz;
 mod json;
 mod letter_case;
 mod lookup;

@@ -27,6 +27,8 @@ mod run;
 mod store;
 
 pub use self::listing::{Job, JobState};
+#[cfg(any(test, feature = "fuzz"))]
+pub(crate) use self::record::fuzz;
 use self::record::{Period, Record, RunResult, Verdict, to_unix_millis};
 pub use self::run::Run;
 use self::store::{JobStore, ReplaceOutcome, StoredRecord};

@@ -14,6 +14,8 @@ use crate::config::document::Document;
 use crate::error::{Error, ErrorKind, Result, printable};
 use crate::kv_client::{KvClient, Range};
 
+#[cfg(any(test, feature = "fuzz"))]
+pub(crate) use self::copy::fuzz;
 use self::log::Log;
 pub use self::log::{ConfigVersion, HistoryOptions};
 pub(super) use self::record::HistoryRecorder;

@@ -92,3 +92,18 @@ impl Period {
         }
     }
 }
+
+/// The fuzz target: no stored record makes a decision or a time overflow, and it can be written again.
+#[cfg(any(test, feature = "fuzz"))]
+pub(crate) fn fuzz(input: &[u8]) {
+    let Ok(last) = serde_json::from_slice::<Record>(input) else { return };
+    let now = to_unix_millis(from_unix_millis(last.started)).expect("a time in range");
+    for due in [0, now, last.due.min(MAX_UNIX_MILLIS)] {
+        let period = Period { due, now, retry: true };
+        if period.verdict_after(&last) == Verdict::MayStart {
+            assert!(due >= last.due && Record::claim(period, 1, Some(&last)).attempt > 0);
+        }
+    }
+    let written = serde_json::to_value(&last).expect("JSON");
+    assert_eq!(serde_json::to_value(Record::deserialize(&written).expect("a record")).ok(), Some(written));
+}

@@ -39,5 +39,13 @@ pub(super) fn digest(bytes: &[u8]) -> String {
     SipHasher13::new().hash(bytes).as_bytes().map(|byte| format!("{byte:02x}")).concat()
 }
 
+/// The fuzz target: a copy that was read is the same after it was written again, and any keys make a document.
+#[cfg(any(test, feature = "fuzz"))]
+pub(crate) fn fuzz(input: &[u8]) {
+    let Some(leaves) = decode(input) else { return };
+    assert_eq!(decode(&encode(&leaves)).map(|again| encode(&again)), Some(encode(&leaves)));
+    crate::config::etcd::leaves::StoredState { revision: 1, leaves: leaves.into() }.readable_document("/").to_yaml();
+}
+
 #[cfg(test)]
 mod tests;

@@ -1,0 +1,59 @@
+//! The fuzz targets for configurations.
+
+use super::change::difference;
+use super::document::Document;
+use super::duration::{format_duration, parse_duration};
+pub(crate) use super::etcd::fuzz_history_copy as history_copy;
+use super::etcd::stored_and_loaded;
+use super::value::Value;
+use super::yaml::edit_document;
+
+/// The text before the first NUL, its document, and the text after the NUL.
+fn split(input: &[u8]) -> Option<(&str, Document, &str)> {
+    let (text, rest) = str::from_utf8(input).ok()?.split_once('\0')?;
+    Some((text, Document::from_yaml(text).ok()?, rest))
+}
+
+/// A file that was read has the same values after it was written as YAML or as JSON.
+pub(crate) fn yaml(input: &[u8]) {
+    let Ok(read) = Document::from_yaml_bytes(input) else { return };
+    assert_eq!(Document::from_yaml(&read.to_yaml()).expect("written YAML is read"), read);
+    assert_eq!(Document::from_json(&read.to_json()).expect("written JSON is read"), read);
+}
+
+/// An edit changes the given entries and no others.
+pub(crate) fn yaml_edit(input: &[u8]) {
+    let Some((text, old, entries)) = split(input) else { return };
+    let Ok(entries) = Document::from_yaml(entries) else { return };
+    let mut new = old.nested().clone();
+    new.extend(entries.nested().clone());
+    // A null removes its entry.
+    new.retain(|name, _| !entries.nested().get(name).is_some_and(Value::is_null));
+    let Some(edited) = edit_document(text, &difference(old.nested(), &new)) else { return };
+    let read = Document::from_yaml(&edited).expect("edited YAML is read");
+    assert_eq!(*read.nested(), new, "{edited:?}");
+}
+
+/// A value that was set at a path is found there, and can be removed.
+pub(crate) fn path(input: &[u8]) {
+    let Some((_, document, path)) = split(input) else { return };
+    let _ = (document.get(path), (*document.raw()).clone().remove(path));
+    let (mut root, value) = ((*document.raw()).clone(), Value::from("new"));
+    if root.insert(path, (&value).into()).is_ok() {
+        assert_eq!(root.find(path).map(|found| found.value()), Some(value));
+        assert!(root.remove(path).is_some());
+    }
+}
+
+/// A document is refused, or comes back from its keys and values in etcd as it was.
+pub(crate) fn flatten(input: &[u8]) {
+    let Ok(document) = Document::from_yaml_bytes(input) else { return };
+    let Ok(leaves) = document.leaves("fuzz") else { return };
+    assert_eq!(stored_and_loaded(&leaves), document);
+}
+
+/// A duration is the same after it was written.
+pub(crate) fn duration(input: &[u8]) {
+    let Some(read) = str::from_utf8(input).ok().and_then(parse_duration) else { return };
+    assert_eq!(parse_duration(&format_duration(read)), Some(read));
+}
