@@ -87,7 +87,8 @@ impl Document {
             .map_err(|error| Error::new(ErrorKind::Malformed, OP).with_detail(error.to_string()))
     }
 
-    /// Reads JSON written by [`Document::to_json`], or any other JSON object.
+    /// Reads JSON written by [`Document::to_json`], or any other JSON object. It may have `//` and `/* */` comments
+    /// and trailing commas.
     ///
     /// # Errors
     /// `Malformed`, with line and column.

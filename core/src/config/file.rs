@@ -42,6 +42,8 @@ const WRITE_GRACE_PERIOD: Duration = Duration::from_millis(50);
 /// watch treats a file of 0 bytes as missing, because many programs truncate a file before they write it. Bytes from an
 /// old code page are accepted where only one decoding is likely; elsewhere the file is refused, with line and column.
 ///
+/// A file may also be a JSON object, with `//` and `/* */` comments and trailing commas.
+///
 /// Saving replaces the whole file atomically, so readers never see a part of it. Only the lines of changed values
 /// differ afterwards: comments, order, format and encoding stay. If that is impossible, the whole document is written
 /// from scratch, without comments, and a warning is logged. A new file can only be read by its owner (mode

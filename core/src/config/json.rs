@@ -1,16 +1,55 @@
 //! Documents as JSON text. This is the form in which the C interface passes them.
 
+use serde::de::IgnoredAny;
+
 use super::value::{Map, Value};
 
 /// The only key of a map that represents a float without a JSON form.
 const FLOAT_KEY: &str = "$float";
 
 pub(crate) fn parse(json: &str) -> Result<Value, serde_json::Error> {
-    let value = serde_json::from_str(json)?;
+    let value = match serde_json::from_str(json) {
+        Ok(value) => value,
+        Err(error) => return parse(&blank_comments(json, true).filter(|clean| clean != json).ok_or(error)?),
+    };
     if count_entries(&value) < count_keys(json) {
         tracing::warn!("a JSON object has a repeated key; only its last value is used");
     }
     Ok(decode_value(value))
+}
+
+/// The text of a JSON object, with spaces in place of its `//` and `/* */` comments. None if it has no comments, or if
+/// it is not a JSON object apart from them and from trailing commas: in YAML, `{path: /*}` has no comment.
+pub(super) fn without_comments(text: &str) -> Option<String> {
+    let blanked = blank_comments(text, false).filter(|blanked| blanked != text)?;
+    serde_json::from_str::<IgnoredAny>(blank_comments(&blanked, true)?.trim_start_matches('\u{feff}')).ok()?;
+    Some(blanked)
+}
+
+/// Replaces the comments in what looks like an object by spaces, and its `trailing_commas`. All positions stay.
+fn blank_comments(text: &str, trailing_commas: bool) -> Option<String> {
+    text.trim_start_matches('\u{feff}').trim_start().starts_with(['{', '/']).then_some(())?;
+    let (mut bytes, mut at, mut is_in_string, mut comma) = (text.as_bytes().to_vec(), 0, false, None);
+    while at < bytes.len() {
+        match (is_in_string, &bytes[at..]) {
+            (true, [b'\\', ..]) => at += 1,
+            (false, [b'/', second @ (b'/' | b'*'), ..]) => {
+                let rest = text.get(at + 2..)?;
+                let line = || rest.find(['\r', '\n']).unwrap_or(rest.len());
+                let end = at + 2 + if *second == b'/' { line() } else { rest.find("*/")? + 2 };
+                bytes[at..end].iter_mut().filter(|byte| !b"\r\n".contains(byte)).for_each(|byte| *byte = b' ');
+                at = end - 1;
+            }
+            (false, [b']' | b'}', ..]) if trailing_commas => comma.take().into_iter().for_each(|at| bytes[at] = b' '),
+            (_, [byte, ..]) if !byte.is_ascii_whitespace() => {
+                is_in_string ^= *byte == b'"';
+                comma = (*byte == b',').then_some(at);
+            }
+            _ => {}
+        }
+        at += 1;
+    }
+    String::from_utf8(bytes).ok().filter(|blanked| blanked.trim_start_matches('\u{feff}').trim_start().starts_with('{'))
 }
 
 fn count_entries(value: &Value) -> usize {

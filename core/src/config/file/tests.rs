@@ -210,3 +210,16 @@ async fn a_path_that_is_not_a_file_or_an_invalid_name_is_refused() {
     let same_path = document("Port: 1\nport: 2");
     assert_eq!(fixture.source.save(&same_path).await.unwrap_err().kind(), ErrorKind::InvalidArgument);
 }
+
+#[tokio::test]
+async fn a_save_keeps_the_comments_of_json() {
+    let text =
+        "// app\n{\n  // where we listen\n  \"port\": 80, /* é */\n  \"old\": 1, // gone\n  \"v\": 1.10 // last\n}\n";
+    let fixture = with_file(text);
+    fixture.source.save(&document("{port: 81, v: 1.1, w: x}")).await.unwrap();
+    let saved = "// app\n{\n  // where we listen\n  \"port\": 81, /* é */\n  \"v\": 1.10, // last\n  \"w\": \"x\"\n}\n";
+    assert_eq!(fs::read_to_string(fixture.file()).unwrap(), saved);
+    // JSON has no infinity, so this is written from scratch.
+    fixture.source.save(&document("port: .inf")).await.unwrap();
+    assert_eq!(fs::read_to_string(fixture.file()).unwrap(), "port: .inf\n");
+}

@@ -40,7 +40,7 @@ pub(crate) fn edit_document(text: &str, changes: &[Change]) -> Option<String> {
 fn edit(text: &str, new: &Map, may_omit_quotes: bool) -> Option<String> {
     let newline =
         if text.lines().next().is_some_and(|line| text[line.len()..].starts_with("\r\n")) { "\r\n" } else { "\n" };
-    let mut edited = text.to_owned();
+    let (mut edited, mut was_commented_json) = (text.to_owned(), false);
     for pass in 0..=MAX_PASSES {
         let tree = Tree::read(&edited, MAX_NODES).ok()?;
         let old = document(&tree)?;
@@ -51,6 +51,11 @@ fn edit(text: &str, new: &Map, may_omit_quotes: bool) -> Option<String> {
                 |text: &&str| Tree::read(text, MAX_NODES).is_ok_and(|tree| document(&tree).as_ref() == Some(new));
             return Some(shorter.filter(is_same).map_or_else(|| edited.clone(), str::to_owned));
         }
+        // If the result is no longer JSON, further passes would take its comments for entries, and remove them.
+        if was_commented_json || (tree.commented_json.is_some() && old.is_empty()) {
+            return None;
+        }
+        was_commented_json = tree.commented_json.is_some();
         let layout = Layout { may_omit_quotes, ..slots::detect_layout(&tree) };
         let expands_merge_keys = pass > 1;
         let mut editor = Editor::new(&tree, layout, newline, expands_merge_keys);

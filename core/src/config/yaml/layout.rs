@@ -108,7 +108,7 @@ impl Layout {
     pub(super) fn format_string(&self, value: &str, old_text: &str, in_brackets: bool) -> String {
         match old_text.chars().next() {
             _ if !self.may_omit_quotes => quoted(value),
-            // Unlike `quoted`, this leaves letters of all languages readable.
+            // Unlike `quoted`, this writes only escapes that JSON has too.
             Some('"') if text::is_printable(value) => serde_json::to_string(value).unwrap_or_else(|_| quoted(value)),
             Some('"') => quoted(value),
             Some('\'') if text::is_printable(value) && !value.contains('\n') => {

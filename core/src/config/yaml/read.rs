@@ -8,19 +8,23 @@ use granit_parser::{Event, Marker, Parser, ScalarStyle, ScanError, Span, Structu
 use super::separators::Separators;
 use super::{YamlError, dialect, resolve, warnings};
 use crate::config::flatten::MAX_DEPTH;
+use crate::config::json;
 use crate::config::value::Value;
 
 /// The maximum length of a text. etcd accepts 1.5 MiB per request, but a file could be of any size.
 pub(crate) const MAX_BYTES: usize = 16 << 20;
 /// The maximum number of nodes in a text. They use about 100 MB of memory.
 pub(super) const MAX_NODES: usize = 1_000_000;
-/// How many unknown tags are reported.
+/// How many unknown tags and misplaced comments are reported.
 const MAX_WARNINGS: usize = 10;
 
 /// The nodes of one document. They refer to each other by index.
 pub(super) struct Tree<'a> {
-    /// The text to which all positions refer. It differs from the file where that has unusual line breaks.
+    /// The text to which all positions refer. It differs from the file where that has unusual line breaks, and has
+    /// spaces for the comments of JSON.
     pub(super) text: Cow<'a, str>,
+    /// The file's text, if it is JSON with comments.
+    pub(super) commented_json: Option<&'a str>,
     /// Restores the Unicode line and paragraph separators, which are replaced in `text`.
     pub(super) separators: Separators,
     nodes: Vec<Node>,
@@ -67,12 +71,20 @@ impl<'a> Tree<'a> {
         &self.nodes
     }
 
+    /// The text from which an edit copies what it does not change. None if positions in it are not known.
+    pub(super) fn text_with_comments(&self) -> Option<&str> {
+        Some(self.commented_json.unwrap_or(&self.text)).filter(|text| text.len() == self.text.len())
+    }
+
     /// Reads the first document. Its root is the first node; a text without a document has no nodes.
     pub(super) fn read(text: &'a str, max_nodes: usize) -> Result<Self, YamlError> {
         let text_start = Node { line: 1, column: 1, start: 0, end: 0, is_flow: false, kind: Kind::Merge };
         if text.len() > MAX_BYTES {
             return Err(text_start.error(format!("the text is longer than {} MiB", MAX_BYTES >> 20)));
         }
+        let blanked = json::without_comments(text);
+        let commented_json = blanked.is_some().then_some(text);
+        let text = blanked.map_or(Cow::Borrowed(text), Cow::Owned);
         let (text, separators) = Separators::mask(text).map_err(|what| text_start.error(what))?;
         if text.contains("\n\u{feff}") || text.contains("\r\u{feff}") {
             return Err(text_start.error("a byte order mark inside the text"));
@@ -101,9 +113,9 @@ impl<'a> Tree<'a> {
             }
         }
         reader.separators.finish().map_err(|what| text_start.error(what))?;
-        reader.warnings.extend(warnings::second_document(events));
+        reader.warnings.extend(warnings::further_documents(events, &text));
         let Reader { separators, nodes, anchor_positions: anchors, warnings, .. } = reader;
-        Ok(Self { text, separators, nodes, anchors, warnings })
+        Ok(Self { text, commented_json, separators, nodes, anchors, warnings })
     }
 }
 
@@ -165,6 +177,10 @@ impl Reader<'_> {
             }
             Event::DocumentEnd => return Ok(false),
             Event::Scalar(text, style, anchor, tag) => {
+                let is_in_brackets = matches!(self.open.last(), Some((_, StructureStyle::Flow)));
+                if is_in_brackets && style == ScalarStyle::Plain && self.warnings.len() < MAX_WARNINGS {
+                    self.warnings.extend(warnings::comment_in_string(&text, span));
+                }
                 let as_key = anchor == 0 && self.is_key_next();
                 let kind = self.scalar((&text, style), tag.as_deref(), span, as_key);
                 self.add(node(kind.map_err(|what| error_position.error(what))?), anchor)?;
@@ -246,7 +262,7 @@ impl Reader<'_> {
             // In `{x: 1, y: 2}`, `y` is a boolean. As a key it stays the text that was written, as yaml.v2 does it in
             // maps with string keys.
             Value::Bool(_) | Value::Int(_) | Value::Uint(_) | Value::Float(_) if as_key => text.as_ref().into(),
-            Value::Null if as_key && plain && !text.is_empty() => text.as_ref().into(),
+            Value::Null if as_key && plain && !span.is_empty() => text.as_ref().into(),
             value => value,
         }))
     }

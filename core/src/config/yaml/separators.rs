@@ -20,8 +20,7 @@ pub(super) struct Separators {
 }
 
 impl Separators {
-    pub(super) fn mask(text: &str) -> Result<(Cow<'_, str>, Self), &'static str> {
-        let mut text = Cow::Borrowed(text);
+    pub(super) fn mask(mut text: Cow<'_, str>) -> Result<(Cow<'_, str>, Self), &'static str> {
         if text.contains("\u{85}") {
             text = Cow::Owned(text.replace("\r\u{85}", "\n\n").replace("\u{85}", "\n"));
         }

@@ -57,7 +57,7 @@ fn respell(text: &str, wanted: &RawValue, required: &RawValue) -> Option<String>
     add_changes(&tree, 0, wanted, false, &mut changes)?;
     let (mut edited, mut copied_until) = (String::with_capacity(text.len()), 0);
     for (range, new) in &changes {
-        edited.push_str(tree.text.get(copied_until..range.start)?);
+        edited.push_str(tree.text_with_comments()?.get(copied_until..range.start)?);
         edited.push_str(new);
         copied_until = range.end;
     }
@@ -65,7 +65,7 @@ fn respell(text: &str, wanted: &RawValue, required: &RawValue) -> Option<String>
         text.to_owned()
     } else {
         // Restores the Unicode line and paragraph separators, which were replaced by placeholders for parsing.
-        tree.separators.unmask(edited + tree.text.get(copied_until..)?)
+        tree.separators.unmask(edited + tree.text_with_comments()?.get(copied_until..)?)
     };
     let found = decode::read(&edited).ok()?.value;
     // A text without a document is an empty map.

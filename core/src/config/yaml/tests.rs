@@ -110,7 +110,7 @@ fn a_tag_may_say_that_a_map_is_merged() {
 fn ignored_tags_and_documents_cause_a_warning_with_the_position_and_no_value() {
     let warnings = |text: &str| {
         let warnings = read::Tree::read(text, 1000).unwrap().warnings;
-        assert!(warnings.iter().all(|warning| warning.what.contains("quotes") && !warning.what.contains("hush")));
+        assert!(warnings.iter().all(|warning| !warning.what.contains("hush")));
         warnings.iter().map(|warning| (warning.line, warning.column)).collect::<Vec<_>>()
     };
     assert_eq!(warnings("a: 1\npassword: !hush\n"), [(2, 11)]);
@@ -212,4 +212,47 @@ fn a_file_is_written_for_people() {
         "a:\n  - k: 1.0\n    l: [2]\n  - |-\n    x\n    y\nb: |\n  one\n  two\nc: |2+\n   x\n\n  y\n\nd: \"one\\n\"\n";
     assert_eq!(write_document(&root), file);
     assert_eq!(write_document(&Map::new()), "{}\n");
+}
+
+#[test]
+fn the_warning_about_further_documents_says_how_much_is_ignored() {
+    let warning = |text: &str| read::Tree::read(text, 1000).unwrap().warnings[0].to_string();
+    let start = "a second document starts here, but only the first is read: ignoring";
+    assert_eq!(
+        warning("a: 1\n---\nb: 2\nc: 3\n---\nd: 4\n"),
+        format!("line 2, column 1: {start} 2 documents in 5 lines")
+    );
+    assert_eq!(warning("a: 1\n---\n--- {b: 2}"), format!("line 3, column 1: {start} 1 document in 1 line"));
+}
+
+#[test]
+fn json_with_comments_and_trailing_commas_is_read_like_clean_json() {
+    let clean = r#"{"a": [1, false], "b": "http://x/*y*/,]", "c\"//": null}"#;
+    let commented = "// it's \"é\"\r\n{\n\t/* a: 2,\n */\"a\": [1,/**/false/* no */,], // b: #\n\
+        \t\"b\": \"http://x/*y*/,]\",\n\t\"c\\\"//\": null, // last\n}\n/* end */ // end";
+    let parsed = decode::read(commented).unwrap();
+    assert_eq!((Ok(parsed.value.value()), parsed.warnings), (parse(clean), Vec::new()));
+    assert_eq!(crate::config::json::parse(commented).ok(), parse(clean).ok());
+}
+
+#[test]
+fn slashes_in_yaml_start_no_comment_and_cause_a_warning_if_they_look_like_one() {
+    assert_eq!(read("[/*, /a/*/]"), read("['/*', '/a/*/']"));
+    assert_eq!(read("{\"a\": //x\n}"), read("a: '//x'"));
+    let warned = |text: &str| decode::read(text).unwrap().warnings.iter().map(|it| it.line).collect::<Vec<_>>();
+    assert_eq!(warned("{\n  a: 1, // one\n  b: false // two\n}"), [2, 3]);
+    assert_eq!(warned("a: [//x, /*, http://x y]\nb: c // d"), [0; 0]);
+}
+
+#[test]
+fn a_key_without_text_is_null() {
+    assert_eq!(read("?"), read("{'null': ~}"));
+    assert_eq!(read("? \n: 1\n~: 2"), read("{'null': 1, '~': 2}"));
+}
+
+#[test]
+fn only_what_cannot_be_seen_is_escaped() {
+    let visible = "“a” – b… 5 € 👍 ❤\u{fe0f} 👩\u{200d}💻 ！";
+    assert_eq!(write_inline(&visible.into()), format!("\"{visible}\""));
+    assert_eq!(write_inline(&"\u{200b}\u{202e}\u{2028}\u{feff}".into()), r#""\u200B\u202E\u2028\uFEFF""#);
 }

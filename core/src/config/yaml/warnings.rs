@@ -39,21 +39,43 @@ pub(super) fn unknown_tag(tag: &Tag, span: Span) -> Option<YamlError> {
     })
 }
 
-/// The warning about a further document. `events` are those after the end of the first one.
-pub(super) fn second_document<'a>(
-    mut events: impl Iterator<Item = Result<(Event<'a>, Span), ScanError>>,
+/// The warning about a string in brackets, without quotes, that seems to contain a comment of JSON.
+pub(super) fn comment_in_string(text: &str, span: Span) -> Option<YamlError> {
+    let has_comment =
+        text.contains(' ') && text.split(' ').any(|word| word.starts_with("//") || word.starts_with("/*"));
+    let what = "'//' or '/*' is read as a part of this string, because the text is not a JSON object: if it starts a \
+                comment, write '#' instead, or else put the string in quotes";
+    has_comment.then(|| YamlError { line: span.start.line(), column: span.start.col() + 1, what: what.to_owned() })
+}
+
+/// The warning about the documents after the first one. `events` are those after its end.
+pub(super) fn further_documents<'a>(
+    events: impl Iterator<Item = Result<(Event<'a>, Span), ScanError>>,
+    text: &str,
 ) -> Option<YamlError> {
-    let position = match events.next()? {
-        Ok((Event::DocumentStart(..), span)) => span.start,
-        Ok(_) => return None,
-        Err(error) => *error.marker(),
-    };
-    // Some programs end a document with `---`.
-    if let Some(Ok((Event::Scalar(_, ScalarStyle::Plain, ..), span))) = events.next()
-        && span.start.index() == span.end.index()
-    {
-        return None;
+    let (mut first, mut start, mut documents) = (None, None, 0);
+    for event in events {
+        let position = match &event {
+            Ok((Event::DocumentStart(..), span)) => {
+                start = Some(span.start);
+                continue;
+            }
+            // An empty document: some programs end the last one with `---`.
+            Ok((Event::Scalar(_, ScalarStyle::Plain, ..), span)) if span.is_empty() => start.take().and(None),
+            Ok(_) => start.take(),
+            Err(error) => start.take().or(first.is_none().then(|| *error.marker())),
+        };
+        (first, documents) = (first.or(position), documents + usize::from(position.is_some()));
+        if event.is_err() {
+            break;
+        }
     }
-    let what = "a second document starts here and is ignored: if this line belongs to a value, put the value in quotes";
-    Some(YamlError { line: position.line(), column: position.col() + 1, what: what.to_owned() })
+    let first = first?;
+    let count = |count: usize, noun: &str| format!("{count} {noun}{}", if count == 1 { "" } else { "s" });
+    let lines = count(text.lines().count().saturating_sub(first.line()) + 1, "line");
+    let what = format!(
+        "a second document starts here, but only the first is read: ignoring {} in {lines}",
+        count(documents, "document")
+    );
+    Some(YamlError { line: first.line(), column: first.col() + 1, what })
 }

@@ -89,8 +89,15 @@ pub(super) fn quoted(value: &str) -> String {
             '\r' => write!(out, "\\r"),
             '\0' => write!(out, "\\0"),
             '\0'..='\u{1f}' | '\u{7f}'..='\u{a0}' => write!(out, "\\x{:02X}", c as u32),
-            '\u{2000}'..='\u{206f}' | '\u{fe00}'..='\u{ffff}' => write!(out, "\\u{:04X}", c as u32),
-            '\u{10000}'.. => write!(out, "\\U{:08X}", c as u32),
+            // Unusual spaces and what cannot be seen, except the joiners that emoji and some scripts need.
+            '\u{2000}'..='\u{200b}'
+            | '\u{200e}'
+            | '\u{200f}'
+            | '\u{2028}'..='\u{202f}'
+            | '\u{205f}'..='\u{206f}'
+            | '\u{feff}'
+            | '\u{fff0}'..='\u{ffff}' => write!(out, "\\u{:04X}", c as u32),
+            '\u{e0000}'.. => write!(out, "\\U{:08X}", c as u32),
             _ => write!(out, "{c}"),
         };
     }

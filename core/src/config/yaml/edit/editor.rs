@@ -52,9 +52,10 @@ impl<'a> Editor<'a> {
     pub(super) fn finish(mut self) -> Option<String> {
         self.write_out_aliases()?;
         self.changes.sort_by_key(|(range, _)| (range.start, range.end));
-        let (mut edited, mut at) = (String::with_capacity(self.text.len()), 0);
+        let text = self.tree.text_with_comments()?;
+        let (mut edited, mut at) = (String::with_capacity(text.len()), 0);
         for (range, new) in &self.changes {
-            edited.push_str(self.text.get(at..range.start)?);
+            edited.push_str(text.get(at..range.start)?);
             // The last line of the text may have no end.
             let appends_line = range.start == self.text.len() && new.ends_with('\n');
             if appends_line && !edited.is_empty() && !edited.ends_with('\n') {
@@ -63,7 +64,7 @@ impl<'a> Editor<'a> {
             edited.push_str(&new.replace('\n', self.newline));
             at = range.end;
         }
-        edited.push_str(self.text.get(at..)?);
+        edited.push_str(text.get(at..)?);
         Some(edited)
     }
 
