@@ -6,12 +6,13 @@ use std::io::{self, BufRead, IsTerminal, Write};
 use std::path::{Path, PathBuf};
 use std::thread;
 
+use gocore_etcd_core::config::engine::may_be_nested_key;
 use gocore_etcd_core::{Document, EtcdSource};
 use tempfile::TempPath;
 use tokio::process::Command;
 use tokio::sync::oneshot;
 
-use super::{file, load};
+use super::{file, load, warn_of_deleted_key};
 use crate::failure::{self, CliResult, Failure, print_message};
 use crate::signals::{Signals, set_command_running, terminated_by};
 
@@ -44,10 +45,8 @@ pub(super) async fn run(source: &EtcdSource, name: &str) -> CliResult<()> {
 
 fn warn_of_deleted_nested_keys(name: &str, before: &Document, after: &Document) {
     let after = after.flat();
-    if let Some(key) = before.flat().keys().find(|key| key.contains('/') && !after.contains_key(*key)) {
-        print_message(&format!(
-            "warning: keys such as {key} were deleted, and may belong to a nested configuration; `config rollback {name}` undoes this"
-        ));
+    if let Some(key) = before.flat().keys().find(|key| may_be_nested_key(key.as_bytes()) && !after.contains_key(*key)) {
+        warn_of_deleted_key(name, key);
     }
 }
 

@@ -146,7 +146,7 @@ enum Command {
     /// Keys that may belong to a nested configuration are kept if the file lacks them, and `diff` ignores them, unless
     /// you give --recursive. A key with a dot before the slash, such as labels.k8s.io/app, is an ordinary value. There
     /// is a warning when keys of either kind are kept or deleted, or those of a nested configuration changed, unless
-    /// the user may not read them.
+    /// the user may not read them. A name that starts with a slash, such as /api, is always an ordinary value.
     #[command(verbatim_doc_comment, after_help = "Example: gocore-etcd config import billing billing.yaml")]
     Import {
         /// The name of the configuration
@@ -338,14 +338,23 @@ async fn warn_of_index_in_map(source: &EtcdSource, path: &str) {
 }
 
 async fn delete(source: &EtcdSource, name: &str, nested: NestedPolicy) -> CliResult<()> {
-    let revision = Editor(source).delete(nested).await.map_err(|error| match error.kind() {
+    let (revision, lost) = Editor(source).delete(nested).await.map_err(|error| match error.kind() {
         ErrorKind::InvalidArgument if nested == NestedPolicy::Refuse => {
             Failure::new(failure::USAGE, format!("{error}; nothing was deleted: give --recursive or --keep-nested"))
         }
         _ => error.into(),
     })?;
+    if let Some(key) = lost.filter(|_| nested != NestedPolicy::Delete) {
+        warn_of_deleted_key(name, &key);
+    }
     print_message(&format!("{name} was deleted at revision {revision}"));
     Ok(())
+}
+
+fn warn_of_deleted_key(name: &str, key: &str) {
+    print_message(&format!(
+        "warning: keys such as {key} were deleted, and may belong to a nested configuration; `config rollback {name}` undoes this"
+    ));
 }
 
 async fn import(source: &EtcdSource, name: &str, file: &str, recursive: bool) -> CliResult<()> {

@@ -296,6 +296,28 @@ async fn import_deletes_a_nested_configuration_only_if_asked_to() {
 }
 
 #[tokio::test]
+async fn diff_import_and_delete_agree_on_what_a_nested_configuration_is() {
+    let shell = Shell::open().await;
+    let run = async |arguments: &[&str]| shell.run(&[&["config"], arguments].concat()).await;
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("app.yaml").display().to_string();
+    fs::write(&file, "/api: a\n/admin/v1: b\nroutes: {/api: a, /old: b}\n").unwrap();
+    assert_success(&run(&["import", "app", &file]).await);
+    fs::write(&file, "/api: a\nroutes:\n  /api: a\n").unwrap();
+    let diff = run(&["diff", "app", &file]).await;
+    assert!(diff.code == 1 && diff.out.contains("-/admin/v1: b") && diff.err.is_empty(), "{diff:?}");
+    let import = run(&["import", "app", &file]).await;
+    assert!(import.code == 0 && !import.err.contains("nested"), "{import:?}");
+    assert_eq!(run(&["get", "app"]).await.out, fs::read_to_string(&file).unwrap());
+    let delete = run(&["delete", "app"]).await;
+    assert!(delete.code == 0 && !delete.err.contains("nested"), "{delete:?}");
+
+    assert_success(&run(&["set", "app/labels.k8s.io", "app", "web", "--allow-nested-name"]).await);
+    let delete = run(&["delete", "app"]).await;
+    assert!(delete.code == 0 && delete.err.contains("labels.k8s.io/app were deleted"), "{delete:?}");
+}
+
+#[tokio::test]
 async fn json_output_names_the_values_whose_written_form_it_changes() {
     let shell = Shell::open().await;
     let run = async |arguments: &[&str]| shell.run(&[&["config"], arguments].concat()).await;

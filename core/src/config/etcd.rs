@@ -43,6 +43,7 @@ pub use self::edits::{Editor, NestedKeys, NestedPolicy, PreviousValue};
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) use self::history::fuzz as fuzz_history_copy;
 pub use self::history::{ConfigVersion, HistoryOptions, RecordResult};
+pub use self::leaves::may_be_nested_key;
 
 /// How often reading starts again because etcd compacted the revision between two pages.
 const MAX_READS: usize = 5;
@@ -275,5 +276,5 @@ impl fmt::Debug for EtcdSource {
 #[cfg(any(test, feature = "fuzz"))]
 pub(super) fn stored_and_loaded(document: &super::flatten::Leaves) -> Document {
     let leaves = plan::leaves(document, &leaves::Leaves::new()).into();
-    leaves::StoredState { revision: 0, leaves }.readable_document("/")
+    StoredState { revision: 0, leaves }.readable_document("/")
 }

@@ -64,7 +64,7 @@ pub mod engine {
     pub use super::custom::{CustomSource, CustomSourceOptions, SourceNotifier, SourceRequest};
     pub use super::duration::{format_duration, parse_duration};
     pub use super::edit::Edit;
-    pub use super::etcd::{Editor, NestedKeys, NestedPolicy, PreviousValue, RecordResult};
+    pub use super::etcd::{Editor, NestedKeys, NestedPolicy, PreviousValue, RecordResult, may_be_nested_key};
     pub use super::file::link_target;
     pub use super::lookup::{typed_at, value_at};
     pub use super::manager::{Candidate, Change, Changes, Engine, Flag, SavedDefaults, Setup, Snapshot, Watch};

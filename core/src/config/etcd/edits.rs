@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 
-use super::leaves::{Leaf, Leaves, StoredState, malformed, may_belong_to_nested_config, path_of};
+use super::leaves::{Leaf, Leaves, StoredState, malformed, path_of};
 use super::{EtcdSource, RecordResult, read};
 use super::{map_keys_comment, plan};
 use crate::config::document::Document;
@@ -90,14 +90,14 @@ impl Editor<'_> {
         let (kv, flat) = (self.0.kv(OP), document.leaves(OP)?);
         let change = |stored: &StoredState| {
             let mut reusable = (*stored.leaves).clone();
-            reusable.retain(|key, leaf| leaf.warnings.is_empty() || may_belong_to_nested_config(key, leaf));
+            reusable.retain(|key, leaf| leaf.warnings.is_empty() || leaf.is_of_nested_config(key));
             let mut leaves = plan::leaves(&flat, &reusable);
             let nested = if keeps_nested { nested_leaves(stored, document) } else { Leaves::new() };
             let kept = nested.keys().next().map(|key| printable(key));
             leaves.extend(nested);
             let is_replaced = |(key, old): &(&Vec<u8>, &Leaf)| {
-                may_belong_to_nested_config(key, old)
-                    && leaves.get(*key).is_none_or(|new| starts_with_config_name(key) && new.text != old.text)
+                old.may_be_of_nested_config(key)
+                    && leaves.get(*key).is_none_or(|new| old.is_of_nested_config(key) && new.text != old.text)
             };
             let replaced = stored.leaves.iter().find(is_replaced).map(|(key, _)| printable(key));
             Ok((leaves, NestedKeys { kept, replaced }))
@@ -166,15 +166,16 @@ impl Editor<'_> {
         self.0.modify(&self.0.kv(OP), &format!("unset {path}"), change).await.map(drop)
     }
 
-    /// Deletes the configuration in one revision, and returns that revision.
+    /// Deletes the configuration in one revision. Returns that revision, and a deleted key that may belong to a
+    /// nested configuration.
     ///
     /// # Errors
     /// NotFound if nothing is stored. InvalidArgument for [`NestedPolicy::Refuse`].
-    pub async fn delete(&self, nested: NestedPolicy) -> Result<i64> {
+    pub async fn delete(&self, nested: NestedPolicy) -> Result<(i64, Option<String>)> {
         const OP: &str = "config.delete";
         let change = |stored: &StoredState| {
             let mut kept = (*stored.leaves).clone();
-            kept.retain(|key, leaf| nested != NestedPolicy::Delete && may_belong_to_nested_config(key, leaf));
+            kept.retain(|key, leaf| nested != NestedPolicy::Delete && leaf.is_of_nested_config(key));
             if let Some(key) = kept.keys().next().filter(|_| nested == NestedPolicy::Refuse) {
                 let why = format!("keys such as {} may belong to a nested configuration", printable(key));
                 return Err(self.0.error(ErrorKind::InvalidArgument, OP, why));
@@ -182,9 +183,12 @@ impl Editor<'_> {
             if kept.len() == stored.leaves.len() {
                 return Err(self.0.error(ErrorKind::NotFound, OP, "nothing is stored"));
             }
-            Ok((kept, ()))
+            let is_lost =
+                |(key, leaf): &(&Vec<u8>, &Leaf)| leaf.may_be_of_nested_config(key) && !kept.contains_key(*key);
+            let lost = stored.leaves.iter().find(is_lost).map(|(key, _)| printable(key));
+            Ok((kept, lost))
         };
-        self.0.modify(&self.0.kv(OP), "delete", change).await.map(|(revision, ())| revision)
+        self.0.modify(&self.0.kv(OP), "delete", change).await
     }
 
     /// The leaves after a change at `path`. Values that are not valid YAML stay, except those at or below the path.
@@ -259,20 +263,8 @@ fn with_null_for_malformed(stored: &StoredState) -> StoredState {
 /// The stored keys that `document` lacks and that look like those of a nested configuration.
 fn nested_leaves(stored: &StoredState, document: &Document) -> Leaves {
     let own = document.flat();
-    let is_nested = |key: &[u8], leaf: &Leaf| {
-        may_belong_to_nested_config(key, leaf) && starts_with_config_name(key) && !own.contains_key(&path_of(key))
-    };
-    stored
-        .leaves
-        .iter()
-        .filter(|(key, leaf)| is_nested(key, leaf))
-        .map(|(key, leaf)| (key.clone(), leaf.clone()))
-        .collect()
-}
-
-/// True for `eu/port`. A key such as `labels.k8s.io/app` is more likely an entry of a map.
-fn starts_with_config_name(key: &[u8]) -> bool {
-    key.iter().find(|byte| b"./".contains(byte)) == Some(&b'/')
+    let nested = stored.leaves.iter().filter(|(key, leaf)| leaf.is_of_nested_config(key));
+    nested.filter(|(key, _)| !own.contains_key(&path_of(key))).map(|(key, leaf)| (key.clone(), leaf.clone())).collect()
 }
 
 fn malformed_lines(stored: &StoredState) -> String {

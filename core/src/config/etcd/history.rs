@@ -9,7 +9,7 @@
 use std::sync::Arc;
 
 use super::EtcdSource;
-use super::leaves::{Leaves, StoredState, may_belong_to_nested_config};
+use super::leaves::{Leaves, StoredState};
 use crate::config::document::Document;
 use crate::error::{Error, ErrorKind, Result, printable};
 use crate::kv_client::{KvClient, Range};
@@ -178,7 +178,7 @@ impl EtcdSource {
             None => self.state_before_last_change(&kv, &current).await?,
         };
         let nested = current.leaves.iter().find(|(key, leaf)| {
-            may_belong_to_nested_config(key, leaf) && leaves.get(*key).is_none_or(|new| new.text != leaf.text)
+            leaf.may_be_of_nested_config(key) && leaves.get(*key).is_none_or(|new| new.text != leaf.text)
         });
         let nested = nested.map(|(key, _)| printable(key));
         let saved = self.replace_if_unchanged(&kv, &current, leaves, &format!("rollback to {name}")).await?;

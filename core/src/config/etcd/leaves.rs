@@ -137,10 +137,22 @@ pub(super) fn malformed(op: &'static str, prefix: &str, key: &[u8], error: &Yaml
     Error::new(ErrorKind::Malformed, op).with_key(key).with_detail(error.to_string())
 }
 
-/// Whether a key may belong to a nested configuration (`app/worker` below `app`): it contains a slash, and its value
-/// has no comment that lists its map keys.
-pub(super) fn may_belong_to_nested_config(key: &[u8], leaf: &Leaf) -> bool {
-    key.contains(&b'/') && leaf.map_keys.is_none()
+impl Leaf {
+    /// Whether this counts as a value of a nested configuration (`app/eu` below `app`), which `import`, `diff` and
+    /// `delete` leave alone: `eu/port` does, but `labels.k8s.io/app` is more likely an entry of a map.
+    pub(super) fn is_of_nested_config(&self, key: &[u8]) -> bool {
+        self.may_be_of_nested_config(key) && key.iter().find(|byte| b"./".contains(byte)) == Some(&b'/')
+    }
+
+    /// Whether losing this deserves a warning. A value whose comment lists its map keys is our own.
+    pub(super) fn may_be_of_nested_config(&self, key: &[u8]) -> bool {
+        self.map_keys.is_none() && may_be_nested_key(key)
+    }
+}
+
+/// Whether a key has a name before its first slash. In `/api` and `routes./api`, the slash starts the name of a value.
+pub fn may_be_nested_key(key: &[u8]) -> bool {
+    key.iter().position(|byte| *byte == b'/').is_some_and(|slash| key[..slash].last().is_some_and(|last| *last != b'.'))
 }
 
 #[cfg(test)]

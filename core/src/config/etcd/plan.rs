@@ -3,7 +3,7 @@
 //! Every save puts at least one key. Other clients detect a save by comparing mod revisions, which do not change
 //! when a key is only deleted.
 
-use super::leaves::{Leaf, Leaves, StoredState, may_belong_to_nested_config, path_of};
+use super::leaves::{Leaf, Leaves, StoredState, path_of};
 use super::map_keys_comment;
 use crate::config::flatten;
 use crate::config::yaml::write_inline_as_written;
@@ -133,7 +133,7 @@ pub(super) fn leaves(document: &flatten::Leaves, known: &Leaves) -> Leaves {
     let mut leaves: Leaves = document.iter().map(leaf).collect();
     // A key may belong to a nested configuration, such as `app/EU` below `app`. The case of its name matters: `EU/host`
     // must not move to `eu/host`. Of several keys with one path, readers use the last, so that one gets the value.
-    for (key, old) in known.iter().rev().filter(|(key, old)| may_belong_to_nested_config(key, old)) {
+    for (key, old) in known.iter().rev().filter(|(key, old)| old.may_be_of_nested_config(key)) {
         let path = path_of(key);
         if path.as_bytes() != key && document.contains_key(&path) {
             let new = if known.contains_key(path.as_bytes()) { None } else { leaves.remove(path.as_bytes()) };
