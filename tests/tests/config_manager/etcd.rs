@@ -49,7 +49,7 @@ async fn defaults_are_not_saved_between_the_delete_and_the_put_of_a_program_in_g
     let client = client_of(&server).await;
     let manager = etcd_manager(&client, settings("default", 80)).await;
     let entries = [("host", "go"), ("maxconnections", "5"), ("server.port", "7"), ("newer", "1")];
-    let saved = save_as_go(&client, Duration::from_millis(500), &entries);
+    let saved = save_as_go(&client, Duration::from_millis(250), &entries);
     let (read, ()) = tokio::join!(manager.read(), saved);
     let mut expected = settings("go", 7);
     expected.max_connections = 5;

@@ -11,10 +11,14 @@ use super::shared_state::{READ, SharedState};
 use crate::config::document::Document;
 use crate::config::edit::Edit;
 use crate::error::{Error, ErrorKind, Result};
+use crate::time::Deadline;
 
 /// How long to wait before loading again if nothing is stored. The Go package go-core/etcd saves by deleting all keys
 /// in one request and writing the new ones in the next.
 const SAVE_GRACE_PERIOD: Duration = Duration::from_secs(1);
+/// The grace period if no values are known, as for a new program. Its first read must fit into a timeout of 1 s, also in
+/// Rust, where the library does not know the timeout.
+const FIRST_SAVE_GRACE_PERIOD: Duration = Duration::from_millis(750);
 /// The grace period for an overlay. It can be shorter: if the save takes longer, the overlay is only missing until the
 /// next read, or until the watch reports it.
 const OVERLAY_SAVE_GRACE_PERIOD: Duration = Duration::from_millis(100);
@@ -122,7 +126,10 @@ impl<V: Clone + Send + Sync + 'static> SharedState<V> {
         if !is_gone || grace_period.is_zero() {
             return Ok(stored);
         }
-        tokio::time::sleep(grace_period).await;
+        // Unless values have disappeared, most likely there never were any. That must not use up the caller's timeout.
+        let left = Deadline::from_task_scope().remaining().unwrap_or(Duration::MAX);
+        let limit = if had_values { grace_period } else { FIRST_SAVE_GRACE_PERIOD.min(left / 2) };
+        tokio::time::sleep(grace_period.min(limit)).await;
         load().await
     }
 
