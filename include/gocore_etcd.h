@@ -4925,7 +4925,8 @@ gocore_etcd_status gocore_etcd_config_source_save_from(gocore_etcd_config_source
 
 /* Frees a source. The stored document does not change, and subscriptions to it continue. NULL is allowed.
  *
- * Ownership: takes `source`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since 0.2.
+ * Ownership: takes `source`. Threads: any; waits only for the running callback of a source of your own that nothing
+ * else uses, and never inside a callback. Errors: none; in a forked child it does nothing. Since 0.2.
  */
 void gocore_etcd_config_source_free(gocore_etcd_config_source *source);
 
@@ -5564,7 +5565,8 @@ void gocore_etcd_config_manager_reset(gocore_etcd_config_manager *manager);
 
 /* Frees a manager, which ends its watch and its subscriptions. What is stored does not change. NULL is allowed.
  *
- * Ownership: takes `manager`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since 0.2.
+ * Ownership: takes `manager`. Threads: any; waits only for the running callbacks of sources of your own that nothing
+ * else uses, and never inside a callback. Errors: none; in a forked child it does nothing. Since 0.2.
  */
 void gocore_etcd_config_manager_free(gocore_etcd_config_manager *manager);
 
@@ -5883,6 +5885,10 @@ void gocore_etcd_config_snapshot_free(gocore_etcd_config_snapshot *snapshot);
  *
  * Documents are JSON, in which stored numbers stay as they are written. A value that is copied from another source and
  * is not JSON, such as 01234 or NO, arrives as 668 or false, and a warning names it.
+ *
+ * Freeing the last of the source and its managers waits until a running callback has returned and `user_free` has run.
+ * No callback begins after that. It does not wait inside a callback, nor while a watch of the source or an
+ * asynchronous call still uses it. Then `user_free` tells when the last callback has returned.
  */
 
 /* Loads the document: passes it to gocore_etcd_config_draft_set and returns GOCORE_ETCD_STATUS_OK. If it passes none,

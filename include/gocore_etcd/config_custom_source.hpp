@@ -11,6 +11,9 @@ GOCORE_ETCD_BEGIN
 /// of the library, and may block. They fail by setting `failure` or by throwing. An exception that is not an Error
 /// counts as UNAVAILABLE: a ConfigManager that uses the source as an overlay then continues without it, or with its
 /// last known values. So does NOT_FOUND, which does not mean that nothing is stored.
+///
+/// The destructor of the last of its ConfigSource and ConfigManagers waits for a running function, and none starts
+/// afterwards. It does not wait inside a handler, nor while a watch of the source or an asynchronous call still uses it.
 class CustomSource {
 public:
     virtual ~CustomSource() = default;

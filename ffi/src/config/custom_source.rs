@@ -18,6 +18,10 @@
 //!
 //! Documents are JSON, in which stored numbers stay as they are written. A value that is copied from another source and
 //! is not JSON, such as 01234 or NO, arrives as 668 or false, and a warning names it.
+//!
+//! Freeing the last of the source and its managers waits until a running callback has returned and `user_free` has run.
+//! No callback begins after that. It does not wait inside a callback, nor while a watch of the source or an
+//! asynchronous call still uses it. Then `user_free` tells when the last callback has returned.
 
 use std::ffi::{CStr, CString, c_char, c_void};
 use std::sync::Arc;
@@ -38,7 +42,7 @@ use crate::common::executor::CallbackExecutor;
 use crate::common::out::Out;
 use crate::common::subscription::gocore_etcd_user_free;
 use crate::config::manager::gocore_etcd_config_draft;
-use crate::config::source::{Location, gocore_etcd_config_source};
+use crate::config::source::{CustomCallbacks, Location, gocore_etcd_config_source};
 
 /// Loads the document: passes it to gocore_etcd_config_draft_set and returns GOCORE_ETCD_STATUS_OK. If it passes none,
 /// nothing is stored. `draft` is borrowed for the call.
@@ -117,9 +121,10 @@ pub extern "C" fn gocore_etcd_config_source_open_custom(
             request.reply(result);
         };
         let background = Arc::new(Background::new(Runtime::shared(op)?, CallbackExecutor::Threads));
-        // The subscription ends when the stream of requests ends.
-        subscribe(op, &background, requests, owned_user_data, respond, drop)?;
-        out.give(gocore_etcd_config_source::new(Location::Custom(source), background));
+        subscribe(op, &background, requests, owned_user_data, respond, |callbacks| {
+            let location = Location::Custom(source, CustomCallbacks(callbacks));
+            out.give(gocore_etcd_config_source::new(location, background.clone()));
+        })?;
         Ok(OK)
     })
 }
@@ -159,7 +164,7 @@ fn run_load(load: impl FnOnce(*mut gocore_etcd_config_draft, *mut c_char, usize)
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_source_notify(source: *const gocore_etcd_config_source) {
     read_with_signals_blocked_or(source, (), |source| {
-        if let Ok(Location::Custom(source)) = source.shared().get("config.notify").map(|shared| &shared.location) {
+        if let Ok(Location::Custom(source, _)) = source.shared().get("config.notify").map(|shared| &shared.location) {
             source.notifier().notify();
         }
     });

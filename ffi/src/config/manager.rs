@@ -43,7 +43,7 @@ use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::executor::CallbackExecutor;
 use crate::common::out::{self, Out};
 use crate::common::subscription::gocore_etcd_user_free;
-use crate::config::source::{document, gocore_etcd_config_source, json};
+use crate::config::source::{document, free_and_wait, gocore_etcd_config_source, json};
 
 /// A configuration as C receives it.
 pub(crate) type Json = Arc<CStr>;
@@ -151,9 +151,9 @@ pub extern "C" fn gocore_etcd_config_manager_new(
     let owned_user_data = UserData::new(user_data, user_free);
     ffi_call(op, err, move || {
         let out = Out::new(op, "manager", manager)?;
-        let (setup, background) = settings::read(op, settings)?;
-        let background = match background {
-            Some(background) => background,
+        let (setup, sources) = settings::read(op, settings)?;
+        let background = match sources.iter().find_map(|source| source.client_background()) {
+            Some(background) => background.clone(),
             None => Arc::new(Background::new(Runtime::shared(op)?, CallbackExecutor::Threads)),
         };
         let name = if setup.name.is_empty() { "config".to_owned() } else { setup.name.clone() };
@@ -161,7 +161,7 @@ pub extern "C" fn gocore_etcd_config_manager_new(
         let engine = Engine::new(setup, defaults)?;
         let validator = Validator::new(op, validate, owned_user_data, background)?;
         let inner = Arc::new(ManagerInner::new(engine, validator, name, RuntimeGuard::start(op)?));
-        out.give(gocore_etcd_config_manager(ForkGuarded::new(Arc::new(ManagerShared::new(inner)))));
+        out.give(gocore_etcd_config_manager(ForkGuarded::new(Arc::new(ManagerShared::new(inner, sources)))));
         Ok(OK)
     })
 }
@@ -406,8 +406,9 @@ pub extern "C" fn gocore_etcd_config_manager_reset(manager: *mut gocore_etcd_con
 
 /// Frees a manager, which ends its watch and its subscriptions. What is stored does not change. NULL is allowed.
 ///
-/// Ownership: takes `manager`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since 0.2.
+/// Ownership: takes `manager`. Threads: any; waits only for the running callbacks of sources of your own that nothing
+/// else uses, and never inside a callback. Errors: none; in a forked child it does nothing. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_manager_free(manager: *mut gocore_etcd_config_manager) {
-    out::free_with_signals_blocked(manager);
+    free_and_wait(manager, |manager| manager.custom_sources.clone());
 }

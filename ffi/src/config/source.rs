@@ -21,12 +21,14 @@ use gocore_etcd_core::{ConfigSourceOptions, Document, ErrorKind, EtcdSource, Fil
 
 use crate::client::gocore_etcd_client;
 use crate::common::args::{
-    Handle, VersionedStruct, flag, handle, must_be_zero, optional_string, parse_timeout, string, versioned_struct,
+    Handle, VersionedStruct, flag, handle, must_be_zero, optional_handle, optional_string, parse_timeout, string,
+    versioned_struct,
 };
 use crate::common::background::Background;
-use crate::common::entry_point::{OK, ffi_call, mark_timed_out_write};
+use crate::common::entry_point::{OK, ffi_call, ffi_call_without_status, mark_timed_out_write};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::executor::CallbackExecutor;
+use crate::common::executor::subscriber::Subscriber;
 use crate::common::out::{self, Out, OutValue};
 
 /// Options for opening a configuration in etcd.
@@ -103,7 +105,34 @@ pub(crate) struct SourceShared {
 pub(crate) enum Location {
     Etcd(EtcdSource),
     File(FileSource),
-    Custom(CustomSource),
+    Custom(CustomSource, CustomCallbacks),
+}
+
+/// The subscription that runs the callbacks of a custom source. It ends with the [`SourceShared`], which is shared by
+/// all that may use the source: its handle, its managers, its watches and its calls in flight.
+pub(crate) struct CustomCallbacks(pub(crate) Arc<Subscriber>);
+
+impl Drop for CustomCallbacks {
+    fn drop(&mut self) {
+        self.0.cancel();
+    }
+}
+
+/// Frees a handle. Then waits for the callbacks of those of its custom sources that nothing else uses.
+pub(crate) fn free_and_wait<T: Handle>(handle: *mut T, sources: impl FnOnce(Arc<T::Shared>) -> Vec<Arc<SourceShared>>) {
+    let op = "config.free";
+    let callbacks_of = |source: Arc<SourceShared>| match &source.location {
+        Location::Custom(_, callbacks) => Some(callbacks.0.clone()),
+        _ => None,
+    };
+    let callbacks: Result<Vec<_>> = ffi_call_without_status(op, || {
+        Ok(optional_handle(op, handle)?.map(sources).into_iter().flatten().filter_map(callbacks_of).collect())
+    });
+    out::free_with_signals_blocked(handle);
+    // A forked child has no callbacks, and inside a callback this does not wait.
+    for unused in callbacks.iter().flatten().filter(|callbacks| callbacks.cancelled().is_cancelled()) {
+        drop(ffi_call_without_status(op, || unused.cancel_wait(op, Timeout::Never)));
+    }
 }
 
 impl SourceShared {
@@ -112,11 +141,16 @@ impl SourceShared {
         matches!(self.location, Location::Etcd(_)).then_some(&self.background)
     }
 
+    /// What a manager or a watch keeps, so that the callbacks of a custom source continue.
+    pub(crate) fn if_custom(self: Arc<Self>) -> Option<Arc<Self>> {
+        matches!(self.location, Location::Custom(..)).then_some(self)
+    }
+
     pub(crate) fn source(&self) -> Box<dyn Source> {
         match &self.location {
             Location::Etcd(source) => Box::new(source.clone()),
             Location::File(source) => Box::new(source.clone()),
-            Location::Custom(source) => Box::new(source.clone()),
+            Location::Custom(source, _) => Box::new(source.clone()),
         }
     }
 
@@ -132,7 +166,7 @@ impl SourceShared {
             (Location::Etcd(source), Some(timeout)) => Ok(source.clone().with_timeout(timeout)),
             (Location::Etcd(source), None) => Ok(source.clone()),
             (Location::File(_), _) => Err(new_error(ErrorKind::Unsupported, op, "a file has no history")),
-            (Location::Custom(_), _) => Err(new_error(ErrorKind::Unsupported, op, "a custom source has no history")),
+            (Location::Custom(..), _) => Err(new_error(ErrorKind::Unsupported, op, "a custom source has no history")),
         }
     }
 
@@ -142,7 +176,7 @@ impl SourceShared {
         match (&self.location, timeout.for_request()) {
             (Location::Etcd(source), Some(timeout)) => (Box::new(source.clone().with_timeout(timeout)), Timeout::Never),
             (Location::Etcd(_), None) => (self.source(), Timeout::Never),
-            (Location::File(_) | Location::Custom(_), _) => (self.source(), timeout),
+            (Location::File(_) | Location::Custom(..), _) => (self.source(), timeout),
         }
     }
 }
@@ -418,8 +452,9 @@ pub extern "C" fn gocore_etcd_config_source_save_from(
 
 /// Frees a source. The stored document does not change, and subscriptions to it continue. NULL is allowed.
 ///
-/// Ownership: takes `source`. Threads: any; never waits. Errors: none; in a forked child it does nothing. Since 0.2.
+/// Ownership: takes `source`. Threads: any; waits only for the running callback of a source of your own that nothing
+/// else uses, and never inside a callback. Errors: none; in a forked child it does nothing. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_config_source_free(source: *mut gocore_etcd_config_source) {
-    out::free_with_signals_blocked(source);
+    free_and_wait(source, |source| vec![source]);
 }

@@ -22,7 +22,7 @@ use crate::common::callback::user_data::UserData;
 use crate::common::entry_point::mark_timed_out_write;
 use crate::common::executor::ThreadReservation;
 use crate::common::executor::subscriber::Subscriber;
-use crate::config::source::json;
+use crate::config::source::{SourceShared, json};
 
 /// How many errors are kept for a slow error callback. The log has all of them.
 const MAX_ERRORS: usize = 64;
@@ -82,6 +82,8 @@ impl Drop for Validator {
 pub(crate) struct ManagerShared {
     pub(crate) inner: Arc<ManagerInner>,
     watching: Mutex<Option<Arc<Subscriber>>>,
+    /// Their callbacks end with their last user.
+    pub(super) custom_sources: Vec<Arc<SourceShared>>,
 }
 
 impl Drop for ManagerShared {
@@ -98,8 +100,9 @@ impl AsRef<Background> for ManagerShared {
 }
 
 impl ManagerShared {
-    pub(super) fn new(inner: Arc<ManagerInner>) -> Self {
-        Self { inner, watching: Mutex::default() }
+    pub(super) fn new(inner: Arc<ManagerInner>, sources: Vec<Arc<SourceShared>>) -> Self {
+        let custom_sources = sources.into_iter().filter_map(SourceShared::if_custom).collect();
+        Self { inner, watching: Mutex::default(), custom_sources }
     }
 
     /// The subscription that watches the sources, also if it was cancelled. None before the first watch.

@@ -10,15 +10,13 @@ use gocore_etcd_core::{Document, Result, Source};
 
 use super::gocore_etcd_config_manager_settings;
 use crate::common::args::{array, flag, handle, must_be_zero, optional_handle, optional_string, versioned_struct};
-use crate::common::background::Background;
 use crate::config::source::{SourceShared, document};
 
-/// The settings for the core, and the `Background` (runtime and callback executor) of the first client among the
-/// sources.
+/// The settings for the core, and the sources.
 pub(super) fn read(
     op: &'static str,
     settings: *const gocore_etcd_config_manager_settings,
-) -> Result<(Setup, Option<Arc<Background>>)> {
+) -> Result<(Setup, Vec<Arc<SourceShared>>)> {
     let given =
         versioned_struct(op, "settings", settings)?.ok_or_else(|| invalid(op, "settings", "must not be NULL"))?;
     let base = optional_handle(op, given.source)?;
@@ -60,6 +58,5 @@ pub(super) fn read(
         union_variants: Vec::new(),
         untagged: Vec::new(),
     };
-    let background = base.iter().chain(&overlays).find_map(|source| source.client_background());
-    Ok((setup, background.cloned()))
+    Ok((setup, base.into_iter().chain(overlays).collect()))
 }

@@ -5,7 +5,7 @@
 use std::ffi::{CString, c_char, c_void};
 use std::ptr;
 
-use futures_util::stream;
+use futures_util::{FutureExt, stream};
 use gocore_etcd_core::bridge::{CancelToken, Timeout};
 use gocore_etcd_core::{Document, Result};
 
@@ -56,11 +56,16 @@ pub extern "C" fn gocore_etcd_config_source_watch(
             // Converted here, so that the callback's thread need not do it.
             Some((watch.next().await.map(gocore_etcd_config_change::from), watch))
         });
-        let call = move |user_data, change: Result<_>| match change {
-            Ok(change) => callback(user_data, &change, ptr::null()),
-            Err(problem) => callback(user_data, ptr::null(), &problem.into()),
+        let background = source.background.clone();
+        let custom_source = source.if_custom();
+        let call = move |user_data, change: Result<_>| {
+            let _in_use = &custom_source;
+            match change {
+                Ok(change) => callback(user_data, &change, ptr::null()),
+                Err(problem) => callback(user_data, ptr::null(), &problem.into()),
+            }
         };
-        subscribe(op, &source.background, changes, user, call, |subscriber| out.give(subscriber.into()))
+        subscribe(op, &background, changes, user, call, |subscriber| out.give(subscriber.into()))
     })
 }
 
@@ -119,8 +124,8 @@ pub extern "C" fn gocore_etcd_config_source_load_async(
         let source = handle(op, "source", source)?;
         let (timed_source, timeout) = source.with_timeout(parse_timeout(op, timeout_ms)?);
         let (wait, key) = ((timeout, CancelToken::new()), timed_source.name().to_owned());
-        let work = async move { timed_source.load().await };
         let owner = source.background.clone();
+        let work = async move { timed_source.load().await }.inspect(move |_| drop(source));
         Ok(AsyncCall { owner, timeout_and_cancel: wait, key, writes: false, work, convert: |document, _| document })
     })
 }
@@ -157,7 +162,7 @@ pub extern "C" fn gocore_etcd_config_source_save_async(
             timeout_and_cancel: wait,
             key,
             writes: true,
-            work: save.run(document),
+            work: save.run(document).inspect(move |_| drop(source)),
             convert: |revision, _| revision,
         })
     })
@@ -190,7 +195,7 @@ pub extern "C" fn gocore_etcd_config_source_save_from_async(
         let (from, load_timeout) = other.with_timeout(parse_timeout(op, timeout_ms)?);
         let timeout = if save_timeout == Timeout::Never { load_timeout } else { save_timeout };
         let (owner, wait, key) = (source.background.clone(), (timeout, CancelToken::new()), save.key());
-        let work = async move { save.run(from.load().await?).await };
+        let work = async move { save.run(from.load().await?).await }.inspect(move |_| drop((source, other)));
         Ok(AsyncCall { owner, timeout_and_cancel: wait, key, writes: true, work, convert: |revision, _| revision })
     })
 }

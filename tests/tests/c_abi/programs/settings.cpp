@@ -2,6 +2,7 @@
 #include "check.hpp"
 
 #include <stdexcept>
+#include <thread>
 
 using Strings = std::vector<std::string>;
 
@@ -131,6 +132,56 @@ static void a_custom_source_is_followed_through_an_outage_and_destroyed()
     destroyed.wait_until(1);
 }
 
+static void the_last_destructor_waits_for_a_running_load()
+{
+    struct Slow : etcd::CustomSource {
+        Counter started, returned;
+        std::string load(etcd::Error &) override
+        {
+            started.add();
+            std::this_thread::sleep_for(300ms);
+            returned.add();
+            return "{}";
+        }
+    };
+    for (const bool is_source_last : {false, true}) {
+        const auto slow = std::make_shared<Slow>();
+        auto source = etcd::ConfigSource::custom(slow);
+        auto manager = manager_of(source);
+        if (!is_source_last)
+            source = {};
+        etcd::Error error;
+        // The load continues after the timeout. One that has not begun by then is skipped.
+        while (slow->started.count() == 0)
+            manager.read(50ms, error);
+        manager = {};
+        source = {};
+        CHECK(slow->returned.count() == slow->started.count() && slow.use_count() == 1);
+    }
+}
+
+static void a_watch_and_an_asynchronous_call_keep_their_custom_source()
+{
+    const auto store = std::make_shared<Store>(R"({"n":1})");
+    Recorder<std::string> loaded, watched;
+    etcd::ConfigSource::custom(store).load_async({}, [&](etcd::ConfigDocument found, auto) { loaded.add(found.json); });
+    CHECK(loaded.nth(0) == R"({"n":1})");
+    const auto watch = etcd::ConfigSource::custom(store, {"polled", 10ms}).watch([&](auto change, auto) {
+        watched.add(std::string(change.value().json().value()));
+    });
+    CHECK(watched.nth(0) == R"({"n":1})");
+    store->set(R"({"n":2})");
+    CHECK(watched.nth(1) == R"({"n":2})");
+}
+
+static void a_first_read_of_an_empty_base_fits_into_a_short_timeout()
+{
+    // A busy machine may miss any timeout, but a fixed wait of this length would miss all.
+    etcd::Error error;
+    for (int tries = 0; !manager_of(etcd::ConfigSource::custom(std::make_shared<Store>(""))).read(700ms, error); ++tries)
+        CHECK(tries < 20);
+}
+
 static void only_load_is_required()
 {
     struct Fixed : etcd::CustomSource {
@@ -178,6 +229,9 @@ int main(int, char **argv)
     strings_without_a_default_are_read_as_they_were_written();
     flags_override_and_are_not_stored();
     a_custom_source_is_followed_through_an_outage_and_destroyed();
+    the_last_destructor_waits_for_a_running_load();
+    a_watch_and_an_asynchronous_call_keep_their_custom_source();
+    a_first_read_of_an_empty_base_fits_into_a_short_timeout();
     only_load_is_required();
     a_save_keeps_the_spelling_of_unchanged_numbers();
     a_failed_lookup_in_load_does_not_mean_that_nothing_is_stored();
