@@ -52,11 +52,8 @@ pub(super) fn read(
             -1 => SavedDefaults::None,
             _ => return Err(invalid(op, "settings.save_defaults", "must be 0 or -1")),
         },
-        // These four describe the caller's configuration type; `untagged` lists its unions without a tag field.
-        required: Vec::new(),
-        secret_keys: Vec::new(),
-        union_variants: Vec::new(),
-        untagged: Vec::new(),
+        // The others describe a type of the caller, which JSON does not have.
+        ..Setup::default()
     };
     Ok((setup, base.into_iter().chain(overlays).collect()))
 }
