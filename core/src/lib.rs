@@ -93,6 +93,7 @@ mod publication;
 mod publisher;
 mod raw_call;
 pub mod registry;
+mod secrets;
 #[cfg(simulation)]
 #[doc(hidden)]
 pub mod simulation;

@@ -44,7 +44,9 @@ mod _native {
     #[pymodule_export]
     use crate::config::custom_source::{ConfigNotifier, ConfigRequest, config_custom_source};
     #[pymodule_export]
-    use crate::config::document::{Document, config_convert_scalar, config_format_duration, config_parse_duration};
+    use crate::config::document::{
+        Document, config_convert_scalar, config_format_duration, config_is_secret, config_parse_duration,
+    };
     #[pymodule_export]
     use crate::config::manager::candidate::{ConfigCandidate, config_accept, config_read, config_write};
     #[pymodule_export]

@@ -70,5 +70,6 @@ pub mod engine {
     pub use super::manager::{Candidate, Change, Changes, Engine, Flag, SavedDefaults, Setup, Snapshot, Watch};
     pub use super::raw_value::{RawMap, RawValue, Variant};
     pub use super::source::PendingLoad;
+    pub use crate::secrets::{contains_password, is_secret_name};
     pub use crate::watch::Staleness;
 }

@@ -5,6 +5,7 @@ mod values;
 use std::collections::BTreeMap;
 
 use gocore_etcd_core::Document as CoreDocument;
+use gocore_etcd_core::config::engine::{contains_password, is_secret_name};
 use gocore_etcd_core::config::{Map, Value};
 use pyo3::IntoPyObjectExt;
 use pyo3::exceptions::PyKeyError;
@@ -133,6 +134,12 @@ pub(crate) fn config_parse_duration(text: &str) -> Option<i128> {
 #[pyfunction]
 pub(crate) fn config_format_duration(nanoseconds: i128) -> String {
     gocore_etcd_core::config::engine::format_duration(nanoseconds)
+}
+
+/// Whether a string is a secret, by the name of its field or because it contains a password.
+#[pyfunction]
+pub(crate) fn config_is_secret(name: &str, string: &str) -> bool {
+    is_secret_name(name) || contains_password(string)
 }
 
 fn convert_only_value<T: DeserializeOwned + Into<Value>>(document: &CoreDocument) -> Option<Value> {

@@ -120,3 +120,15 @@ async fn a_copy_of_a_section_does_not_store_the_secrets_of_an_overlay() {
     assert_eq!(base.read(), "replicas: []\n");
     add(json!({"host": "a", "password": "another"})).await.expect("no secret of the overlay");
 }
+
+#[tokio::test]
+async fn a_number_and_a_url_without_a_user_are_no_secrets() {
+    let base = Directory::with("max_token: 1\n");
+    let overlay = Directory::with("{max_token: 4096, min_token: '16', script: 'https://cdn.example/pkg@2'}");
+    let manager = Manager::new("app", json!({})).path(base.path());
+    let manager = manager.overlay(FileSource::new(overlay.path(), "app").expect("a source"));
+    manager.read().await.expect("read");
+    overlay.write("{}");
+    let tried = json!({"max_token": 4096, "min_token": 16, "script": "https://cdn.example/pkg@2"});
+    assert_eq!(*manager.update(|_| tried.clone()).await.expect("no secrets"), tried);
+}

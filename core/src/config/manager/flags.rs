@@ -11,11 +11,9 @@ use crate::config::letter_case::normalize_name;
 use crate::config::raw_value::RawValue;
 use crate::config::value::{Map, Value};
 use crate::error::{Error, Result};
+use crate::secrets::{may_contain_password, may_lead_to_secret};
 
 const OP: &str = "config.flags";
-
-/// Values whose path contains one of these, or ends with `key`, are taken for secrets.
-const SECRET_WORDS: [&str; 8] = ["pass", "pwd", "secret", "token", "credential", "private", "auth", "dsn"];
 
 /// What the help text says about the flags of a [`Manager`](super::Manager).
 #[derive(Clone, Debug, Default)]
@@ -100,9 +98,7 @@ pub(super) fn flags_of_fields(fields: &Map, required: &[Vec<String>], options: &
         let path = normalize_name(&flag.path.join("."));
         let description = options.descriptions.iter().find(|(other, _)| normalize_name(other) == path);
         let is_secret = options.secrets.iter().any(|secret| is_below(flag, secret))
-            || SECRET_WORDS.iter().any(|word| path.contains(word))
-            || path.ends_with("key")
-            || path.ends_with("keys")
+            || may_lead_to_secret(&path)
             || may_contain_secret(&flag.default);
         let note = match &flag.default {
             _ if required.contains(&flag.path) => "(required)".to_owned(),
@@ -161,8 +157,7 @@ fn is_duration(default: &str) -> bool {
 
 fn may_contain_secret(value: &Value) -> bool {
     match value {
-        // `user:password@host`, `?token=…`, `host=db password=…`
-        Value::Text(text) => text.contains(['@', '=']),
+        Value::Text(text) => may_contain_password(text),
         Value::List(items) => items.iter().any(may_contain_secret),
         Value::Map(entries) => !entries.is_empty(),
         _ => false,

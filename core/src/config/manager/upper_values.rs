@@ -12,28 +12,10 @@ use crate::config::json;
 use crate::config::letter_case::normalize_name;
 use crate::config::value::{Map, Value};
 use crate::error::{Error, ErrorKind, Result};
+use crate::secrets::{contains_password, is_name_of_secrets, is_secret_name};
 
 /// How many former values are remembered.
 const MAX_FORMER_VALUES: usize = 256;
-
-/// A key that ends with one of these, or with its plural, has a secret. The rule for the help texts of
-/// command-line flags is broader, because a wrong guess costs nothing there.
-const SECRET_SUFFIXES: [&str; 14] = [
-    "password",
-    "passwd",
-    "passphrase",
-    "pwd",
-    "pw",
-    "secret",
-    "token",
-    "credential",
-    "apikey",
-    "accesskey",
-    "secretkey",
-    "privatekey",
-    "signingkey",
-    "encryptionkey",
-];
 
 /// The values that the program had from an overlay before the overlay changed. A configuration that the
 /// program got earlier still contains them.
@@ -98,14 +80,17 @@ impl FormerValues {
         secrets.extend(all_scalars(&[], &settings.unsaved_defaults()));
         // Deserializing into the program's type may have rewritten the secrets, as a URL type does.
         secrets.extend(leaves_also_in(current, upper).into_iter().flat_map(|(path, value)| scalars(&path, value)));
-        secrets.retain(|scalar| scalar.is_secret() || settings.secret_keys.contains(&normalize_name(&scalar.key)));
+        let is_declared = |scalar: &Scalar| settings.secret_keys.contains(&normalize_name(&scalar.key));
+        secrets.retain(|scalar| scalar.is_secret() || is_declared(scalar));
         if secrets.is_empty() {
             return Ok(());
         }
         let stored: BTreeSet<_> = all_scalars(&[], stored).into_iter().map(|stored| stored.text).collect();
         secrets.retain(|secret| !stored.contains(&secret.text));
         for Change { path, value } in changes {
-            let written = value.as_ref().map(|value| scalars(path, value)).unwrap_or_default();
+            let mut written = value.as_ref().map(|value| scalars(path, value)).unwrap_or_default();
+            // A variable has the number of `max_token` as a string.
+            written.retain(|scalar| !scalar.is_number || is_declared(scalar));
             if let Some(Scalar { key, .. }) = written.iter().find(|it| secrets.iter().any(|secret| it.repeats(secret)))
             {
                 let shown = |key: &'_ String| if contains_password(key) { "***".to_owned() } else { key.clone() };
@@ -132,11 +117,8 @@ struct Scalar {
 
 impl Scalar {
     fn is_secret(&self) -> bool {
-        let is_singular = |key: &str| SECRET_SUFFIXES.iter().any(|end| key.ends_with(end)) || key == "pass";
-        let is_plural = |key: &str| normalize_name(key).strip_suffix('s').is_some_and(is_singular);
-        // `max_tokens` is a number.
-        let is_under_plural_key = !self.is_number && (is_plural(&self.key) || is_plural(&self.parent));
-        is_singular(&normalize_name(&self.key)) || is_under_plural_key || contains_password(&self.text)
+        !self.is_number
+            && (is_secret_name(&self.key) || is_name_of_secrets(&self.parent) || contains_password(&self.text))
     }
 
     /// Whether this is the secret, or a URL that starts with it. A plain password counts only under the same key,
@@ -146,16 +128,6 @@ impl Scalar {
         self.text.strip_prefix(&secret.text).is_some_and(is_repeated)
             && (contains_password(&secret.text) || normalize_name(&self.key) == normalize_name(&secret.key))
     }
-}
-
-/// Whether the string has the form of a URL or connection string with a password.
-fn contains_password(string: &str) -> bool {
-    let has_user = string.split_once('@').is_some_and(|(user, _)| user.contains(':'));
-    let is_secret = |name: &str| {
-        ["password", "pwd", "accountkey", "accesskey", "secret"].iter().any(|end| name.trim_end().ends_with(end))
-    };
-    // A connection string may be an escaped part of a URL.
-    has_user || string.to_ascii_lowercase().replace("%3d", "=").split('=').rev().skip(1).any(is_secret)
 }
 
 fn leaves(map: &Map) -> Vec<(Vec<String>, &Value)> {

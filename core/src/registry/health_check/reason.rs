@@ -1,19 +1,18 @@
 //! Prepares the reason of a failed check for the log. Errors of database drivers and HTTP clients often quote a URL or
 //! a connection string.
 
+use crate::secrets::may_precede_secret;
+
 const MAX_CHARS: usize = 400;
 
 const HIDDEN: &str = "***";
-
-/// A setting whose name ends with one of these has a secret value.
-const SECRET_NAMES: [&str; 7] = ["password", "passwd", "pwd", "secret", "token", "key", "authorization"];
 
 /// The reason without credentials, in one line of limited length.
 pub(super) fn for_log(reason: &str) -> String {
     let mut words: Vec<String> = reason.split_whitespace().take(MAX_CHARS).map(without_url_secrets).collect();
     // `--password x` in a command line.
     for at in 1..words.len() {
-        if words[at - 1].starts_with("--") && is_secret_name(&words[at - 1]) {
+        if words[at - 1].starts_with("--") && may_precede_secret(&words[at - 1]) {
             HIDDEN.clone_into(&mut words[at]);
         }
     }
@@ -22,11 +21,6 @@ pub(super) fn for_log(reason: &str) -> String {
         Some((end, _)) => format!("{}…", &line[..end]),
         None => line,
     }
-}
-
-fn is_secret_name(name: &str) -> bool {
-    let name = name.to_ascii_lowercase();
-    SECRET_NAMES.iter().any(|secret| name.ends_with(secret))
 }
 
 /// Hides the user information and the query, if the word contains a URL.
@@ -58,7 +52,7 @@ fn without_secret_values(line: &str) -> String {
         let name = rest[..at].trim_end().trim_end_matches(QUOTES);
         shown.push_str(&rest[..=at]);
         rest = &rest[at + 1..];
-        if !is_secret_name(name) {
+        if !may_precede_secret(name) {
             continue;
         }
         let value = rest.trim_start();
