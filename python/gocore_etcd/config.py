@@ -58,7 +58,11 @@ class Manager(ManagerBase[T]):
     defaults. Names match regardless of case, ``_`` and ``-``. Settings that cannot be read, or that are refused, never
     replace the active ones.
 
-    Creating a manager reads and sends nothing.
+    A class gets only the values that these layers have set, and supplies, derives and converts the rest. Variables and
+    flags reach it as strings. A section or a dict keeps the other values of its default if a layer sets a part of it.
+    A factory whose result differs each time, such as that of a random key, is called once for each manager.
+
+    Creating a manager reads none of its sources, and sends nothing.
 
     Args:
         name: the name of the configuration and of its file. Environment variables start with it.
@@ -72,16 +76,18 @@ class Manager(ManagerBase[T]):
         overrides: values that take precedence over all others, such as command-line options. They are never written.
             A warning names those for which there is no field.
         environment: whether environment variables are used, for example ``BILLING_SERVER_PORT`` for the field
-            ``server.port`` of ``billing``. They can set only fields that the defaults contain, and required ones. An
-            empty variable counts as unset.
-            Lists and dicts are written in YAML: ``[a, b]``.
+            ``server.port`` of ``billing``. They can set the fields of a class, and the entries that the defaults of a
+            dict contain. An empty variable counts as unset. Lists and dicts are written in YAML: ``[a, b]``.
         environment_prefix: uses environment variables whose names start with this string instead of the name. Choose
             one if Kubernetes has a service with the name of the configuration, for which it sets variables such as
             ``BILLING_PORT``.
-        save_defaults: whether the defaults are saved if nothing is stored yet. Secrets in them, such as pydantic's
-            ``SecretStr``, are never saved then, nor are values that pydantic-settings was given or has read from the
-            environment, ``.env`` or ``secrets_dir``. Whether this is True or False, writes refuse a list that has such
-            items.
+        class_environment: whether the values that a ``BaseSettings`` of pydantic-settings reads itself, from its
+            variables, ``.env`` and its other sources, take precedence over stored ones. Each read reads them again.
+            Otherwise they are defaults, and a warning names each stored value that hides one.
+        save_defaults: whether the defaults are saved if nothing is stored yet. From then on they count as set. Of a
+            class, only constants are saved: no result of a validator or of a factory that computes, no secret (a
+            ``SecretStr``, or a string with a name such as ``password``), and nothing that pydantic-settings was given
+            or has read. Whether this is True or False, writes refuse a list with a ``SecretStr`` or such values.
         strict: whether a dict of defaults counts as a type. Then a value of another kind than its default, such as
             ``port: 80a``, is refused instead of logged, and :meth:`write` and :meth:`update` keep stored values that
             the defaults have no field for.
@@ -166,7 +172,8 @@ class Manager(ManagerBase[T]):
         """Store settings in the base, and activate them.
 
         Only the values that differ from the active settings are stored, in the newest document of the base. So what
-        other clients have changed since stays. If this manager has read nothing yet, all values are stored.
+        other clients have changed since stays. If this manager has read nothing yet, all values are stored. A field that
+        the class derives is not stored if it has only followed the other changes, except in an item of a list.
 
         Values from overrides, environment variables and overlays still take precedence. Stored values without a field
         are kept.

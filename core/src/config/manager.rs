@@ -21,6 +21,7 @@ mod changes;
 mod engine;
 mod enums;
 mod environment;
+mod fields;
 mod flags;
 mod kinds;
 mod last_accepted;
@@ -55,8 +56,9 @@ use crate::error::{Error, Result};
 pub use self::candidate::Candidate;
 pub use self::changes::{Change, Changes};
 pub use self::engine::{Engine, Snapshot};
+pub use self::fields::{Conversion, Field, Kind};
 pub use self::flags::{Arguments, Flag, FlagOptions};
-pub use self::setup::{SavedDefaults, Setup};
+pub use self::setup::{Class, SavedDefaults, Setup};
 pub use self::sources_watch::Watch;
 
 /// A program's configuration, as a type `T` of its own.
@@ -434,7 +436,8 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
             let defaults = Document::from_serialize(&*self.defaults)?;
             let Enums { tagged: variants, untagged } = Enums::of::<T>((*defaults.raw()).clone());
             let is_typed = !typed_value::is_generic_map::<T>();
-            let setup = Setup { defaults, is_typed, union_variants: variants, untagged, ..self.setup.clone() };
+            let fields = Some(enums::fields_of::<T>(defaults.nested()));
+            let setup = Setup { defaults, fields, is_typed, union_variants: variants, untagged, ..self.setup.clone() };
             let engine = Engine::new(setup, Arc::clone(&self.defaults))?;
             if let Some(earlier) = &self.previous_engine {
                 engine.inherit_flags(earlier.untyped());

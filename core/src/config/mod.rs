@@ -67,7 +67,9 @@ pub mod engine {
     pub use super::etcd::{Editor, NestedKeys, NestedPolicy, PreviousValue, RecordResult, may_be_nested_key};
     pub use super::file::link_target;
     pub use super::lookup::{typed_at, value_at};
-    pub use super::manager::{Candidate, Change, Changes, Engine, Flag, SavedDefaults, Setup, Snapshot, Watch};
+    pub use super::manager::{
+        Candidate, Change, Changes, Class, Conversion, Engine, Field, Flag, Kind, SavedDefaults, Setup, Snapshot, Watch,
+    };
     pub use super::raw_value::{RawMap, RawValue, Variant};
     pub use super::source::PendingLoad;
     pub use crate::secrets::{contains_password, is_secret_name};

@@ -15,6 +15,7 @@ use pyo3::prelude::*;
 use tokio::sync::broadcast;
 
 use self::setup::SetupArgument;
+use crate::config::document::Document;
 use crate::shared::call::catch_errors;
 use crate::shared::error::to_py_exception;
 
@@ -90,28 +91,25 @@ impl ConfigManager {
         catch_errors(py, op, || Ok(ConfigSnapshot(Arc::new(self.0.get(op)?.engine.snapshot()))))
     }
 
-    /// The command-line flags. `descriptions` has help texts by dotted path; `secrets` has the paths of secret values.
-    fn flags(
-        &self,
-        py: Python<'_>,
-        descriptions: Vec<(String, String)>,
-        secrets: Vec<String>,
-    ) -> PyResult<Vec<ConfigFlag>> {
+    /// The command-line flags.
+    fn flags(&self, py: Python<'_>) -> PyResult<Vec<ConfigFlag>> {
         let op = "config.flags";
         catch_errors(py, op, || {
-            let engine = &self.0.get(op)?.engine;
-            // Fields of the settings class may have no value in the defaults, for example those of an optional part.
-            let paths: Vec<_> = engine
-                .flags(&FlagOptions::new())?
-                .iter()
-                .map(|flag| flag.path.join(".").to_lowercase() + ".")
-                .collect();
-            let exists = |path: &&String| paths.iter().any(|known| known.starts_with(&(path.to_lowercase() + ".")));
-            let options = secrets.iter().filter(exists).fold(FlagOptions::new(), |options, path| options.secret(path));
-            let descriptions = descriptions.iter().filter(|(path, _)| exists(&path));
-            let options = descriptions.fold(options, |options, (path, text)| options.describe(path, text));
-            Ok(engine.flags(&options)?.into_iter().map(ConfigFlag).collect())
+            Ok(self.0.get(op)?.engine.flags(&FlagOptions::new())?.into_iter().map(ConfigFlag).collect())
         })
+    }
+
+    /// Sets the variables that the class has read itself, for all later reads.
+    fn set_class_variables(&self, values: &Document) {
+        if let Ok(shared) = self.0.get("config.read") {
+            shared.engine.set_class_variables(&values.0);
+        }
+    }
+
+    /// The values of the base and the overlays that no other layer hides.
+    fn stored_values(&self, py: Python<'_>) -> PyResult<Document> {
+        let op = "config.read";
+        catch_errors(py, op, || Ok(Document(self.0.get(op)?.engine.stored_values())))
     }
 
     /// Sets the value of a flag, for all later reads.
@@ -155,6 +153,11 @@ impl ConfigFlag {
     /// Its name, the placeholder for its value (empty for a boolean), and its help text.
     fn usage(&self) -> (&str, &str, &str) {
         (&self.0.name, self.0.placeholder, &self.0.help)
+    }
+
+    /// Whether an argument that follows this boolean is its value.
+    fn takes_as_value(&self, argument: &str) -> bool {
+        self.0.takes_as_value(argument)
     }
 }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use futures_util::StreamExt;
 use futures_util::stream::BoxStream;
-use gocore_etcd_core::config::engine::{CustomSource, CustomSourceOptions, Engine, Setup, SourceRequest};
+use gocore_etcd_core::config::engine::{CustomSource, CustomSourceOptions, Engine, Field, Setup, SourceRequest};
 use gocore_etcd_core::config::{Document, Manager};
 use gocore_etcd_core::{ErrorKind, Result};
 use gocore_etcd_tests::eventually;
@@ -79,8 +79,8 @@ async fn a_load_that_hangs_shows_in_age_and_last_error_before_its_timeout() {
 #[tokio::test]
 async fn a_required_value_is_unavailable_while_its_source_is_and_malformed_otherwise() {
     let (directory, (source, mut store)) = (Directory::empty(), Store::new());
-    let required = vec![vec!["password".to_owned()]];
-    let setup = Setup { path: directory.path(), overlays: vec![Arc::new(source)], required, ..Setup::default() };
+    let fields = Some(vec![Field { path: vec!["password".to_owned()], is_required: true, ..Field::default() }]);
+    let setup = Setup { path: directory.path(), overlays: vec![Arc::new(source)], fields, ..Setup::default() };
     let engine = Engine::new(setup, ()).expect("an engine");
     // `read` returns a candidate: a merged configuration that the program must still accept or refuse.
     let error = tokio::join!(engine.read(), store.fail()).0.expect("a candidate").refuse("no password");

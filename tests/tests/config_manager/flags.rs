@@ -2,6 +2,7 @@
 
 use gocore_etcd_core::ErrorKind;
 use gocore_etcd_core::config::{FlagOptions, Manager};
+use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use crate::fixtures::{Directory, manager, settings};
@@ -43,4 +44,22 @@ fn with_strict_defaults_a_wrong_duration_names_its_flag() {
         parse(false, value).expect("it may be any string");
     }
     parse(true, "1m30s").expect("a duration");
+}
+
+#[tokio::test]
+async fn the_type_of_a_field_decides_what_its_flag_takes() {
+    #[derive(Debug, PartialEq, Serialize, Deserialize)]
+    struct Settings {
+        timeout: f64,
+        tls: Option<bool>,
+        gzip: Option<bool>,
+        name: Option<String>,
+    }
+    let directory = Directory::empty();
+    let manager = Manager::new("app", Settings { timeout: 5.0, tls: None, gzip: None, name: None });
+    let manager = manager.path(directory.path());
+    let args = ["--timeout", "2.5", "--tls", "input", "--gzip", "false", "--name", "true"];
+    assert_eq!(manager.parse_args(args, &FlagOptions::new()).expect("valid").rest, ["input"]);
+    let expected = Settings { timeout: 2.5, tls: Some(true), gzip: Some(false), name: Some("true".into()) };
+    assert_eq!(*manager.read().await.expect("read"), expected);
 }

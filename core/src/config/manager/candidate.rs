@@ -166,11 +166,12 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
     fn describe_missing(&self) -> String {
         let settings = self.shared.settings();
         let has_flags = self.shared.layers().has_flags();
-        let missing = settings.required.iter().filter(|path| value_at(&self.document, &path.join(".")).is_err());
+        let missing = settings.fields.iter().filter(|field| field.is_required).map(|field| &field.path);
+        let missing = missing.filter(|path| value_at(&self.document, &path.join(".")).is_err());
         let describe = |path: &Vec<String>| {
             let sources = settings.sources.iter().map(|source| format!("in {}", source.name()));
-            let variable = settings.environment_prefix.as_ref().map(|prefix| environment::name_of(prefix, path));
-            let variable = variable.map(|name| format!("in the environment variable {name}"));
+            let variable = settings.environment_prefix.as_ref().map(|prefix| environment::names_of(prefix, path));
+            let variable = variable.map(|[name, ..]| format!("in the environment variable {name}"));
             let flag = has_flags.then(|| format!("with the flag {}", flags::name_of(path)));
             let places: Vec<_> = sources.chain(variable).chain(flag).collect();
             format!("; {} is required: set it {}", path.join("."), places.join(" or "))

@@ -15,15 +15,13 @@ use super::candidate::Candidate;
 use super::changes::Changes;
 use super::flags::{self, Arguments, Flag, FlagOptions};
 use super::kinds::has_field;
-use super::setup::{SavedDefaults, Settings, Setup};
+use super::setup::{Settings, Setup};
 use super::shared_state::{ActiveConfig, READ, SharedState, WRITE};
 use super::sources_watch::Watch;
 use super::storage::MissingBase;
 use crate::config::change::{Change, difference};
 use crate::config::document::Document;
-use crate::config::edit::{
-    Edit, find, leaf_edits, unconditional_leaf_edits, without_defaults, without_upper_layer_values,
-};
+use crate::config::edit::{Edit, find, leaf_edits, unconditional_leaf_edits, without_upper_layer_values};
 use crate::config::flatten::check_depth;
 use crate::config::raw_value::RawMap;
 use crate::config::value::{Map, Value};
@@ -89,7 +87,7 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
     /// # Errors
     /// InvalidArgument if `options` name a path that does not exist.
     pub fn flags(&self, options: &FlagOptions) -> Result<Vec<Flag>> {
-        let mut flags = flags::flags_of_fields(&self.settings().fields, &self.settings().required, options)?;
+        let mut flags = flags::flags_of_fields(&self.settings().fields, options)?;
         if self.settings().strict {
             flags.iter_mut().for_each(Flag::make_strict);
         }
@@ -104,7 +102,7 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
     /// InvalidArgument if it does not have the type of the default.
     pub fn set_flag(&self, flag: &Flag, value: &str) -> Result<()> {
         let value = flag.value(value)?;
-        self.0.layers().flags_or_init().insert(&flag.path, &flag.name, value);
+        self.0.layers().flags_or_init().insert(&flag.field.path, &flag.name, value);
         Ok(())
     }
 
@@ -120,8 +118,19 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
         let flags = self.flags(options)?;
         let (values, rest) = flags::split(&flags, args)?;
         let mut layers = self.0.layers();
-        values.into_iter().for_each(|(flag, value)| layers.flags_or_init().insert(&flag.path, &flag.name, value));
+        values.into_iter().for_each(|(flag, value)| layers.flags_or_init().insert(&flag.field.path, &flag.name, value));
         Ok(Arguments { rest, help: flags::help(&flags) })
+    }
+
+    /// Sets the variables that the program's class has read itself, for all later candidates. They apply as the
+    /// environment does.
+    pub fn set_class_variables(&self, values: &Document) {
+        self.0.layers().set_class_variables(&values.raw());
+    }
+
+    /// The values of the base and the overlays that no other layer hides.
+    pub fn stored_values(&self) -> Document {
+        Document::new(self.0.layers().stored_values(&self.0.active().merged, &self.settings().overrides.raw()))
     }
 
     /// Takes over the flags of the engine that this one replaces.
@@ -237,15 +246,9 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
                 "a removed value stays: a higher layer sets it"
             );
         }
-        let mut whole_document = without_upper_layer_values(wanted, &snapshot.document, &upper);
-        match &settings.saved_defaults {
-            SavedDefaults::All => {}
-            SavedDefaults::Only(_) => whole_document = without_defaults(&whole_document, &settings.unsaved_defaults()),
-            // `NoneWithPublic` saves no defaults either; it only carries the defaults without their secrets.
-            SavedDefaults::None | SavedDefaults::NoneWithPublic(_) => {
-                whole_document = without_defaults(&whole_document, settings.defaults.nested())
-            }
-        }
+        let whole_document = without_upper_layer_values(wanted, &snapshot.document, &upper);
+        let whole_document =
+            settings.values_for_empty_base(whole_document, &snapshot.document, snapshot.base.as_deref());
         let last_read_document = snapshot.base.as_ref().map(|base| Arc::new(base.to_plain_map()));
         let mut changed = if last_read_document.is_some() {
             leaf_edits(&snapshot.document, wanted)

@@ -8,9 +8,10 @@
 
 use serde::de::DeserializeOwned;
 
+use super::fields::{Field, Kind};
 use crate::config::de::Node;
 use crate::config::raw_value::{RawMap, RawValue, Variant};
-use crate::config::value::Value;
+use crate::config::value::{Map, Value};
 
 /// The keys that lead to a map in the defaults.
 pub(super) type Path = Vec<String>;
@@ -57,6 +58,17 @@ impl Enums {
             self.add::<T>(defaults, [&path[..], &[key]].concat());
         }
     }
+}
+
+/// The fields of a `T`. Where a default is `None`, the same errors show whether the field is a boolean.
+pub(super) fn fields_of<T: DeserializeOwned>(defaults: &Map) -> Vec<Field> {
+    let (mut fields, mut raw) = (Field::of_defaults(defaults), RawValue::Map(defaults.into()));
+    for field in fields.iter_mut().filter(|field| field.default.is_null()) {
+        if error_with::<T>(&mut raw, &field.path, Value::Int(2)).ends_with("expected a boolean, found an integer") {
+            field.kind = Kind::Bool;
+        }
+    }
+    fields
 }
 
 fn text(value: &RawValue) -> Option<String> {

@@ -4,12 +4,13 @@
 use std::ffi::OsStr;
 use std::fmt::Write;
 
-use super::environment::{parse, split_camel_case};
+use super::environment::split_camel_case;
+use super::fields::{Conversion, Field, Kind};
 use crate::config::duration::parse_duration;
 use crate::config::json;
 use crate::config::letter_case::normalize_name;
 use crate::config::raw_value::RawValue;
-use crate::config::value::{Map, Value};
+use crate::config::value::Value;
 use crate::error::{Error, Result};
 use crate::secrets::{may_contain_password, may_lead_to_secret};
 
@@ -61,13 +62,11 @@ pub struct Arguments<A> {
 pub struct Flag {
     /// Such as `--server.max-conns`.
     pub name: String,
-    /// The names of the maps above the value, and its own.
-    pub path: Vec<String>,
     /// What the help text shows for its value, such as `INT`. Empty for a boolean, which needs none.
     pub placeholder: &'static str,
     /// Its description and its default.
     pub help: String,
-    default: Value,
+    pub(super) field: Field,
     /// Whether a value is refused unless it is a duration.
     needs_duration: bool,
 }
@@ -79,80 +78,55 @@ pub(super) fn name_of(path: &[String]) -> String {
     format!("--{}", words.join(".").replace('_', "-").to_lowercase())
 }
 
-/// The flags of all leaves of `fields`. `required` are the paths of those without a default.
+/// The flags of `fields`.
 ///
 /// # Errors
 /// InvalidArgument if `options` name a path that does not exist: a misspelled secret would be shown.
-pub(super) fn flags_of_fields(fields: &Map, required: &[Vec<String>], options: &FlagOptions) -> Result<Vec<Flag>> {
-    let mut flags = Vec::new();
-    collect(fields, &mut Vec::new(), &mut flags);
-    let is_below = |flag: &Flag, path: &str| {
-        (normalize_name(&flag.path.join(".")) + ".").starts_with(&(normalize_name(path) + "."))
+pub(super) fn flags_of_fields(fields: &[Field], options: &FlagOptions) -> Result<Vec<Flag>> {
+    let is_below = |field: &Field, path: &str| {
+        (normalize_name(&field.path.join(".")) + ".").starts_with(&(normalize_name(path) + "."))
     };
     for path in options.descriptions.iter().map(|(path, _)| path).chain(&options.secrets) {
-        if !flags.iter().any(|flag| is_below(flag, path)) {
+        if !fields.iter().any(|field| is_below(field, path)) {
             return Err(Error::invalid(OP, "path", format!("the defaults have no value {path:?}")));
         }
     }
-    for flag in &mut flags {
-        let path = normalize_name(&flag.path.join("."));
+    let flag = |field: &Field| {
+        let path = normalize_name(&field.path.join("."));
         let description = options.descriptions.iter().find(|(other, _)| normalize_name(other) == path);
-        let is_secret = options.secrets.iter().any(|secret| is_below(flag, secret))
+        let description = description.map_or(&field.description, |(_, description)| description);
+        let is_secret = field.is_secret
+            || options.secrets.iter().any(|secret| is_below(field, secret))
             || may_lead_to_secret(&path)
-            || may_contain_secret(&flag.default);
-        let note = match &flag.default {
-            _ if required.contains(&flag.path) => "(required)".to_owned(),
+            || may_contain_secret(&field.default);
+        let note = match &field.default {
+            _ if field.is_required => "(required)".to_owned(),
             Value::Null => String::new(),
             _ if is_secret => String::new(),
             default => format!("(default: {})", json::write_value(default)),
         };
-        flag.help = format!("{} {note}", description.map_or("", |(_, description)| description)).trim().to_owned();
-    }
-    Ok(flags)
-}
-
-fn collect(fields: &Map, path: &mut Vec<String>, flags: &mut Vec<Flag>) {
-    for (key, default) in fields {
-        path.push(key.clone());
-        match default {
-            Value::Map(below) if !below.is_empty() => collect(below, path, flags),
-            _ => flags.push(Flag {
-                name: name_of(path),
-                path: path.clone(),
-                placeholder: placeholder(default),
-                help: String::new(),
-                default: default.clone(),
-                needs_duration: false,
-            }),
+        Flag {
+            name: name_of(&field.path),
+            placeholder: placeholder(field.kind),
+            help: format!("{description} {note}").trim().to_owned(),
+            field: field.clone(),
+            needs_duration: false,
         }
-        path.pop();
-    }
+    };
+    Ok(fields.iter().filter(|field| field.kind != Kind::Section).map(flag).collect())
 }
 
-fn placeholder(default: &Value) -> &'static str {
-    match default {
-        Value::Bool(_) => "",
-        Value::Int(_) | Value::Uint(_) => "INT",
-        Value::Float(_) => "NUMBER",
-        Value::Text(default) if is_duration(default) => "DURATION",
-        Value::Text(_) => "STRING",
-        Value::List(_) => "LIST",
-        Value::Map(_) => "MAP",
-        Value::Null => "VALUE",
+fn placeholder(kind: Kind) -> &'static str {
+    match kind {
+        Kind::Bool => "",
+        Kind::Int => "INT",
+        Kind::Float => "NUMBER",
+        Kind::Duration => "DURATION",
+        Kind::Text => "STRING",
+        Kind::List => "LIST",
+        Kind::Map | Kind::Section => "MAP",
+        Kind::Any => "VALUE",
     }
-}
-
-/// Documents have no type for durations, so this goes by the form: that of Go, or that of ISO 8601, which pydantic
-/// writes.
-fn is_duration(default: &str) -> bool {
-    // `512m` is more likely an amount of memory.
-    let is_memory_size =
-        default.strip_suffix('m').is_some_and(|digits| digits.parse::<u64>().is_ok_and(|number| number >= 100));
-    let is_iso = default.strip_prefix('P').is_some_and(|rest| {
-        let is_part = |c: char| c.is_ascii_digit() || ".YWDTHMS".contains(c);
-        rest.contains(|c: char| c.is_ascii_digit()) && rest.ends_with(char::is_alphabetic) && rest.chars().all(is_part)
-    });
-    is_iso || (default != "0" && !is_memory_size && parse_duration(default).is_some())
 }
 
 fn may_contain_secret(value: &Value) -> bool {
@@ -168,10 +142,17 @@ impl Flag {
     /// For a program whose defaults determine the types of its values: if the default is a duration as Go writes it,
     /// values must be too.
     pub(super) fn make_strict(&mut self) {
-        self.needs_duration = self.default.as_str().is_some_and(|it| is_duration(it) && parse_duration(it).is_some());
+        self.needs_duration =
+            self.field.kind == Kind::Duration && self.field.default.as_str().and_then(parse_duration).is_some();
     }
 
-    /// Converts what the user has typed to the type of the default.
+    /// Whether `argument` is the value of this boolean, if it follows the flag. Only a boolean without a default takes
+    /// one, as in `--tls false`.
+    pub fn takes_as_value(&self, argument: &str) -> bool {
+        self.field.kind == Kind::Bool && self.field.default.is_null() && Kind::Bool.parse(argument).is_ok()
+    }
+
+    /// Reads what the user has typed.
     ///
     /// # Errors
     /// InvalidArgument, with the name of the flag and without the value.
@@ -179,7 +160,10 @@ impl Flag {
         if self.needs_duration && parse_duration(text).is_none() {
             return Err(self.invalid_value("must be a duration with a unit, such as 30s or 1h30m"));
         }
-        parse(text, &self.default).map_err(|why| self.invalid_value(why))
+        if self.field.conversion == Conversion::Class {
+            self.field.kind.parse(text).map_err(|why| self.invalid_value(why))?;
+        }
+        self.field.read(text).map_err(|why| self.invalid_value(why))
     }
 
     fn invalid_value(&self, why: &str) -> Error {
@@ -208,7 +192,7 @@ pub(super) fn split<A: AsRef<OsStr>>(
     flags: &[Flag],
     args: impl IntoIterator<Item = A>,
 ) -> Result<(GivenFlags<'_>, Vec<A>)> {
-    let (mut given, mut rest, mut args) = (Vec::new(), Vec::new(), args.into_iter());
+    let (mut given, mut rest, mut args) = (Vec::new(), Vec::new(), args.into_iter().peekable());
     while let Some(arg) = args.next() {
         let text = arg.as_ref().to_string_lossy().into_owned();
         let (name, attached) = text.split_once('=').map_or((text.as_str(), None), |(name, value)| (name, Some(value)));
@@ -223,7 +207,10 @@ pub(super) fn split<A: AsRef<OsStr>>(
         };
         let value = match attached {
             Some(value) => arg.as_ref().to_str().map(|_| value.to_owned()),
-            None if flag.placeholder.is_empty() => Some("true".to_owned()),
+            None if flag.placeholder.is_empty() => {
+                let next = args.next_if(|next| flag.takes_as_value(&next.as_ref().to_string_lossy()));
+                Some(next.map_or_else(|| "true".to_owned(), |next| next.as_ref().to_string_lossy().into_owned()))
+            }
             None => {
                 let next = args.next().filter(|next| !next.as_ref().as_encoded_bytes().starts_with(b"--"));
                 next.ok_or_else(|| flag.invalid_value("needs a value"))?.as_ref().to_str().map(str::to_owned)

@@ -9,10 +9,12 @@ use std::time::Duration;
 use super::environment::Environment;
 use super::merge::{merge, merge_into, with_key_spelling_of};
 use super::problems::{Problem, Problems};
+use super::setup::not_in;
 use super::source_state::SourceState;
 use crate::config::document::Document;
 use crate::config::raw_value::RawMap;
 use crate::config::source::{ConfigChange, SourceWatch};
+use crate::config::value::Map;
 use crate::error::{Error, ErrorKind, Result};
 use crate::time::SuspendAwareInstant;
 
@@ -32,6 +34,8 @@ pub(super) struct Layers {
     has_read: bool,
     /// The base, followed by the overlays.
     sources: Vec<SourceState>,
+    /// The variables that the program's class has read itself, below those that the manager reads.
+    class_variables: Environment,
     environment: Environment,
     /// None unless the program has asked for command-line flags.
     flags: Option<Environment>,
@@ -50,10 +54,11 @@ impl Layers {
         Self { sources: (0..sources).map(|_| SourceState::default()).collect(), ..Self::default() }
     }
 
-    /// Forgets everything but the flags. Returns the generation of the defaults, which apply now.
+    /// Forgets everything but the flags and the variables of the class. Returns the generation of the defaults, which apply now.
     pub(super) fn reset(&mut self) -> Generation {
         let generation = Generation { reset_count: self.reset_count() + 1, number: self.generation.number + 1 };
-        *self = Self { generation, flags: std::mem::take(&mut self.flags), ..Self::new(self.sources.len()) };
+        let (flags, class_variables) = (self.flags.take(), std::mem::take(&mut self.class_variables));
+        *self = Self { generation, flags, class_variables, ..Self::new(self.sources.len()) };
         generation
     }
 
@@ -205,6 +210,13 @@ impl Layers {
         self.environment = environment;
     }
 
+    pub(super) fn set_class_variables(&mut self, values: &RawMap) {
+        self.class_variables = Environment::default();
+        for (key, value) in &values.entries {
+            self.class_variables.insert(std::slice::from_ref(key), &format!("for {key}"), value.clone());
+        }
+    }
+
     /// The values of the flags. The program has flags from now on.
     pub(super) fn flags_or_init(&mut self) -> &mut Environment {
         self.flags.get_or_insert_default()
@@ -217,7 +229,8 @@ impl Layers {
     /// The flags, or else the environment variables, that set the fields named in `why`, the reason for a refusal.
     pub(super) fn origins_named_in(&self, why: &str) -> Option<String> {
         let flags = self.flags.iter().map(|flags| ("flag", flags));
-        flags.chain([("environment variable", &self.environment)]).find_map(|(kind, values)| {
+        let variables = [&self.environment, &self.class_variables].map(|values| ("environment variable", values));
+        flags.chain(variables).find_map(|(kind, values)| {
             let names = values.variables_named_in(why);
             (!names.is_empty()).then(|| format!("the {kind} {}", names.join(", ")))
         })
@@ -239,21 +252,37 @@ impl Layers {
 
     /// Merges all layers, with `base` as the document of the base.
     pub(super) fn merged(&self, defaults: &RawMap, base: &RawMap, overrides: &RawMap) -> RawMap {
-        merge([defaults, base].into_iter().chain(self.above_base(overrides)))
+        merge([defaults, base].into_iter().chain(self.overlays()).chain(self.above_sources(overrides)))
     }
 
     /// The merged layers above the base, with keys spelled as in `known`.
     pub(super) fn merged_above_base(&self, known: &RawMap, overrides: &RawMap) -> RawMap {
-        let mut upper = RawMap::default();
-        for layer in self.above_base(overrides) {
-            merge_into(&mut upper, with_key_spelling_of(layer, known));
-        }
-        upper
+        merge_as(known, self.overlays().chain(self.above_sources(overrides)))
     }
 
-    fn above_base<'a>(&'a self, overrides: &'a RawMap) -> impl Iterator<Item = &'a RawMap> {
-        let overlays = self.sources.iter().skip(1).filter_map(SourceState::document).map(Arc::as_ref);
-        let environment_and_flags = [&self.environment].into_iter().chain(&self.flags).map(|layer| &layer.values);
-        overlays.chain(environment_and_flags).chain([overrides])
+    /// The merged layers above the defaults, with keys spelled as in `known`.
+    pub(super) fn merged_above_defaults(&self, known: &RawMap, base: &RawMap, overrides: &RawMap) -> RawMap {
+        merge_as(known, [base].into_iter().chain(self.overlays()).chain(self.above_sources(overrides)))
     }
+
+    /// The values of the sources that no other layer hides, with keys spelled as in `known`.
+    pub(super) fn stored_values(&self, known: &RawMap, overrides: &RawMap) -> Map {
+        let stored = merge_as(known, [&*self.base()].into_iter().chain(self.overlays()));
+        not_in(&stored.to_plain_map(), &merge_as(known, self.above_sources(overrides)).to_plain_map())
+    }
+
+    fn overlays(&self) -> impl Iterator<Item = &RawMap> {
+        self.sources.iter().skip(1).filter_map(SourceState::document).map(Arc::as_ref)
+    }
+
+    fn above_sources<'a>(&'a self, overrides: &'a RawMap) -> impl Iterator<Item = &'a RawMap> {
+        let variables_and_flags = [&self.class_variables, &self.environment].into_iter().chain(&self.flags);
+        variables_and_flags.map(|layer| &layer.values).chain([overrides])
+    }
+}
+
+fn merge_as<'a>(known: &RawMap, layers: impl Iterator<Item = &'a RawMap>) -> RawMap {
+    let mut merged = RawMap::default();
+    layers.for_each(|layer| merge_into(&mut merged, with_key_spelling_of(layer, known)));
+    merged
 }

@@ -5,14 +5,16 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use super::fields::Field;
 use super::kinds::{self, Mismatches};
-use super::merge::{merge, merge_into, with_key_spelling_of};
+use super::merge::{merge, with_key_spelling_of};
+use crate::config::change::Change;
 use crate::config::document::Document;
-use crate::config::edit::without_defaults;
+use crate::config::edit::{find, without_defaults};
 use crate::config::file::FileSource;
 use crate::config::flatten::check_depth;
 use crate::config::letter_case::normalize_name;
-use crate::config::raw_value::{RawMap, RawValue, Variant};
+use crate::config::raw_value::{RawMap, Variant};
 use crate::config::source::{Source, name_or_default};
 use crate::config::value::{Map, Value};
 use crate::error::Result;
@@ -24,7 +26,7 @@ pub struct Setup {
     pub name: String,
     /// The directory of the file. Empty means the current directory.
     pub path: PathBuf,
-    /// The default values. They also determine which environment variables are read.
+    /// The configuration before the first read. Unless there is a `class`, it is also the lowest layer.
     pub defaults: Document,
     /// The base, where the configuration is stored. None means the file `{path}/{name}.yaml`.
     pub source: Option<Arc<dyn Source>>,
@@ -38,8 +40,10 @@ pub struct Setup {
     pub environment_prefix: Option<String>,
     /// What is saved if nothing is stored. Unless set, all the defaults.
     pub saved_defaults: SavedDefaults,
-    /// The paths of the values that have no default. Environment variables and flags can set them too.
-    pub required: Vec<Vec<String>>,
+    /// What environment variables and flags can set, each section before its entries. None: the values of `defaults`.
+    pub fields: Option<Vec<Field>>,
+    /// For a caller whose type supplies and derives the values that no layer sets.
+    pub class: Option<Class>,
     /// The keys of the fields whose type is a secret, such as pydantic's `SecretStr`.
     pub secret_keys: Vec<String>,
     /// The maps of the defaults that are variants of a union, with their paths.
@@ -54,6 +58,17 @@ pub struct Setup {
     pub strict: bool,
     /// Whether the first read falls back to the last accepted configuration if the one in etcd is refused.
     pub start_with_last_accepted: bool,
+}
+
+/// A type that supplies and derives values, such as a Python class. It gets only the values that are set.
+#[derive(Clone)]
+pub struct Class {
+    /// What the other layers are merged on: the arguments of the program's defaults, and a place for each field.
+    pub lowest_layer: Document,
+    /// The paths in `lowest_layer` that are left to the class, unless another layer sets something there.
+    pub supplied: Vec<Vec<String>>,
+    /// The defaults that are constants. No others are saved.
+    pub constants: Document,
 }
 
 /// What a manager saves if nothing is stored in its base.
@@ -75,9 +90,8 @@ pub enum SavedDefaults {
 pub(super) struct Settings {
     pub(super) name: String,
     pub(super) defaults: Document,
-    pub(super) required: Vec<Vec<String>>,
-    /// The defaults, and null for each required value: what environment variables and flags can set.
-    pub(super) fields: Map,
+    pub(super) fields: Vec<Field>,
+    pub(super) class: Option<Class>,
     pub(super) saved_defaults: SavedDefaults,
     /// As [`Setup::secret_keys`], after `normalize_name`.
     pub(super) secret_keys: Vec<String>,
@@ -107,23 +121,17 @@ impl Settings {
             Some(source) => source,
             None => Arc::new(FileSource::new(&setup.path, name)?),
         };
-        let mut defaults = (*setup.defaults.raw()).clone();
-        for (path, variant) in setup.union_variants {
-            defaults.mark_as_variant(&path, variant);
-        }
-        let mut fields = defaults.clone();
-        for path in &setup.required {
-            let nest = |value, key: &String| RawValue::map([(key.clone(), value)].into());
-            if let RawValue::Map(required) = path.iter().rev().fold((&Value::Null).into(), nest) {
-                merge_into(&mut fields, required);
-            }
-        }
+        let with_variants = |document: &Document| {
+            let mut raw = (*document.raw()).clone();
+            setup.union_variants.iter().for_each(|(path, variant)| raw.mark_as_variant(path, variant.clone()));
+            Document::from_raw(raw)
+        };
         let sources = [base].into_iter().chain(setup.overlays);
         Ok(Self {
             name: name.to_owned(),
-            defaults: Document::from_raw(defaults),
-            required: setup.required,
-            fields: fields.to_plain_map(),
+            defaults: with_variants(&setup.defaults),
+            fields: setup.fields.unwrap_or_else(|| Field::of_defaults(setup.defaults.nested())),
+            class: setup.class.map(|class| Class { lowest_layer: with_variants(&class.lowest_layer), ..class }),
             saved_defaults: setup.saved_defaults,
             secret_keys: setup.secret_keys.iter().map(|key| normalize_name(key)).collect(),
             sources: sources.map(|source| source.managed().unwrap_or(source)).collect(),
@@ -135,6 +143,29 @@ impl Settings {
             untagged: setup.untagged,
             environment_prefix: setup.environment_prefix.or_else(|| setup.environment.then(|| name.to_owned())),
         })
+    }
+
+    /// What is saved if nothing is stored.
+    pub(super) fn defaults_to_save(&self) -> Option<&Document> {
+        let defaults = match &self.saved_defaults {
+            SavedDefaults::All => &self.defaults,
+            SavedDefaults::Only(public) => self.class.as_ref().map_or(public, |class| &class.constants),
+            SavedDefaults::None | SavedDefaults::NoneWithPublic(_) => return None,
+        };
+        (!self.defaults.nested().is_empty()).then_some(defaults)
+    }
+
+    /// The values of `wanted` that a write stores in an empty base: not the defaults that are not saved, nor what the
+    /// class has supplied or derived in `before`, the configuration that the program had from `base`.
+    pub(super) fn values_for_empty_base(&self, wanted: Map, before: &Map, base: Option<&RawMap>) -> Map {
+        let wanted = match &self.saved_defaults {
+            SavedDefaults::All => wanted,
+            SavedDefaults::Only(_) => without_defaults(&wanted, &self.unsaved_defaults()),
+            SavedDefaults::None | SavedDefaults::NoneWithPublic(_) => without_defaults(&wanted, self.defaults.nested()),
+        };
+        let Some(class) = &self.class else { return wanted };
+        let set = merge([&*class.constants.raw()].into_iter().chain(base)).to_plain_map();
+        without_defaults(&wanted, &not_in(before, &set))
     }
 
     /// The defaults that must not be saved: secrets, and values from the environment of this process.
@@ -153,6 +184,9 @@ impl Settings {
             SavedDefaults::Only(public) | SavedDefaults::NoneWithPublic(public) => public.raw(),
             SavedDefaults::All | SavedDefaults::None => self.defaults.raw(),
         };
+        // The defaults that a class supplies may be secrets too.
+        let with_supplied = self.class.as_ref().map(|_| merge([&*self.defaults.raw(), merged]));
+        let merged = with_supplied.as_ref().unwrap_or(merged);
         let mut storable = with_key_spelling_of(&merge([&*savable_defaults].into_iter().chain(base)), merged);
         self.coerce_to_default_types(&mut storable);
         without_defaults(&merged.to_plain_map(), &storable.to_plain_map())
@@ -176,4 +210,24 @@ impl Settings {
             Mismatches::of(document, self.defaults.nested(), self.strict)
         }
     }
+}
+
+impl Class {
+    /// Removes from `merged` what the class supplies. `set` has the layers above the lowest, in the same spelling.
+    pub(super) fn remove_supplied(&self, merged: &mut RawMap, set: &RawMap) {
+        let unset = self.supplied.iter().filter(|path| set.value_at(&path.iter().collect::<Vec<_>>()).is_none());
+        merged.apply(&unset.map(|path| Change { path: path.clone(), value: None }).collect::<Vec<_>>());
+    }
+}
+
+/// The values of `map` for which `other` has none.
+pub(super) fn not_in(map: &Map, other: &Map) -> Map {
+    let missing = |(key, value): (&String, &Value)| match (value, find(other, std::slice::from_ref(key))) {
+        (_, None) => Some((key.clone(), value.clone())),
+        (Value::Map(map), Some((_, Value::Map(other)))) => {
+            Some(not_in(map, other)).filter(|rest| !rest.is_empty()).map(|rest| (key.clone(), rest.into()))
+        }
+        _ => None,
+    };
+    map.iter().filter_map(missing).collect()
 }

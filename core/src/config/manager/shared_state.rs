@@ -100,7 +100,13 @@ impl<V: Clone> SharedState<V> {
 
     /// All layers merged to one document, as far as the sources are known, with `base` as the document of the base.
     pub(super) fn merged(&self, layers: &Layers, base: &RawMap) -> RawMap {
-        self.merged_on(&self.settings.defaults.raw(), layers, base)
+        let Some(class) = &self.settings.class else {
+            return self.merged_on(&self.settings.defaults.raw(), layers, base);
+        };
+        let mut merged = self.merged_on(&class.lowest_layer.raw(), layers, base);
+        let set = layers.merged_above_defaults(&merged, base, &self.settings.overrides.raw());
+        class.remove_supplied(&mut merged, &set);
+        merged
     }
 
     /// The merged document without the defaults of serde's untagged enums. None if there are none.

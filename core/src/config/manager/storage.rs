@@ -6,7 +6,6 @@ use std::time::Duration;
 use futures_util::future::{BoxFuture, FutureExt, try_join_all};
 
 use super::environment;
-use super::setup::SavedDefaults;
 use super::shared_state::{READ, SharedState};
 use crate::config::document::Document;
 use crate::config::edit::Edit;
@@ -95,14 +94,9 @@ impl<V: Clone + Send + Sync + 'static> SharedState<V> {
     }
 
     async fn base_or_defaults(&self) -> Result<Option<Document>> {
-        match self.stored_base().await? {
-            None if !self.settings().defaults.nested().is_empty() => match &self.settings().saved_defaults {
-                SavedDefaults::All => self.save_defaults(&self.settings().defaults).await,
-                SavedDefaults::Only(defaults) => self.save_defaults(defaults).await,
-                // `NoneWithPublic` saves nothing either; it only carries the defaults without their secrets.
-                SavedDefaults::None | SavedDefaults::NoneWithPublic(_) => Ok(None),
-            },
-            stored => Ok(stored),
+        match (self.stored_base().await?, self.settings().defaults_to_save()) {
+            (None, Some(defaults)) => self.save_defaults(defaults).await,
+            (stored, _) => Ok(stored),
         }
     }
 

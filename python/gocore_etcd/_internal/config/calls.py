@@ -5,7 +5,6 @@ A candidate is a merged document that becomes the active configuration if it can
 
 from __future__ import annotations
 
-import copy
 from collections.abc import Callable, Generator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
@@ -39,12 +38,12 @@ class ActiveSettings(Generic[T]):
 
     document: Document
     settings: T
+    merged: Document
+    """The values that the layers have set, of which the settings were made."""
     is_complete: bool = True
     """False for defaults that lack required values."""
     overriding_lists: Sequence[str] = ()
     """The paths of the lists that are from the environment, although the sources have other lists there."""
-    merged: Document | None = None
-    """The merged layers (sources, environment, overrides) that the settings were read from. None for the defaults."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,6 +52,8 @@ class _Write(Generic[T]):
 
     settings: T
     document: Document
+    inputs: dict[str, Any]
+    """The values of which the class makes these settings."""
     before: Document
     """The document of the settings that were active when the program began to change them."""
 
@@ -64,6 +65,7 @@ class ManagerCalls(Generic[T]):
     _native: _native.ConfigManager
     _converter: SettingsConverter[T]
     _validate: Callable[[T], object] | None
+    _class_environment: bool
 
     def get(self) -> T:
         """Return the active settings: the last accepted ones, or the defaults. Never waits.
@@ -92,8 +94,14 @@ class ManagerCalls(Generic[T]):
     ) -> CallGenerator[None]:
         """Read all sources. ``watches``: then start a watch. ``retries``: also try again after a retryable error."""
         op, native = "config.read", self._native
+        self._read_class_variables()
         candidate = yield Call(op, lambda: _native.config_read(native, time_left(), watches, retries), unchanged_result)
         yield from self._accept_or_refuse(candidate, time_left)
+
+    def _read_class_variables(self) -> None:
+        variables = self._converter.read_variables()
+        if self._class_environment:
+            self._native.set_class_variables(variables)
 
     def _write_calls(self, settings: T, timeout: Timeout) -> CallGenerator[None]:
         yield from self._store(
@@ -107,7 +115,7 @@ class ManagerCalls(Generic[T]):
         while True:
             yield from self._read(time_left)
             snapshot = self._native.snapshot()
-            settings = copy.deepcopy(snapshot.value.settings)
+            settings = self._converter.copy_to_change(snapshot.value.settings)
             changed = change(settings)
             with suppress(ConflictError):
                 yield from self._store(settings if changed is None else changed, time_left, snapshot, is_strict=True)
@@ -125,16 +133,17 @@ class ManagerCalls(Generic[T]):
         """Write settings. ``is_strict``: it is a conflict even if another client has stored the same new value."""
         op, native = "config.write", self._native
         self._converter.check_type("settings", settings)
-        written = Document(settings)
         # `settings` may be the active object, changed in place. Restore that, in case the new settings are refused.
         self._undo_in_place_changes()
+        before = snapshot.value
+        written, inputs = self._converter.changes_of(settings, before.settings, before.document, before.merged)
         for path in snapshot.value.overriding_lists:
             if written.get(path) != snapshot.value.document.get(path):
                 raise invalid(op, "settings", f'the list "{path}" is set by the environment, and is never stored')
         candidate = yield Call(
             op, lambda: _native.config_write(native, time_left(), written, snapshot, is_strict), unchanged_result
         )
-        yield from self._accept_or_refuse(candidate, time_left, _Write(settings, written, snapshot.value.document))
+        yield from self._accept_or_refuse(candidate, time_left, _Write(settings, written, inputs, before.document))
         self._converter.excluded_fields_template = settings
 
     def _accept_or_refuse(
@@ -152,12 +161,12 @@ class ManagerCalls(Generic[T]):
         else:
             self._converter.warn_of_aliases(merged, accepted.settings)
             document = accepted.document
-            self._converter.warn_of_stored_class_defaults(document)
             yield Call(
                 "config.write",
                 lambda: _native.config_accept(candidate, time_left(), document, accepted),
                 discard_result,
             )
+            self._converter.warn_of_stored_values(self._native.stored_values, merged, document)
             return
         # Outside the `except` block. Otherwise the new exception would refer to the first one, whose message may
         # contain values.
@@ -173,23 +182,26 @@ class ManagerCalls(Generic[T]):
     def _check_write(self, write: _Write[T], merged: Document) -> ActiveSettings[T]:
         """Return the settings that are active after a write, or raise the reason to refuse it."""
         # If another layer overrides a written value, the settings to be stored differ from the merged ones: check both.
-        stored = None if write.document == merged else self._convert_and_validate(write.document, write.settings)
+        stored = self._converter.to_settings(write.inputs, write.settings)
         accepted, active = self._convert_and_validate(merged, write.settings), self._active()
-        before = self._converter.defaults if active.merged is None else active.merged
-        self._converter.check_storable(write.settings, active.settings, before, merged)
+        if Document(stored) != accepted.document:
+            self._check_valid(stored)
+        self._converter.check_storable(write.settings, active.merged, merged)
         self._converter.check_aliases(write.document, write.before, merged, accepted.settings)
-        self._converter.warn_of_lost_values(write.settings, (stored or accepted).settings, accepted.settings)
+        self._converter.warn_of_lost_values(write.settings, stored, accepted.settings)
         return accepted
 
     def _convert_and_validate(self, document: Document, template: T | None) -> ActiveSettings[T]:
         """Convert a document to valid settings. Fields that documents exclude are taken from ``template``."""
         settings = self._converter.to_settings(document, template)
+        self._check_valid(settings)
+        converted = Document(settings)
+        overriding_lists = self._converter.overriding_lists(document, converted)
+        return ActiveSettings(converted, settings, document, overriding_lists=overriding_lists)
+
+    def _check_valid(self, settings: T) -> None:
         if self._validate is not None and check_predicate_result(self._validate(settings)) is False:
             raise ValueError("the validator gave no reason")
-        converted = Document(settings)
-        return ActiveSettings(
-            converted, settings, overriding_lists=self._converter.overriding_lists(document, converted), merged=document
-        )
 
     def _active(self) -> ActiveSettings[T]:
         active: ActiveSettings[T] = self._native.get()
@@ -199,4 +211,4 @@ class ManagerCalls(Generic[T]):
         """Undo changes that the program has made to the active settings object."""
         active = self._active()
         if active.is_complete:
-            active.settings = self._converter.to_settings(active.document, active.settings)
+            active.settings = self._converter.to_settings(active.merged, active.settings)

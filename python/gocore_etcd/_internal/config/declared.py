@@ -1,28 +1,67 @@
-"""What the class of a program's settings declares: required fields, descriptions and secrets."""
+"""The description of a dataclass or a pydantic model, for all code that inspects the class of a program's settings."""
 
 from __future__ import annotations
 
+import builtins
 import dataclasses
+import functools
+import types
 import typing
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any, NamedTuple, Optional
+from typing import Annotated, Any, TypeAlias, Union
 
-from gocore_etcd._internal.config.serialize import dump_model, field_key
+from gocore_etcd._internal.config.raw_value import MISSING
 
-if TYPE_CHECKING:
-    from collections.abc import Iterator
+Kinds: TypeAlias = list[Any]
+"""The types that a value may have: the members of a union, or one type."""
 
 
-class Field(NamedTuple):
-    """A field of a dataclass or of a pydantic model."""
+@dataclasses.dataclass(frozen=True, slots=True, eq=False)
+class Field:
+    """A field that the constructor of its class takes."""
 
     name: str
     key: str
-    """Its name in a document."""
+    """The name under which it is written."""
     annotation: Any
-    is_required: bool
-    description: str | None
-    is_secret: bool
+    default: Any = MISSING
+    factory: Callable[..., Any] | None = None
+    alias_paths: tuple[tuple[Any, ...], ...] = ()
+    """Where pydantic looks for it, in this order, besides its name."""
+    description: str = ""
+    is_secret: bool = False
+    is_excluded: bool = False
+    """Whether pydantic does not write it, always or for some values."""
+    factory_takes_values: bool = False
+    has_validator: bool = False
+    """Whether it has a validator method, or its model has one that sees the input."""
+    has_serializer: bool = False
+
+    @property
+    def is_required(self) -> bool:
+        """Whether it has no default."""
+        return self.default is MISSING and self.factory is None
+
+    @property
+    def names(self) -> list[str]:
+        """The names under which it is read, the preferred one first."""
+        return list(dict.fromkeys([*(path[0] for path in self.alias_paths if len(path) == 1), self.name]))
+
+    @property
+    def is_computed(self) -> bool:
+        """Whether its factory does more than to put literals and instances of classes together."""
+        if self.factory is None or (isinstance(self.factory, type) and not self.factory_takes_values):
+            return False
+        if self.factory_takes_values or not isinstance(self.factory, types.FunctionType):
+            return True
+        code, scope = self.factory.__code__, vars(builtins) | self.factory.__globals__
+        used = [*map(scope.get, code.co_names), *(cell.cell_contents for cell in self.factory.__closure__ or ())]
+        return not all(isinstance(each, type) for each in used) or types.CodeType in map(type, code.co_consts)
+
+    def new_default(self) -> Any:
+        """Return its default as it is declared; MISSING if there is none, or if it depends on other fields."""
+        return self.default if self.factory is None or self.factory_takes_values else self.factory()
 
 
 def has_fields(cls: Any) -> bool:
@@ -30,109 +69,126 @@ def has_fields(cls: Any) -> bool:
     return isinstance(cls, type) and (dataclasses.is_dataclass(cls) or hasattr(cls, "model_fields"))
 
 
-def fields(cls: Any) -> Iterator[Field]:
-    """Yield the fields of a class. Other types have none."""
-    if not has_fields(cls):
-        return
-    if hasattr(cls, "model_fields"):
-        for name, info in cls.model_fields.items():
-            yield Field(
-                name, field_key(name, info), info.annotation, info.is_required(), info.description, not info.repr
-            )
-        return
-    hints = typing.get_type_hints(cls)
-    for each in dataclasses.fields(cls):
-        if each.init:
-            is_required = each.default is each.default_factory is dataclasses.MISSING
-            is_secret = bool(each.metadata.get("secret", not each.repr))
-            yield Field(each.name, each.name, hints[each.name], is_required, each.metadata.get("help"), is_secret)
-
-
-def all_fields(settings: object, path_prefix: str = "") -> Iterator[tuple[str, Field]]:
-    """Yield the fields of settings and of their nested settings, with their dotted paths."""
-    for field in fields(type(settings)):
-        yield path_prefix + field.key, field
-        yield from all_fields(getattr(settings, field.name, None), f"{path_prefix}{field.key}.")
-
-
-def secret_keys(cls: Any, seen: set[type]) -> set[str]:
-    """Return the keys of the fields of a type such as ``SecretStr``, in a type and in the types that it contains."""
-    keys = {key for argument in typing.get_args(cls) for key in secret_keys(argument, seen)}
-    if has_fields(cls) and cls not in seen:
-        seen.add(cls)
-        # pydantic can resolve annotations of a dataclass that `typing` cannot.
-        with suppress(NameError):
-            for field in fields(cls):
-                field_types = (field.annotation, *typing.get_args(field.annotation))
-                keys |= secret_keys(field.annotation, seen)
-                keys |= {field.key for each in field_types if hasattr(each, "get_secret_value")}
-    return keys
-
-
-def _is_section(cls: Any) -> bool:
+def is_section(cls: Any) -> bool:
     """Return whether the values of a type are maps with fields. Those of a root model are single values."""
     return has_fields(cls) and not getattr(cls, "__pydantic_root_model__", False)
 
 
-def defaults_of(cls: Any) -> tuple[Any, list[list[str]]]:
-    """Return an instance with the defaults of a class, and the paths of its required values, which have no value."""
-    required = [field for field in fields(cls) if field.is_required]
-    if not required:
-        return cls(), []
-    from_sources = _from_own_sources(cls, required) if hasattr(cls, "settings_customise_sources") else None
-    values: dict[str, Any] = {}
-    paths: list[list[str]] = []
-    for field in required:
-        if getattr(from_sources, field.name, None) is None:
-            is_section = _is_section(field.annotation)
-            values[field.name], subpaths = defaults_of(field.annotation) if is_section else (None, [[]])
-            paths += [[field.key, *path] for path in subpaths]
-    if hasattr(cls, "model_construct"):
-        instance = cls.model_construct(
-            set() if from_sources is None else from_sources.model_fields_set, **(dict(from_sources or ()) | values)
-        )
-        # The serializer of a field may not accept None. That of a whole model may need the attribute.
-        if not cls.__pydantic_decorators__.model_serializers:
-            for name in (name for name, value in values.items() if value is None):
-                del vars(instance)[name]
-    else:
-        # Without __init__, because __post_init__ would see the missing values.
-        instance = object.__new__(cls)
-        for each in dataclasses.fields(cls):
-            default = each.default if each.default_factory is dataclasses.MISSING else each.default_factory()
-            object.__setattr__(instance, each.name, values.get(each.name, default))
-    return instance, paths
+def fields(kind: Any) -> tuple[Field, ...]:
+    """Return the fields of a class, also of a TypedDict or a NamedTuple. Other types have none."""
+    cls = typing.get_origin(kind) or kind
+    return _fields(cls) if isinstance(cls, type) else ()
 
 
-def values_from_own_sources(cls: Any) -> dict[str, Any]:
-    """Return the values that a class of pydantic-settings reads from its sources (such as .env), by their keys."""
-    from_sources = _from_own_sources(cls, [field for field in fields(cls) if field.is_required])
-    values: dict[str, Any] = {} if from_sources is None else dump_model(from_sources, exclude_unset=True)
-    return values
+@functools.lru_cache(maxsize=1024)
+def _fields(cls: Any) -> tuple[Field, ...]:
+    if hasattr(cls, "model_fields"):
+        if not cls.__pydantic_complete__:
+            cls.model_rebuild(raise_errors=False)
+        return tuple(_pydantic_field(cls, name, info) for name, info in cls.model_fields.items())
+    if not (dataclasses.is_dataclass(cls) or hasattr(cls, "__required_keys__") or hasattr(cls, "_fields")):
+        return ()
+    hints: dict[str, Any] = {}
+    # pydantic can resolve annotations that `typing` cannot.
+    with suppress(NameError):
+        hints = typing.get_type_hints(cls)
+    if not dataclasses.is_dataclass(cls):
+        return tuple(Field(name, name, hint) for name, hint in hints.items())
+    return tuple(
+        _dataclass_field(cls, each, hints.get(each.name, Any)) for each in dataclasses.fields(cls) if each.init
+    )
 
 
-def _from_own_sources(cls: Any, required: list[Field]) -> Any:
-    """Return what pydantic-settings reads for a class, also if required values are missing there."""
-    import pydantic  # noqa: PLC0415 - installed wherever there are pydantic models
+def _dataclass_field(cls: Any, field: dataclasses.Field[Any], annotation: Any) -> Field:
+    if info := getattr(cls, "__pydantic_fields__", {}).get(field.name):
+        described = _pydantic_field(cls, field.name, info)
+        return dataclasses.replace(described, key=field.name, annotation=annotation, is_excluded=False)
+    return Field(
+        field.name,
+        field.name,
+        annotation,
+        MISSING if field.default is dataclasses.MISSING else field.default,
+        None if field.default_factory is dataclasses.MISSING else field.default_factory,
+        description=field.metadata.get("help") or "",
+        is_secret=bool(field.metadata.get("secret", not field.repr)),
+    )
 
-    optional: dict[str, Any] = {}
-    for field in required:
-        alias = cls.model_fields[field.name].validation_alias
-        default = pydantic.Field(default=None, validation_alias=alias)
-        optional[field.name] = Optional[field.annotation], default  # noqa: UP045
-    # Its validators may need the missing values. A wrong value is reported when the settings are read.
-    with suppress(ValueError, TypeError, AttributeError):
-        return pydantic.create_model(cls.__name__, __base__=cls, **optional)()
-    return None
+
+def _pydantic_field(cls: Any, name: str, info: Any) -> Field:
+    decorators = cls.__pydantic_decorators__
+
+    def applies(*methods: Any) -> bool:
+        return any({name, "*"} & set(each.info.fields) for each in methods)
+
+    aliases = [*getattr(info.validation_alias, "choices", [info.validation_alias]), info.alias]
+    return Field(
+        name,
+        info.serialization_alias or info.alias or name,
+        Annotated[info.annotation, *info.metadata] if info.metadata else info.annotation,
+        MISSING if info.is_required() or info.default_factory else info.default,
+        info.default_factory,
+        alias_paths=tuple(tuple(getattr(alias, "path", [alias])) for alias in aliases if alias),
+        description=info.description or "",
+        is_secret=not info.repr,
+        is_excluded=bool(info.exclude or getattr(info, "exclude_if", None)),
+        factory_takes_values=bool(getattr(info, "default_factory_takes_validated_data", False)),
+        has_validator=applies(*decorators.field_validators.values(), *decorators.validators.values())
+        or any(each.info.mode != "after" for each in decorators.model_validators.values()),
+        has_serializer=applies(*decorators.field_serializers.values())
+        or any(type(each).__name__ in {"PlainSerializer", "WrapSerializer"} for each in info.metadata),
+    )
 
 
-def without_paths(values: dict[str, Any], paths: list[list[str]]) -> dict[str, Any]:
-    """Return nested dicts without the values at these paths, and without the dicts that had no others."""
-    kept = {}
-    for key, value in values.items():
-        subpaths = [path[1:] for path in paths if path[0] == key]
-        if not subpaths:
-            kept[key] = value
-        elif [] not in subpaths and isinstance(value, dict) and (rest := without_paths(value, subpaths)):
-            kept[key] = rest
-    return kept
+def unwrap_types(kinds: Iterable[Any]) -> Iterator[Any]:
+    """Yield the underlying types, unwrapping unions, ``Annotated``, type aliases, ``NewType`` and root models."""
+    for kind in kinds:
+        inner = getattr(kind, "__value__", None) or getattr(kind, "__supertype__", None)
+        origin = typing.get_origin(kind)
+        if origin is Annotated or getattr(origin, "_name", "") in {"Required", "NotRequired", "ReadOnly"}:
+            yield from unwrap_types(typing.get_args(kind)[:1])
+        elif inner is not None:
+            yield from unwrap_types([inner])
+        elif origin in {Union, types.UnionType}:
+            yield from unwrap_types(typing.get_args(kind))
+        elif has_fields(kind) and not is_section(kind):
+            yield from unwrap_types([fields(kind)[0].annotation])
+        else:
+            yield kind
+
+
+def sections(annotation: Any) -> Kinds:
+    """Return the dataclasses and models that a value of a type may be."""
+    return [kind for kind in unwrap_types([annotation]) if is_section(typing.get_origin(kind) or kind)]
+
+
+def is_map(kind: Any) -> bool:
+    """Return whether a type is a dict or another mapping."""
+    base = typing.get_origin(kind) or kind
+    return isinstance(base, type) and issubclass(base, Mapping)
+
+
+def entry_kinds(kinds: Iterable[Any]) -> Kinds:
+    """Return the types of the entries of those types that are mappings."""
+    return [kind for each in unwrap_types(kinds) if is_map(each) for kind in typing.get_args(each)[1:]]
+
+
+def parts_of(annotation: Any) -> Iterator[Any]:
+    """Yield a type and its arguments at any depth, also the metadata of ``Annotated``."""
+    yield annotation
+    for argument in typing.get_args(annotation):
+        yield from parts_of(argument)
+
+
+def reachable_fields(annotation: Any, seen: set[Any]) -> Iterator[Field]:
+    """Yield the fields of all classes in a type, and of those that they contain, except the classes in ``seen``."""
+    for cls in filter(has_fields, parts_of(annotation)):
+        if cls not in seen:
+            seen.add(cls)
+            for field in fields(cls):
+                yield field
+                yield from reachable_fields(field.annotation, seen)
+
+
+def has_secret_type(field: Field) -> bool:
+    """Return whether a field has a type such as ``SecretStr``, or a collection of them."""
+    return any(hasattr(part, "get_secret_value") for part in parts_of(field.annotation))

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import argparse
+import sys
 from functools import partial
+from itertools import pairwise
 from typing import TYPE_CHECKING, Any
 
 from gocore_etcd._errors import InvalidArgumentError
@@ -50,15 +52,11 @@ class _SetFlag(argparse.Action):
         return self.option_strings[0]
 
 
-def add_flags(
-    parser: argparse.ArgumentParser,
-    manager: _native.ConfigManager,
-    descriptions: list[tuple[str, str]],
-    secrets: list[str],
-) -> None:
+def add_flags(parser: argparse.ArgumentParser, manager: _native.ConfigManager) -> None:
     """Add a group with the flags of a configuration manager."""
     group = parser.add_argument_group("settings")
-    for flag in manager.flags(descriptions, secrets):
+    without_default = {}
+    for flag in manager.flags():
         name, placeholder, description = flag.usage()
         options: dict[str, Any] = {
             "action": _SetFlag,
@@ -68,6 +66,25 @@ def add_flags(
         }
         if placeholder:
             group.add_argument(_ExactName(name), metavar=placeholder, **options)
+        elif flag.takes_as_value("true"):
+            group.add_argument(_ExactName(name), nargs="?", metavar="BOOL", **options)
+            without_default[name] = flag
         else:
-            # As in the library's other languages, a boolean never takes the next argument.
+            # As in the library's other languages, a boolean with a default never takes the next argument.
             group.add_argument(*map(_ExactName, [name, f"{name}=true", f"{name}=false"]), nargs=0, **options)
+    if without_default:
+        vars(parser)["parse_known_args"] = partial(_parse_known_args, parser.parse_known_args, without_default)
+
+
+def _parse_known_args(
+    parse: Callable[..., Any],
+    booleans: dict[str, _native.ConfigFlag],
+    args: Sequence[str] | None = None,
+    namespace: Any = None,
+) -> Any:
+    """Keep a boolean from taking a following argument that is no boolean, which argparse has no option for."""
+    args = list(sys.argv[1:] if args is None else args)
+    for index, (name, following) in enumerate(pairwise(args[: args.index("--")] if "--" in args else args[:])):
+        if name in booleans and not booleans[name].takes_as_value(following):
+            args[index] = f"{name}=true"
+    return parse(args, namespace)

@@ -13,9 +13,9 @@ from gocore_etcd._errors import EtcdError
 from gocore_etcd._internal.config.calls import ActiveSettings, CallGenerator, ManagerCalls
 from gocore_etcd._internal.config.change_handler import call_and_report_errors
 from gocore_etcd._internal.config.custom_source import SourceRunner, is_custom
-from gocore_etcd._internal.config.declared import secret_keys
+from gocore_etcd._internal.config.declared import has_secret_type, reachable_fields
+from gocore_etcd._internal.config.lowest_layer import LowestLayer, UnionVariant
 from gocore_etcd._internal.config.settings import SettingsConverter
-from gocore_etcd._internal.config.union_variants import UnionVariant, union_variants
 from gocore_etcd._internal.shared import lifetime
 from gocore_etcd._internal.shared.arguments import check_str
 from gocore_etcd._internal.shared.call import unchanged_result
@@ -61,8 +61,7 @@ class _Setup:
     public_defaults: Document
     """The defaults without secrets and without the values from this process's environment."""
     save_defaults: bool
-    required: list[list[str]]
-    """The paths of the fields without a default."""
+    lowest_layer: LowestLayer | None
     secret_keys: list[str]
     variants: list[UnionVariant]
 
@@ -90,6 +89,7 @@ class ManagerBase(ManagerCalls[T]):
         overrides: Settings | Document | None = None,
         environment: bool = False,
         environment_prefix: str | None = None,
+        class_environment: bool = False,
         save_defaults: bool = True,
         strict: bool = False,
         start_with_last_accepted: bool = False,
@@ -104,7 +104,9 @@ class ManagerBase(ManagerCalls[T]):
         self._name = check_str(_OP, "name", name)
         self._validate = validate
         self._source_runners: list[SourceRunner] = []
-        self._converter: SettingsConverter[T] = SettingsConverter(_OP, defaults)
+        self._converter: SettingsConverter[T] = SettingsConverter(_OP, defaults, class_environment=class_environment)
+        self._class_environment = class_environment
+        layer, default_settings = self._converter.lowest_layer, self._converter.default_settings
         setup = _Setup(
             name=name,
             path=os.fspath(path or ""),
@@ -117,19 +119,19 @@ class ManagerBase(ManagerCalls[T]):
             is_typed=self._converter.is_typed,
             strict=strict,
             start_with_last_accepted=start_with_last_accepted,
-            public_defaults=self._converter.public_defaults(),
+            public_defaults=self._converter.public_defaults,
             save_defaults=save_defaults,
-            required=self._converter.required,
-            secret_keys=sorted(secret_keys(type(self._converter.default_settings), set())),
-            variants=union_variants(self._converter.default_settings),
+            lowest_layer=layer,
+            secret_keys=[each.key for each in reachable_fields(type(default_settings), set()) if has_secret_type(each)],
+            variants=layer.variants if layer else [],
         )
-        is_complete = not self._converter.required
-        settings = (
-            self._converter.to_settings(self._converter.defaults) if is_complete else self._converter.default_settings
-        )
-        active = ActiveSettings(self._converter.defaults, settings, is_complete)
+        is_complete, inputs = self._converter.is_complete, self._converter.inputs
+        settings = self._converter.to_settings(inputs) if is_complete else default_settings
+        active = ActiveSettings(self._converter.defaults, settings, inputs, is_complete)
         lifetime.start_threads(_OP)
         self._native = _native.ConfigManager(setup, active)
+        if class_environment:
+            self._read_class_variables()
         # An RLock, because a signal handler may interrupt the thread that holds it and call this manager.
         self._lock = RLock()
         self._watching: Subscription | None = None
@@ -139,7 +141,7 @@ class ManagerBase(ManagerCalls[T]):
 
         The flags that the parser finds take precedence over everything but ``overrides``, from the next :meth:`read`
         on. They are never written, and are not in the parser's result. A boolean needs no value: ``--debug``,
-        ``--debug=false``. Lists and dicts are written in YAML.
+        ``--debug=false``. One without a default also takes ``--debug false``. Lists and dicts are written in YAML.
 
         The help has the description of each field (``metadata={"help": ...}``, or pydantic's ``description``) and its
         default, unless that is a secret: a ``SecretStr``, a field with ``repr=False`` or ``metadata={"secret": True}``,
@@ -147,7 +149,7 @@ class ManagerBase(ManagerCalls[T]):
         """
         from gocore_etcd._internal.config.flags import add_flags  # noqa: PLC0415 - only programs with flags need argparse
 
-        add_flags(parser, self._native, self._converter.descriptions(), self._converter.secrets())
+        add_flags(parser, self._native)
 
     @property
     def last_error(self) -> EtcdError | None:

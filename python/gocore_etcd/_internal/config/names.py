@@ -9,34 +9,27 @@ from __future__ import annotations
 
 import dataclasses
 import enum
-import functools
 import logging
 import types
 import typing
-from collections.abc import Iterable, Iterator, Mapping
-from contextlib import suppress
 from decimal import Decimal
 from pathlib import PurePath
-from typing import Annotated, Any, Final, Literal, TypeAlias, Union
+from typing import TYPE_CHECKING, Any, Final, Literal
 
+from gocore_etcd._internal.config.declared import Kinds, entry_kinds, fields, is_map, unwrap_types
 from gocore_etcd._internal.config.notation import parse_value
-from gocore_etcd._internal.config.raw_value import RawMap, RawScalar
+from gocore_etcd._internal.config.raw_value import RawMap, RawScalar, normalize_name, unwrap
 from gocore_etcd._internal.shared.log import emit
 
-Kinds: TypeAlias = list[Any]
-"""The types that a value may have: the members of a union, or one type."""
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator
 
 _NON_MAP_TYPES: Final = (str, bytes, int, float, list, tuple, set, frozenset, enum.Enum, PurePath, types.NoneType)
 
 
-def normalize_name(name: str) -> str:
-    """Return a name in the form in which case, ``_`` and ``-`` do not matter."""
-    return name.lower().replace("_", "").replace("-", "")
-
-
 def match_fields(kinds: Kinds, value: Any, path: str = "") -> Any:
     """Return a value with the names that its possible types expect, and with exact strings and decimals."""
-    kinds = list(_unwrap_types(kinds))
+    kinds = list(unwrap_types(kinds))
     if isinstance(value, list):
         return [match_fields(_item_kinds(kinds, index), item, f"{path}[{index}]") for index, item in enumerate(value)]
     if isinstance(value, RawScalar) and _is_decimal(kinds, value.value):
@@ -49,16 +42,17 @@ def match_fields(kinds: Kinds, value: Any, path: str = "") -> Any:
     if not isinstance(value, RawMap):
         return value
     entries: dict[str, Any] = {}
-    if fields := _fields(kinds):
-        names = {normalize_name(name): name for name in reversed(fields)}
+    if known := _fields(kinds):
+        names = {normalize_name(name): name for name in reversed(known)}
         for key, entry in value.items():
-            name = key if key in fields else names.get(normalize_name(key), key)
+            name = key if key in known else names.get(normalize_name(key), key)
             name = key if name in value else name
-            entries[name] = match_fields(fields.get(name, []), entry, join_path(path, name))
+            entries[name] = match_fields(known.get(name, []), entry, join_path(path, name))
         if len(models := [kind for kind in kinds if _fields([kind])]) == 1:
+            _remove_unset(models[0], entries)
             _use_aliases(models[0], entries)
     else:
-        value_kinds = [kind for each in kinds if _is_map(each) for kind in typing.get_args(each)[1:]]
+        value_kinds = entry_kinds(kinds)
         for key, entry in join_dotted_keys(value, FieldNames.of(value_kinds), path):
             entries[key] = match_fields(value_kinds, entry, join_path(path, key))
     return RawMap(entries, value.is_from_dotted_key, value.is_overridden_by_null)
@@ -68,11 +62,11 @@ def _item_kinds(kinds: Kinds, index: int) -> Kinds:
     """Return the possible types of one item of a list."""
     found: Kinds = []
     for kind in kinds:
-        args = () if _is_map(kind) else typing.get_args(kind)
+        args = () if is_map(kind) else typing.get_args(kind)
         origin: Any = typing.get_origin(kind)
         is_fixed = origin is tuple and Ellipsis not in args
         if hasattr(kind, "_fields"):
-            args, is_fixed = tuple(field for _, field in _fields_of(kind)), True
+            args, is_fixed = tuple(field.annotation for field in fields(kind)), True
         found += args[index : index + 1] if is_fixed else args
     return found
 
@@ -81,11 +75,11 @@ def _is_string(kinds: Kinds, value: object) -> bool:
     """Return whether a value that is not null must be a string, or is split into strings by a validator."""
     collections: set[Any] = {list, set, frozenset, tuple}
     lists = [kind for kind in kinds if typing.get_origin(kind) in collections]
-    items = _unwrap_types(item for kind in lists for item in typing.get_args(kind) if item is not Ellipsis)
+    items = unwrap_types(item for kind in lists for item in typing.get_args(kind) if item is not Ellipsis)
     scalars = [*(kind for kind in kinds if kind not in lists), *items]
     # The types that cannot take this value. pydantic takes 0 and 1 for a bool.
     non_accepting = (types.NoneType,) if value in {0, 1} else (types.NoneType, bool)
-    return str in scalars and all(kind in (str, *non_accepting) or _is_map(kind) or _fields([kind]) for kind in scalars)
+    return str in scalars and all(kind in (str, *non_accepting) or is_map(kind) or _fields([kind]) for kind in scalars)
 
 
 def _is_decimal(kinds: Kinds, value: object) -> bool:
@@ -93,18 +87,27 @@ def _is_decimal(kinds: Kinds, value: object) -> bool:
     return Decimal in kinds and type(value) in {int, float} and type(value) not in kinds
 
 
+def _remove_unset(kind: Any, entries: dict[str, Any]) -> None:
+    """Remove each null that stands for a default which its type would refuse, as in ``x: str = Field(None)``."""
+    for field in fields(kind):
+        is_null = field.default is None and unwrap(entries.get(field.key, "")) is None
+        if is_null and not any(each in (Any, types.NoneType) for each in unwrap_types([field.annotation])):
+            del entries[field.key]
+
+
 def _use_aliases(kind: Any, entries: dict[str, Any]) -> None:
     """Move values from the name of their field to its alias.
 
     A model with an ``__init__`` of its own, such as ``BaseSettings``, and its nested models accept only aliases.
     """
-    for name, info in getattr(kind, "model_fields", {}).items():
-        choices = getattr(info.validation_alias, "choices", [info.validation_alias])
-        paths = [getattr(choice, "path", [choice]) for choice in choices]
+    for field in fields(kind):
+        paths = field.alias_paths
         path = next((path for path in paths if all(isinstance(key, str) for key in path)), None)
-        if name not in entries or path is None or [name] in paths or path[0] in kind.model_fields:
+        if field.name not in entries or path is None or (field.name,) in paths:
             continue
-        value, parent = entries.pop(name), entries
+        if any(other.name == path[0] for other in fields(kind)):
+            continue
+        value, parent = entries.pop(field.name), entries
         for key in path[:-1]:
             parent = parent.setdefault(key, RawMap({}, is_from_dotted_key=False, is_overridden_by_null=False))
             if not isinstance(parent, dict):
@@ -127,8 +130,8 @@ class FieldNames:
     @classmethod
     def of(cls, kinds: Iterable[Any]) -> FieldNames:
         """Return the field names of values of these types."""
-        fields = {normalize_name(name): kinds for name, kinds in _fields(kinds).items()}
-        return cls(frozenset(fields), frozenset(name for name, kinds in fields.items() if _can_be_map(kinds)))
+        known = {normalize_name(name): kinds for name, kinds in _fields(kinds).items()}
+        return cls(frozenset(known), frozenset(name for name, kinds in known.items() if _can_be_map(kinds)))
 
     def has(self, key: str, value: Any) -> bool:
         """Whether an entry is one of the fields."""
@@ -169,60 +172,18 @@ def join_dotted_keys(entries: dict[str, Any], field_names: FieldNames, path: str
 
 def _fields(kinds: Iterable[Any]) -> dict[str, Kinds]:
     """Return the possible types of each field by the names that it can have in a document."""
-    fields: dict[str, Kinds] = {}
-    for kind in _unwrap_types(kinds):
-        for name, field in _fields_of(typing.get_origin(kind) or kind):
-            fields.setdefault(name, []).append(field)
-    return fields
-
-
-@functools.lru_cache(maxsize=1024)
-def _fields_of(kind: Any) -> list[tuple[str, Any]]:
-    if hasattr(kind, "model_fields"):
-        return [(name, info.annotation) for key, info in kind.model_fields.items() for name in aliases(key, info)]
-    if hasattr(kind, "__required_keys__") or hasattr(kind, "_fields"):
-        # A TypedDict or a NamedTuple. pydantic can resolve annotations that `typing` cannot.
-        with suppress(NameError):
-            return list(typing.get_type_hints(kind).items())
-    if not isinstance(kind, type) or not dataclasses.is_dataclass(kind):
-        return []
-    hints = typing.get_type_hints(kind)
-    return [(field.name, hints[field.name]) for field in dataclasses.fields(kind) if field.init]
-
-
-def aliases(name: str, info: Any) -> list[str]:
-    """Return the names of a model's field, the preferred one first."""
-    choices = getattr(info.validation_alias, "choices", [info.validation_alias])
-    return list(dict.fromkeys(alias for alias in [*choices, info.alias, name] if isinstance(alias, str)))
-
-
-def _unwrap_types(kinds: Iterable[Any]) -> Iterator[Any]:
-    """Yield the underlying types, unwrapping unions, ``Annotated``, type aliases, ``NewType`` and root models."""
-    for kind in kinds:
-        inner = getattr(kind, "__value__", None) or getattr(kind, "__supertype__", None)
-        origin = typing.get_origin(kind)
-        if inner is not None:
-            yield from _unwrap_types([inner])
-        elif origin in {Union, types.UnionType}:
-            yield from _unwrap_types(typing.get_args(kind))
-        elif origin is Annotated or getattr(origin, "_name", "") in {"Required", "NotRequired", "ReadOnly"}:
-            yield from _unwrap_types(typing.get_args(kind)[:1])
-        elif getattr(kind, "__pydantic_root_model__", False):
-            yield from _unwrap_types([kind.model_fields["root"].annotation])
-        else:
-            yield kind
+    found: dict[str, Kinds] = {}
+    for field in (field for kind in unwrap_types(kinds) for field in fields(kind)):
+        for name in field.names:
+            found.setdefault(name, []).append(field.annotation)
+    return found
 
 
 def _can_be_map(kinds: Iterable[Any]) -> bool:
-    bases = [typing.get_origin(kind) or kind for kind in _unwrap_types(kinds)]
+    bases = [typing.get_origin(kind) or kind for kind in unwrap_types(kinds)]
     return any(
         base is not Literal and not (isinstance(base, type) and issubclass(base, _NON_MAP_TYPES)) for base in bases
     )
-
-
-def _is_map(kind: Any) -> bool:
-    base = typing.get_origin(kind) or kind
-    return isinstance(base, type) and issubclass(base, Mapping)
 
 
 def join_path(path: str, name: str) -> str:

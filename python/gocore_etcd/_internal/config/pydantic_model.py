@@ -2,26 +2,35 @@
 
 Only the model knows which of its fields need a string, and its validation errors show that. For those fields, an
 unquoted value such as ``1.10`` is replaced with its source text, and the model is validated again.
+Likewise, the string of a variable or a flag becomes a number or a boolean only if the model refuses the string.
 """
 
 from __future__ import annotations
 
-import dataclasses
-from collections.abc import Mapping
+import json
+from collections.abc import Container, Mapping
+from contextlib import suppress
 from datetime import timedelta
 from typing import Any, Final
 
-from gocore_etcd._internal.config.names import match_fields, normalize_name
+from gocore_etcd._internal.config.declared import Field, fields
+from gocore_etcd._internal.config.names import match_fields
 from gocore_etcd._internal.config.notation import parse_value
-from gocore_etcd._internal.config.raw_value import RawMap, RawScalar, Variable, unwrap
-from gocore_etcd._internal.config.serialize import dump_model, entries_of, field_key
-from gocore_etcd._native import Document
+from gocore_etcd._internal.config.raw_value import RawMap, RawScalar, Variable, normalize_name, unwrap
+from gocore_etcd._internal.config.serialize import dump_model, entries_of
+from gocore_etcd._native import Document, config_convert_scalar
 
 _NEEDS_STRING: Final = ("string_", "literal_", "enum", "path_", "bytes_", "url_", "uuid_", "ip_")
 """The prefixes of pydantic's error types for which validation is retried with the value's source text."""
 
 
 _NEEDS_COLLECTION: Final = {"list_type", "tuple_type", "set_type", "frozen_set_type", "dict_type", "model_type"}
+
+_NEEDS_SCALAR: Final = {
+    **dict.fromkeys(["int_type", "float_type", "literal_error", "enum", "value_error"], ("int", "float")),
+    "bool_type": ("bool",),
+}
+"""The error types for which validation is retried with the string of a variable as one of these types."""
 
 
 def validate_model(model_class: Any, raw: Any, options: dict[str, Any]) -> Any:
@@ -41,12 +50,20 @@ def validate_model(model_class: Any, raw: Any, options: dict[str, Any]) -> Any:
     while True:
         try:
             model = model_class.model_validate(_to_plain_values(values), **options)
+        except TypeError:
+            # A validator that sees the input may expect a number.
+            if not _convert_variables(values):
+                raise
         except ValueError as error:
             details: Any = error
             if not hasattr(error, "errors"):
                 raise
             corrected = [_reinterpret(values, each, dotted_keys) for each in details.errors(include_url=False)]
             if not any(corrected):
+                # A strict model takes a string for a path, a time or an enum only in JSON.
+                with suppress(ValueError, TypeError):
+                    model = model_class.model_validate_json(json.dumps(_to_plain_values(values)), **options)
+                    break
                 raise
         else:
             break
@@ -58,26 +75,23 @@ def validate_model(model_class: Any, raw: Any, options: dict[str, Any]) -> Any:
     return model
 
 
-def add_excluded_fields(raw: Any, template: Any) -> None:
+def add_excluded_fields(raw: Any, template: Any, only: Container[Field] | None = None) -> None:
     """Copy the fields that models do not write (``exclude=True``) from ``template`` to ``raw``, unless it sets them."""
     if isinstance(raw, list) and isinstance(template, list | tuple):
         models = [(dump_model(item), item) for item in template if hasattr(type(item), "model_fields")]
         for item in raw if models else ():
-            add_excluded_fields(item, _matching_model(_to_plain_values(item), models))
+            add_excluded_fields(item, _matching_model(_to_plain_values(item), models), only)
     elif isinstance(raw, RawMap) and isinstance(template, Mapping):
         for key, entry in template.items():
-            add_excluded_fields(raw.get(key), entry)
-    elif dataclasses.is_dataclass(template):
-        add_excluded_fields(
-            raw, {field.name: getattr(template, field.name, None) for field in dataclasses.fields(template)}
-        )
+            add_excluded_fields(raw.get(key), entry, only)
     elif isinstance(raw, RawMap):
-        for name, info in getattr(type(template), "model_fields", {}).items():
-            key = field_key(name, info)
-            if not info.exclude and not getattr(info, "exclude_if", None):
-                add_excluded_fields(raw.get(key), getattr(template, name, None))
-            elif not {normalize_name(key), normalize_name(name)} & set(map(normalize_name, raw)):
-                raw[key] = getattr(template, name, None)
+        for field in fields(type(template)):
+            if not field.is_excluded:
+                add_excluded_fields(raw.get(field.key), getattr(template, field.name, None), only)
+            elif (only is None or field in only) and not set(map(normalize_name, field.names)) & set(
+                map(normalize_name, raw)
+            ):
+                raw[field.key] = getattr(template, field.name, None)
 
 
 def _matching_model(values: Any, models: list[tuple[Any, Any]]) -> Any:
@@ -122,14 +136,29 @@ def _reinterpret(values: Any, detail: dict[str, Any], dotted_keys: dict[str, str
     if problem.startswith("time_delta_") and (duration := _duration(value)) is not None:
         parent[key] = duration
         return True
-    if isinstance(value, Variable) and problem in _NEEDS_COLLECTION:
-        # The text of an environment variable also parses as a list or a dict.
-        parent[key] = value.parsed
-        return True
+    if isinstance(value, Variable):
+        parent[key] = value.parsed if problem in _NEEDS_COLLECTION else _scalar(value, _NEEDS_SCALAR.get(problem, ()))
+        return parent[key] is not value
     if isinstance(value, RawScalar) and value.value is not None and problem.startswith(_NEEDS_STRING):
         parent[key] = value.text
         return True
     return False
+
+
+def _scalar(variable: Variable, kinds: tuple[str, ...]) -> Any:
+    """Return a variable as the first of these types that it fits, or else the variable."""
+    converted = (config_convert_scalar(variable.text, kind) for kind in kinds)
+    return next((RawScalar(value, variable.text) for value in converted if value is not None), variable)
+
+
+def _convert_variables(values: Any) -> bool:
+    """Replace all variables that are numbers. Return whether there were any."""
+    found = False
+    for key, value in values.items() if isinstance(values, dict) else ():
+        if isinstance(value, Variable):
+            values[key] = _scalar(value, ("int", "float"))
+        found |= values[key] is not value or _convert_variables(value)
+    return found
 
 
 def _duration(value: Any) -> timedelta | None:

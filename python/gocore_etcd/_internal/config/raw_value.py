@@ -2,8 +2,18 @@
 
 from __future__ import annotations
 
+import copy
 from dataclasses import dataclass
-from typing import Any
+from typing import TYPE_CHECKING, Any, Final, TypeAlias
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+MISSING: Final[Any] = object()
+"""Stands for no value, unlike None."""
+
+Path: TypeAlias = tuple[Any, ...]
+"""The keys and list indexes that lead to a value."""
 
 
 @dataclass(frozen=True, slots=True, repr=False)
@@ -16,7 +26,7 @@ class RawScalar:
 
 @dataclass(frozen=True, slots=True, repr=False)
 class Variable:
-    """The text of an environment variable that also parses as a list or a dict, for a field of unknown type."""
+    """The text of an environment variable or a flag, and the list or dict that it stands for, or else the text."""
 
     text: str
     parsed: Any
@@ -66,3 +76,52 @@ def unwrap_deep(value: Any) -> Any:
     if isinstance(value, list):
         return list(map(unwrap_deep, value))
     return unwrap(value)
+
+
+def as_raw(value: Any) -> Any:
+    """Return a copy of a value in which all dicts are :class:`RawMap`."""
+    if isinstance(value, dict):
+        flags = (value.is_from_dotted_key, value.is_overridden_by_null) if isinstance(value, RawMap) else (False, False)
+        return RawMap({key: as_raw(entry) for key, entry in value.items()}, *flags)
+    return list(map(as_raw, value)) if isinstance(value, list) else value
+
+
+def normalize_name(name: str) -> str:
+    """Return a name in the form in which case, ``_`` and ``-`` do not matter."""
+    return name.lower().replace("_", "").replace("-", "")
+
+
+def value_at(values: Any, path: Path, *, any_spelling: bool = False) -> Any:
+    """Return a value of nested dicts and lists; MISSING if there is none."""
+    for part in path:
+        if isinstance(values, dict):
+            similar = (key for key in values if normalize_name(key) == normalize_name(str(part)))
+            values = values.get(next(similar, part) if any_spelling and part not in values else part, MISSING)
+        else:
+            values = values[part] if isinstance(values, list) and part in range(len(values)) else MISSING
+    return values
+
+
+def replaced(values: dict[str, Any], changes: Mapping[Path, Any]) -> dict[str, Any]:
+    """Return nested dicts with other values at some paths. MISSING removes a value."""
+    result, below = copy.copy(values), dict[str, dict[Path, Any]]()
+    for (key, *rest), value in changes.items():
+        if rest:
+            below.setdefault(key, {})[tuple(rest)] = value
+        elif value is MISSING:
+            result.pop(key, None)
+        else:
+            result[key] = value
+    for key, inner in below.items():
+        if isinstance(result.get(key), dict):
+            result[key] = replaced(result[key], inner)
+        elif (key,) not in changes and (created := replaced({}, inner)):
+            result[key] = created
+    return result
+
+
+def overlaid(lower: Any, upper: Any) -> Any:
+    """Return ``upper``, with the entries that only ``lower`` has."""
+    if isinstance(lower, dict) and isinstance(upper, dict):
+        return lower | {key: overlaid(lower.get(key), value) for key, value in upper.items()}
+    return upper

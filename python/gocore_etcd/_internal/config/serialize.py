@@ -4,16 +4,20 @@ from __future__ import annotations
 
 import dataclasses
 import enum
+import functools
 import os
 import sys
-import typing
 from collections import deque
 from collections.abc import Iterator, Mapping
 from collections.abc import Set as AbstractSet
+from contextlib import suppress
 from datetime import timedelta
 from typing import Any, ClassVar, Final, Protocol, TypeAlias
 
+from gocore_etcd._internal.config.declared import fields, reachable_fields
 from gocore_etcd._internal.config.notation import format_value
+from gocore_etcd._internal.config.raw_value import MISSING
+from gocore_etcd._native import Document
 
 _COLLECTIONS: Final = (list, tuple, set, frozenset, deque)
 """The types that become a list in a document."""
@@ -44,7 +48,7 @@ def to_document_value(value: object, path: str) -> object:
     if isinstance(value, enum.Enum):
         return value.value
     if dataclasses.is_dataclass(value) and not isinstance(value, type):
-        return {field.name: getattr(value, field.name) for field in dataclasses.fields(value) if field.init}
+        return {field.name: getattr(value, field.name) for field in fields(type(value))}
     if hasattr(type(value), "model_dump"):
         return dump_model(value)
     if isinstance(value, os.PathLike):
@@ -54,6 +58,13 @@ def to_document_value(value: object, path: str) -> object:
     if (string := format_value(value)) is not None:
         return string
     raise TypeError(f"{path}: a configuration cannot hold {type(value).__name__}: use a plain value, such as a string")
+
+
+def plain(value: Any) -> Any:
+    """Return a value as a document has it; MISSING if it can be written only as a field of a model, or not at all."""
+    with suppress(TypeError):
+        return Document({"": value}).nested()[""]
+    return MISSING
 
 
 def without_secrets_and_env(value: Any) -> Any:
@@ -69,10 +80,9 @@ def without_secrets_and_env(value: Any) -> Any:
     return _without_secrets(value) if isinstance(value, Mapping) else value
 
 
-def field_key(name: str, info: Any) -> str:
-    """Return the key under which a model writes a field."""
-    key: str = info.serialization_alias or info.alias or name
-    return key
+def has_own_sources(cls: Any) -> bool:
+    """Return whether this is a class of pydantic-settings."""
+    return hasattr(cls, "settings_customise_sources")
 
 
 def _environment_fields(value: Any, *, is_in_settings: bool = False) -> Any:
@@ -83,17 +93,17 @@ def _environment_fields(value: Any, *, is_in_settings: bool = False) -> Any:
     if isinstance(value, _COLLECTIONS):
         # A list is saved or left out as a whole.
         return any(_environment_fields(item, is_in_settings=is_in_settings) for item in value)
-    fields, kind = entries_of(value), type(value)
-    may_read_env = hasattr(kind, "settings_customise_sources") or (not is_in_settings and _is_settings_section(kind))
+    entries, kind = entries_of(value), type(value)
+    may_read_env = has_own_sources(kind) or (not is_in_settings and _is_settings_section(kind))
     are_fields_in_settings = is_in_settings or may_read_env
     excluded = {
         key: excluded_inside
-        for key, entry in fields.items()
+        for key, entry in entries.items()
         if (excluded_inside := _environment_fields(entry, is_in_settings=are_fields_in_settings))
     }
     if may_read_env and value.model_fields_set:
         # The model does not remember which settings source set a field, and validators may derive others from it.
-        excluded |= {name: True for name, entry in fields.items() if not _has_class_default(value, name, entry)}
+        excluded |= {name: True for name, entry in entries.items() if not _has_class_default(value, name, entry)}
     if hasattr(kind, "model_fields") and (
         excluded or any(hasattr(part, "get_secret_value") for part in walk_values(value))
     ):
@@ -111,24 +121,17 @@ def _is_settings_section(kind: type) -> bool:
     """Return whether a class of pydantic-settings contains this model, so that an instance may come from it."""
     if not hasattr(kind, "model_fields") or "pydantic_settings" not in sys.modules:
         return False
-    base = sys.modules["pydantic_settings"].BaseSettings
-    pending: list[Any] = [base]
     seen: set[type] = set()
-    while pending:
-        each = pending.pop()
-        pending += typing.get_args(each)
-        if isinstance(each, type) and each not in seen:
-            seen.add(each)
-            pending += [info.annotation for info in getattr(each, "model_fields", {}).values()]
-            pending += each.__subclasses__() if base in each.__mro__ else []
+    pending = [sys.modules["pydantic_settings"].BaseSettings]
+    for cls in pending:
+        pending += cls.__subclasses__()
+        deque(reachable_fields(cls, seen), maxlen=0)
     return kind in seen
 
 
 def _has_class_default(model: Any, name: str, value: object) -> bool:
-    info = type(model).model_fields.get(name)
-    if info is None or name in model.model_fields_set or getattr(info, "default_factory_takes_validated_data", False):
-        return False
-    return bool(value == info.get_default(call_default_factory=True))
+    defaults = (field.new_default() for field in fields(type(model)) if field.name == name)
+    return name not in model.model_fields_set and value in defaults
 
 
 def _without_secrets(values: Any) -> Any:
@@ -166,10 +169,50 @@ def entries_of(value: Any) -> dict[Any, Any]:
 
 def dump_model(model: Any, *, secrets: bool = True, **options: Any) -> Any:
     """Convert a pydantic model to values from which it can be read again, so without computed fields."""
-    from pydantic_core import to_jsonable_python  # noqa: PLC0415 - installed wherever there are pydantic models
+    from pydantic_core import PydanticSerializationError, to_jsonable_python  # noqa: PLC0415 - installed with pydantic
 
-    values = model.model_dump(round_trip=True, by_alias=True, **options)
-    return to_jsonable_python(_prepare_for_json(values if secrets else without_secrets_and_env(values)))
+    options |= {"round_trip": True, "by_alias": True, "warnings": False}
+
+    def convert(value: Any, path: tuple[Any, ...]) -> Any:
+        with suppress(PydanticSerializationError):
+            return to_jsonable_python(value)
+        if isinstance(value, dict):
+            return {str(to_jsonable_python(key)): convert(item, (*path, key)) for key, item in value.items()}
+        if isinstance(value, list):
+            return [convert(item, (*path, index)) for index, item in enumerate(value)]
+        # Only the model can write it, as with a ZoneInfo.
+        with suppress(PydanticSerializationError, LookupError):
+            return functools.reduce(_part_of_json, path, as_json())
+        raise TypeError(f"{'.'.join(map(str, path))}: a configuration cannot hold {type(value).__name__}")
+
+    as_json = functools.cache(lambda: _dump_fields(model, options | {"mode": "json"}))
+    values = _dump_fields(model, options)
+    return convert(_prepare_for_json(values if secrets else without_secrets_and_env(values)), ())
+
+
+def _dump_fields(value: Any, options: dict[str, Any]) -> Any:
+    """Dump the models in a value. A default that its serializer refuses, as in ``x: ByteSize = "1MB"``, stays as is."""
+    if isinstance(value, Mapping):
+        return {key: _dump_fields(entry, options) for key, entry in value.items()}
+    if not hasattr(type(value), "model_dump"):
+        return [_dump_fields(item, options) for item in value] if isinstance(value, _COLLECTIONS) else value
+    with suppress(ValueError):
+        return value.model_dump(**options)
+    values = {}
+    for field in fields(type(value)):
+        try:
+            values |= value.model_dump(include={field.name}, **options)
+        except ValueError:
+            entry = getattr(value, field.name)
+            if entry != field.default and not any(fields(type(part)) for part in walk_values(entry)):
+                raise
+            if field.name not in (options.get("exclude") or ()):
+                values[field.key] = _dump_fields(entry, options | {"exclude": None})
+    return values
+
+
+def _part_of_json(values: Any, key: Any) -> Any:
+    return values[key if isinstance(values, list) else str(getattr(key, "value", key))]
 
 
 def _prepare_for_json(value: Any) -> Any:

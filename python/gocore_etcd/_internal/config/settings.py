@@ -5,81 +5,135 @@ The "own sources" of a class are those that pydantic-settings reads by itself, s
 
 from __future__ import annotations
 
-import inspect
+import copy
+import functools
 import logging
 from collections.abc import Mapping
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
 from gocore_etcd._errors import invalid
-from gocore_etcd._internal.config.declared import (
-    all_fields,
-    defaults_of,
-    has_fields,
-    values_from_own_sources,
-    without_paths,
-)
+from gocore_etcd._internal.config.declared import Field, has_fields
+from gocore_etcd._internal.config.derived import Values, outcome, places, reproduced
 from gocore_etcd._internal.config.lossy_fields import (
     ShadowedValue,
     dotted_path,
     excluded_fields_overridden_by_source,
+    excluded_values,
     lost_when_stored,
     shadowed_by_alias,
-    value_at,
 )
-from gocore_etcd._internal.config.pydantic_model import add_excluded_fields, validate_model
-from gocore_etcd._internal.config.raw_value import unwrap_deep
-from gocore_etcd._internal.config.serialize import dump_model, walk_values, without_secrets_and_env
-from gocore_etcd._internal.config.typed import Annotation
+from gocore_etcd._internal.config.lowest_layer import LowestLayer
+from gocore_etcd._internal.config.own_sources import converted_values, unconverted_values
+from gocore_etcd._internal.config.pydantic_model import add_excluded_fields
+from gocore_etcd._internal.config.raw_value import MISSING, Path, as_raw, overlaid, replaced, unwrap_deep, value_at
+from gocore_etcd._internal.config.serialize import dump_model, has_own_sources, walk_values, without_secrets_and_env
+from gocore_etcd._internal.config.typed import reader_of
 from gocore_etcd._internal.shared.log import emit
 from gocore_etcd._native import Document
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable
+    from collections.abc import Callable, Iterable, Iterator
 
     from gocore_etcd._internal.config.serialize import Settings
 
 T = TypeVar("T", bound="Settings")
 
+_HIDES_VARIABLE = "%s: the stored value hides the one from the environment: unset it, or pass class_environment=True"
+_FROZEN = "%s: the stored value was derived from the defaults, and no longer follows the other values: unset it"
+
 
 class SettingsConverter(Generic[T]):
     """Converts documents to settings of one type."""
 
-    def __init__(self, op: str, declared: T | type[T]) -> None:
+    def __init__(self, op: str, declared: T | type[T], *, class_environment: bool) -> None:
+        cls = declared if isinstance(declared, type) else type(declared)
         if isinstance(declared, type) and not has_fields(declared):
             raise TypeError(f"defaults: the class {declared.__name__} is neither a dataclass nor a pydantic model")
-        defaults, required = defaults_of(declared) if isinstance(declared, type) else (declared, [])
-        self.default_settings: T = defaults
+        self.is_typed = has_fields(cls)
+        self._settings_type = cls if self.is_typed else Mapping
+        self._read: Callable[[Any], Any] = reader_of(cls) if self.is_typed else unwrap_deep
+        layer = LowestLayer(declared, class_environment=class_environment) if self.is_typed else None
+        self.lowest_layer = layer
+        self.default_settings: T = layer.settings if layer else declared
         """The defaults as settings. Their required values are missing or None."""
-        self.required: list[list[str]] = required
-        """The paths of the values without a default."""
-        self.defaults = self._without_required(defaults)
-        self.is_typed = not isinstance(defaults, Mapping)
-        self._settings_type = type(defaults) if self.is_typed else Mapping
-        self._read = _reader(defaults)
-        self.excluded_fields_template: T = defaults
+        self.defaults = layer.whole if layer else Document(declared)
+        self.public_defaults = layer.public if layer else Document(without_secrets_and_env(declared))
+        """The defaults without secrets and without the values from the class's own sources."""
+        self.excluded_fields_template: T = self.default_settings
         """Has the values of fields that pydantic does not write: the defaults, or the settings last written."""
-        shown = self.public_defaults().flat()
-        # Secrets and values from the class's own sources: the defaults that are never saved or shown.
+        self._given_excluded: set[Field] = set()
+        """Those of these fields that the program has given a value. The class supplies the others."""
+        shown = self.public_defaults.flat()
         self._private = {path: value for path, value in self.defaults.flat().items() if path not in shown}
         self._logged_shadowed: set[ShadowedValue] = set()
-        self._class_defaults = self._class_defaults_of_private_values()
-        if not required and (problem := self._problem_of_defaults()):
-            raise invalid(op, "defaults", problem)
+        self._logged_stored: set[Path] = set()
+        self._last_copy: T | None = None
+        self._variables = layer.read_variables() if layer else {}
+        if class_environment and not (layer and layer.classes_with_sources):
+            raise invalid(op, "class_environment", "needs a class of pydantic-settings as the defaults")
+        self.inputs = Document(layer.inputs(self._variables if class_environment else {})) if layer else self.defaults
+        """What the class gets while no source is read."""
+        self.is_complete = layer is None or layer.is_complete
+        """Whether the defaults are valid settings."""
+        if layer and layer.is_complete:
+            self._note_given_excluded(self.default_settings, self.inputs.nested())
+            if problem := self._problem_of_defaults():
+                raise invalid(op, "defaults", problem)
 
-    def public_defaults(self) -> Document:
-        """Return the defaults that may be saved and shown."""
-        return self._without_required(without_secrets_and_env(self.default_settings))
+    def read_variables(self) -> Document:
+        """Return what pydantic-settings reads now."""
+        self._variables = self.lowest_layer.read_variables() if self.lowest_layer else {}
+        return Document(self._variables)
 
-    def descriptions(self) -> list[tuple[str, str]]:
-        """Return the paths of the fields that have a description, each with it."""
-        return [(path, field.description) for path, field in all_fields(self.default_settings) if field.description]
+    def copy_to_change(self, settings: T) -> T:
+        """Return a copy of the active settings for the function of ``update``."""
+        self._last_copy = copied = copy.deepcopy(settings)
+        return copied
 
-    def secrets(self) -> list[str]:
-        """Return the paths whose defaults must not be shown."""
-        shown = self.public_defaults().flat()
-        hidden = [path for path, value in self.defaults.flat().items() if shown.get(path) != value]
-        return hidden + [path for path, field in all_fields(self.default_settings) if field.is_secret]
+    def changes_of(self, settings: T, active: T, before: Document, merged: Document) -> tuple[Document, Values]:
+        """Return the document to write, and the values from which the class makes the written settings.
+
+        In the document, a field that has only followed the other changes has its former value, so it is not stored.
+
+        Args:
+            settings: what the program writes.
+            active: the settings that they were made from.
+            before: the document of those.
+            merged: the values that the layers had set for those.
+
+        """
+        written = Document(settings)
+        wanted, former, raw = written.nested(), before.nested(), merged._raw()  # noqa: SLF001 - for this package
+        if self.lowest_layer is None:
+            return written, wanted
+        supplied, unchanged, changed = set(self.lowest_layer.supplied), {}, []
+        own_values = functools.cache(unconverted_values)
+        for place in (place for place in places(settings, wanted) if not place.has_sections):
+            path, section = place.path, value_at(raw, place.path[:-1], any_spelling=True)
+            found = (value_at(section, (name,), any_spelling=True) for name in place.field.names)
+            value = next((value for value in found if value is not MISSING), MISSING)
+            if value_at(former, path) != value_at(wanted, path):
+                # A new section is stored with its constants. `check_storable` refuses one with own values.
+                is_new = value_at(former, path) is MISSING
+                if not (is_new and (place.has_default() or place.field.key in own_values(type(place.owner)))):
+                    changed.append((place, value))
+            elif value is not MISSING or path in supplied or (section is not MISSING and not place.field.is_required):
+                unchanged[path] = value
+        inputs = replaced(wanted, unchanged)
+        derived = reproduced(lambda raw: self._from_raw(raw, settings), inputs, wanted, changed)
+        inputs = replaced(inputs, derived)
+        self._note_given_excluded(settings, inputs, active)
+        return Document(replaced(wanted, {path: value_at(former, path) for path in derived})), inputs
+
+    def _note_given_excluded(self, settings: T, inputs: Values, *others: T) -> None:
+        """Record the excluded fields whose values are neither what the class makes nor those of ``others``."""
+        if found := list(excluded_values(settings)):
+            with suppress(Exception):
+                others = (*others, self._from_raw(as_raw(inputs), settings))
+            known = [{path: value for path, _, value in excluded_values(other)} for other in others]
+            given = (field for path, field, value in found if all(each.get(path, MISSING) != value for each in known))
+            self._given_excluded.update(given)
 
     def overriding_lists(self, document: Document, converted: Document) -> list[str]:
         """Return the paths of the lists that the type has taken from its own sources instead of the document.
@@ -87,19 +141,22 @@ class SettingsConverter(Generic[T]):
         A class of pydantic-settings can give the environment precedence. The Rust core does not see that.
         """
         private_lists = ((path, value) for path, value in self._private.items() if isinstance(value, list))
-        return [path for path, items in private_lists if converted.get(path) == items != document.get(path)]
+        taken = (path for path, items in private_lists if converted.get(path) == items != document.get(path))
+        return [path for path in taken if document.get(path) not in (None, self.inputs.get(path))]
 
-    def check_storable(self, settings: T, current: T, before: Document, after: Document) -> None:
+    def check_storable(self, settings: T, before: Document, after: Document) -> None:
         """Raise ValueError if a write sets an unknown field, or would store what pydantic-settings has read itself."""
         for model in (part for part in walk_values(settings) if hasattr(type(part), "model_fields")):
             # `model_copy` accepts any name.
             if unknown := model.model_fields_set - type(model).model_fields.keys() - set(model.model_extra or ()):
                 raise ValueError(f"{type(model).__name__} has no field {min(unknown)!r}")
-        for cls in {type(part) for part in walk_values(settings) if hasattr(type(part), "settings_customise_sources")}:
+        for cls in {type(part) for part in walk_values(settings) if has_own_sources(type(part))}:
+            # With the defaults, because a section that the class has supplied has its own values already.
+            before, after = (Document(overlaid(self.defaults.nested(), each.nested())) for each in (before, after))
             if cls is type(settings):
-                keys = self._replaced_by_environment(settings, current, before, after)
+                keys = self._replaced_by_environment(settings, before, after)
             else:
-                own = values_from_own_sources(cls).items()
+                own = converted_values(cls).items()
                 keys = [key for key, value in own if _occurrences(after, key, value) > _occurrences(before, key, value)]
             if keys:
                 raise ValueError(f"{cls.__name__}.{keys[0]} has its value from the environment, which is never stored")
@@ -115,7 +172,9 @@ class SettingsConverter(Generic[T]):
 
         """
         for path, alias in self._shadowed(settings, merged):
-            new, *others = (value_at(each.nested(), path) for each in (written, before, Document(settings)))
+            new, *others = (
+                value_at(each.nested(), path, any_spelling=True) for each in (written, before, Document(settings))
+            )
             if new not in others:
                 raise ValueError(
                     f"{dotted_path(path)}: would have no effect, because the field is also set as {alias!r}"
@@ -125,35 +184,29 @@ class SettingsConverter(Generic[T]):
         """Log the values, other than defaults, that the model has ignored in favour of another alias."""
         found = set(self._shadowed(settings, merged))
         if found:
-            values, defaults = merged.nested(), self.defaults.nested()
-            found = {each for each in found if value_at(values, each.path) != value_at(defaults, each.path)}
+            values, defaults = merged.nested(), (self.defaults.nested(), self.inputs.nested())
+            at = functools.partial(value_at, any_spelling=True)
+            found = {each for each in found if all(at(values, each.path) != at(it, each.path) for it in defaults)}
         for path, alias in found - self._logged_shadowed:
             emit(logging.WARNING, "%s is ignored, because the field is also set as %r", dotted_path(path), alias)
         self._logged_shadowed = found
 
-    def warn_of_stored_class_defaults(self, settings: Document) -> None:
-        """Log once where a stored default of the class hides the value that pydantic-settings has read itself."""
-        for path, value in list(self._class_defaults.items()):
-            if settings.get(path) == value:
-                self._class_defaults.pop(path, None)
-                text = "%s: the stored value is the default of the class, and hides the one from the environment"
-                emit(logging.WARNING, text, path)
-
-    def _class_defaults_of_private_values(self) -> dict[str, Any]:
-        cls: Any = self._settings_type
-        if not self._private or not hasattr(cls, "settings_customise_sources"):
-            return {}
-        # The serializers and default factories of the class may need its required values.
-        with suppress(Exception):
-            declared = Document(cls.model_construct()).flat().items()
-            # A map from the environment may lack entries of the default.
-            defaults = self.defaults.flat()
-            return {
-                path: value
-                for path, value in declared
-                if path not in defaults or self._private.get(path, value) != value
-            }
-        return {}
+    def warn_of_stored_values(self, stored_values: Callable[[], Document], merged: Document, result: Document) -> None:
+        """Log once each stored value that hides a variable of the class, or that froze a value which it derives."""
+        derived = self.lowest_layer.derived if self.lowest_layer else []
+        if not derived and not self._variables:
+            return
+        stored, defaults, made = stored_values().nested(), self.defaults.nested(), result.nested()
+        suspects = {
+            path: _FROZEN for path in derived if value_at(stored, path) == value_at(defaults, path) is not MISSING
+        }
+        suspects |= dict.fromkeys(_hiding_paths(stored, self._variables), _HIDES_VARIABLE)
+        self._logged_stored &= suspects.keys()
+        for path in sorted(suspects.keys() - self._logged_stored):
+            without = outcome(self._from_raw, replaced(merged._raw(), {path: MISSING}))  # noqa: SLF001 - for this package
+            if without != made and (without or suspects[path] is _HIDES_VARIABLE):
+                self._logged_stored.add(path)
+                emit(logging.WARNING, suspects[path], dotted_path(path))
 
     def warn_of_lost_values(self, written: T, reread: T, active: T) -> None:
         """Log the written values that are missing when they are read again, or in the settings that become active."""
@@ -163,52 +216,50 @@ class SettingsConverter(Generic[T]):
     def _shadowed(self, settings: T, merged: Document) -> Iterable[ShadowedValue]:
         return shadowed_by_alias(settings, merged.nested()) if self.is_typed else ()
 
-    def _replaced_by_environment(self, settings: Any, current: Any, before: Document, after: Document) -> list[str]:
+    def _replaced_by_environment(self, settings: Any, before: Document, after: Document) -> list[str]:
         """Return the paths of the strings and lists that have changed to a value from the class's own sources."""
-        # All fields are set in a copy of the current settings. There, such a value is the program's choice, unless it
-        # is a secret. A new object may have all fields set too, so this applies only to values that the defaults had.
-        is_copy = settings.model_fields_set >= current.model_fields_set
+        # In a copy of the active settings, such a value is the program's choice, unless it is a secret. A new object
+        # may have all fields set too, so this applies only to values that the defaults had.
+        is_copy = settings is self._last_copy or settings.model_fields_set >= type(settings).model_fields.keys()
         chosen = Document(dump_model(settings, secrets=False)).flat() if is_copy else {}
-        own = [*self._private.items(), *Document(values_from_own_sources(type(settings))).flat().items()]
+        own = [*self._private.items(), *Document(converted_values(type(settings))).flat().items()]
         changed = [(path, value) for path, value in own if after.get(path) == value != before.get(path)]
         refused = [(path, value) for path, value in changed if path not in chosen or self._private.get(path) != value]
         return [path for path, value in refused if value and isinstance(value, str | list)]
 
-    def _without_required(self, settings: Settings) -> Document:
-        document = Document(settings)
-        return Document(without_paths(document.nested(), self.required)) if self.required else document
-
-    def _warn_of_repeated_conversions(self, once: Document) -> None:
-        """Log the defaults that change each time that they are read, as with a validator that multiplies them."""
-        with suppress(ValueError):
-            twice = Document(self.to_settings(once)).flat()
-            for path in (path for path, value in once.flat().items() if repr(twice.get(path)) != repr(value)):
-                emit(
-                    logging.WARNING, "%s: the type changes this value again each time that it is written and read", path
-                )
-
     def _problem_of_defaults(self) -> str:
-        """Return why the stored defaults could not be read again; empty if they can."""
+        """Return why the defaults cannot be read; empty if they can. Log what a write of them would lose."""
         try:
-            settings: Any = self.to_settings(self.defaults)
+            settings: Any = self.to_settings(self.inputs)
         except ValueError as error:
             return error_reason(error)
-        self.warn_of_lost_values(self.default_settings, settings, settings)
-        self._warn_of_repeated_conversions(Document(settings))
-        if hasattr(settings, "model_dump"):
-            unread = self.defaults.flat().keys() - Document(dump_model(settings, exclude_unset=True)).flat().keys()
-            if unread:
+        # The class need not accept its own defaults and derived values as input.
+        with suppress(Exception):
+            settings = self.to_settings(self.defaults)
+            self.warn_of_lost_values(self.default_settings, settings, settings)
+            once = Document(settings)
+            read = Document(dump_model(settings, exclude_unset=True)) if hasattr(settings, "model_dump") else once
+            written = {path for path, value in self.defaults.flat().items() if value is not None}
+            if hasattr(settings, "model_dump") and (unread := written - read.flat().keys()):
                 return (
                     f"{min(unread)}: is written but not read: the field is read by another alias, or its section is a "
                     "subclass of the declared type"
                 )
+            twice = Document(self.to_settings(once)).flat()
+            for path in (path for path, value in once.flat().items() if repr(twice.get(path)) != repr(value)):
+                text = "%s: the type changes this value again each time that it is written and read"
+                emit(logging.WARNING, text, path)
         return ""
 
-    def to_settings(self, document: Document, excluded_from: T | None = None) -> T:
-        """Convert a document to settings. Ignore values without a field. May raise whatever the type raises."""
-        raw = document._raw()  # noqa: SLF001 - for this package
-        if self.is_typed:
-            add_excluded_fields(raw, self.excluded_fields_template if excluded_from is None else excluded_from)
+    def to_settings(self, inputs: Document | Values, excluded_from: T | None = None) -> T:
+        """Return what the type makes of some values. Ignore those without a field. May raise whatever it raises."""
+        raw = inputs._raw() if isinstance(inputs, Document) else as_raw(inputs)  # noqa: SLF001 - for this package
+        return self._from_raw(raw, excluded_from)
+
+    def _from_raw(self, raw: Any, excluded_from: T | None = None) -> T:
+        if self._given_excluded:
+            template = self.excluded_fields_template if excluded_from is None else excluded_from
+            add_excluded_fields(raw, template, self._given_excluded)
         settings: T = self._read(raw)
         return settings
 
@@ -224,18 +275,13 @@ def _occurrences(document: Document, key: str, value: object) -> int:
     return sum(key in each and each[key] == value for each in maps)
 
 
-def _reader(defaults: object) -> Callable[[dict[str, Any]], Any]:
-    if isinstance(defaults, Mapping):
-        return unwrap_deep
-    cls: Any = type(defaults)
-    if hasattr(cls, "model_validate"):
-        # Fields that are written by name must also be readable by name. If an older pydantic cannot do that,
-        # `SettingsConverter` refuses the defaults.
-        names = {"by_alias", "by_name"} & inspect.signature(cls.model_validate).parameters.keys()
-        options = dict.fromkeys(names, True)
-        return lambda raw: validate_model(cls, raw, options)
-    read = Annotation(cls, "").reader()
-    return lambda raw: read(raw, "")
+def _hiding_paths(stored: Values, variables: Values) -> Iterator[Path]:
+    """Yield the paths of the stored values that take the place of variables."""
+    for key in stored.keys() & variables.keys():
+        if isinstance(stored[key], dict) and isinstance(variables[key], dict):
+            yield from ((key, *path) for path in _hiding_paths(stored[key], variables[key]))
+        else:
+            yield (key,)
 
 
 def message_has_values(error: BaseException) -> bool:

@@ -9,6 +9,8 @@ from __future__ import annotations
 import collections.abc
 import dataclasses
 import enum
+import functools
+import inspect
 import types
 import typing
 from collections.abc import Callable, Iterator
@@ -16,14 +18,58 @@ from contextlib import suppress
 from pathlib import PurePath
 from typing import Any, Final, Literal, Optional, TypeAlias, Union
 
-from gocore_etcd._internal.config.names import FieldNames, join_dotted_keys, join_path, normalize_name
+from gocore_etcd._internal.config.declared import Field, fields
+from gocore_etcd._internal.config.names import FieldNames, join_dotted_keys, join_path
 from gocore_etcd._internal.config.notation import NOTATIONS, parse_value
 from gocore_etcd._internal.config.pydantic_model import validate_model
-from gocore_etcd._internal.config.raw_value import RawMap, RawScalar, as_collection, unwrap, unwrap_deep
+from gocore_etcd._internal.config.raw_value import (
+    MISSING,
+    RawMap,
+    RawScalar,
+    Variable,
+    as_collection,
+    as_raw,
+    normalize_name,
+    unwrap,
+    unwrap_deep,
+)
 from gocore_etcd._native import config_convert_scalar
 
 Reader: TypeAlias = Callable[[Any, str], Any]
 """Converts a value in the types of ``raw_value.py`` to its field's type. The second argument is its path for errors."""
+
+_VARIABLE_ORDER: Final[dict[Any, int]] = {float: 1, bool: 2, str: 3, types.NoneType: 4}
+"""The types of a union that the string of a variable or a flag is tried as after the others, in this order."""
+
+
+@functools.lru_cache(maxsize=1024)
+def reader_of(cls: Any) -> Callable[[Any], Any]:
+    """Return the function that makes a dataclass or a pydantic model of raw values."""
+    if hasattr(cls, "model_validate"):
+        # Fields that are written by name must also be readable by name. If an older pydantic cannot do that,
+        # `SettingsConverter` refuses the defaults.
+        names = {"by_alias", "by_name"} & inspect.signature(cls.model_validate).parameters.keys()
+        return functools.partial(validate_model, cls, options=dict.fromkeys(names, True))
+    read = Annotation(cls, "").reader()
+    return lambda raw: read(raw, "")
+
+
+def read_field(cls: Any, field: Field, value: Any) -> Any:
+    """Return what the type of a field makes of a value, without the methods of its class; MISSING if it is refused."""
+    with suppress(Exception):
+        if hasattr(cls, "model_validate"):
+            return getattr(validate_model(_without_methods(cls), as_raw({field.name: value}), {}), field.name)
+        return _field_reader(Annotation(cls, ""), field)(as_raw(value), "")
+    return MISSING
+
+
+@functools.lru_cache(maxsize=1024)
+def _without_methods(cls: Any) -> Any:
+    import pydantic  # noqa: PLC0415 - installed wherever there are pydantic models
+
+    optional: dict[str, Any] = {field.name: (field.annotation, None) for field in fields(cls)}
+    config = cls.model_config | {"alias_generator": None, "validate_default": False, "protected_namespaces": ()}
+    return pydantic.create_model(cls.__name__, __config__=config, **optional)
 
 
 class TypeMismatchError(ValueError):
@@ -175,6 +221,9 @@ def _union(annotation: Annotation) -> Reader:
         # Try the value's own type first: for `int | str`, the string "1" stays a string.
         found = type(unwrap(value))
         ordered = [each for _, each in sorted(readers, key=lambda reader: reader[0] is not found)]
+        if isinstance(value, Variable):
+            # A variable has no quotes to tell, and would always fit a string.
+            ordered = [each for _, each in sorted(readers, key=lambda reader: _VARIABLE_ORDER.get(reader[0], 0))]
         for each in ordered:
             with suppress(ValueError):
                 return each(value, path)
@@ -244,11 +293,11 @@ class _DataclassReader:
         self._names: dict[str, str] = {}
         self._required: list[str] = []
 
-    def add(self, field: dataclasses.Field[Any], reader: Reader) -> None:
+    def add(self, field: Field, reader: Reader) -> None:
         """Add a field."""
         self._readers[field.name] = reader
         self._names.setdefault(normalize_name(field.name), field.name)
-        if field.default is field.default_factory is dataclasses.MISSING:
+        if field.is_required:
             self._required.append(field.name)
 
     def __call__(self, value: Any, path: str) -> Any:
@@ -273,15 +322,18 @@ def _dataclass(annotation: Annotation) -> Reader:
     kind = annotation.origin
     reader = annotation.dataclass_readers[kind] = _DataclassReader(kind)
     try:
-        hints = typing.get_type_hints(kind)
+        typing.get_type_hints(kind)
     except NameError as error:
         raise TypeError(f"the annotations of {kind.__name__} cannot be read: {error}") from error
-    for field in dataclasses.fields(kind):
-        if field.init:
-            # Many programs write `name: str = None`.
-            hint = hints[field.name] if field.default is not None else Optional[hints[field.name]]  # noqa: UP045
-            reader.add(field, annotation.reader_for(hint, field.name))
+    for field in fields(kind):
+        reader.add(field, _field_reader(annotation, field))
     return reader
+
+
+def _field_reader(section: Annotation, field: Field) -> Reader:
+    # Many programs write `name: str = None`.
+    hint = field.annotation if field.default is not None else Optional[field.annotation]  # noqa: UP045
+    return section.reader_for(hint, field.name)
 
 
 _READERS: Final[dict[Any, Callable[[Annotation], Reader]]] = {

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use gocore_etcd_core::Result;
-use gocore_etcd_core::config::engine::{SavedDefaults, Setup, Variant};
+use gocore_etcd_core::config::engine::{Class, Conversion, Field, Kind, SavedDefaults, Setup, Variant};
 use pyo3::prelude::*;
 
 use crate::config::document::Document;
@@ -26,15 +26,69 @@ pub(crate) struct SetupArgument<'py> {
     /// The defaults without the values that are never stored: secrets, and values from the environment.
     public_defaults: Bound<'py, Document>,
     save_defaults: bool,
-    required: Vec<Vec<String>>,
+    /// None for a dict.
+    lowest_layer: Option<LowestLayerArgument<'py>>,
     secret_keys: Vec<String>,
     /// For each default that is a variant of a union: its path, the key of its tag, and the tag's values.
     variants: Vec<(Vec<String>, String, Vec<String>)>,
 }
 
+/// Python's `LowestLayer`, which has the fields of a class and the core's [`Class`].
+#[derive(FromPyObject)]
+struct LowestLayerArgument<'py> {
+    fields: Vec<FieldArgument<'py>>,
+    document: Bound<'py, Document>,
+    supplied: Vec<Vec<String>>,
+    constants: Bound<'py, Document>,
+}
+
+/// Python's `NativeField`.
+#[derive(FromPyObject)]
+struct FieldArgument<'py> {
+    path: Vec<String>,
+    /// None if the class declares no type, so that the default decides.
+    kind: Option<String>,
+    has_validator: bool,
+    /// The default, under an empty key.
+    default: Bound<'py, Document>,
+    is_required: bool,
+    is_secret: bool,
+    description: String,
+}
+
+impl From<FieldArgument<'_>> for Field {
+    fn from(field: FieldArgument<'_>) -> Self {
+        let FieldArgument { path, kind, has_validator, default, is_required, is_secret, description } = field;
+        let default = default.get().0.nested().get("").cloned().unwrap_or_default();
+        let conversion = match (has_validator, &kind) {
+            (true, _) => Conversion::Validator,
+            (false, Some(_)) => Conversion::Class,
+            (false, None) => Conversion::Manager,
+        };
+        let kind = kind.map_or(Kind::of(&default), |kind| match kind.as_str() {
+            "bool" => Kind::Bool,
+            "int" => Kind::Int,
+            "float" => Kind::Float,
+            "str" => Kind::Text,
+            "timedelta" => Kind::Duration,
+            "list" => Kind::List,
+            "dict" => Kind::Map,
+            "section" => Kind::Section,
+            _ => Kind::Any,
+        });
+        Self { path, kind, conversion, default, is_required, is_secret, description }
+    }
+}
+
 impl SetupArgument<'_> {
     pub(super) fn into_setup(self, op: &'static str) -> Result<Setup> {
         let public = self.public_defaults.get().0.clone();
+        let fields_and_class =
+            self.lowest_layer.map(|LowestLayerArgument { fields, document, supplied, constants }| {
+                let (lowest_layer, constants) = (document.get().0.clone(), constants.get().0.clone());
+                (fields.into_iter().map(Field::from).collect(), Class { lowest_layer, supplied, constants })
+            });
+        let (fields, class) = fields_and_class.unzip();
         Ok(Setup {
             name: self.name,
             path: self.path,
@@ -58,7 +112,8 @@ impl SetupArgument<'_> {
                 .into_iter()
                 .map(|(path, key, values)| (path, Variant::new(key, values)))
                 .collect(),
-            required: self.required,
+            fields,
+            class,
             secret_keys: self.secret_keys,
             untagged: Vec::new(),
         })

@@ -1,11 +1,12 @@
 use super::*;
 use crate::config::manager::merge::tests::map;
+use crate::config::value::Map;
 
 const DEFAULTS: &str = "{server: {port: 1, log-level: info, tls: false}, ratio: 0.5, hosts: [a], labels: {}, \
                         maxConnections: 1, note: null, big: 18446744073709551615}";
 
 fn read(prefix: &str, defaults: &Map, look_up: &dyn Fn(&str) -> Option<OsString>) -> Result<Map> {
-    super::read(prefix, defaults, look_up).map(|found| found.values.to_plain_map())
+    super::read(prefix, &Field::of_defaults(defaults), look_up).map(|found| found.values.to_plain_map())
 }
 
 fn read_with(variables: &[(&str, &str)]) -> Result<Map> {
@@ -36,7 +37,7 @@ fn a_variable_is_parsed_as_the_type_of_its_default() {
 fn a_variable_without_a_default_is_reported_as_unknown() {
     let set =
         ["MY_APP_SERVER_PORT", "MY_APP_MAXCONNECTIONS", "MY_APP_TLS_CERT", "MY_APPS", "HOME", "MY_APP_PORT_80_TCP"];
-    let unknown = unknown_variables("my-app", &map(DEFAULTS), set.into_iter().map(str::to_owned));
+    let unknown = unknown_variables("my-app", &Field::of_defaults(&map(DEFAULTS)), set.into_iter().map(str::to_owned));
     assert_eq!(unknown, ["MY_APP_TLS_CERT"]);
 }
 
@@ -76,8 +77,8 @@ fn a_variable_of_another_type_is_refused_by_name_without_its_value() {
 
 #[test]
 fn a_map_and_its_entries_may_each_have_a_variable() {
-    let found = read_with(&[("MY_APP_SERVER", "{Port: 9, extra: 08}"), ("MY_APP_SERVER_TLS", "on")]);
-    assert_eq!(found.unwrap(), map("{server: {port: 9, extra: 8.0, tls: true}}"));
+    let found = read_with(&[("MY_APP_SERVER", "{Port: 9, TLS: no, extra: 08}"), ("MY_APP_SERVER_TLS", "on")]);
+    assert_eq!(found.unwrap(), map("{server: {Port: 9, extra: 8.0, TLS: true}}"));
     let error = read_with(&[("MY_APP_SERVER", "tcp://10.0.0.1:80")]).unwrap_err().to_string();
     assert!(error.contains("MY_APP_SERVER") && error.contains("must be a map"), "{error}");
 }
@@ -102,13 +103,15 @@ fn a_prefix_may_end_with_an_underscore_or_be_empty() {
         let look_up = |asked: &str| (asked == name).then(|| "1".into());
         assert_eq!(read(prefix, &map("{port: 0}"), &look_up).unwrap(), map("{port: 1}"));
     }
-    assert_eq!(unknown_variables("", &map("{port: 0}"), ["HOME".to_owned()].into_iter()), [""; 0]);
+    assert_eq!(unknown_variables("", &Field::of_defaults(&map("{port: 0}")), ["HOME".to_owned()].into_iter()), [""; 0]);
 }
 
 #[test]
 fn the_variable_is_named_whose_value_is_refused() {
     let look_up = |name: &str| ["APP_LIMIT", "APP_SERVER_MAX_CONN"].contains(&name).then(|| "x".into());
-    let found = super::read("app", &map("{limit: null, server: {max_conn: null, other: null}}"), &look_up).unwrap();
+    let found =
+        super::read("app", &Field::of_defaults(&map("{limit: null, server: {max_conn: null, other: null}}")), &look_up)
+            .unwrap();
     assert_eq!(found.variables_named_in("limit: expected int, found str"), ["APP_LIMIT"]);
     assert_eq!(found.variables_named_in("limit.int: Input should be a valid integer; x: y"), ["APP_LIMIT"]);
     assert_eq!(found.variables_named_in("server.maxConn: must not be 0"), ["APP_SERVER_MAX_CONN"]);

@@ -4,7 +4,7 @@ use crate::config::Document;
 fn flags(options: &FlagOptions) -> Result<Vec<Flag>> {
     let json = r#"{"debug": false, "hosts": ["a"], "server": {"maxConns": 5, "name": "x"}, "pin": "1234",
         "db": {"password": "hunter2", "url": "postgres://me:hunter2@db"}, "api_key": "hunter2"}"#;
-    flags_of_fields(Document::from_json(json).expect("JSON").nested(), &[], options)
+    flags_of_fields(&Field::of_defaults(Document::from_json(json).expect("JSON").nested()), options)
 }
 
 type FlagValues = Vec<(String, Value)>;
@@ -12,7 +12,7 @@ type FlagValues = Vec<(String, Value)>;
 fn parse_flags(args: &[&'static str]) -> Result<(FlagValues, Vec<&'static str>)> {
     let flags = flags(&FlagOptions::new())?;
     let (given, rest) = split(&flags, args.iter().copied())?;
-    Ok((given.into_iter().map(|(flag, value)| (flag.path.join("."), value.value())).collect(), rest))
+    Ok((given.into_iter().map(|(flag, value)| (flag.field.path.join("."), value.value())).collect(), rest))
 }
 
 #[test]
@@ -52,9 +52,9 @@ fn the_help_has_descriptions_and_defaults_but_no_secrets() {
 #[test]
 fn a_duration_has_its_own_placeholder() {
     for default in ["30s", "1h30m0s", "5m", "0s", "PT5S", "P1D"] {
-        assert_eq!(placeholder(&default.into()), "DURATION", "{default}");
+        assert_eq!(placeholder(Kind::of(&default.into())), "DURATION", "{default}");
     }
     for default in ["", "0", "512m", "P1", "PST", "localhost"] {
-        assert_eq!(placeholder(&default.into()), "STRING", "{default}");
+        assert_eq!(placeholder(Kind::of(&default.into())), "STRING", "{default}");
     }
 }
