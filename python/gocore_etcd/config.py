@@ -111,8 +111,10 @@ class Manager(ManagerBase[T]):
     - A section is read as its declared type. Further fields of a subclass are lost, with a warning: declare a union. In
       a union of classes with a ``Literal`` field, a layer can choose another class than that of the defaults.
     - A field with ``init=False`` and a private attribute of a model are neither read nor stored.
-    - Settings are stored as the type has converted them, and are converted again when they are read. So validators and
-      ``__post_init__`` must leave a converted value as it is. A warning names a default for which they do not.
+    - The values that :meth:`write` stores, and the arguments of an instance, are converted again when they are read. So
+      validators and ``__post_init__`` must leave a converted value as it is. A warning names a default for which they
+      do not.
+    - A warning names a stored value that was derived from the defaults, and no longer follows the other values.
     - If a required field has no value, :meth:`read` raises a MalformedError that names what can set it. If a source
       that may have it cannot be reached, it is an UnavailableError, after which :meth:`start_watch` keeps watching.
       Until settings were accepted, :meth:`get` raises WrongContextError.
@@ -136,16 +138,16 @@ class Manager(ManagerBase[T]):
       only, use ``SecretStr`` or ``when_used="json"``.
 
     **pydantic-settings.** What a ``BaseSettings`` has read itself counts as a default, so stored values take
-    precedence. To let its variables win, return ``env_settings`` before ``init_settings`` from its
-    ``settings_customise_sources``; ``environment_prefix`` knows neither its aliases nor ``env_nested_delimiter``.
+    precedence. To let its variables win, pass ``class_environment=True``; ``environment_prefix`` knows neither its
+    aliases nor ``env_nested_delimiter``.
 
     - Set ``extra="ignore"``, or it refuses stored values without a field. With ``extra="allow"``, they are part of the
       settings, and a write that lacks them removes them.
-    - The defaults are read once, so a rotated file in ``secrets_dir`` needs a new manager.
+    - Without that option they are read once, so a rotated file in ``secrets_dir`` needs a new manager. The values of
+      an instance's ``_env_file=`` or ``_secrets_dir=`` are always defaults.
     - What it has read is also left out of the saved defaults for a model that it contains, as in ``Manager("db",
-      Settings().db)``. Other values do not show where they came from, and are all saved: a dict from ``model_dump()``,
-      a section that is a dict or a dataclass, a value that you copy into another object, or one that a
-      ``default_factory`` takes from the environment.
+      Settings().db)``. Other values do not show where they came from, and are saved: a dict from ``model_dump()``, a
+      value that you copy into another object, or ``os.environ[…]`` in the body of a class.
 
     """
 
@@ -172,8 +174,8 @@ class Manager(ManagerBase[T]):
         """Store settings in the base, and activate them.
 
         Only the values that differ from the active settings are stored, in the newest document of the base. So what
-        other clients have changed since stays. If this manager has read nothing yet, all values are stored. A field that
-        the class derives is not stored if it has only followed the other changes, except in an item of a list.
+        other clients have changed since stays. If this manager has read nothing yet, all values are stored. A field
+        that the class derives is not stored if it has only followed the other changes, except in an item of a list.
 
         Values from overrides, environment variables and overlays still take precedence. Stored values without a field
         are kept.

@@ -155,6 +155,14 @@ def test_a_class_that_refuses_its_defaults_has_required_fields(make_manager, con
     assert settings.read() == Checked("a")
 
 
+def test_a_factory_may_fail_if_a_source_sets_its_field(make_manager, config_dir):
+    declared = dataclasses.make_dataclass(
+        "Home", [("home", str, field(default_factory=lambda: os.environ["APP_NONE"]))]
+    )
+    config_dir.write("home: /srv")
+    assert make_manager(declared).read().home == "/srv"
+
+
 def test_a_validator_converts_a_value_once(make_manager, config_dir):
     class Model(pydantic.BaseModel):
         millis: Annotated[int, pydantic.AfterValidator(lambda seconds: seconds * 1000)] = 5

@@ -60,8 +60,11 @@ class Field:
         return not all(isinstance(each, type) for each in used) or types.CodeType in map(type, code.co_consts)
 
     def new_default(self) -> Any:
-        """Return its default as it is declared; MISSING if there is none, or if it depends on other fields."""
-        return self.default if self.factory is None or self.factory_takes_values else self.factory()
+        """Return its default as it is declared; MISSING if there is none, or if it needs other values."""
+        # The class reports the error of a factory, unless a source sets the field.
+        with suppress(Exception):
+            return self.default if self.factory is None or self.factory_takes_values else self.factory()
+        return MISSING
 
 
 def has_fields(cls: Any) -> bool:

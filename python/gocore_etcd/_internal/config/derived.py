@@ -9,7 +9,6 @@ from typing import Any, NamedTuple, TypeAlias
 from gocore_etcd._internal.config.declared import Field, fields, is_section
 from gocore_etcd._internal.config.pydantic_model import add_excluded_fields
 from gocore_etcd._internal.config.raw_value import MISSING, Path, as_raw, replaced, value_at
-from gocore_etcd._internal.config.serialize import plain
 from gocore_etcd._internal.config.typed import reader_of
 from gocore_etcd._native import Document
 
@@ -28,7 +27,8 @@ class Place(NamedTuple):
 
     def has_default(self) -> bool:
         """Return whether its value is the declared default."""
-        return plain(getattr(self.owner, self.field.name, None)) == plain(self.field.new_default()) is not MISSING
+        value, default = getattr(self.owner, self.field.name, None), self.field.new_default()
+        return type(value) is type(default) and bool(value == default)
 
 
 def places(value: Any, values: Any, path: Path = ()) -> Iterator[Place]:
@@ -45,7 +45,7 @@ def places(value: Any, values: Any, path: Path = ()) -> Iterator[Place]:
             yield Place((*path, field.key), field, value, has_sections=bool(inner))
 
 
-def outcome(read: Callable[[Any], object], inputs: Values) -> Values:
+def outcome(read: Callable[[Any], Any], inputs: Values) -> Values:
     """Return what a class makes of some values; nothing if it refuses them."""
     with suppress(Exception):
         return Document(read(as_raw(inputs))).nested()
@@ -53,7 +53,7 @@ def outcome(read: Callable[[Any], object], inputs: Values) -> Values:
 
 
 def reproduced(
-    read: Callable[[Any], object],
+    read: Callable[[Any], Any],
     inputs: Values,
     wanted: Values,
     candidates: Iterable[tuple[Place, Any]],
@@ -83,16 +83,17 @@ def reproduced(
 
 def arguments_of(settings: Any) -> Values:
     """Return the values from which the class of some settings makes them again, without those that it does not need."""
+    cls: Any = type(settings)
     wanted = Document(settings).nested()
 
-    def read(raw: Any) -> object:
+    def read(raw: Any) -> Any:
         add_excluded_fields(raw, settings)
-        return reader_of(type(settings))(raw)
+        return reader_of(cls)(raw)
 
     bare: Values = {}
     with suppress(Exception):
-        bare = Document(type(settings)()).nested()
-    if bare == wanted and is_section(type(settings)):
+        bare = Document(cls()).nested()
+    if bare == wanted and is_section(cls):
         return {}
     everywhere = list(places(settings, wanted))
     leaves = [place for place in everywhere if not place.has_sections]

@@ -87,7 +87,8 @@ class LowestLayer:
     def inputs(self, values: Values) -> Values:
         """Return what the class gets if the other layers have these values."""
         unset = (path for path in self.supplied if value_at(values, path) is MISSING)
-        return overlaid(replaced(self.values, dict.fromkeys(unset, MISSING)), values)
+        inputs: Values = overlaid(replaced(self.values, dict.fromkeys(unset, MISSING)), values)
+        return inputs
 
     def read_variables(self) -> Values:
         """Return what the classes of pydantic-settings in the defaults read now. An outer class has precedence."""
@@ -209,7 +210,8 @@ class LowestLayer:
     def _accepted_constants(self) -> Values:
         """Return the constants, without those that a validator method changes or refuses when they are set."""
         constants = replaced({}, self._constants)
-        result = outcome(reader_of(type(self.settings)), self.inputs(constants)) if self._validated else {}
+        cls: Any = type(self.settings)
+        result = outcome(reader_of(cls), self.inputs(constants)) if self._validated else {}
         changed = {path for path in self._validated if value_at(result, path) != self._constants[path]}
         return replaced({}, {path: value for path, value in self._constants.items() if path not in changed})
 

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import dataclasses
 import enum
+import functools
 import logging
 import types
 import typing
@@ -29,6 +30,8 @@ _NON_MAP_TYPES: Final = (str, bytes, int, float, list, tuple, set, frozenset, en
 
 def match_fields(kinds: Kinds, value: Any, path: str = "") -> Any:
     """Return a value with the names that its possible types expect, and with exact strings and decimals."""
+    if not isinstance(value, list | RawScalar | RawMap):
+        return value
     kinds = list(unwrap_types(kinds))
     if isinstance(value, list):
         return [match_fields(_item_kinds(kinds, index), item, f"{path}[{index}]") for index, item in enumerate(value)]
@@ -42,13 +45,13 @@ def match_fields(kinds: Kinds, value: Any, path: str = "") -> Any:
     if not isinstance(value, RawMap):
         return value
     entries: dict[str, Any] = {}
-    if known := _fields(kinds):
-        names = {normalize_name(name): name for name in reversed(known)}
+    if models := _classes(kinds):
+        known, names = _fields(models)
         for key, entry in value.items():
             name = key if key in known else names.get(normalize_name(key), key)
             name = key if name in value else name
             entries[name] = match_fields(known.get(name, []), entry, join_path(path, name))
-        if len(models := [kind for kind in kinds if _fields([kind])]) == 1:
+        if len(models) == 1:
             _remove_unset(models[0], entries)
             _use_aliases(models[0], entries)
     else:
@@ -79,7 +82,7 @@ def _is_string(kinds: Kinds, value: object) -> bool:
     scalars = [*(kind for kind in kinds if kind not in lists), *items]
     # The types that cannot take this value. pydantic takes 0 and 1 for a bool.
     non_accepting = (types.NoneType,) if value in {0, 1} else (types.NoneType, bool)
-    return str in scalars and all(kind in (str, *non_accepting) or is_map(kind) or _fields([kind]) for kind in scalars)
+    return str in scalars and all(kind in (str, *non_accepting) or is_map(kind) or fields(kind) for kind in scalars)
 
 
 def _is_decimal(kinds: Kinds, value: object) -> bool:
@@ -100,7 +103,7 @@ def _use_aliases(kind: Any, entries: dict[str, Any]) -> None:
 
     A model with an ``__init__`` of its own, such as ``BaseSettings``, and its nested models accept only aliases.
     """
-    for field in fields(kind):
+    for field in (field for field in fields(kind) if field.alias_paths):
         paths = field.alias_paths
         path = next((path for path in paths if all(isinstance(key, str) for key in path)), None)
         if field.name not in entries or path is None or (field.name,) in paths:
@@ -130,7 +133,7 @@ class FieldNames:
     @classmethod
     def of(cls, kinds: Iterable[Any]) -> FieldNames:
         """Return the field names of values of these types."""
-        known = {normalize_name(name): kinds for name, kinds in _fields(kinds).items()}
+        known = {normalize_name(name): kinds for name, kinds in _fields(_classes(unwrap_types(kinds)))[0].items()}
         return cls(frozenset(known), frozenset(name for name, kinds in known.items() if _can_be_map(kinds)))
 
     def has(self, key: str, value: Any) -> bool:
@@ -170,13 +173,18 @@ def join_dotted_keys(entries: dict[str, Any], field_names: FieldNames, path: str
             yield key, value
 
 
-def _fields(kinds: Iterable[Any]) -> dict[str, Kinds]:
-    """Return the possible types of each field by the names that it can have in a document."""
+def _classes(kinds: Iterable[Any]) -> tuple[Any, ...]:
+    return tuple(typing.get_origin(kind) or kind for kind in kinds if fields(kind))
+
+
+@functools.lru_cache(maxsize=1024)
+def _fields(classes: tuple[Any, ...]) -> tuple[dict[str, Kinds], dict[str, str]]:
+    """Return the possible types of each field by its names in a document, and these names by their normal form."""
     found: dict[str, Kinds] = {}
-    for field in (field for kind in unwrap_types(kinds) for field in fields(kind)):
+    for field in (field for cls in classes for field in fields(cls)):
         for name in field.names:
             found.setdefault(name, []).append(field.annotation)
-    return found
+    return found, {normalize_name(name): name for name in reversed(found)}
 
 
 def _can_be_map(kinds: Iterable[Any]) -> bool:

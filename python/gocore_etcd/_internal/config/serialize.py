@@ -198,7 +198,7 @@ def _dump_fields(value: Any, options: dict[str, Any]) -> Any:
         return [_dump_fields(item, options) for item in value] if isinstance(value, _COLLECTIONS) else value
     with suppress(ValueError):
         return value.model_dump(**options)
-    values = {}
+    values: dict[str, Any] = {}
     for field in fields(type(value)):
         try:
             values |= value.model_dump(include={field.name}, **options)

@@ -46,8 +46,8 @@ _FROZEN = "%s: the stored value was derived from the defaults, and no longer fol
 class SettingsConverter(Generic[T]):
     """Converts documents to settings of one type."""
 
-    def __init__(self, op: str, declared: T | type[T], *, class_environment: bool) -> None:
-        cls = declared if isinstance(declared, type) else type(declared)
+    def __init__(self, op: str, declared: Any, *, class_environment: bool) -> None:
+        cls: Any = declared if isinstance(declared, type) else type(declared)
         if isinstance(declared, type) and not has_fields(declared):
             raise TypeError(f"defaults: the class {declared.__name__} is neither a dataclass nor a pydantic model")
         self.is_typed = has_fields(cls)
@@ -108,7 +108,7 @@ class SettingsConverter(Generic[T]):
         if self.lowest_layer is None:
             return written, wanted
         supplied, unchanged, changed = set(self.lowest_layer.supplied), {}, []
-        own_values = functools.cache(unconverted_values)
+        own_values: Callable[[Any], Values] = functools.cache(unconverted_values)
         for place in (place for place in places(settings, wanted) if not place.has_sections):
             path, section = place.path, value_at(raw, place.path[:-1], any_spelling=True)
             found = (value_at(section, (name,), any_spelling=True) for name in place.field.names)
