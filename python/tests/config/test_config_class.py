@@ -80,6 +80,19 @@ def test_a_derived_value_that_an_earlier_version_has_saved_is_logged_once(make_m
     assert config_dir.file.read_text() == saved
 
 
+def test_a_saved_derived_value_is_logged_if_a_variable_of_the_class_sets_its_source(
+    make_manager, config_dir, caplog, monkeypatch
+):
+    class Model(BaseSettings, env_prefix="MODEL_"):
+        host: str = "localhost"
+        url: str = pydantic.Field(default_factory=lambda data: f"//{data['host']}")
+
+    config_dir.write("{host: localhost, url: //localhost}")
+    monkeypatch.setenv("MODEL_HOST", "db")
+    assert make_manager(Model, class_environment=True).read() == Model(url="//localhost")
+    assert "url: the stored value was derived from the defaults" in caplog.text
+
+
 def test_only_constants_are_saved(make_manager, stored):
     class Model(pydantic.BaseModel):
         checked: int = 1
@@ -129,7 +142,9 @@ class RandomInPostInit(RandomSettings):
         self.node = self.node or secrets.token_hex()
 
 
-@pytest.mark.parametrize("declared", [RandomSettings, RandomSettings(), RequiredRandomSettings, RandomInPostInit])
+@pytest.mark.parametrize(
+    "declared", [RandomSettings, RandomSettings(), RequiredRandomSettings, RandomInPostInit, RandomInPostInit()]
+)
 def test_a_random_default_stays_for_a_manager_and_is_not_saved(make_manager, stored, declared):
     settings = make_manager(declared, overrides={"name": "a"})
     first = settings.read()
@@ -283,8 +298,9 @@ def test_the_variables_of_a_class_apply_and_are_not_saved(make_manager, stored, 
 
 
 @pytest.mark.usefixtures("variables")
-def test_each_stored_value_that_hides_a_variable_of_the_class_is_logged_once(make_manager, config_dir, caplog):
-    config_dir.write(STORED)
+@pytest.mark.parametrize("name", ["url", "database-url"])
+def test_each_stored_value_that_hides_a_variable_of_the_class_is_logged_once(make_manager, config_dir, caplog, name):
+    config_dir.write(STORED.replace("url", name))
     settings = make_manager(Service, overrides={"cache.size": 8})
     assert settings.read().url == settings.read().url == "stored"
     hidden = [each.getMessage().partition(":")[0] for each in caplog.records if "hides" in each.getMessage()]

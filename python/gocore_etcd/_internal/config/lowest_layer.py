@@ -77,12 +77,19 @@ class LowestLayer:
         self._whole = Document(self.settings).nested()
         self._public = Document(without_secrets_and_env(self.settings)).nested()
         self._missing: dict[Path, Any] = {}
-        self._is_instance = not isinstance(declared, type)
+        self._hidden_by_variables: dict[Path, Any] = {}
+        self._random: set[Path] = set()
         self.values = self._add_section(self.settings, self._whole, _Position(), [])
         self.document = Document(self.values)
         self.fields = [self._fields[path] for path in sorted(self._fields)]
         self.whole, self.public = (Document(replaced(each, self._missing)) for each in (self._whole, self._public))
+        cls: Any = type(self.settings)
+        self._read = reader_of(cls)
         self.constants = Document(self._accepted_constants())
+        self.bare = self._whole
+        """What the class makes without any source, also without its own."""
+        if self._hidden_by_variables:
+            self.bare = outcome(self._read, replaced(self.inputs({}), self._hidden_by_variables))
 
     def inputs(self, values: Values) -> Values:
         """Return what the class gets if the other layers have these values."""
@@ -127,6 +134,10 @@ class LowestLayer:
         is_incomplete = any(section is each for each in self._incomplete)
         if arguments is MISSING:
             arguments = {} if is_incomplete else arguments_of(section)
+        if arguments:
+            # `reader_of` may fail too, for a dataclass that only pydantic can read.
+            first, second = (outcome(lambda raw: reader_of(cls)(raw), _required_sections(cls)) for _ in range(2))  # noqa: PLW0108
+            self._random |= {(*at.path, key) for key in first if first[key] != second.get(key)}
         if has_own_sources(cls):
             self.classes_with_sources[at.path] = cls
         variables = overlaid(unconverted_values(cls), at.variables if isinstance(at.variables, dict) else {})
@@ -147,11 +158,11 @@ class LowestLayer:
     def _add_field(self, section: Any, field: Field, written: Values, above: _Position, *, is_incomplete: bool) -> Any:
         """Record a field, and return its value in the layer."""
         value, stored, default = getattr(section, field.name, None), written.get(field.key), field.new_default()
+        path = (*above.path, field.key)
         is_computed = field.is_computed or field.is_secret or has_secret_type(field)
-        at = above.below(field.key, is_constant=not is_computed, is_validated=field.has_validator)
-        if len(at.path) == 1 and not self._is_instance and at.arguments is not MISSING and not field.is_required:
-            # The class has made another value each time.
-            at = dataclasses.replace(at, is_constant=False)
+        at = above.below(
+            field.key, is_constant=not is_computed and path not in self._random, is_validated=field.has_validator
+        )
         is_variable = at.variables is not MISSING
         is_set = at.arguments is not MISSING or (is_variable and not self._class_environment)
         if field.is_required and is_incomplete:
@@ -174,6 +185,8 @@ class LowestLayer:
         elif at.arguments is MISSING and is_section(type(value)) and is_variable:
             # The class makes this section of its variables, not of its default.
             at = dataclasses.replace(at, arguments={})
+        if is_variable and (declared := plain(default)) is not MISSING:
+            self._hidden_by_variables[path] = declared
         if not is_set:
             self.supplied.append(at.path)
         is_required = field.is_required and is_incomplete and value is None and not is_variable
@@ -210,8 +223,7 @@ class LowestLayer:
     def _accepted_constants(self) -> Values:
         """Return the constants, without those that a validator method changes or refuses when they are set."""
         constants = replaced({}, self._constants)
-        cls: Any = type(self.settings)
-        result = outcome(reader_of(cls), self.inputs(constants)) if self._validated else {}
+        result = outcome(self._read, self.inputs(constants)) if self._validated else {}
         changed = {path for path in self._validated if value_at(result, path) != self._constants[path]}
         return replaced({}, {path: value for path, value in self._constants.items() if path not in changed})
 

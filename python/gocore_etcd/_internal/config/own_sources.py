@@ -6,7 +6,7 @@ from contextlib import suppress
 from typing import Any, Optional
 
 from gocore_etcd._internal.config.declared import fields, sections
-from gocore_etcd._internal.config.raw_value import MISSING, overlaid, value_at
+from gocore_etcd._internal.config.raw_value import MISSING, normalize_name, overlaid, replaced, value_at
 from gocore_etcd._internal.config.serialize import dump_model, has_own_sources
 from gocore_etcd._native import Document
 
@@ -28,19 +28,22 @@ def unconverted_values(cls: Any) -> dict[str, Any]:
             file_secret_settings=package.SecretsSettingsSource(cls),
         )
         for source in reversed(sources):
-            values = overlaid(values, Document(_by_keys(cls, source())).nested())
+            found = by_keys(cls, source())
+            known = {field.key: found[field.key] for field in fields(cls) if field.key in found}
+            values = overlaid(values, Document(known).nested())
     return values
 
 
-def _by_keys(cls: Any, values: dict[str, Any], *, keeps_others: bool = False) -> dict[str, Any]:
-    found = dict(values) if keeps_others else {}
+def by_keys(cls: Any, values: dict[str, Any]) -> dict[str, Any]:
+    """Return values with each field under its key, whichever alias it had."""
+    found, spelled = values, {normalize_name(key): key for key in values}
     for field in fields(cls):
         for path in [*field.alias_paths, (field.name,)]:
-            if (value := value_at(values, path)) is not MISSING:
-                if isinstance(value, dict) and len(inner := sections(field.annotation)) == 1:
-                    value = _by_keys(inner[0], value, keeps_others=True)
-                found.pop(path[0], None)
-                found[field.key] = value
+            key = path[0] if path[0] in values else spelled.get(normalize_name(path[0]))
+            if (value := value_at(values, (key, *path[1:]))) is not MISSING:
+                is_section = isinstance(value, dict) and len(inner := sections(field.annotation)) == 1
+                found = replaced(found, {(key, *path[1:]): MISSING})
+                found[field.key] = by_keys(inner[0], value) if is_section else value
                 break
     return found
 

@@ -24,7 +24,7 @@ from gocore_etcd._internal.config.lossy_fields import (
     shadowed_by_alias,
 )
 from gocore_etcd._internal.config.lowest_layer import LowestLayer
-from gocore_etcd._internal.config.own_sources import converted_values, unconverted_values
+from gocore_etcd._internal.config.own_sources import by_keys, converted_values, unconverted_values
 from gocore_etcd._internal.config.pydantic_model import add_excluded_fields
 from gocore_etcd._internal.config.raw_value import MISSING, Path, as_raw, overlaid, replaced, unwrap_deep, value_at
 from gocore_etcd._internal.config.serialize import dump_model, has_own_sources, walk_values, without_secrets_and_env
@@ -193,17 +193,17 @@ class SettingsConverter(Generic[T]):
 
     def warn_of_stored_values(self, stored_values: Callable[[], Document], merged: Document, result: Document) -> None:
         """Log once each stored value that hides a variable of the class, or that froze a value which it derives."""
-        derived = self.lowest_layer.derived if self.lowest_layer else []
-        if not derived and not self._variables:
+        layer = self.lowest_layer
+        if layer is None or not (layer.derived or self._variables):
             return
-        stored, defaults, made = stored_values().nested(), self.defaults.nested(), result.nested()
-        suspects = {
-            path: _FROZEN for path in derived if value_at(stored, path) == value_at(defaults, path) is not MISSING
-        }
+        stored, made = by_keys(self._settings_type, stored_values().nested()), result.nested()
+        frozen = (path for path in layer.derived if value_at(stored, path) == value_at(layer.bare, path) is not MISSING)
+        suspects = dict.fromkeys(frozen, _FROZEN)
         suspects |= dict.fromkeys(_hiding_paths(stored, self._variables), _HIDES_VARIABLE)
         self._logged_stored &= suspects.keys()
         for path in sorted(suspects.keys() - self._logged_stored):
-            without = outcome(self._from_raw, replaced(merged._raw(), {path: MISSING}))  # noqa: SLF001 - for this package
+            raw = by_keys(self._settings_type, merged._raw())  # noqa: SLF001 - for this package
+            without = outcome(self._from_raw, replaced(raw, {path: MISSING}))
             if without != made and (without or suspects[path] is _HIDES_VARIABLE):
                 self._logged_stored.add(path)
                 emit(logging.WARNING, suspects[path], dotted_path(path))
