@@ -225,9 +225,10 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
     /// Takes the flags of the configuration out of command-line arguments. Returns the other arguments and a help text.
     ///
     /// Each value of the defaults has a flag, such as `--server.max-conns 10` or `--server.max-conns=10` for the field
-    /// `server.max_conns`. A boolean needs no value: `--debug`, `--debug=false`. Lists and maps are written in YAML.
-    /// Nothing after `--` is a flag. From the next [`read`](Self::read) on, the flags that were given take precedence
-    /// over everything but overrides. They are never written.
+    /// `server.max_conns`. A boolean needs no value: `--debug`, `--debug=false`. One whose default is `None` also takes
+    /// `--debug false`. Lists and maps are written in YAML. Nothing after `--` is a flag. From the next
+    /// [`read`](Self::read) on, the flags that were given take precedence over everything but overrides. They are never
+    /// written.
     ///
     /// Flags cannot be abbreviated. A value that the type or the validator refuses is an error of `read`, which names
     /// the flag but not the value. The help shows `DURATION` if a default has the form `1m30s`; with a generic map,
