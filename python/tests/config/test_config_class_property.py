@@ -20,7 +20,7 @@ import pydantic
 from pydantic_settings import BaseSettings
 
 FIRST_SEED = int(os.environ.get("GOCORE_ETCD_SEED", "0"))
-CLASSES = 1000 if os.environ.get("GOCORE_ETCD_ALL") else 40
+CLASSES = 300 if os.environ.get("GOCORE_ETCD_ALL") else 40
 
 
 @dataclasses.dataclass

@@ -130,7 +130,8 @@ class LowestLayer:
 
     def _add_section(self, section: Any, written: Values, at: _Position, variants: list[Any]) -> Values:
         """Record the fields of a section and return its layer. ``variants``: the classes that may be in its place."""
-        cls, arguments = type(section), at.arguments
+        cls: Any = type(section)
+        arguments = at.arguments
         is_incomplete = any(section is each for each in self._incomplete)
         if arguments is MISSING:
             arguments = {} if is_incomplete else arguments_of(section)
