@@ -235,12 +235,16 @@ def test_variables_reach_the_class_as_strings_and_choose_variants(make_manager, 
         positive: Annotated[int, pydantic.BeforeValidator(abs)] = 1
         numbers: pydantic.Json[list[int]] = "[]"
         count: int | Literal["auto"] = 1
+        origins: list[str] | str = []
+        gzip: Literal[True, False] = False
 
     variables = {"STORE_KIND": "bucket", "STORE_NAME": "b", "SECONDS": "5s", "POSITIVE": "-2", "NUMBERS": "[1]"}
-    for name, value in variables.items():
+    for name, value in (variables | {"ORIGINS": "[a, b]", "GZIP": "true"}).items():
         monkeypatch.setenv(f"APP_{name}", value)
     settings = make_manager(Model, environment=True)
-    assert settings.read() == Model(store=Bucket(name="b"), seconds="5s", positive=2, numbers="[1]")
+    assert settings.read() == Model(
+        store=Bucket(name="b"), seconds="5s", positive=2, numbers="[1]", origins=["a", "b"], gzip=True
+    )
     monkeypatch.setenv("APP_COUNT", "yes")
     with pytest.raises(InvalidArgumentError, match="APP_COUNT"):
         settings.read()
@@ -322,3 +326,15 @@ def test_the_variables_of_a_class_can_be_the_environment_layer(make_manager, con
         settings.read()
     with pytest.raises(InvalidArgumentError, match="class_environment"):
         make_manager(Replica, class_environment=True)
+
+
+def test_a_stored_value_that_a_variable_replaces_under_another_alias_hides_nothing(
+    make_manager, config_dir, caplog, monkeypatch
+):
+    class Model(BaseSettings, populate_by_name=True):
+        size: int = pydantic.Field(1, alias="MODEL_SIZE")
+
+    config_dir.write("size: 2")
+    monkeypatch.setenv("MODEL_SIZE", "3")
+    assert make_manager(Model, class_environment=True).read().size == 3
+    assert "hides" not in caplog.text

@@ -35,8 +35,8 @@ def native_field(field: Field, path: Path, default: Any, *, is_required: bool = 
         kind: str | None = "section"
     elif any(type(part).__name__ == "Json" for part in parts):
         kind = "str"
-    elif "bool" in kinds and isinstance(default, bool):
-        kind = "bool"
+    elif isinstance(default, bool | list | dict) and type(default).__name__ in kinds:
+        kind = type(default).__name__
     else:
         kind = next(iter(kinds)) if len(kinds) == 1 else "any"
     has_validator = field.has_validator or len(kinds) > 1 or any(hasattr(part, "func") for part in parts)
@@ -61,7 +61,8 @@ def _kind(kind: Any, default: Any) -> str | None:
     if is_map(kind) or is_section(base):
         return "dict"
     if base is Literal:
-        return "str" if all(isinstance(choice, str) for choice in typing.get_args(kind)) else "any"
+        names = {type(choice).__name__ for choice in typing.get_args(kind)}
+        return names.pop() if names in ({"str"}, {"bool"}) else "any"
     if isinstance(base, type) and issubclass(base, Sequence | AbstractSet) and not issubclass(base, str | bytes):
         return "list"
     return "str" if isinstance(default, str) else "any"

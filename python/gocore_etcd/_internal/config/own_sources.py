@@ -38,13 +38,13 @@ def by_keys(cls: Any, values: dict[str, Any]) -> dict[str, Any]:
     """Return values with each field under its key, whichever alias it had."""
     found, spelled = values, {normalize_name(key): key for key in values}
     for field in fields(cls):
-        for path in [*field.alias_paths, (field.name,)]:
+        # The preferred alias comes last, and replaces the others.
+        for path in reversed([*field.alias_paths, (field.name,)]):
             key = path[0] if path[0] in values else spelled.get(normalize_name(path[0]))
             if (value := value_at(values, (key, *path[1:]))) is not MISSING:
                 is_section = isinstance(value, dict) and len(inner := sections(field.annotation)) == 1
                 found = replaced(found, {(key, *path[1:]): MISSING})
                 found[field.key] = by_keys(inner[0], value) if is_section else value
-                break
     return found
 
 

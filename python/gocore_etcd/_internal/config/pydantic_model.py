@@ -8,6 +8,7 @@ Likewise, the string of a variable or a flag becomes a number or a boolean only 
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Container, Mapping
 from contextlib import suppress
 from datetime import timedelta
@@ -137,6 +138,8 @@ def _reinterpret(values: Any, detail: dict[str, Any], dotted_keys: dict[str, str
         parent[key] = duration
         return True
     if isinstance(value, Variable):
+        if problem == "literal_error" and {"True", "False"} & set(re.split("[ ,]", detail["ctx"].get("expected", ""))):
+            problem = "bool_type"
         parent[key] = value.parsed if problem in _NEEDS_COLLECTION else _scalar(value, _NEEDS_SCALAR.get(problem, ()))
         return parent[key] is not value
     if isinstance(value, RawScalar) and value.value is not None and problem.startswith(_NEEDS_STRING):
