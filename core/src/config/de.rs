@@ -12,6 +12,7 @@ use std::sync::LazyLock;
 
 use serde::de::{Deserializer, Error as _, Expected, Unexpected, Visitor};
 
+use super::path::{Path, Step};
 use super::raw_value::{RawMap, RawValue};
 use super::value::Value;
 use access::{Items, Variant};
@@ -21,22 +22,26 @@ use fields::Fields;
 /// Which value does not fit, and why. Names types, never the value itself.
 #[derive(Debug)]
 pub(crate) struct Mismatch {
-    path: String,
+    path: Path,
     what: String,
 }
 
 impl Mismatch {
     /// Prepends `key` to the path of the mismatched value.
     fn prepend_key(mut self, key: &str) -> Self {
-        let dot = if self.path.is_empty() || self.path.starts_with('[') { "" } else { "." };
-        self.path = format!("{key}{dot}{}", self.path);
+        self.path.0.insert(0, Step { name: key.to_owned(), is_index: false });
+        self
+    }
+
+    fn prepend_index(mut self, index: usize) -> Self {
+        self.path.0.insert(0, Step { name: index.to_string(), is_index: true });
         self
     }
 }
 
 impl fmt::Display for Mismatch {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let colon = if self.path.is_empty() { "" } else { ": " };
+        let colon = if self.path.0.is_empty() { "" } else { ": " };
         write!(f, "{}{colon}{}", self.path, self.what)
     }
 }
@@ -45,7 +50,7 @@ impl std::error::Error for Mismatch {}
 
 impl serde::de::Error for Mismatch {
     fn custom<T: fmt::Display>(what: T) -> Self {
-        Self { path: String::new(), what: what.to_string() }
+        Self { path: Path::default(), what: what.to_string() }
     }
 
     fn invalid_type(found: Unexpected<'_>, expected: &dyn Expected) -> Self {

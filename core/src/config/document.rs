@@ -7,7 +7,8 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::flatten::{Leaves, flatten, leaves_unchecked};
-use super::letter_case::lower;
+use super::letter_case::Matching;
+use super::path::Path;
 use super::raw_value::{RawMap, RawValue};
 use super::value::{Map, Value};
 use super::{de, json, ser, yaml};
@@ -132,8 +133,11 @@ impl Document {
     }
 
     /// The value at a dotted path such as `server.port`, without regard to case. The value may be a whole map.
+    ///
+    /// An item of a list is `servers.0` or `servers[0]`. A name with dots may be written as it is, or as
+    /// `kubernetes\.io/os` or `levels."org.web"`.
     pub fn get(&self, path: &str) -> Option<&Value> {
-        find(&self.root, path).or_else(|| find_ignoring_case(&self.root, &lower(path)))
+        Path::get(path, &self.root, Matching::Case)
     }
 
     /// Every leaf (scalar, list or empty map), by its lower-case dotted path.
@@ -231,23 +235,6 @@ impl Document {
     pub fn raw(&self) -> Arc<RawMap> {
         self.raw.clone().unwrap_or_else(|| Arc::new((&self.root).into()))
     }
-}
-
-/// Finds a path with exactly this spelling. Documents from etcd always match, because their paths are in lower case.
-fn find<'a>(map: &'a Map, path: &str) -> Option<&'a Value> {
-    if let Some(value) = map.get(path) {
-        return Some(value);
-    }
-    let (key, rest) = path.split_once('.')?;
-    find(map.get(key)?.as_map()?, rest)
-}
-
-/// Finds a path in any spelling, also if keys themselves contain dots.
-fn find_ignoring_case<'a>(map: &'a Map, path: &str) -> Option<&'a Value> {
-    map.iter().find_map(|(key, value)| match path.strip_prefix(lower(key).as_str())? {
-        "" => Some(value),
-        rest => find_ignoring_case(value.as_map()?, rest.strip_prefix('.')?),
-    })
 }
 
 #[cfg(test)]

@@ -6,7 +6,8 @@ use std::sync::Arc;
 
 use self::lists::{AmbiguousChange, ListChange, MapsInChanges, hide_unknown_fields};
 use super::change::{Change, difference, set};
-use super::letter_case::normalize_name;
+use super::letter_case::Matching;
+use super::path::{Path, value_at};
 use super::value::{Map, Value};
 use crate::error::{Error, ErrorKind, Result};
 
@@ -92,7 +93,7 @@ impl Edit {
             if let Some(last_read) = &self.last_read_document {
                 let is_same = !self.same_value_conflicts && current == value.as_ref();
                 if locate(last_read, path, *is_new).1 != current && !is_same {
-                    let why = format!("{:?} was changed by somebody else", path.join("."));
+                    let why = format!("{:?} was changed by somebody else", Path::of(path));
                     return Err(Error::new(ErrorKind::Conflict, OP).with_detail(why));
                 }
             }
@@ -125,19 +126,21 @@ impl Edit {
 
     /// Returns the path of a value that the program has removed, but that the defaults bring back in `result`, the
     /// merged configuration after conversion to the program's type.
-    pub(super) fn path_restored_by_defaults(&self, result: &Map) -> Option<String> {
+    pub(super) fn path_restored_by_defaults(&self, result: &Map) -> Option<Path> {
         let restored_default = |path: &[String], value: Option<&Value>| {
             let is_there = value_at(result, path).is_some_and(|now| value.is_none() || !now.is_null());
             is_there && value_at(&self.overriding_layers, path).is_none()
         };
         let removed = self.leaves.iter().map(|leaf| &leaf.change);
         let mut removed = removed.filter(|change| change.value.as_ref().is_none_or(Value::is_null));
-        removed.find(|change| restored_default(&change.path, change.value.as_ref())).map(|change| change.path.join("."))
+        removed
+            .find(|change| restored_default(&change.path, change.value.as_ref()))
+            .map(|change| Path::of(&change.path))
     }
 }
 
 fn refused_list(path: &[String], why: &str) -> Error {
-    Error::invalid(OP, "document", format_args!("the list {:?} {why}", path.join(".")))
+    Error::invalid(OP, "document", format_args!("the list {:?} {why}", Path::of(path)))
 }
 
 /// The value to store for a leaf that the program has read from `stored`. The items of a list keep what the program
@@ -252,30 +255,11 @@ pub(super) fn find<'a>(map: &'a Map, path: &[String]) -> Option<(Vec<String>, &'
     if let Some(value) = value_at(map, path) {
         return Some((path.to_vec(), value));
     }
-    let mut stored_path = Vec::new();
-    let value = find_similar(map, &normalize_name(&path.join(".")), &mut stored_path)?;
-    stored_path.reverse();
-    Some((stored_path, value))
+    Path::of(path).find(map, Matching::Loose)
 }
 
 fn list_at<'a>(map: &'a Map, path: &[String]) -> Option<&'a [Value]> {
     find(map, path)?.1.as_list()
-}
-
-pub(super) fn value_at<'a>(map: &'a Map, path: &[String]) -> Option<&'a Value> {
-    let (key, rest) = path.split_first()?;
-    let value = map.get(key)?;
-    if rest.is_empty() { Some(value) } else { value_at(value.as_map()?, rest) }
-}
-
-fn find_similar<'a>(map: &'a Map, path: &str, stored_path: &mut Vec<String>) -> Option<&'a Value> {
-    let (key, value) =
-        map.iter().find_map(|(key, value)| match path.strip_prefix(normalize_name(key).as_str())? {
-            "" => Some((key, value)),
-            rest => Some((key, find_similar(value.as_map()?, rest.strip_prefix('.')?, stored_path)?)),
-        })?;
-    stored_path.push(key.clone());
-    Some(value)
 }
 
 /// The leaves of `wanted`, without those that only repeat `upper`, the layers above the stored document.

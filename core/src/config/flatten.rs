@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 
 pub(crate) use self::names::{split_path, unflatten};
 use super::letter_case::lower;
+use super::path::{Path, value_at};
 use super::raw_value::{RawMap, RawValue};
 use super::value::{Map, Value};
 use crate::error::{Error, Result};
@@ -57,7 +58,7 @@ pub(crate) fn flatten(op: &'static str, root: &Map, raw: Option<&RawMap>) -> Res
             return Err(invalid_document(op, &leaf.keys, "is nested too deeply"));
         }
         if let Some(other) = flat.get(&path) {
-            let why = format!("and {:?} would be one key in etcd, {path:?}", other.name().join("."));
+            let why = format!("and {:?} would be one key in etcd, {path:?}", Path::of(other.name()));
             return Err(invalid_document(op, &leaf.keys, &why));
         }
         flat.insert(path, leaf);
@@ -71,7 +72,7 @@ pub(crate) fn flatten(op: &'static str, root: &Map, raw: Option<&RawMap>) -> Res
     }
     let leaf = |((path, found), is_named): ((String, LeafRef<'_>), bool)| {
         let name = is_named.then(|| found.name());
-        let value = raw.and_then(|raw| raw.value_at(&found.keys)).cloned();
+        let value = raw.and_then(|raw| value_at(&raw.entries, &found.keys)).cloned();
         (path, Leaf { value: value.unwrap_or_else(|| found.value.into()), map_keys: name })
     };
     Ok(flat.into_iter().zip(is_named).map(leaf).collect())
@@ -87,7 +88,7 @@ fn round_trips(flat: &BTreeMap<String, LeafRef<'_>>, is_named: &[bool], root: &M
 }
 
 fn invalid_document(op: &'static str, keys: &[&String], why: &str) -> Error {
-    let path = keys.iter().map(|key| key.as_str()).collect::<Vec<_>>().join(".");
+    let path = Path::of(keys.iter().copied());
     Error::invalid(op, "document", format_args!("{path:?} {why}"))
 }
 

@@ -44,6 +44,7 @@ mod json;
 mod letter_case;
 mod lookup;
 mod manager;
+mod patch;
 mod path;
 mod raw_value;
 mod ser;
@@ -66,6 +67,7 @@ pub mod engine {
     pub use super::edit::Edit;
     pub use super::etcd::{Editor, NestedKeys, NestedPolicy, PreviousValue, RecordResult, may_be_nested_key};
     pub use super::file::link_target;
+    pub use super::letter_case::normalize_name;
     pub use super::lookup::{typed_at, value_at};
     pub use super::manager::{
         Candidate, Change, Changes, Class, Conversion, Engine, Field, Flag, Kind, SavedDefaults, Setup, Snapshot, Watch,

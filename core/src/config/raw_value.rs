@@ -14,7 +14,8 @@ use std::mem::discriminant;
 
 use super::change::Change;
 use super::json;
-use super::letter_case::normalize_name;
+use super::letter_case::{Matching, normalize_name, resolve_key};
+use super::path::{Node, Path, index};
 use super::value::{Map, Value};
 
 pub(crate) type Entries = BTreeMap<String, RawValue>;
@@ -77,13 +78,22 @@ impl Variant {
     }
 
     fn has_tag(&self, tag: &str) -> bool {
-        self.values.iter().any(|value| normalize_name(value) == tag)
+        self.values.iter().any(|value| Matching::Loose.same(value, tag))
     }
 }
 
 impl RawValue {
     pub(crate) fn map(entries: Entries) -> Self {
         Self::Map(RawMap { entries, ..RawMap::default() })
+    }
+
+    /// The value that exactly these keys and indexes lead to; this one if there are none.
+    pub(crate) fn value_at_mut(&mut self, keys: &[String]) -> Option<&mut Self> {
+        keys.iter().try_fold(self, |value, key| match value {
+            Self::Map(map) => map.entries.get_mut(key),
+            Self::List(items) => items.get_mut(index(key)?),
+            _ => None,
+        })
     }
 
     /// The value by the rules of yaml.v2.
@@ -157,7 +167,8 @@ impl RawValue {
     /// this value.
     pub fn changed_by_json(&self, path: &str) -> Vec<String> {
         let below = |key: &str, value: &Self| {
-            value.changed_by_json(&if path.is_empty() { key.to_owned() } else { format!("{path}.{key}") })
+            let dot = if path.is_empty() { "" } else { "." };
+            value.changed_by_json(&format!("{path}{dot}{}", Path::of([key])))
         };
         match self {
             Self::Scalar { value, text: Some(text) } if !value.is_null() && *text != json::write_value(value) => {
@@ -206,14 +217,18 @@ impl RawMap {
                 .all(|(value, found)| value.has_same_value_and_text(found))
     }
 
-    /// The value that exactly these keys lead to.
-    pub(crate) fn value_at(&self, keys: &[&String]) -> Option<&RawValue> {
-        let (key, rest) = keys.split_first()?;
-        match self.entries.get(*key)? {
-            value if rest.is_empty() => Some(value),
-            RawValue::Map(below) => below.value_at(rest),
-            _ => None,
+    /// The value that exactly these keys and indexes lead to.
+    pub(crate) fn value_at_mut(&mut self, keys: &[String]) -> Option<&mut RawValue> {
+        let (first, rest) = keys.split_first()?;
+        self.entries.get_mut(first)?.value_at_mut(rest)
+    }
+
+    /// The map that exactly these keys lead to; this one if there are none.
+    pub(crate) fn map_at_mut(&mut self, keys: &[String]) -> Option<&mut Self> {
+        if keys.is_empty() {
+            return Some(self);
         }
+        if let RawValue::Map(map) = self.value_at_mut(keys)? { Some(map) } else { None }
     }
 
     /// Whether the map in `upper` is another variant, so that the entries of this one do not apply to it.
@@ -243,10 +258,7 @@ impl RawMap {
 
     /// The text in the entry `key`, by which variants are recognized, without regard to case, `_` and `-`.
     fn tag(&self, key: &str) -> Option<String> {
-        let normalized_key = normalize_name(key);
-        let similar =
-            || self.entries.iter().find_map(|(name, value)| (normalize_name(name) == normalized_key).then_some(value));
-        match self.entries.get(key).or_else(similar)? {
+        match resolve_key(key, &self.entries)?.1 {
             RawValue::Scalar { value, text } => text.as_deref().or(value.as_str()).map(normalize_name),
             _ => None,
         }
@@ -254,25 +266,15 @@ impl RawMap {
 
     /// Marks the map at a path as a variant.
     pub(crate) fn mark_as_variant(&mut self, path: &[String], variant: Variant) {
-        match path.split_first() {
-            None => self.variant = Some(variant),
-            Some((key, rest)) => {
-                if let Some(RawValue::Map(below)) = self.entries.get_mut(key) {
-                    below.mark_as_variant(rest, variant);
-                }
-            }
+        if let Some(map) = self.map_at_mut(path) {
+            map.variant = Some(variant);
         }
     }
 
     /// Removes the entries of the map at a path.
     pub(crate) fn clear_map_at(&mut self, path: &[String]) {
-        match path.split_first() {
-            None => self.entries.clear(),
-            Some((key, rest)) => {
-                if let Some(RawValue::Map(below)) = self.entries.get_mut(key) {
-                    below.clear_map_at(rest);
-                }
-            }
+        if let Some(map) = self.map_at_mut(path) {
+            map.entries.clear();
         }
     }
 
@@ -315,12 +317,22 @@ impl RawMap {
     /// The key of this map for a field of `defaults`. In the items of lists, which are not merged, it may differ in
     /// case, `_` and `-`.
     pub(crate) fn key_for_field(&self, field: &str, defaults: &Map) -> Option<String> {
-        if self.entries.contains_key(field) {
-            return Some(field.to_owned());
+        let (key, _) = resolve_key(field, &self.entries)?;
+        let is_unambiguous = || defaults.keys().filter(|other| Matching::Loose.same(other, field)).count() == 1;
+        (key == field || is_unambiguous()).then(|| key.clone())
+    }
+}
+
+impl Node for RawValue {
+    fn entries(&self) -> Option<&Entries> {
+        match self {
+            Self::Map(map) if !map.is_overridden_by_null => Some(&map.entries),
+            _ => None,
         }
-        let field = normalize_name(field);
-        let is_unambiguous = |_: &&String| defaults.keys().filter(|other| normalize_name(other) == field).count() == 1;
-        self.entries.keys().find(|key| normalize_name(key) == field).filter(is_unambiguous).cloned()
+    }
+
+    fn items(&self) -> Option<&[Self]> {
+        if let Self::List(items) = self { Some(items) } else { None }
     }
 }
 

@@ -18,7 +18,7 @@ impl<'de> SeqAccess<'de> for Items<'de> {
         let Some(item) = self.items.next() else { return Ok(None) };
         let index = self.index;
         self.index += 1;
-        seed.deserialize(Node::from(item)).map(Some).map_err(|error| error.prepend_key(&format!("[{index}]")))
+        seed.deserialize(Node::from(item)).map(Some).map_err(|error| error.prepend_index(index))
     }
 
     fn size_hint(&self) -> Option<usize> {

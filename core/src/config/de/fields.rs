@@ -5,16 +5,12 @@ use std::collections::{HashMap, HashSet, btree_map};
 use serde::de::{DeserializeSeed, Error, MapAccess};
 
 use super::{Mismatch, Node};
-use crate::config::letter_case::normalize_name;
+use crate::config::letter_case::{normalize_name, resolve};
 use crate::config::raw_value::{Entries, RawValue};
 
 /// The variant with this name, ignoring case, `_` and `-`, or the name itself if there is none.
 pub(super) fn matching_name<'a>(name: &'a str, variants: &[&'static str]) -> &'a str {
-    if variants.contains(&name) {
-        return name;
-    }
-    let normalized = normalize_name(name);
-    variants.iter().find(|variant| normalize_name(variant) == normalized).copied().unwrap_or(name)
+    resolve(name, variants.iter().copied(), |variant| variant).unwrap_or(name)
 }
 
 /// The entries of a map, each with the name of the structure's field.

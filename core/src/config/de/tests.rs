@@ -136,7 +136,7 @@ fn keys_with_dots_are_not_split_where_the_values_are_scalars() {
     type Nested = HashMap<String, HashMap<String, Option<u8>>>;
     assert_eq!(read_stored::<Nested>(r#"{"a":{"b":{"c":1}}}"#).unwrap()["a"]["b.c"], Some(1));
     let error = read_stored::<Types>(r#"{"map":{"a":{"b":1,"c":[]}}}"#).unwrap_err();
-    assert!(error.ends_with("map.a.c: expected u32, found a list"), "{error}");
+    assert!(error.ends_with(r"map.a\.c: expected u32, found a list"), "{error}");
 }
 
 #[test]

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use super::leaf_edits;
 use crate::config::json;
-use crate::config::letter_case::normalize_name;
+use crate::config::letter_case::{normalize_name, resolve_key};
 use crate::config::raw_value::default_for_any_item;
 use crate::config::value::Value;
 
@@ -221,9 +221,7 @@ pub(super) fn hide_unknown_fields(before: &mut [Value], defaults: &[Value], item
         match (value, default) {
             (Value::Map(map), Value::Map(defaults)) if !defaults.is_empty() => map.retain(|key, value| {
                 let path = format!("{path}.{}", normalize_name(key));
-                if let Some((_, default)) =
-                    defaults.iter().find(|(name, _)| normalize_name(name) == normalize_name(key))
-                {
+                if let Some((_, default)) = resolve_key(key, defaults) {
                     hide(value, default, &path, known);
                 }
                 known.contains(&path)

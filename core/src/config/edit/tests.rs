@@ -102,6 +102,7 @@ fn a_removed_value_that_has_a_default_is_reported_by_its_path() {
     let restored_default = |wanted: &str, result: &str, overriding: &str| {
         Edit { overriding_layers: map(overriding), ..edit(&before, &map(wanted), &before) }
             .path_restored_by_defaults(&map(result))
+            .map(|path| path.to_string())
     };
     let all = "{labels: {a: 1}, tls: {cert: x}, port: 1}";
     assert_eq!(restored_default("{labels: {}, tls: {cert: x}, port: 1}", all, "{}").as_deref(), Some("labels.a"));

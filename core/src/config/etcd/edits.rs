@@ -9,8 +9,9 @@ use super::leaves::{Leaf, Leaves, StoredState, malformed, path_of};
 use super::{EtcdSource, RecordResult, read};
 use super::{map_keys_comment, plan};
 use crate::config::document::Document;
-use crate::config::flatten::MAX_DEPTH;
-use crate::config::letter_case::lower;
+use crate::config::letter_case::{Matching, lower};
+use crate::config::patch::{check_nothing_is_lost, check_path};
+use crate::config::path::Path;
 use crate::config::raw_value::{RawMap, RawValue};
 use crate::error::{Error, ErrorKind, Result, printable};
 
@@ -134,14 +135,18 @@ impl Editor<'_> {
     pub async fn set(&self, path: &str, value: &RawValue) -> Result<PreviousValue> {
         const OP: &str = "config.set";
         let change = |stored: &StoredState| {
-            let is_below = |(key, _): &(&Vec<u8>, _)| is_inside(&path_of(key), &lower(path));
-            if let Some((key, error)) =
-                stored.malformed_leaves().find(is_below).filter(|_| !matches!(value, RawValue::Map(_)))
-            {
-                return Err(malformed(OP, &self.0.prefix, key, error));
-            }
-            let insert =
-                |root: &mut RawMap| root.insert(path, value.clone()).map_err(|why| Error::invalid(OP, "path", why));
+            let insert = |root: &mut RawMap, path: &Path| {
+                let is_below = |(key, _): &(&Vec<u8>, _)| is_inside(&path_of(key), &lower(&path.flat()));
+                if let Some((key, error)) =
+                    stored.malformed_leaves().find(is_below).filter(|_| !matches!(value, RawValue::Map(_)))
+                {
+                    return Err(malformed(OP, &self.0.prefix, key, error));
+                }
+                let invalid = |why| Error::invalid(OP, "path", why);
+                let before = root.insert(path, value.clone(), Matching::Case).map_err(invalid)?;
+                before.iter().try_for_each(|before| check_nothing_is_lost(path, before, value)).map_err(invalid)?;
+                Ok(before)
+            };
             let (leaves, before) = self.apply_change(OP, stored, path, insert)?;
             let missing =
                 if stored.leaves.is_empty() { PreviousValue::NoConfiguration } else { PreviousValue::NoValue };
@@ -157,7 +162,8 @@ impl Editor<'_> {
     pub async fn unset(&self, path: &str) -> Result<()> {
         const OP: &str = "config.unset";
         let change = |stored: &StoredState| {
-            let (leaves, removed) = self.apply_change(OP, stored, path, |root| Ok(root.remove(path)))?;
+            let (leaves, removed) =
+                self.apply_change(OP, stored, path, |root, path| Ok(root.remove(path, Matching::Case)))?;
             if removed.is_none() && stored.malformed_leaves().all(|(key, _)| leaves.contains_key(key)) {
                 return Err(self.0.error(ErrorKind::NotFound, OP, format!("there is no value at {path}")));
             }
@@ -197,15 +203,13 @@ impl Editor<'_> {
         op: &'static str,
         stored: &StoredState,
         path: &str,
-        change: impl FnOnce(&mut RawMap) -> Result<T>,
+        change: impl FnOnce(&mut RawMap, &Path) -> Result<T>,
     ) -> Result<(Leaves, T)> {
-        if path.split('.').any(|part| part.trim().is_empty()) {
-            return Err(Error::invalid(op, "path", format_args!("{path:?} has an empty part")));
-        }
-        if path.split('.').nth(MAX_DEPTH).is_some() {
-            return Err(Error::invalid(op, "path", "is nested too deeply"));
-        }
-        let (path, mut kept_as_stored) = (lower(path), Leaves::new());
+        check_path(op, path)?;
+        let repaired = with_null_for_malformed(stored);
+        let mut root = (*repaired.readable_document(&self.0.prefix).raw()).clone();
+        let parsed = Path::parse_for(path, &root.entries, Matching::Case);
+        let (path, mut kept_as_stored) = (lower(&parsed.flat()), Leaves::new());
         for (key, error) in stored.malformed_leaves() {
             let other = path_of(key);
             if is_inside(&path, &other) {
@@ -215,9 +219,7 @@ impl Editor<'_> {
                 kept_as_stored.extend(stored.leaves.get(key).map(|leaf| (key.clone(), leaf.clone())));
             }
         }
-        let stored = with_null_for_malformed(stored);
-        let mut root = (*stored.readable_document(&self.0.prefix).raw()).clone();
-        let result = change(&mut root)?;
+        let (stored, result) = (repaired, change(&mut root, &parsed)?);
         let mut leaves = plan::leaves(&Document::from_raw(root).leaves(op)?, &stored.leaves);
         // Other clients may have written keys with capitals, or a whole map in one key. These stay as they are too.
         for (key, leaf) in stored.leaves.iter() {
@@ -276,5 +278,5 @@ fn malformed_lines(stored: &StoredState) -> String {
 
 /// Whether `path` leads into the value at `outer`.
 fn is_inside(path: &str, outer: &str) -> bool {
-    path.strip_prefix(outer).is_some_and(|rest| rest.starts_with(['.', '[']))
+    path.strip_prefix(outer).is_some_and(|rest| rest.starts_with('.'))
 }

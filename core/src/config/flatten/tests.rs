@@ -117,9 +117,9 @@ fn what_would_not_round_trip_is_refused_with_its_path_in_the_error() {
     let twice = flatten_error(map([("m", map([("Port", 1.into()), ("port", 2.into())]).into())]));
     assert!(twice.contains("\"m.port\" and \"m.Port\" would be one key in etcd, \"m.port\""), "{twice}");
     let dotted = flatten_error(map([("a.b", 1.into()), ("a", map([("b", 2.into())]).into())]));
-    assert!(dotted.contains("\"a.b\" and \"a.b\" would be one key"), "{dotted}");
+    assert!(dotted.contains(r#""a\.b" and "a.b" would be one key"#), "{dotted}");
     let empty = flatten_error(map([("a", map([("", 1.into())]).into())]));
-    assert!(empty.contains("\"a.\" has an empty key"), "{empty}");
+    assert!(empty.contains(r#"a.""" has an empty key"#), "{empty}");
     let nul = flatten_error(map([("a\0", 1.into())]));
     assert!(nul.contains("has a NUL in a key"), "{nul}");
 }

@@ -16,6 +16,7 @@ use super::{environment, flags};
 use crate::config::document::Document;
 use crate::config::edit::Edit;
 use crate::config::lookup::value_at;
+use crate::config::path::Path;
 use crate::config::raw_value::RawMap;
 use crate::config::value::Map;
 use crate::error::{Error, ErrorKind, Result};
@@ -167,14 +168,14 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
         let settings = self.shared.settings();
         let has_flags = self.shared.layers().has_flags();
         let missing = settings.fields.iter().filter(|field| field.is_required).map(|field| &field.path);
-        let missing = missing.filter(|path| value_at(&self.document, &path.join(".")).is_err());
+        let missing = missing.filter(|path| value_at(&self.document, &Path::of(*path).to_string()).is_err());
         let describe = |path: &Vec<String>| {
             let sources = settings.sources.iter().map(|source| format!("in {}", source.name()));
             let variable = settings.environment_prefix.as_ref().map(|prefix| environment::names_of(prefix, path));
             let variable = variable.map(|[name, ..]| format!("in the environment variable {name}"));
             let flag = has_flags.then(|| format!("with the flag {}", flags::name_of(path)));
             let places: Vec<_> = sources.chain(variable).chain(flag).collect();
-            format!("; {} is required: set it {}", path.join("."), places.join(" or "))
+            format!("; {} is required: set it {}", Path::of(path), places.join(" or "))
         };
         missing.map(describe).collect()
     }
@@ -231,7 +232,7 @@ fn warn_of_mistakes<V: Clone>(shared: &SharedState<V>, merged: &RawMap, accepted
             false => (settings.defaults.nested(), "matches no field of the defaults"),
         };
         let unknown = paths_without_field(&with_key_spelling_of(&settings.overrides.raw(), &fields.into()), fields);
-        warnings.extend(unknown.iter().map(|path| format!("the override {path:?} {effect}")));
+        warnings.extend(unknown.iter().map(|path| format!("the override \"{path}\" {effect}")));
     }
     let warnings = shared.layers().replace_warnings(warnings);
     warnings.iter().for_each(|warning| tracing::warn!(name = settings.name, "{warning}"));

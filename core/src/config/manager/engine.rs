@@ -23,7 +23,8 @@ use crate::config::change::{Change, difference};
 use crate::config::document::Document;
 use crate::config::edit::{Edit, find, leaf_edits, unconditional_leaf_edits, without_upper_layer_values};
 use crate::config::flatten::check_depth;
-use crate::config::raw_value::RawMap;
+use crate::config::path::{Path, value_at};
+use crate::config::raw_value::{RawMap, RawValue};
 use crate::config::value::{Map, Value};
 use crate::error::{Error, ErrorKind, Result};
 use crate::time::Backoff;
@@ -242,7 +243,7 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
         for Change { path, .. } in changes.iter().filter(|it| removes(it) && find(&upper, &it.path).is_some()) {
             tracing::warn!(
                 name = settings.name,
-                path = path.join("."),
+                path = Path::of(path).to_string(),
                 "a removed value stays: a higher layer sets it"
             );
         }
@@ -259,7 +260,7 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
             changed.iter().find(|leaf| leaf.replaces_other_spelling(&snapshot.document, wanted, &stored))
         {
             secrets_check?;
-            let why = format!("{:?} is stored already, and was read in another spelling", leaf.change.path.join("."));
+            let why = format!("{:?} is stored already, and was read in another spelling", Path::of(&leaf.change.path));
             return Err(Error::invalid(WRITE, "document", why));
         }
         if settings.strict {
@@ -348,8 +349,8 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
 /// Refuses changes to integers of more than 64 bits. A `Change` lacks their original text, so they would be stored
 /// rounded.
 fn check_no_long_integers(written: &RawMap, changes: &[Change]) -> Result<()> {
-    let is_long = |path: &String| written.find(path).is_some_and(|value| value.contains_long_integer());
-    match changes.iter().map(|change| change.path.join(".")).find(is_long) {
+    let is_long = |path: &&Vec<String>| value_at(&written.entries, path).is_some_and(RawValue::contains_long_integer);
+    match changes.iter().map(|change| &change.path).find(is_long).map(Path::of) {
         Some(path) => {
             let why = format!("{path:?} has an integer of more than 64 bits: write it as a string");
             Err(Error::invalid(WRITE, "document", why))

@@ -34,7 +34,7 @@ impl Enums {
     }
 
     fn add<T: DeserializeOwned>(&mut self, defaults: &mut RawValue, path: Path) {
-        let Some(RawValue::Map(map)) = value_at(defaults, &path) else { return };
+        let Some(RawValue::Map(map)) = defaults.value_at_mut(&path) else { return };
         let string_fields: Vec<_> =
             map.entries.iter().filter_map(|(key, value)| Some((key.clone(), text(value)?))).collect();
         let keys: Vec<_> = map.entries.keys().cloned().collect();
@@ -78,20 +78,11 @@ fn text(value: &RawValue) -> Option<String> {
     }
 }
 
-/// The value at a path.
-pub(super) fn value_at<'a>(value: &'a mut RawValue, path: &[String]) -> Option<&'a mut RawValue> {
-    match (path.split_first(), value) {
-        (None, value) => Some(value),
-        (Some((key, rest)), RawValue::Map(map)) => value_at(map.entries.get_mut(key)?, rest),
-        _ => None,
-    }
-}
-
 /// The error of deserializing the defaults as `T` with `value` at `path`. Empty if that succeeds.
 fn error_with<T: DeserializeOwned>(defaults: &mut RawValue, path: &[String], value: Value) -> String {
     let mut value = RawValue::from(&value);
     let mut swap = |defaults: &mut RawValue| {
-        if let Some(place) = value_at(defaults, path) {
+        if let Some(place) = defaults.value_at_mut(path) {
             std::mem::swap(place, &mut value);
         }
     };

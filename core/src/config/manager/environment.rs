@@ -6,6 +6,7 @@ use std::ffi::OsString;
 use super::fields::Field;
 use super::merge::{merge_into, with_key_spelling_of};
 use crate::config::letter_case::normalize_name;
+use crate::config::path::Path;
 use crate::config::raw_value::{RawMap, RawValue};
 use crate::error::{Error, Result};
 
@@ -32,12 +33,11 @@ impl Environment {
     /// The variables whose values an error message refers to. It starts with the path of a value, and may name others
     /// after a semicolon: `server.port: expected u16, found a string; mode: …`.
     pub(super) fn variables_named_in(&self, why: &str) -> Vec<&str> {
-        let paths: Vec<String> =
-            why.split("; ").filter_map(|part| Some(normalize_name(part.split_once(": ")?.0))).collect();
-        let below = |path: &str, above: &str| {
-            path.strip_prefix(above).is_some_and(|rest| rest.is_empty() || rest.starts_with(['.', '[']))
+        let paths: Vec<_> = why.split("; ").filter_map(|part| Some(Path::parse(part.split_once(": ")?.0))).collect();
+        let is_named = |known: &str| {
+            let known = Path::of([known]);
+            paths.iter().any(|path| path.starts_with(&known) || known.starts_with(path))
         };
-        let is_named = |known: &str| paths.iter().any(|path| below(path, known) || below(known, path));
         self.variables.iter().filter(|(path, _)| is_named(path)).map(|(_, name)| name.as_str()).collect()
     }
 }

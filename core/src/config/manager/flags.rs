@@ -8,7 +8,8 @@ use super::environment::split_camel_case;
 use super::fields::{Conversion, Field, Kind};
 use crate::config::duration::parse_duration;
 use crate::config::json;
-use crate::config::letter_case::normalize_name;
+use crate::config::letter_case::{Matching, resolve};
+use crate::config::path::Path;
 use crate::config::raw_value::RawValue;
 use crate::config::value::Value;
 use crate::error::{Error, Result};
@@ -83,17 +84,15 @@ pub(super) fn name_of(path: &[String]) -> String {
 /// # Errors
 /// InvalidArgument if `options` name a path that does not exist: a misspelled secret would be shown.
 pub(super) fn flags_of_fields(fields: &[Field], options: &FlagOptions) -> Result<Vec<Flag>> {
-    let is_below = |field: &Field, path: &str| {
-        (normalize_name(&field.path.join(".")) + ".").starts_with(&(normalize_name(path) + "."))
-    };
+    let is_below = |field: &Field, path: &str| Path::of(&field.path).starts_with(&Path::parse(path));
     for path in options.descriptions.iter().map(|(path, _)| path).chain(&options.secrets) {
         if !fields.iter().any(|field| is_below(field, path)) {
             return Err(Error::invalid(OP, "path", format!("the defaults have no value {path:?}")));
         }
     }
     let flag = |field: &Field| {
-        let path = normalize_name(&field.path.join("."));
-        let description = options.descriptions.iter().find(|(other, _)| normalize_name(other) == path);
+        let path = field.path.join(".");
+        let description = options.descriptions.iter().find(|(other, _)| Matching::Loose.same(&Path::parse(other).flat(), &path));
         let description = description.map_or(&field.description, |(_, description)| description);
         let is_secret = field.is_secret
             || options.secrets.iter().any(|secret| is_below(field, secret))
@@ -196,9 +195,7 @@ pub(super) fn split<A: AsRef<OsStr>>(
     while let Some(arg) = args.next() {
         let text = arg.as_ref().to_string_lossy().into_owned();
         let (name, attached) = text.split_once('=').map_or((text.as_str(), None), |(name, value)| (name, Some(value)));
-        let respelled =
-            || flags.iter().find(|flag| name.starts_with("--") && normalize_name(&flag.name) == normalize_name(name));
-        let Some(flag) = flags.iter().find(|flag| flag.name == name).or_else(respelled) else {
+        let Some(flag) = resolve(name, flags.iter(), |flag| &flag.name).filter(|_| name.starts_with("--")) else {
             rest.push(arg);
             if text == "--" {
                 rest.extend(args.by_ref());

@@ -4,6 +4,7 @@ use serde::Deserialize;
 
 use super::merge::with_key_spelling_of;
 use crate::config::de::Node;
+use crate::config::path::Path;
 use crate::config::raw_value::{RawMap, RawValue, default_for_any_item};
 use crate::config::value::{Map, Value};
 
@@ -33,7 +34,7 @@ impl Mismatches {
     fn add_entries(&mut self, path_prefix: &str, map: &RawMap, defaults: &Map, strict: bool) {
         for (key, default) in defaults {
             if let Some(value) = map.key_for_field(key, defaults).and_then(|key| map.entries.get(&key)) {
-                self.add(&format!("{path_prefix}{key}"), value, default, strict);
+                self.add(&format!("{path_prefix}{}", Path::of([key])), value, default, strict);
             }
         }
     }
@@ -113,8 +114,9 @@ pub(super) fn has_field(defaults: &Map, path: &[String]) -> bool {
 pub(super) fn paths_without_field(values: &RawMap, fields: &Map) -> Vec<String> {
     let mut paths = Vec::new();
     for (key, value) in values.entries.iter().filter(|(_, value)| !fields.is_empty() && value.kind() != "null") {
-        match (value, fields.get(key)) {
-            (_, None) => paths.push(key.clone()),
+        let (field, key) = (fields.get(key), Path::of([key]));
+        match (value, field) {
+            (_, None) => paths.push(key.to_string()),
             (RawValue::Map(below), Some(Value::Map(fields))) => {
                 paths.extend(paths_without_field(below, fields).into_iter().map(|path| format!("{key}.{path}")));
             }

@@ -14,6 +14,7 @@ use crate::config::edit::{find, without_defaults};
 use crate::config::file::FileSource;
 use crate::config::flatten::check_depth;
 use crate::config::letter_case::normalize_name;
+use crate::config::path::value_at;
 use crate::config::raw_value::{RawMap, Variant};
 use crate::config::source::{Source, name_or_default};
 use crate::config::value::{Map, Value};
@@ -215,7 +216,7 @@ impl Settings {
 impl Class {
     /// Removes from `merged` what the class supplies. `set` has the layers above the lowest, in the same spelling.
     pub(super) fn remove_supplied(&self, merged: &mut RawMap, set: &RawMap) {
-        let unset = self.supplied.iter().filter(|path| set.value_at(&path.iter().collect::<Vec<_>>()).is_none());
+        let unset = self.supplied.iter().filter(|path| value_at(&set.entries, path).is_none());
         merged.apply(&unset.map(|path| Change { path: path.clone(), value: None }).collect::<Vec<_>>());
     }
 }

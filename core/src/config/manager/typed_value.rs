@@ -3,10 +3,11 @@
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use super::enums::{Path, value_at};
+use super::enums::Path;
 use crate::config::de::{Mismatch, Node};
 use crate::config::document::Document;
-use crate::config::letter_case::normalize_name;
+use crate::config::letter_case::resolve_key;
+use crate::config::path::value_at;
 use crate::config::raw_value::{RawMap, RawValue};
 use crate::config::value::{Map, Value};
 
@@ -32,7 +33,7 @@ where
     let Some(given) = hints.without_defaults else { return best };
     let (mut merged, mut given) = (RawValue::Map(merged.clone()), RawValue::Map(given.clone()));
     for path in hints.untagged {
-        let (Some(RawValue::Map(given)), Some(enum_value)) = (value_at(&mut given, path), value_at(&mut merged, path))
+        let (Some(RawValue::Map(given)), Some(enum_value)) = (given.value_at_mut(path), merged.value_at_mut(path))
         else {
             continue;
         };
@@ -44,7 +45,7 @@ where
         let other = deserialize_with_string_fallback(root, hints.defaults);
         if count_used_values(&other, path, given) > count_used_values(&best, path, given) {
             best = other;
-        } else if let Some(enum_value) = value_at(&mut merged, path) {
+        } else if let Some(enum_value) = merged.value_at_mut(path) {
             *enum_value = before;
         }
     }
@@ -54,9 +55,12 @@ where
 /// How many of the given values the enum at a path contains; None if the document could not be converted.
 fn count_used_values<T: Serialize>(read: &Result<T, Mismatch>, path: &[String], given: &RawMap) -> Option<usize> {
     let document = Document::from_serialize(read.as_ref().ok()?).ok()?;
-    let found = path.iter().try_fold(document.nested(), |map, key| map.get(key).and_then(Value::as_map));
-    let names: Vec<String> = found.into_iter().flat_map(Map::keys).map(|key| normalize_name(key)).collect();
-    Some(given.entries.keys().filter(|key| names.contains(&normalize_name(key))).count())
+    let found = if path.is_empty() {
+        Some(document.nested())
+    } else {
+        value_at(document.nested(), path).and_then(Value::as_map)
+    };
+    Some(given.entries.keys().filter(|key| found.is_some_and(|found| resolve_key(key, found).is_some())).count())
 }
 
 fn deserialize_with_string_fallback<T: DeserializeOwned>(merged: &RawMap, defaults: &Map) -> Result<T, Mismatch> {

@@ -7,9 +7,10 @@ use std::collections::{BTreeSet, VecDeque};
 
 use super::setup::Settings;
 use crate::config::change::{Change, set};
-use crate::config::edit::{OP as WRITE_OP, find, value_at};
+use crate::config::edit::{OP as WRITE_OP, find};
 use crate::config::json;
 use crate::config::letter_case::normalize_name;
+use crate::config::path::{Path, value_at};
 use crate::config::value::{Map, Value};
 use crate::error::{Error, ErrorKind, Result};
 use crate::secrets::{contains_password, is_name_of_secrets, is_secret_name};
@@ -46,7 +47,7 @@ impl FormerValues {
     ///
     /// # Errors
     /// Conflict if no higher layer sets such a value any more. Only once, because the program may want to store it.
-    pub(super) fn replace_with_current(&mut self, edited: &mut Map, current: &Map, upper: &Map) -> Result<Vec<String>> {
+    pub(super) fn replace_with_current(&mut self, edited: &mut Map, current: &Map, upper: &Map) -> Result<Vec<Path>> {
         let (mut replaced, mut conflict) = (Vec::new(), None);
         for FormerValue { path, value: former, is_reported } in &mut self.0 {
             let now = find(current, path).map(|(_, now)| now);
@@ -54,9 +55,9 @@ impl FormerValues {
             let Some((found_path, _)) = found else { continue };
             if find(upper, path).is_some() {
                 set(edited, &found_path, now);
-                replaced.push(found_path.join("."));
+                replaced.push(Path::of(found_path));
             } else if !std::mem::replace(is_reported, true) {
-                conflict = Some(found_path.join("."));
+                conflict = Some(Path::of(found_path));
             }
         }
         let Some(path) = conflict else { return Ok(replaced) };
@@ -97,7 +98,7 @@ impl FormerValues {
                 let why = format!(
                     "{:?} would store a secret (key {}) from an override, a flag, the environment, an overlay or a \
                     secret default, which is never stored: give it another value, or load and save the source itself",
-                    path.iter().map(shown).collect::<Vec<_>>().join("."),
+                    Path::of(path.iter().map(shown)),
                     shown(key)
                 );
                 return Err(Error::invalid(WRITE_OP, "document", why));

@@ -1,66 +1,42 @@
+use proptest::prelude::*;
+
 use super::*;
 use crate::config::Document;
 
-fn document(yaml: &str) -> RawMap {
-    (*Document::from_yaml(yaml).unwrap().raw()).clone()
-}
-
-/// A number that keeps its written form, `07`.
-fn raw_07() -> RawValue {
-    document("v: 07").entries["v"].clone()
-}
-
 #[test]
-fn a_value_is_replaced_where_it_is_or_added() {
-    for (before, path, after) in [
-        ("Server: {Port: 1}", "server.port", "Server: {Port: 07}"),
-        ("Server: {Port: 1}", "SERVER.new", "Server: {Port: 1, new: 07}"),
-        ("k8s.io/app: {x: 1}", "k8s.io/app.z", "k8s.io/app: {x: 1, z: 07}"),
-        ("{org: 1, org.a: 2}", "org.a", "{org: 1, org.a: 07}"),
-        ("{org: 1, org.a: 2}", "org.b", "{org: 1, org.a: 2, org.b: 07}"),
-        ("a: 1.10", "b.c.d", "{a: 1.10, b: {c: {d: 07}}}"),
-        ("l: {org.app: 1}", "l.org.web", "l: {org.app: 1, org.web: 07}"),
-        ("hosts: {a: 1}", "hosts.[::1]", "hosts: {a: 1, '[::1]': 07}"),
-        ("a:", "a.b", "a: {b: 07}"),
-        ("a: [{p: 1}, {p: 02}]", "a.0.p", "a: [{p: 07}, {p: 02}]"),
-        ("a: [[1, 2]]", "a[0][1]", "a: [[1, 07]]"),
-        ("a: [1]", "a.1.p", "a: [1, {p: 07}]"),
-        ("a: {'0': 1}", "a.0", "a: {'0': 07}"),
+fn every_way_to_write_a_path_finds_its_value() {
+    let yaml = r#"{servers: [{p: 1}], k8s.io/os: 2, levels: {org.web: 3, org: {db: 4}}, 'a[0]': 5, '^a\.b$': 6,
+        'q"\': [[7]], Ab: 8, ab: 9, x: {z: 10}, x.z: 11}"#;
+    let document = Document::from_yaml(yaml).unwrap();
+    for (paths, value) in [
+        (&["servers.0.p", "servers[0].p", r#""Servers"[0].P"#][..], 1),
+        (&["k8s.io/os", r"k8s\.io/os", r#""K8s.io/os""#], 2),
+        (&[r#"levels."org.web""#, "levels.org.web"], 3),
+        (&[r#"levels."org.db""#, r"levels.org\.db"], 4),
+        (&["a[0]", r#""a[0]""#], 5),
+        (&[r"^a\.b$", r#""^a\\.b$""#], 6),
+        (&[r#""q\"\\"[0][0]"#], 7),
+        (&["Ab", "AB"], 8),
+        (&["ab"], 9),
+        (&["x.z"], 11),
     ] {
-        let mut root = document(before);
-        root.insert(path, raw_07()).unwrap();
-        assert_eq!(root, document(after), "{before}, {path}");
-        assert_eq!(root.find(path), Some(raw_07()));
+        paths.iter().for_each(|path| assert_eq!(document.get(path), Some(&value.into()), "{path}"));
+    }
+    for absent in ["servers[1]", "servers.-0", "servers.+0", "servers[0", "levels[0]", "a_b", "\"levels", ""] {
+        assert_eq!(document.get(absent), None, "{absent}");
     }
 }
 
-#[test]
-fn what_would_destroy_other_values_is_refused() {
-    let before = document("{map: {a: 1}, list: [1], flat: 2}");
-    for path in [
-        "map",
-        "map[0]",
-        "list",
-        "list.2",
-        "list.a",
-        "list.-1",
-        "list.0.a",
-        "flat.below",
-        "flat[0]",
-        "list[-1].a",
-        "map[\"b.c\"]",
-    ] {
-        let mut root = before.clone();
-        assert!(root.insert(path, raw_07()).is_err(), "{path}");
-        assert_eq!(root, before);
+proptest! {
+    #[test]
+    fn a_printed_path_reads_as_the_same_keys(keys in prop::collection::vec(r#"[a0.\[\]"\\ é\n]{0,5}"#, 1..4)) {
+        let path = Path::of(keys);
+        prop_assert_eq!(Path::parse(&path.to_string()), path);
     }
-}
 
-#[test]
-fn a_value_or_an_item_is_removed() {
-    let mut root = document("{Map: {a: 1}, list: [01, 02, 03]}");
-    for (path, exists) in [("map.a", true), ("map.a", false), ("list.1", true), ("list.2", false), ("", false)] {
-        assert_eq!(root.remove(path).is_some(), exists, "{path}");
+    #[test]
+    fn any_text_is_a_path_that_prints_as_itself(text in r#"[a0.\[\]"\\é]{0,12}"#) {
+        let path = Path::parse(&text);
+        prop_assert_eq!(Path::parse(&path.to_string()), path);
     }
-    assert_eq!(root, document("{Map: {}, list: [01, 03]}"));
 }

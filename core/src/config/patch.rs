@@ -1,0 +1,162 @@
+//! Sets and removes one value of a document by its path. All other values stay as they were written. No I/O.
+
+use std::collections::BTreeMap;
+
+use super::flatten::{MAX_DEPTH, leaves_unchecked};
+use super::letter_case::{Matching, lower, resolve_key};
+use super::path::{Node, Path, index, value_at};
+use super::raw_value::{Entries, RawMap, RawValue};
+use super::value::Value;
+use crate::error::{Error, Result};
+
+/// Refuses a path at which no value can be stored.
+pub(super) fn check_path(op: &'static str, text: &str) -> Result<()> {
+    let path = Path::parse(text);
+    if path.0.iter().any(|step| step.name.trim().is_empty()) {
+        return Err(Error::invalid(op, "path", format_args!("{text:?} has an empty part")));
+    }
+    if path.flat().split('.').nth(MAX_DEPTH).is_some() {
+        return Err(Error::invalid(op, "path", "is nested too deeply"));
+    }
+    Ok(())
+}
+
+impl RawMap {
+    /// The value at a path, without regard to case.
+    pub fn find(&self, path: &str) -> Option<RawValue> {
+        Path::get(path, &self.entries, Matching::Case).cloned()
+    }
+
+    /// Where a value is or belongs: the keys of the deepest value that exists, and the new steps below it.
+    pub(super) fn place(&self, path: &Path, matching: Matching) -> (Vec<String>, Path) {
+        let (mut keys, found, mut new) = path.follow(&self.entries, matching);
+        if new.0.is_empty() || new.0.iter().any(|step| step.is_index) {
+            return (keys, new);
+        }
+        // Beside the key `org.app` with a scalar, `org.web` is another key with a dot, also if `org` has a value.
+        let continues_key = |keys: &[String], name: &str| {
+            let start = lower(name) + ".";
+            let is_dotted =
+                |(key, value): (&String, &RawValue)| value.entries().is_none() && lower(key).starts_with(&start);
+            self.entries_at(keys).is_some_and(|entries| entries.iter().any(is_dotted))
+        };
+        match (found, keys.split_last()) {
+            (Some(RawValue::Scalar { .. }), Some((last, above))) if continues_key(above, last) => {
+                new = Path::of([format!("{last}.{}", new.flat())]);
+                keys.pop();
+            }
+            _ if continues_key(&keys, &new.0[0].name) => new = Path::of([new.flat()]),
+            _ => {}
+        }
+        (keys, new)
+    }
+
+    fn entries_at(&self, keys: &[String]) -> Option<&Entries> {
+        if keys.is_empty() { Some(&self.entries) } else { value_at(&self.entries, keys)?.entries() }
+    }
+
+    /// Sets the value at a path, and creates the maps that lead to it. The index after the last item of a list adds
+    /// one. Returns the value that was there.
+    ///
+    /// # Errors
+    /// Why the path does not fit the document.
+    pub(super) fn insert(
+        &mut self,
+        path: &Path,
+        value: RawValue,
+        matching: Matching,
+    ) -> Result<Option<RawValue>, String> {
+        let (keys, new) = self.place(path, matching);
+        let existing = Path::of(&keys);
+        let Some((first, below)) = new.0.split_first() else {
+            return Ok(self.value_at_mut(&keys).map(|old| std::mem::replace(old, value)));
+        };
+        let no_list = || Err(format!("{path} has an index where there is no list: set that to [] first"));
+        if below.iter().any(|step| step.is_index) {
+            return no_list();
+        }
+        let value = below.iter().rev().fold(value, |value, step| RawValue::map([(step.name.clone(), value)].into()));
+        let name = &first.name;
+        match self.value_at_mut(&keys) {
+            Some(RawValue::List(items)) if index(name) == Some(items.len()) => {
+                items.push(value);
+                return Ok(None);
+            }
+            Some(RawValue::List(items)) => {
+                let len = items.len();
+                return Err(format!(
+                    "{existing} is a list with {len} items: give an index from 0, or {len} to add one"
+                ));
+            }
+            _ if first.is_index => return no_list(),
+            Some(null @ RawValue::Scalar { value: Value::Null, .. }) => *null = RawValue::map(Entries::new()),
+            Some(RawValue::Map(_)) | None => {}
+            Some(other) => return Err(format!("{existing} is {}, which would be lost: unset it first", other.kind())),
+        }
+        let Some(RawMap { entries, .. }) = self.map_at_mut(&keys) else { return Ok(None) };
+        if let Some((key, _)) = resolve_key(name, entries) {
+            return Err(format!("{key} exists, and programs read {name} as the same name: set {key}"));
+        }
+        // `servers[-1]` is a mistyped index, not a new name.
+        if let Some((list, _)) = name.split_once('[').and_then(|(list, _)| resolve_key(list, entries)) {
+            return Err(format!("{name}: the brackets after {list} must contain an index from 0"));
+        }
+        Ok(entries.insert(name.clone(), value))
+    }
+
+    /// Removes the value at a path, and returns it. The items after an item move up. A map stays if it becomes empty.
+    pub(super) fn remove(&mut self, path: &Path, matching: Matching) -> Option<RawValue> {
+        let (keys, _) = path.find(&self.entries, matching)?;
+        let (last, above) = keys.split_last()?;
+        match self.value_at_mut(above) {
+            Some(RawValue::List(items)) => Some(items.remove(index(last)?)),
+            Some(RawValue::Map(map)) => map.entries.remove(last),
+            _ => self.entries.remove(last),
+        }
+    }
+}
+
+/// Refuses to replace a map or a list if other values would be lost, for a caller who has no type to check the result.
+pub(super) fn check_nothing_is_lost(path: &Path, old: &RawValue, new: &RawValue) -> Result<(), String> {
+    match (old, new) {
+        (RawValue::Map(old), RawValue::Map(new)) => {
+            match lost_value(old, new).or_else(|| lost_case_variant(old, new)) {
+                Some(lost) => Err(format!("{path}.{lost} would be lost: unset it first, or set single values")),
+                None => Ok(()),
+            }
+        }
+        (RawValue::Map(old), _) if !old.entries.is_empty() => {
+            Err(format!("{path} is a map, whose values would be lost: unset it first"))
+        }
+        (RawValue::List(items), _) if !items.is_empty() && new.items().is_none() => {
+            Err(format!("{path} is a list, whose items would be lost: give a list, or unset it first"))
+        }
+        _ => Ok(()),
+    }
+}
+
+/// The path of a value that `old` has and `new` lacks, or of a list that `new` replaces by something else.
+fn lost_value(old: &RawMap, new: &RawMap) -> Option<String> {
+    let is_lost = |(path, value): &(String, Value)| match Path::of([path]).find(&new.entries, Matching::Case) {
+        Some((_, RawValue::List(_))) => false,
+        Some(_) => value.as_list().is_some_and(|items| !items.is_empty()),
+        None => true,
+    };
+    leaves_unchecked(&old.to_plain_map()).into_iter().find(is_lost).map(|(path, _)| path)
+}
+
+/// The path of a key that `new` lacks, and that differs only in case from another key of `old`.
+fn lost_case_variant(old: &RawMap, new: &RawMap) -> Option<String> {
+    let mut counts = BTreeMap::<String, usize>::new();
+    old.entries.keys().for_each(|key| *counts.entry(lower(key)).or_default() += 1);
+    old.entries.iter().find_map(|(key, value)| match (value, new.entries.get(key)) {
+        (RawValue::Map(old), Some(RawValue::Map(new))) => {
+            lost_case_variant(old, new).map(|rest| format!("{key}.{rest}"))
+        }
+        (_, None) if counts[&lower(key)] > 1 => Some(key.clone()),
+        _ => None,
+    })
+}
+
+#[cfg(test)]
+mod tests;

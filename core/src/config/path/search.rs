@@ -1,0 +1,139 @@
+//! Follows a path through a document.
+//!
+//! A key in etcd does not show which of its dots separate names. So `a.b` finds the key `a.b`, and also `b` in the map
+//! `a`. Of several matches, one with the same spelling wins, and then the one with the longer first key.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use super::{Path, index};
+use crate::config::letter_case::Matching;
+use crate::config::value::{Map, Value};
+
+/// A value of a document, with or without its written form.
+pub(crate) trait Node: Sized {
+    fn entries(&self) -> Option<&BTreeMap<String, Self>>;
+    fn items(&self) -> Option<&[Self]>;
+}
+
+impl Node for Value {
+    fn entries(&self) -> Option<&Map> {
+        self.as_map()
+    }
+
+    fn items(&self) -> Option<&[Self]> {
+        self.as_list()
+    }
+}
+
+/// The value that exactly these keys and indexes lead to.
+pub(crate) fn value_at<'a, N: Node>(root: &'a BTreeMap<String, N>, keys: &[impl AsRef<str>]) -> Option<&'a N> {
+    let (first, rest) = keys.split_first()?;
+    rest.iter().try_fold(root.get(first.as_ref())?, |value, key| match value.entries() {
+        Some(entries) => entries.get(key.as_ref()),
+        None => value.items()?.get(index(key.as_ref())?),
+    })
+}
+
+/// A part of a step between dots.
+struct Word<'a> {
+    text: &'a str,
+    is_index: bool,
+    /// The position in the path of the step that it begins, if it does.
+    begins: Option<usize>,
+}
+
+/// How far a path leads: the keys from there upwards, the value, and the number of words that are left.
+type Trail<'a, N> = (Vec<String>, &'a N, usize);
+
+impl Path {
+    /// As [`Path::parse`]. But a text that names a value of `root` only if it is taken literally means that value, such
+    /// as a key `a[0]` or `^a\.b$`. Keys of etcd, which watches report, have no escapes.
+    pub(crate) fn parse_for<N: Node>(text: &str, root: &BTreeMap<String, N>, matching: Matching) -> Self {
+        let parsed = Self::parse(text);
+        let is_missing = text.contains(['\\', '"', '[']) && parsed.find(root, matching).is_none();
+        let literal = is_missing.then(|| Self::of(text.split('.')));
+        literal.filter(|literal| literal.find(root, matching).is_some()).unwrap_or(parsed)
+    }
+
+    /// The value at a path that a person has written.
+    pub(crate) fn get<'a, N: Node>(text: &str, root: &'a BTreeMap<String, N>, matching: Matching) -> Option<&'a N> {
+        Self::parse_for(text, root, matching).find(root, matching).map(|(_, value)| value)
+    }
+
+    /// The value at this path, and the keys that it has in `root`.
+    pub(crate) fn find<'a, N: Node>(
+        &self,
+        root: &'a BTreeMap<String, N>,
+        matching: Matching,
+    ) -> Option<(Vec<String>, &'a N)> {
+        let (keys, value, rest) = self.follow(root, matching);
+        Some((keys, value.filter(|_| rest.0.is_empty())?))
+    }
+
+    /// The keys of the deepest value on this path that exists, that value, and the rest of the path.
+    pub(crate) fn follow<'a, N: Node>(
+        &self,
+        root: &'a BTreeMap<String, N>,
+        matching: Matching,
+    ) -> (Vec<String>, Option<&'a N>, Self) {
+        let words = self.0.iter().enumerate().flat_map(|(at, step)| {
+            let word = move |(n, text)| Word { text, is_index: step.is_index, begins: (n == 0).then_some(at) };
+            step.name.split('.').enumerate().map(word)
+        });
+        let words: Vec<_> = words.collect();
+        let Some((mut keys, value, left)) = follow_map(root, &words, matching) else {
+            return (Vec::new(), None, self.clone());
+        };
+        keys.reverse();
+        let rest = words.get(words.len() - left).and_then(|word| word.begins).unwrap_or(self.0.len());
+        (keys, Some(value), Self(self.0[rest..].to_vec()))
+    }
+}
+
+fn follow_map<'a, N: Node>(
+    map: &'a BTreeMap<String, N>,
+    words: &[Word<'_>],
+    matching: Matching,
+) -> Option<Trail<'a, N>> {
+    let names = || words.iter().take_while(|word| !word.is_index).map(|word| word.text);
+    let (mut exact, mut joined) = (Vec::new(), String::new());
+    for (count, name) in (1..).zip(names()) {
+        joined += name;
+        exact.extend(map.get_key_value(&joined).map(|entry| (entry, count)));
+        joined += ".";
+        if !map.range(joined.clone()..).next().is_some_and(|(key, _)| key.starts_with(&joined)) {
+            break;
+        }
+    }
+    exact.sort_by_key(|(_, count)| (!is_between_steps(&words[*count..]), Reverse(*count)));
+    let similar = map.iter().filter(|(key, _)| {
+        let mut names = names();
+        let is_same = key.split('.').all(|part| names.next().is_some_and(|name| matching.same(part, name)));
+        is_same && exact.iter().all(|((other, _), _)| other != key)
+    });
+    let similar = similar.map(|entry| (entry, entry.0.split('.').count()));
+    let mut best: Option<Trail<'a, N>> = None;
+    for ((key, value), count) in exact.iter().copied().chain(similar) {
+        match follow_value(key, value, &words[count..], matching) {
+            Some(trail @ (.., 0)) => return Some(trail),
+            Some(trail) if best.as_ref().is_none_or(|best| trail.2 < best.2) => best = Some(trail),
+            _ => {}
+        }
+    }
+    best
+}
+
+fn follow_value<'a, N: Node>(key: &str, value: &'a N, words: &[Word<'_>], matching: Matching) -> Option<Trail<'a, N>> {
+    let below = words.split_first().and_then(|(word, rest)| match value.entries() {
+        Some(entries) => follow_map(entries, words, matching),
+        None => follow_value(word.text, value.items()?.get(index(word.text)?)?, rest, matching),
+    });
+    let mut trail = below.or_else(|| is_between_steps(words).then(|| (Vec::new(), value, words.len())))?;
+    trail.0.push(key.to_owned());
+    Some(trail)
+}
+
+fn is_between_steps(rest: &[Word<'_>]) -> bool {
+    rest.first().is_none_or(|word| word.begins.is_some())
+}
