@@ -5706,6 +5706,87 @@ gocore_etcd_status gocore_etcd_config_manager_start_watch_async(gocore_etcd_conf
                                                                 gocore_etcd_error **err);
 
 /* =================================================================================================================
+ * Configuration manager: changing one value
+ *
+ * Paths are written as for snapshots. These calls say what changes, while a write must infer it.
+ */
+
+/* Changes the value at `path` in the base, after validating the result, and applies it.
+ *
+ * `json` is one JSON value, such as 8080, "db" with its quotes, or [1, 2]. It replaces what the base has there, also a
+ * whole map or list. What is stored need not be valid, so this repairs a value that the validator refuses. If another
+ * client saves meanwhile, the new result is validated again. If a higher layer hides the value, a warning is logged.
+ * `message` may be NULL; a base with a history records it, and others refuse it. `timeout_ms`: as for
+ * gocore_etcd_config_manager_read.
+ *
+ * Ownership: borrows `manager`; the caller frees `*err`. Threads: any; blocks, and runs the validator. Errors:
+ * INVALID_ARGUMENT, also if the result is refused, or if the path leads into a scalar or beyond the end of a list;
+ * MALFORMED if the base is not valid YAML; READ_ONLY; RESOURCE_EXHAUSTED if it is too large for etcd; UNAVAILABLE,
+ * DEADLINE_EXCEEDED if the base cannot be reached: gocore_etcd_error_maybe_applied says whether it may be stored
+ * nevertheless; PERMISSION_DENIED; CLOSED. After an error the active configuration stays. Since 0.4.
+ */
+gocore_etcd_status gocore_etcd_config_manager_set(gocore_etcd_config_manager *manager,
+                                                  const char *path,
+                                                  const char *json,
+                                                  const char *message,
+                                                  int64_t timeout_ms,
+                                                  gocore_etcd_error **err);
+
+/* Removes the value at `path` from the base, so that its default applies. A setting that the base does not have is
+ * left as it is.
+ *
+ * `message` may be NULL. The other parameters are those of gocore_etcd_config_manager_set.
+ *
+ * Ownership: borrows `manager`; the caller frees `*err`. Threads: any; blocks, and runs the validator. Errors: those
+ * of gocore_etcd_config_manager_set; NOT_FOUND if neither the base nor the active configuration has the path. Since
+ * 0.4.
+ */
+gocore_etcd_status gocore_etcd_config_manager_unset(gocore_etcd_config_manager *manager,
+                                                    const char *path,
+                                                    const char *message,
+                                                    int64_t timeout_ms,
+                                                    gocore_etcd_error **err);
+
+/* As gocore_etcd_config_manager_set, without waiting: `callback` runs exactly once with the result, possibly before
+ * this returns.
+ *
+ * The other parameters are those of gocore_etcd_config_manager_set. The validator runs where callbacks run.
+ *
+ * Ownership: borrows `manager`, which may be freed at once; the strings are only read during the call; the callback
+ * owns its error; `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller
+ * frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no
+ * thread. After an error the callback never runs. Since 0.4.
+ */
+gocore_etcd_status gocore_etcd_config_manager_set_async(gocore_etcd_config_manager *manager,
+                                                        const char *path,
+                                                        const char *json,
+                                                        const char *message,
+                                                        int64_t timeout_ms,
+                                                        gocore_etcd_done_callback callback,
+                                                        void *user_data,
+                                                        gocore_etcd_user_free user_free,
+                                                        gocore_etcd_error **err);
+
+/* As gocore_etcd_config_manager_unset, without waiting: `callback` runs exactly once with the result, possibly before
+ * this returns.
+ *
+ * The other parameters are those of gocore_etcd_config_manager_unset. The validator runs where callbacks run.
+ *
+ * Ownership: borrows `manager`, which may be freed at once; the strings are only read during the call; the callback
+ * owns its error; `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller
+ * frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no
+ * thread. After an error the callback never runs. Since 0.4.
+ */
+gocore_etcd_status gocore_etcd_config_manager_unset_async(gocore_etcd_config_manager *manager,
+                                                          const char *path,
+                                                          const char *message,
+                                                          int64_t timeout_ms,
+                                                          gocore_etcd_done_callback callback,
+                                                          void *user_data,
+                                                          gocore_etcd_user_free user_free,
+                                                          gocore_etcd_error **err);
+
+/* =================================================================================================================
  * Configuration manager: command-line flags
  *
  * Each value of the defaults has a flag, such as --server.max-conns for "max_conns" in "server". It is followed by its
@@ -5753,7 +5834,8 @@ gocore_etcd_status gocore_etcd_config_manager_parse_args(gocore_etcd_config_mana
  * A snapshot is one configuration, whose values are read by their path, without a JSON library. It never changes, so
  * the values of one snapshot belong together.
  *
- * A path has dots between names, and a number for an item of a list: "server.port", "servers.0.host". Names match
+ * A path has dots between names, and a number for an item of a list: "server.port", "servers.0.host" or
+ * "servers[0].host". A name with a dot may be in double quotes, or have a backslash before the dot. Names match
  * without regard to case, "_" and "-". A string that is exactly a number or a boolean is accepted as one, and an
  * integer as a string. Errors name the path, never the value, which may be a secret.
  */

@@ -45,6 +45,7 @@
 #include "gocore_etcd/config_manager.hpp"
 #include "gocore_etcd/config_snapshot.hpp"
 #include "gocore_etcd/config_source.hpp"
+#include "gocore_etcd/config_value.hpp"
 #include "gocore_etcd/config_version.hpp"
 #include "gocore_etcd/descriptor.hpp"
 #include "gocore_etcd/discovery.hpp"

@@ -162,7 +162,7 @@ pub(crate) fn jittered(duration: Duration) -> Duration {
 }
 
 /// Pauses between failed attempts. They are jittered, and each is twice as long as the one before, up to a maximum.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Backoff {
     min: Duration,
     max: Duration,

@@ -8,6 +8,7 @@
 #include "config_flags.hpp"
 #include "config_snapshot.hpp"
 #include "config_source.hpp"
+#include "config_value.hpp"
 
 #include <condition_variable>
 #include <functional>
@@ -308,6 +309,45 @@ public:
                                                          detail::ErrorOut(error));
         });
     }
+    /// Changes one value of the base, after validating the result, and applies it: `set("server.port", 8080)`. This also
+    /// repairs a stored value that is refused. False on an error; see gocore_etcd_config_manager_set.
+    bool set(const std::string &path, const ConfigValue &value, const ConfigSetOptions &options, Error &error) const noexcept
+    {
+        return detail::check_assignment(path, value.to_json(), options, error) &&
+               gocore_etcd_config_manager_set(handle_.get(), path.c_str(), value.to_json().c_str(), options.message.c_str(),
+                   options.timeout.for_request(), detail::ErrorOut(error)) == GOCORE_ETCD_STATUS_OK;
+    }
+    /// As set, without blocking; see read_async.
+    template <typename Handler>
+    bool set_async(const std::string &path, const ConfigValue &value, const ConfigSetOptions &options, Handler &&handler,
+                   Error &error) const noexcept
+    {
+        return detail::check_assignment(path, value.to_json(), options, error) &&
+               detail::call_async(std::forward<Handler>(handler), error, [&](auto... callback) {
+                   return gocore_etcd_config_manager_set_async(
+                       handle_.get(), path.c_str(), value.to_json().c_str(), options.message.c_str(),
+                       options.timeout.for_request(), callback..., detail::ErrorOut(error));
+               });
+    }
+    /// Removes one value from the base, so that its default applies. Otherwise as set.
+    bool unset(const std::string &path, const ConfigSetOptions &options, Error &error) const noexcept
+    {
+        return detail::check_assignment(path, {}, options, error) &&
+               gocore_etcd_config_manager_unset(handle_.get(), path.c_str(), options.message.c_str(),
+                   options.timeout.for_request(), detail::ErrorOut(error)) == GOCORE_ETCD_STATUS_OK;
+    }
+    /// As unset, without blocking; see read_async.
+    template <typename Handler>
+    bool unset_async(const std::string &path, const ConfigSetOptions &options, Handler &&handler,
+                   Error &error) const noexcept
+    {
+        return detail::check_assignment(path, {}, options, error) &&
+               detail::call_async(std::forward<Handler>(handler), error, [&](auto... callback) {
+                   return gocore_etcd_config_manager_unset_async(
+                       handle_.get(), path.c_str(), options.message.c_str(),
+                       options.timeout.for_request(), callback..., detail::ErrorOut(error));
+               });
+    }
     /// Stores a whole configuration in the base and applies it. False on an error; then the active configuration stays.
     bool write(const std::string &json, Timeout timeout, Error &error) const noexcept
     {
@@ -435,6 +475,14 @@ public:
     }
     bool read(Error &error) const noexcept { return read({}, error); }
     bool write(const std::string &json, Error &error) const noexcept { return write(json, {}, error); }
+    bool set(const std::string &path, const ConfigValue &value, Error &error) const noexcept
+    {
+        return set(path, value, {}, error);
+    }
+    bool unset(const std::string &path, Error &error) const noexcept
+    {
+        return unset(path, {}, error);
+    }
     bool start_watch(Error &error) const noexcept { return start_watch({}, error); }
     bool stop_watch(Error &error) const noexcept { return stop_watch({}, error); }
 
@@ -481,6 +529,26 @@ public:
     template <typename Handler> void read_async(Timeout timeout, Handler &&handler) const
     {
         detail::or_throw([&](Error &error) { return read_async(timeout, std::forward<Handler>(handler), error); });
+    }
+    void set(const std::string &path, const ConfigValue &value, const ConfigSetOptions &options = {}) const
+    {
+        detail::or_throw([&](Error &error) { return set(path, value, options, error); });
+    }
+    template <typename Handler>
+    void set_async(const std::string &path, const ConfigValue &value, const ConfigSetOptions &options, Handler &&handler) const
+    {
+        detail::or_throw(
+            [&](Error &error) { return set_async(path, value, options, std::forward<Handler>(handler), error); });
+    }
+    void unset(const std::string &path, const ConfigSetOptions &options = {}) const
+    {
+        detail::or_throw([&](Error &error) { return unset(path, options, error); });
+    }
+    template <typename Handler>
+    void unset_async(const std::string &path, const ConfigSetOptions &options, Handler &&handler) const
+    {
+        detail::or_throw(
+            [&](Error &error) { return unset_async(path, options, std::forward<Handler>(handler), error); });
     }
     void write(const std::string &json, Timeout timeout = {}) const
     {

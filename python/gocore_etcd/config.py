@@ -170,6 +170,49 @@ class Manager(ManagerBase[T]):
         """
         return _run(self._read_calls(timeout))
 
+    def set(self, path: str, value: object, *, message: str = "", timeout: Timeout = DEFAULT) -> T:
+        r"""Change one value of the base, after validating the result, and return the active settings.
+
+        >>> from tempfile import TemporaryDirectory
+        >>> with TemporaryDirectory() as directory:
+        ...     settings = Manager("billing", {"server": {"port": 8080}}, path=directory)
+        ...     settings.set("server.port", 9090)
+        ...     settings.unset("server.port")
+        {'server': {'port': 9090}}
+        {'server': {'port': 8080}}
+
+        What is stored need not be valid, so this repairs a value that the program refuses. If another client saves
+        meanwhile, the new result is validated again. If a higher layer hides the value, it is validated and stored all
+        the same, and a warning is logged; so it is for a path that matches no field.
+
+        Args:
+            path: such as ``server.port``, ``servers[0].host``, ``labels.k8s\.io/os`` or ``levels."org.web"``. The
+                index after the last item of a list adds one.
+            value: anything that settings can hold. It replaces what the base has there, also a whole dict or list.
+            message: what a base with ``history`` records with the version, at most 1,024 bytes. Others refuse it.
+            timeout: how long the call may take in total, in seconds; by default only the timeouts of the sources'
+                requests apply.
+
+        Raises:
+            InvalidArgumentError: the result was refused, or the path leads into a scalar or beyond the end of a list.
+                Nothing has changed.
+            ReadOnlyError: and other errors of the base, but never ConflictError. The active settings stay, and
+                ``maybe_applied`` says whether the value may be stored.
+
+        """
+        return _run(self._assign_calls("config.set", path, [value], message, timeout))
+
+    def unset(self, path: str, *, message: str = "", timeout: Timeout = DEFAULT) -> T:
+        """Remove one value from the base, so that its default applies. Otherwise as :meth:`set`.
+
+        A setting that the base does not have is left as it is.
+
+        Raises:
+            NotFoundError: neither the base nor the active settings have this path.
+
+        """
+        return _run(self._assign_calls("config.unset", path, [], message, timeout))
+
     def write(self, settings: T, *, timeout: Timeout = DEFAULT) -> None:
         """Store settings in the base, and activate them.
 

@@ -48,7 +48,9 @@ mod _native {
         Document, config_convert_scalar, config_format_duration, config_is_secret, config_parse_duration,
     };
     #[pymodule_export]
-    use crate::config::manager::candidate::{ConfigCandidate, config_accept, config_read, config_write};
+    use crate::config::manager::candidate::{
+        ConfigCandidate, config_accept, config_assign, config_read, config_update, config_write,
+    };
     #[pymodule_export]
     use crate::config::manager::streams::{config_changes, config_problems, config_watch_candidates};
     #[pymodule_export]

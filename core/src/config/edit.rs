@@ -29,6 +29,8 @@ pub struct Edit {
     /// The stored document from which the program's configuration came. None if it has read none: then its values
     /// replace all stored ones.
     pub(super) last_read_document: Option<Arc<Map>>,
+    /// A newer stored document that the program has read and refused. Changing its values repairs it.
+    pub(super) refused_document: Option<Map>,
     /// The whole document, for the case that nothing is stored.
     pub(super) whole_document: Map,
     /// The merged layers that override the stored document: overlays (further read-only sources), the environment,
@@ -92,7 +94,8 @@ impl Edit {
             let (stored_path, current) = locate(stored, path, *is_new);
             if let Some(last_read) = &self.last_read_document {
                 let is_same = !self.same_value_conflicts && current == value.as_ref();
-                if locate(last_read, path, *is_new).1 != current && !is_same {
+                let mut seen = [&**last_read].into_iter().chain(&self.refused_document);
+                if !is_same && seen.all(|seen| locate(seen, path, *is_new).1 != current) {
                     let why = format!("{:?} was changed by somebody else", Path::of(path));
                     return Err(Error::new(ErrorKind::Conflict, OP).with_detail(why));
                 }

@@ -20,6 +20,7 @@ use self::history::HistoryRecorder;
 use self::known::KnownState;
 use self::leaves::StoredState;
 use super::document::Document;
+use super::patch::Patch;
 use super::source::{Source, SourceWatch, name_or_default};
 use crate::cache::{CacheFallback, Cached, ResponseOrCached};
 use crate::client::Client;
@@ -231,6 +232,18 @@ impl Source for EtcdSource {
 
     fn watch(&self) -> Result<Box<dyn SourceWatch>> {
         Ok(Box::new(self.watch()?))
+    }
+
+    fn edit<'a>(&'a self, patch: &'a Patch) -> Option<BoxFuture<'a, Result<Document>>> {
+        let Patch::Exact(replacement) = patch else { return None };
+        let message = Some(&replacement.message).filter(|message| !message.is_empty());
+        let source = message.map_or_else(|| self.clone(), |message| self.clone().with_message(message));
+        Some(async move { Editor(&source).replace(replacement).await }.boxed())
+    }
+
+    fn check_message(&self, op: &'static str, message: &str) -> Result<()> {
+        self.recorder.check_history_message(op)?;
+        self.clone().with_message(message).recorder.check_history_message(op)
     }
 
     /// This source for a configuration manager, which caches only the documents that the program has accepted.

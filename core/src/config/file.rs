@@ -24,7 +24,7 @@ use tokio::task::{JoinError, JoinHandle};
 
 pub use self::links::link_target;
 use super::document::Document;
-use super::edit::Edit;
+use super::patch::Patch;
 use super::source::{Source, SourceWatch, name_or_default};
 use super::yaml;
 use crate::error::{Error, ErrorKind, Result};
@@ -147,9 +147,9 @@ impl Source for FileSource {
         .boxed()
     }
 
-    fn edit<'a>(&'a self, edit: &'a Edit) -> Option<BoxFuture<'a, Result<Document>>> {
-        let edit = edit.clone();
-        Some(self.blocking(SAVE, move |file_state| file_state.edit(&edit)).boxed())
+    fn edit<'a>(&'a self, patch: &'a Patch) -> Option<BoxFuture<'a, Result<Document>>> {
+        let patch = patch.clone();
+        Some(self.blocking(SAVE, move |file_state| file_state.edit(&patch)).boxed())
     }
 
     fn watch(&self) -> Result<Box<dyn SourceWatch>> {

@@ -5,6 +5,8 @@ use super::document::Document;
 use super::duration::{format_duration, parse_duration};
 pub(crate) use super::etcd::fuzz_history_copy as history_copy;
 use super::etcd::stored_and_loaded;
+use super::letter_case::Matching;
+use super::path::Path;
 use super::value::Value;
 use super::yaml::edit_document;
 
@@ -37,11 +39,13 @@ pub(crate) fn yaml_edit(input: &[u8]) {
 /// A value that was set at a path is found there, and can be removed.
 pub(crate) fn path(input: &[u8]) {
     let Some((_, document, path)) = split(input) else { return };
-    let _ = (document.get(path), (*document.raw()).clone().remove(path));
+    let parsed = Path::parse_for(path, document.nested(), Matching::Case);
+    let _ = (document.get(path), (*document.raw()).clone().remove(&parsed, Matching::Case));
+    assert_eq!(Path::parse(&parsed.to_string()), parsed);
     let (mut root, value) = ((*document.raw()).clone(), Value::from("new"));
-    if root.insert(path, (&value).into()).is_ok() {
+    if root.insert(&parsed, (&value).into(), Matching::Case).is_ok() {
         assert_eq!(root.find(path).map(|found| found.value()), Some(value));
-        assert!(root.remove(path).is_some());
+        assert!(root.remove(&parsed, Matching::Case).is_some());
     }
 }
 

@@ -10,12 +10,14 @@
 //! - `setup`: the settings
 //! - `upper_values`: keeps secrets and former values of the layers above the base source out of a write
 //! - `shared_state`: all that the following files share
+//! - `assignment`, `inference`: what `set` and `unset`, and what `write` and `update` change in the base
 //! - `storage`: loads the sources, and saves; `last_accepted`: the configuration accepted before a restart
 //! - `candidate`: a merged configuration, which the program accepts or refuses
 //! - `changes`, `sources_watch`: changes of the active configuration, and of the sources
-//! - `engine`: the manager for all languages
+//! - `engine`: the manager for all languages; `steps`: its loop for writes
 //! - `enums`, `typed_value`, `typed_engine` and this file: the manager for Rust programs
 
+mod assignment;
 mod candidate;
 mod changes;
 mod engine;
@@ -23,6 +25,7 @@ mod enums;
 mod environment;
 mod fields;
 mod flags;
+mod inference;
 mod kinds;
 mod last_accepted;
 mod layers;
@@ -32,6 +35,7 @@ mod setup;
 mod shared_state;
 mod source_state;
 mod sources_watch;
+mod steps;
 mod storage;
 mod typed_engine;
 mod typed_value;
@@ -53,6 +57,7 @@ use super::ser::ToValue;
 use super::source::Source;
 use crate::error::{Error, Result};
 
+pub use self::assignment::Assignment;
 pub use self::candidate::Candidate;
 pub use self::changes::{Change, Changes};
 pub use self::engine::{Engine, Snapshot};
@@ -60,6 +65,7 @@ pub use self::fields::{Conversion, Field, Kind};
 pub use self::flags::{Arguments, Flag, FlagOptions};
 pub use self::setup::{Class, SavedDefaults, Setup};
 pub use self::sources_watch::Watch;
+pub use self::steps::Step;
 
 /// A program's configuration, as a type `T` of its own.
 ///
@@ -276,10 +282,64 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
         self.engine()?.read().await
     }
 
+    /// Changes one value of the base, after validating the result, and returns the active configuration. Calls the
+    /// handlers if that has changed.
+    ///
+    /// `path` is written as for [`Document::get`], and its names match without regard to case, `_` and `-`. The value
+    /// replaces what the base has there, also a whole map or list; maps are still merged with the other layers. The
+    /// index after the last item of a list adds one. To change an item of a list that only the defaults have, that
+    /// list is stored.
+    ///
+    /// What is stored need not be valid, so this repairs a value that the program refuses. If somebody else saves
+    /// meanwhile, the new result is validated again. If a higher layer hides the value, it is validated and stored all
+    /// the same, and a warning is logged; so it is for a path that matches no field. With etcd, this costs one load and
+    /// one transaction.
+    ///
+    /// # Errors
+    /// - InvalidArgument: the result was refused, or the path leads into a scalar or beyond the end of a list.
+    /// - The errors of the base, but never Conflict. Malformed if it is not valid YAML.
+    ///
+    /// The active configuration stays; [`Error::maybe_applied`] says whether the value may be stored.
+    ///
+    /// # Cancel safety
+    /// When the future is dropped, the value may or may not be stored.
+    pub async fn set(&self, path: &str, value: impl Serialize) -> Result<Arc<T>> {
+        self.set_with_message(path, value, "").await
+    }
+
+    /// As [`set`](Self::set), with a message for the [history](super::EtcdSource::with_history) of the base.
+    ///
+    /// # Errors
+    /// Also InvalidArgument if the message is longer than 1,024 bytes, or if the base has no history.
+    pub async fn set_with_message(&self, path: &str, value: impl Serialize, message: &str) -> Result<Arc<T>> {
+        let value = value.serialize(ToValue).map_err(|error| Error::invalid("config.set", "value", error))?;
+        self.engine()?.assign(Assignment::new(path, Some(&value), message)).await
+    }
+
+    /// Removes one value from the base, so that its default applies. Otherwise as [`set`](Self::set). The items after
+    /// a removed item move up. A setting that the base does not have is left as it is.
+    ///
+    /// # Errors
+    /// Those of [`set`](Self::set). NotFound if neither the base nor the active configuration has this path.
+    pub async fn unset(&self, path: &str) -> Result<Arc<T>> {
+        self.unset_with_message(path, "").await
+    }
+
+    /// As [`unset`](Self::unset), with a message as for [`set_with_message`](Self::set_with_message).
+    ///
+    /// # Errors
+    /// Those of both.
+    pub async fn unset_with_message(&self, path: &str, message: &str) -> Result<Arc<T>> {
+        self.engine()?.assign(Assignment::new(path, None, message)).await
+    }
+
     /// Validates a configuration, stores it in the base and activates it. Calls the handlers if it has changed.
     ///
     /// Stores only the values that differ from the active configuration, in the newest document of the base. So what
     /// other clients have changed since stays. If this manager has read nothing yet, all values are stored.
+    ///
+    /// This infers what the program has changed; [`set`](Self::set) says it. After a read has refused the stored
+    /// configuration, changing one of its values is no conflict.
     ///
     /// Values from overrides, environment variables and overlays still take precedence. Stored values for which `T` has
     /// no field are kept.

@@ -64,14 +64,15 @@ pub use value::{Map, Value};
 pub mod engine {
     pub use super::custom::{CustomSource, CustomSourceOptions, SourceNotifier, SourceRequest};
     pub use super::duration::{format_duration, parse_duration};
-    pub use super::edit::Edit;
     pub use super::etcd::{Editor, NestedKeys, NestedPolicy, PreviousValue, RecordResult, may_be_nested_key};
     pub use super::file::link_target;
     pub use super::letter_case::normalize_name;
     pub use super::lookup::{typed_at, value_at};
     pub use super::manager::{
-        Candidate, Change, Changes, Class, Conversion, Engine, Field, Flag, Kind, SavedDefaults, Setup, Snapshot, Watch,
+        Assignment, Candidate, Change, Changes, Class, Conversion, Engine, Field, Flag, Kind, SavedDefaults, Setup,
+        Snapshot, Step, Watch,
     };
+    pub use super::patch::Patch;
     pub use super::raw_value::{RawMap, RawValue, Variant};
     pub use super::source::PendingLoad;
     pub use crate::secrets::{contains_password, is_secret_name};

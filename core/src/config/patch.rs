@@ -1,13 +1,77 @@
-//! Sets and removes one value of a document by its path. All other values stay as they were written. No I/O.
+//! Changes of a stored document: setting and removing one value by its path, and the patch that a manager gives its
+//! base. All other values stay as they were written. No I/O.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
+use super::edit::{Edit, OP as WRITE};
 use super::flatten::{MAX_DEPTH, leaves_unchecked};
 use super::letter_case::{Matching, lower, resolve_key};
 use super::path::{Node, Path, index, value_at};
 use super::raw_value::{Entries, RawMap, RawValue};
 use super::value::Value;
-use crate::error::{Error, Result};
+use crate::error::{Error, ErrorKind, Result};
+
+/// What a manager changes in its base.
+#[derive(Clone, Debug)]
+pub enum Patch {
+    /// From `write` or `update`. It applies to whatever is stored by then.
+    Inferred(Edit),
+    /// From `set` or `unset`. It applies only to the document whose result was validated.
+    Exact(Replacement),
+}
+
+/// A stored document, and the same with one value set or removed.
+#[derive(Clone, Debug)]
+pub struct Replacement {
+    pub(super) op: &'static str,
+    /// In the spelling of the document.
+    pub(super) path: Path,
+    pub(super) before: Arc<RawMap>,
+    /// That of `before`.
+    pub(super) revision: i64,
+    pub(super) after: RawMap,
+    /// For the history.
+    pub(super) message: String,
+}
+
+impl Patch {
+    /// The name of the operation in errors.
+    pub(super) fn op(&self) -> &'static str {
+        match self {
+            Self::Inferred(_) => WRITE,
+            Self::Exact(replacement) => replacement.op,
+        }
+    }
+
+    /// Whether the document that it was made for has any values.
+    pub(super) fn expects_values(&self) -> bool {
+        match self {
+            Self::Inferred(edit) => edit.last_read_document.as_ref().is_some_and(|known| !known.is_empty()),
+            Self::Exact(replacement) => !replacement.before.entries.is_empty(),
+        }
+    }
+
+    /// The document to store in place of `stored`.
+    ///
+    /// # Errors
+    /// Conflict if it does not apply to that document. See also [`Edit::changes`].
+    pub(super) fn apply(&self, stored: Option<&RawMap>) -> Result<RawMap> {
+        let mut document = stored.cloned().unwrap_or_default();
+        match self {
+            Self::Inferred(edit) => document.apply(&edit.changes(stored.map(RawMap::to_plain_map).as_ref())?),
+            Self::Exact(it) if it.before.has_same_value_and_text(&document) => document = it.after.clone(),
+            Self::Exact(it) => return Err(it.conflict()),
+        }
+        Ok(document)
+    }
+}
+
+impl Replacement {
+    pub(super) fn conflict(&self) -> Error {
+        Error::new(ErrorKind::Conflict, self.op).with_detail("the document has changed")
+    }
+}
 
 /// Refuses a path at which no value can be stored.
 pub(super) fn check_path(op: &'static str, text: &str) -> Result<()> {

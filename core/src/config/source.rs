@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures_util::future::{BoxFuture, FutureExt};
 
 use super::document::Document;
-use super::edit::Edit;
+use super::patch::Patch;
 use super::value::Map;
 use crate::error::{Error, ErrorKind, Result};
 use crate::sync::locked;
@@ -77,12 +77,21 @@ pub trait Source: Send + Sync {
         .boxed()
     }
 
-    /// Applies an edit to the newest stored document, and returns what is stored then. None if the source cannot do
+    /// Applies a patch to the newest stored document, and returns what is stored then. None if the source cannot do
     /// that in one step: then the caller loads and saves.
     #[doc(hidden)]
-    fn edit<'a>(&'a self, edit: &'a Edit) -> Option<BoxFuture<'a, Result<Document>>> {
-        let _ = edit;
+    fn edit<'a>(&'a self, patch: &'a Patch) -> Option<BoxFuture<'a, Result<Document>>> {
+        let _ = patch;
         None
+    }
+
+    /// Refuses a message that this source cannot record with a save.
+    #[doc(hidden)]
+    fn check_message(&self, op: &'static str, message: &str) -> Result<()> {
+        match message.is_empty() {
+            true => Ok(()),
+            false => Err(Error::invalid(op, "message", "is only recorded by a source with a history")),
+        }
     }
 
     /// Returns this source in the form that a configuration manager uses. The manager calls [`Source::approve`] for

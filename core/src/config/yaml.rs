@@ -23,7 +23,6 @@ pub(crate) use edit::edit_document;
 pub(crate) use layout::write_document;
 pub(crate) use read::MAX_BYTES;
 pub(crate) use spelling::{restore_written_form, write_document_as_written, write_inline_as_written};
-#[cfg(test)]
 pub(crate) use write::write_inline;
 
 use std::fmt;

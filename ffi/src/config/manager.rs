@@ -15,6 +15,7 @@
 //! 1.1 and 1.10: the JSON may then be the same, but the snapshot is not. JSON keeps a value as it was written only
 //! where its default is a string.
 
+pub mod assignment;
 pub mod callbacks;
 pub mod flags;
 mod inner;
@@ -286,9 +287,9 @@ pub extern "C" fn gocore_etcd_config_manager_update(
     ffi_call(op, err, || {
         let manager = handle(op, "manager", manager)?;
         let change = change.ok_or_else(|| invalid(op, "change", "must not be NULL"))?;
-        manager
-            .inner
-            .update(op, parse_timeout(op, timeout_ms)?, |json| run_update_callback(change, user_data, json))?;
+        let engine = manager.inner.engine.clone();
+        let change = |json: &CStr| run_update_callback(change, user_data, json);
+        manager.inner.run(op, parse_timeout(op, timeout_ms)?, async move { engine.update().await }, change)?;
         Ok(OK)
     })
 }

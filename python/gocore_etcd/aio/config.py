@@ -55,6 +55,17 @@ class Manager(ManagerBase[T]):
         """Read the settings, activate them and return them, as :meth:`gocore_etcd.config.Manager.read`."""
         return await self._run(self._read_calls(timeout))
 
+    async def set(self, path: str, value: object, *, message: str = "", timeout: Timeout = DEFAULT) -> T:
+        """Change one value of the base, as :meth:`gocore_etcd.config.Manager.set`.
+
+        If cancelled, the value may or may not be stored; it is not active.
+        """
+        return await self._run(self._assign_calls("config.set", path, [value], message, timeout))
+
+    async def unset(self, path: str, *, message: str = "", timeout: Timeout = DEFAULT) -> T:
+        """Remove one value from the base, as :meth:`gocore_etcd.config.Manager.unset`."""
+        return await self._run(self._assign_calls("config.unset", path, [], message, timeout))
+
     async def write(self, settings: T, *, timeout: Timeout = DEFAULT) -> None:
         """Store settings and activate them, as :meth:`gocore_etcd.config.Manager.write`.
 

@@ -93,6 +93,8 @@ impl Generator {
             ("int64_t", "revision") => "1".to_owned(),
             // The manager of fixtures.h has this default.
             ("const char *", "json") => r#""{\"misuse\": 1}""#.to_owned(),
+            // Only a source with a history takes a message.
+            ("const char *", "message") if function.name.contains("_config_") => "\"\"".to_owned(),
             ("const char *", _) => "\"misuse/text\"".to_owned(),
             ("const char *const *", _) => {
                 return format!("const char *a_{name}[] = {{\"a\", \"b\"}}, *const *p_{name} = a_{name};");

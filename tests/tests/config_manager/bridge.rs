@@ -8,10 +8,10 @@ use gocore_etcd_core::config::engine::{Candidate, Engine, Setup};
 use crate::fixtures::Directory;
 
 /// Makes a configuration that was read, but is not yet validated, the active one.
-async fn accept(candidate: Candidate<Arc<str>>) {
+async fn accept(engine: &Engine<Arc<str>>, candidate: Candidate<Arc<str>>) {
     let document = candidate.document().clone();
     let json = document.to_json().into();
-    candidate.accept(document, json).await.expect("accepted");
+    engine.accept(candidate, document, json).await.expect("accepted");
 }
 
 #[tokio::test]
@@ -22,7 +22,7 @@ async fn a_document_that_is_accepted_late_does_not_replace_a_newer_one() {
     let engine = Engine::new(setup, Arc::from("the defaults")).expect("an engine");
     let older = engine.read().await.expect("read");
     directory.write("port: 2");
-    accept(engine.read().await.expect("read")).await;
-    accept(older).await;
+    accept(&engine, engine.read().await.expect("read")).await;
+    accept(&engine, older).await;
     assert_eq!(&*engine.get(), r#"{"port":2}"#);
 }

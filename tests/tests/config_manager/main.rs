@@ -12,4 +12,5 @@ mod lists;
 mod manager;
 mod overlays;
 mod process;
+mod set;
 mod untyped;

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use gocore_etcd_core::Range;
-use gocore_etcd_core::config::{Document, HistoryOptions, Map, Value};
+use gocore_etcd_core::config::{Document, HistoryOptions, Manager, Map, Value};
 use gocore_etcd_tests::{Server, eventually};
 
 use crate::{min_cost, warm_client};
@@ -137,4 +137,14 @@ async fn a_save_with_history_is_one_request_when_the_source_knows_what_is_stored
     assert_eq!(min_cost(&server, async || drop(source.load_version(version).await.expect("version"))).await, (2, 0));
     assert_eq!(min_cost(&server, async || _ = source.rollback(version).await.expect("rollback")).await, (4, 1));
     assert_eq!(min_cost(&server, async || source.forget_history().await.expect("forget")).await, (1, 1));
+}
+
+#[tokio::test]
+async fn setting_one_value_is_a_load_and_a_transaction() {
+    let server = Server::plain().await;
+    let source = warm_client(&server).await.config_source("app").expect("source");
+    source.save(&leaves(5, 0)).await.expect("save");
+    let (manager, mut values) = (Manager::new("app", Map::new()).source(source), 1..);
+    let cost = min_cost(&server, async || drop(manager.set("leaf00000", values.next()).await.expect("set")));
+    assert_eq!(cost.await, (2, 1));
 }

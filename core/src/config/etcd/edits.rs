@@ -10,7 +10,7 @@ use super::{EtcdSource, RecordResult, read};
 use super::{map_keys_comment, plan};
 use crate::config::document::Document;
 use crate::config::letter_case::{Matching, lower};
-use crate::config::patch::{check_nothing_is_lost, check_path};
+use crate::config::patch::{Replacement, check_nothing_is_lost, check_path};
 use crate::config::path::Path;
 use crate::config::raw_value::{RawMap, RawValue};
 use crate::error::{Error, ErrorKind, Result, printable};
@@ -170,6 +170,18 @@ impl Editor<'_> {
             Ok((leaves, ()))
         };
         self.0.modify(&self.0.kv(OP), &format!("unset {path}"), change).await.map(drop)
+    }
+
+    /// Stores a document that differs in one value, if the one that it was made from is still stored.
+    pub(super) async fn replace(&self, replacement: &Replacement) -> Result<Document> {
+        let Replacement { op, path, revision, after, .. } = replacement;
+        let kv = self.0.kv(op);
+        let stored = self.0.stored_at(&kv, *revision).await?;
+        let (leaves, _) =
+            self.apply_change(op, &stored, &path.to_string(), |root, _| Ok(std::mem::replace(root, after.clone())))?;
+        let action = format!("{} {path}", op.trim_start_matches("config."));
+        let saved = self.0.replace_if_unchanged(&kv, &stored, leaves, &action).await?;
+        Ok(Document::from_raw(after.clone()).with_revision(saved.ok_or_else(|| replacement.conflict())?))
     }
 
     /// Deletes the configuration in one revision. Returns that revision, and a deleted key that may belong to a

@@ -6,7 +6,6 @@ use tempfile::TempDir;
 
 use super::*;
 use crate::config::Value;
-use crate::config::change::difference;
 
 struct Fixture {
     directory: TempDir,
@@ -99,16 +98,14 @@ async fn a_saved_file_keeps_its_comments_and_its_byte_order_mark() {
 /// Saves `level: debug` while somebody else does something to the file.
 fn save_during(fixture: &Fixture, concurrent_edit: impl Fn(PathBuf)) -> Result<Document> {
     let tries = Cell::new(0);
-    fixture.source.0.update(None, |stored| {
+    fixture.source.0.update(|stored| {
         tries.set(tries.get() + 1);
         if tries.get() == 1 {
             concurrent_edit(fixture.file());
         }
-        let root = stored?.cloned().unwrap_or_default();
-        Ok(difference(
-            &root,
-            &[root.clone(), document("level: debug").nested().clone()].into_iter().flatten().collect(),
-        ))
+        let mut root = stored?.cloned().unwrap_or_default();
+        root.entries.extend(document("level: debug").raw().entries.clone());
+        Ok(root)
     })
 }
 

@@ -5,12 +5,11 @@ use std::time::Duration;
 
 use super::save::NewFile;
 use super::{FileState, SAVE, text};
-use crate::config::change::{Change, difference};
+use crate::config::change::difference;
 use crate::config::document::Document;
-use crate::config::edit::Edit;
 use crate::config::flatten::check_depth;
+use crate::config::patch::Patch;
 use crate::config::raw_value::RawMap;
-use crate::config::value::Map;
 use crate::config::yaml;
 use crate::error::{Error, ErrorKind, Result};
 
@@ -23,9 +22,12 @@ const WRITE_GRACE_PERIOD: Duration = Duration::from_secs(1);
 impl FileState {
     /// Saves `document` to the file. Replaces a file that cannot be read.
     pub(super) fn save(&self, document: &Document) -> Result<Document> {
-        let root = document.nested();
-        check_depth(SAVE, root).map_err(|error| error.with_key(&self.display_path))?;
-        self.update(Some(&document.raw()), |stored| Ok(difference(stored.ok().flatten().unwrap_or(&Map::new()), root)))
+        check_depth(SAVE, document.nested()).map_err(|error| error.with_key(&self.display_path))?;
+        self.update(|stored| {
+            let mut wanted = (*document.raw()).clone();
+            stored.ok().flatten().inspect(|stored| wanted.keep_source_text_of(stored));
+            Ok(wanted)
+        })
     }
 
     /// Saves a document if there is no file.
@@ -42,39 +44,29 @@ impl FileState {
         }
     }
 
-    pub(super) fn edit(&self, edit: &Edit) -> Result<Document> {
-        let had_values = edit.last_read_document.as_ref().is_some_and(|known| !known.is_empty());
-        if had_values && self.none_if_missing(self.read())?.is_none_or(|bytes| bytes.is_empty()) {
+    pub(super) fn edit(&self, patch: &Patch) -> Result<Document> {
+        if patch.expects_values() && self.none_if_missing(self.read())?.is_none_or(|bytes| bytes.is_empty()) {
             std::thread::sleep(WRITE_GRACE_PERIOD);
         }
-        self.update(None, |stored| edit.changes(stored?))
+        self.update(|stored| patch.apply(stored?))
     }
 
-    /// Applies changes to the file, and retries if somebody else writes it meanwhile. `changes` gets the stored
-    /// document, or None if there is none. `whole_document` is the document after the changes, if the caller knows how
-    /// its scalars are written, such as `01234` for a number.
-    pub(super) fn update(
-        &self,
-        whole_document: Option<&RawMap>,
-        changes: impl Fn(Result<Option<&Map>>) -> Result<Vec<Change>>,
-    ) -> Result<Document> {
+    /// Stores the result of `change`, and retries if somebody else writes the file meanwhile. `change` gets the stored
+    /// document, or None if there is none.
+    pub(super) fn update(&self, change: impl Fn(Result<Option<&RawMap>>) -> Result<RawMap>) -> Result<Document> {
         for _ in 0..MAX_TRIES {
             let bytes = self.none_if_missing(self.read())?;
             let non_empty = bytes.as_deref().filter(|bytes| !bytes.is_empty());
             let stored = non_empty.map(|bytes| self.parse(bytes)).transpose();
-            let root = stored.as_ref().map(|stored| stored.as_ref().map(Document::nested)).map_err(Error::clone);
-            let changes = changes(root)?;
-            let before = stored.as_ref().ok().and_then(Option::as_ref).map(Document::raw).unwrap_or_default();
-            let mut wanted = whole_document.unwrap_or(&before).clone();
-            match whole_document {
-                Some(_) => wanted.keep_source_text_of(&before),
-                None => wanted.apply(&changes),
-            }
+            let before = stored.as_ref().ok().and_then(Option::as_ref).map(Document::raw);
+            let wanted = change(stored.as_ref().map(|_| before.as_deref()).map_err(Error::clone))?;
+            let before = before.unwrap_or_default();
             if let Ok(Some(stored)) = &stored
                 && wanted.has_same_value_and_text(&before)
             {
                 return Ok(stored.clone());
             }
+            let changes = difference(&before.to_plain_map(), &wanted.to_plain_map());
             let edited = non_empty.filter(|_| stored.is_ok()).and_then(|bytes| text::edit(bytes, &changes, &wanted));
             let content = edited.unwrap_or_else(|| {
                 if non_empty.is_some() {

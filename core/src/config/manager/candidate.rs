@@ -6,6 +6,7 @@ use std::error::Error as StdError;
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::assignment::Assignment;
 use super::kinds::paths_without_field;
 use super::last_accepted::LastAccepted;
 use super::layers::{Generation, Layers};
@@ -14,12 +15,20 @@ use super::shared_state::{ActiveConfig, READ, SharedState, WRITE};
 use super::source_state::SourceState;
 use super::{environment, flags};
 use crate::config::document::Document;
-use crate::config::edit::Edit;
 use crate::config::lookup::value_at;
+use crate::config::patch::Patch;
 use crate::config::path::Path;
 use crate::config::raw_value::RawMap;
 use crate::config::value::Map;
 use crate::error::{Error, ErrorKind, Result};
+use crate::time::Backoff;
+
+/// What starts again after a conflict: an assignment, or else an update.
+#[derive(Clone)]
+pub(super) struct Retry {
+    pub(super) assignment: Option<Arc<Assignment>>,
+    pub(super) pause: Backoff,
+}
 
 /// A merged document. The caller converts it to its own type, validates it, and accepts or refuses it. Dropping it
 /// changes nothing.
@@ -34,7 +43,9 @@ pub struct Candidate<V> {
     /// The revisions of the documents of all sources.
     revisions: Vec<i64>,
     /// What must be stored when the candidate is accepted.
-    edit: Option<Edit>,
+    patch: Option<Patch>,
+    unmerged: Option<Document>,
+    pub(super) retry: Option<Retry>,
     /// The configuration that was accepted before the restart, which is offered if this candidate is refused.
     fallback: Option<LastAccepted>,
     /// If this candidate is such a fallback: why the newest configuration was refused, and how old this one is.
@@ -42,18 +53,10 @@ pub struct Candidate<V> {
 }
 
 impl<V: Clone + Send + Sync + 'static> Candidate<V> {
-    /// Merges the known layers, after applying `edit` to the document of the base.
+    /// Merges the known layers. `fallback` is what [`Candidate::refuse_or_use_last_accepted`] offers after a refusal.
     ///
     /// # Errors
-    /// Conflict if the edit does not fit the known document of the base. That of [`Candidate::refuse`] for a value that
-    /// does not fit its default.
-    pub(super) fn merge(shared: &Arc<SharedState<V>>, edit: Option<Edit>) -> Result<Self> {
-        let candidate = Self::merge_unchecked(shared, &mut shared.layers(), edit)?;
-        candidate.check_types()
-    }
-
-    /// As [`Candidate::merge`] without an edit. `fallback` is what [`Candidate::refuse_or_use_last_accepted`] offers
-    /// after a refusal.
+    /// That of [`Candidate::refuse`] for a value that does not fit its default.
     pub(super) fn read(shared: &Arc<SharedState<V>>, fallback: Option<LastAccepted>) -> Result<Self> {
         let candidate = Self::merge_unchecked(shared, &mut shared.layers(), None)?;
         Self { fallback, ..candidate }.check_types()
@@ -66,13 +69,30 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
         }
     }
 
-    fn merge_unchecked(shared: &Arc<SharedState<V>>, layers: &mut Layers, edit: Option<Edit>) -> Result<Self> {
-        let mut base = layers.base();
-        if let Some(edit) = &edit {
-            let stored = layers.sources()[0].document().map(|document| document.to_plain_map());
-            let changes = edit.changes(stored.as_ref())?;
-            Arc::make_mut(&mut base).apply(&changes);
+    /// Sets [`Candidate::unmerged`], and compares both documents with the defaults.
+    pub(super) fn with_unmerged(self, unmerged: Option<Document>) -> Result<Self> {
+        let (candidate, mut raw) =
+            (self.check_types()?, unmerged.as_ref().map(|it| (*it.raw()).clone()).unwrap_or_default());
+        candidate.shared.settings().coerce_to_default_types(&mut raw);
+        match candidate.shared.settings().mismatches(&raw).refusal() {
+            Some(why) => Err(candidate.refuse(why)),
+            None => Ok(Self { unmerged, ..candidate }),
         }
+    }
+
+    /// Merges the known layers, after applying `patch` to the document of the base.
+    ///
+    /// # Errors
+    /// Those of [`Patch::apply`].
+    pub(super) fn merge_unchecked(
+        shared: &Arc<SharedState<V>>,
+        layers: &mut Layers,
+        patch: Option<Patch>,
+    ) -> Result<Self> {
+        let base = match &patch {
+            Some(patch) => Arc::new(patch.apply(layers.sources()[0].document().map(Arc::as_ref))?),
+            None => layers.base(),
+        };
         Ok(Self {
             shared: Arc::clone(shared),
             generation: layers.next_generation(),
@@ -80,7 +100,9 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
             without_defaults: shared.merged_without_untagged(layers, &base),
             revisions: layers.sources().iter().map(SourceState::revision).collect(),
             base,
-            edit,
+            patch,
+            unmerged: None,
+            retry: None,
             fallback: None,
             fallback_cause: None,
         })
@@ -91,31 +113,34 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
         &self.document
     }
 
+    /// The configuration with the written values, also where a higher layer hides them. The caller validates it too.
+    /// Always there for `write` and `update`; for `set` if the value is hidden.
+    pub fn unmerged(&self) -> Option<&Document> {
+        self.unmerged.as_ref()
+    }
+
+    /// The name of the operation, if accepting this candidate stores something.
+    pub fn write_op(&self) -> Option<&'static str> {
+        self.patch.as_ref().map(Patch::op)
+    }
+
     pub(super) fn without_defaults(&self) -> Option<&RawMap> {
         self.without_defaults.as_ref()
     }
 
-    /// Activates the configuration, unless a newer one is active. If it comes from [`Engine::write`], it is stored
-    /// first. `document` is `value` converted back to a document, so it lacks values for which the caller's type has no
-    /// field.
-    ///
-    /// # Errors
-    /// Those of saving, for a candidate from [`Engine::write`]. The active configuration then stays.
-    ///
-    /// # Cancel safety
-    /// When the future is dropped, a written configuration may or may not be stored; it is not active.
-    ///
-    /// [`Engine::write`]: super::engine::Engine::write
-    pub async fn accept(self, document: Document, value: V) -> Result<()> {
-        let Self { shared, mut generation, document: merged, base, mut revisions, edit, fallback_cause, .. } = self;
-        let saving = match &edit {
-            Some(edit) => {
-                if let Some(path) = edit.path_restored_by_defaults(document.nested()) {
+    /// See [`Engine::accept`](super::engine::Engine::accept).
+    pub(super) async fn accept(self, document: Document, value: V) -> Result<()> {
+        let Self { shared, mut generation, document: merged, base, mut revisions, patch, fallback_cause, .. } = self;
+        let saving = match &patch {
+            Some(patch) => {
+                if let Patch::Inferred(edit) = patch
+                    && let Some(path) = edit.path_restored_by_defaults(document.nested())
+                {
                     let why = format!("{path:?} has a default, which would apply again: it cannot be left out");
                     return Err(Error::invalid(WRITE, "document", why));
                 }
                 let saving = shared.lock_for_saving().await;
-                let saved = shared.save(edit).await.map_err(|error| error.with_op(WRITE))?;
+                let saved = shared.save(patch).await.map_err(|error| error.with_op(patch.op()))?;
                 let mut layers = shared.layers();
                 if layers.reset_count() != generation.reset_count {
                     // The manager was reset meanwhile.
@@ -138,6 +163,7 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
             }
             return Ok(());
         }
+        *shared.refused_base() = None;
         // Tells each source which of its revisions was accepted, so that it may cache that document.
         shared.settings().sources.iter().zip(revisions).for_each(|(source, revision)| source.approve(revision));
         Ok(())
@@ -151,7 +177,7 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
     pub fn refuse_or_use_last_accepted(mut self, why: impl Into<Box<dyn StdError + Send + Sync>>) -> Result<Self> {
         let Some(documents) = self.fallback.take() else { return Err(self.refuse(why)) };
         let (shared, refused) = (Arc::clone(&self.shared), self.document.raw());
-        let reset_count = self.generation.reset_count;
+        let (reset_count, retry) = (self.generation.reset_count, self.retry.take());
         let error = self.refuse(why);
         let next = shared.layers().with_documents(&documents, |layers| Self::merge_unchecked(&shared, layers, None))?;
         let (merged, active) = (next.document.raw(), shared.active());
@@ -160,7 +186,7 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
             return Err(error);
         }
         let age = documents.iter().flatten().filter_map(Document::age).max().unwrap_or_default();
-        Self { fallback_cause: Some((error, age)), ..next }.check_types()
+        Self { fallback_cause: Some((error, age)), retry, ..next }.check_types()
     }
 
     /// Names each required value that is missing, and where it can be set.
@@ -181,18 +207,17 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
     }
 
     /// Refuses the configuration. The active one stays, and the log reports the reason. So does
-    /// [`Engine::last_error`], unless the candidate comes from [`Engine::write`]: then the stored configuration is
+    /// [`Engine::last_error`], unless the candidate would be stored: then the stored configuration is
     /// still active. Returns the error for the caller of `read` or `write`.
     ///
     /// [`Engine::last_error`]: super::engine::Engine::last_error
-    /// [`Engine::write`]: super::engine::Engine::write
     pub fn refuse(self, why: impl Into<Box<dyn StdError + Send + Sync>>) -> Error {
         if let Some((error, _)) = self.fallback_cause {
             tracing::warn!(why = %why.into(), "the last accepted configuration is refused too");
             return error;
         }
-        let (op, kind) = match self.edit {
-            Some(_) => (WRITE, ErrorKind::InvalidArgument),
+        let (op, kind) = match self.write_op() {
+            Some(op) => (op, ErrorKind::InvalidArgument),
             None => (READ, ErrorKind::Malformed),
         };
         let why = why.into();
@@ -214,7 +239,8 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
         let error = Error::new(kind, op).with_key(&self.shared.settings().name).with_detail(detail).with_source(why);
         tracing::warn!(%error, "the active configuration stays");
         let mut layers = self.shared.layers();
-        if layers.reset_count() == self.generation.reset_count && self.edit.is_none() {
+        if layers.reset_count() == self.generation.reset_count && self.patch.is_none() {
+            *self.shared.refused_base() = Some(self.base);
             layers.on_refusal(error.clone());
         }
         error

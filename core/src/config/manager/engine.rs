@@ -11,21 +11,15 @@ use std::ffi::OsStr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::candidate::Candidate;
+use super::candidate::{Candidate, Retry};
 use super::changes::Changes;
 use super::flags::{self, Arguments, Flag, FlagOptions};
-use super::kinds::has_field;
 use super::setup::{Settings, Setup};
-use super::shared_state::{ActiveConfig, READ, SharedState, WRITE};
+use super::shared_state::{ActiveConfig, READ, SharedState};
 use super::sources_watch::Watch;
 use super::storage::MissingBase;
-use crate::config::change::{Change, difference};
 use crate::config::document::Document;
-use crate::config::edit::{Edit, find, leaf_edits, unconditional_leaf_edits, without_upper_layer_values};
-use crate::config::flatten::check_depth;
-use crate::config::path::{Path, value_at};
-use crate::config::raw_value::{RawMap, RawValue};
-use crate::config::value::{Map, Value};
+use crate::config::raw_value::RawMap;
 use crate::error::{Error, ErrorKind, Result};
 use crate::time::Backoff;
 
@@ -40,10 +34,10 @@ const STILL_WATCHED: &str =
     "the configuration is watched and will apply when it can be read; to wait for that, call start_watch again";
 
 /// Manages one configuration. `V` is the caller's type for it. Clones share one manager.
-pub struct Engine<V>(Arc<SharedState<V>>);
+pub struct Engine<V>(pub(super) Arc<SharedState<V>>);
 
 /// A configuration that a program has received, on which it can base a write.
-pub struct Snapshot<V>(Arc<ActiveConfig<V>>);
+pub struct Snapshot<V>(pub(super) Arc<ActiveConfig<V>>, pub(super) Option<Retry>);
 
 impl<V> Snapshot<V> {
     /// The configuration.
@@ -192,107 +186,9 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
         }
     }
 
-    /// Returns the configuration that would be active if `document` were stored in the base. Accepting the candidate
-    /// stores it.
-    ///
-    /// Only what differs from the active configuration is stored, in the newest document of the base. So values that
-    /// other clients have changed since stay, and so do those that come from a layer above the base.
-    ///
-    /// # Errors
-    /// Conflict if the program and somebody else have changed the same value. InvalidArgument for a document that
-    /// cannot be stored, that omits values that the defaults have, or that changes a list in a way that would lose
-    /// stored values or store those of another layer. Those of loading the base.
-    ///
-    /// # Cancel safety
-    /// Safe.
-    pub async fn write(&self, document: Document) -> Result<Candidate<V>> {
-        self.write_to(&self.snapshot(), document, false).await
-    }
-
-    /// As [`Engine::write`], for a document that was made from `snapshot`, which may no longer be active. If
-    /// `is_strict`, it is also a conflict if somebody else has stored the same new value, and a value that an overlay
-    /// used to set counts as a change by the program.
-    ///
-    /// # Errors
-    /// See [`Engine::write`].
-    pub async fn write_to(&self, snapshot: &Snapshot<V>, document: Document, is_strict: bool) -> Result<Candidate<V>> {
-        check_depth(WRITE, document.nested())?;
-        let loaded = if self.0.layers().has_read() {
-            let base_index = 0;
-            self.0.load(base_index, MissingBase::Leave).await
-        } else {
-            self.0.load_environment()?;
-            self.0.load_all(MissingBase::Leave).await
-        };
-        loaded.map_err(|error| error.with_op(WRITE))?;
-        let (snapshot, settings) = (&snapshot.0, self.settings());
-        let upper = self.0.layers().merged_above_base(&snapshot.merged, &settings.overrides.raw()).to_plain_map();
-        let wanted = &mut document.nested().clone();
-        if !is_strict {
-            let paths = self.0.former_values().replace_with_current(wanted, &snapshot.document, &upper)?;
-            if !paths.is_empty() {
-                tracing::warn!(name = settings.name, ?paths, "former values of an overlay are not stored");
-            }
-        }
-        let (changes, stored) = (difference(&snapshot.document, wanted), self.0.layers().base().to_plain_map());
-        check_no_long_integers(&document.raw(), &changes)?;
-        let secrets_check =
-            self.0.former_values().check_secrets(settings, &snapshot.document, &changes, &upper, &stored);
-        let is_empty = |value: &Value| *value == Value::Null || value.as_map().is_some_and(Map::is_empty);
-        let removes = |change: &Change| change.value.as_ref().is_none_or(is_empty);
-        for Change { path, .. } in changes.iter().filter(|it| removes(it) && find(&upper, &it.path).is_some()) {
-            tracing::warn!(
-                name = settings.name,
-                path = Path::of(path).to_string(),
-                "a removed value stays: a higher layer sets it"
-            );
-        }
-        let whole_document = without_upper_layer_values(wanted, &snapshot.document, &upper);
-        let whole_document =
-            settings.values_for_empty_base(whole_document, &snapshot.document, snapshot.base.as_deref());
-        let last_read_document = snapshot.base.as_ref().map(|base| Arc::new(base.to_plain_map()));
-        let mut changed = if last_read_document.is_some() {
-            leaf_edits(&snapshot.document, wanted)
-        } else {
-            unconditional_leaf_edits(&snapshot.document, wanted, &whole_document)
-        };
-        if let Some(leaf) =
-            changed.iter().find(|leaf| leaf.replaces_other_spelling(&snapshot.document, wanted, &stored))
-        {
-            secrets_check?;
-            let why = format!("{:?} is stored already, and was read in another spelling", Path::of(&leaf.change.path));
-            return Err(Error::invalid(WRITE, "document", why));
-        }
-        if settings.strict {
-            changed.retain(|leaf| leaf.removed_path().is_none_or(|path| has_field(settings.defaults.nested(), path)));
-            changed.iter_mut().for_each(|leaf| leaf.hide_unknown_fields(settings.defaults.nested()));
-        }
-        let from_other_layers = settings.values_of_other_layers(&snapshot.merged, snapshot.base.as_deref());
-        let candidate = Candidate::merge(
-            &self.0,
-            Some(Edit {
-                leaves: changed,
-                last_read_document,
-                whole_document,
-                overriding_layers: upper,
-                from_other_layers,
-                same_value_conflicts: is_strict,
-            }),
-        )?;
-        // After the checks of lists, whose errors say more.
-        secrets_check?;
-        // A higher layer may hide a wrong value from the candidate.
-        let mut raw = (*document.raw()).clone();
-        settings.coerce_to_default_types(&mut raw);
-        match settings.mismatches(&raw).refusal() {
-            Some(why) => Err(candidate.refuse(why)),
-            None => Ok(candidate),
-        }
-    }
-
-    /// The active configuration, for [`Engine::write_to`].
+    /// The active configuration, for [`Engine::write`].
     pub fn snapshot(&self) -> Snapshot<V> {
-        Snapshot(self.0.active())
+        Snapshot(self.0.active(), None)
     }
 
     /// Watches all sources that can be watched. Call [`Engine::read`] first. No change in between is missed, because
@@ -343,18 +239,5 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
     /// Returns to the initial state: the defaults apply, and watches and listeners end. Does not change what is stored.
     pub fn reset(&self) {
         self.0.reset();
-    }
-}
-
-/// Refuses changes to integers of more than 64 bits. A `Change` lacks their original text, so they would be stored
-/// rounded.
-fn check_no_long_integers(written: &RawMap, changes: &[Change]) -> Result<()> {
-    let is_long = |path: &&Vec<String>| value_at(&written.entries, path).is_some_and(RawValue::contains_long_integer);
-    match changes.iter().map(|change| &change.path).find(is_long).map(Path::of) {
-        Some(path) => {
-            let why = format!("{path:?} has an integer of more than 64 bits: write it as a string");
-            Err(Error::invalid(WRITE, "document", why))
-        }
-        None => Ok(()),
     }
 }

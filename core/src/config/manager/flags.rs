@@ -92,7 +92,8 @@ pub(super) fn flags_of_fields(fields: &[Field], options: &FlagOptions) -> Result
     }
     let flag = |field: &Field| {
         let path = field.path.join(".");
-        let description = options.descriptions.iter().find(|(other, _)| Matching::Loose.same(&Path::parse(other).flat(), &path));
+        let description =
+            options.descriptions.iter().find(|(other, _)| Matching::Loose.same(&Path::parse(other).flat(), &path));
         let description = description.map_or(&field.description, |(_, description)| description);
         let is_secret = field.is_secret
             || options.secrets.iter().any(|secret| is_below(field, secret))

@@ -148,6 +148,6 @@ impl<V: Clone + Send + Sync + 'static> Watch<V> {
             return None;
         }
         self.offered = offer;
-        Some(Candidate::merge(&self.shared, None))
+        Some(Candidate::read(&self.shared, None))
     }
 }

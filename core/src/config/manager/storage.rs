@@ -8,7 +8,7 @@ use futures_util::future::{BoxFuture, FutureExt, try_join_all};
 use super::environment;
 use super::shared_state::{READ, SharedState};
 use crate::config::document::Document;
-use crate::config::edit::Edit;
+use crate::config::patch::Patch;
 use crate::error::{Error, ErrorKind, Result};
 use crate::time::Deadline;
 
@@ -164,12 +164,12 @@ impl<V: Clone + Send + Sync + 'static> SharedState<V> {
         }
     }
 
-    /// Applies an edit to the newest stored document and saves the result. Returns the saved document.
-    pub(super) async fn save(&self, edit: &Edit) -> Result<Document> {
-        if let Some(saving) = self.settings().sources[0].edit(edit) {
+    /// Applies a patch to the newest stored document and saves the result. Returns the saved document.
+    pub(super) async fn save(&self, patch: &Patch) -> Result<Document> {
+        if let Some(saving) = self.settings().sources[0].edit(patch) {
             return saving.await;
         }
-        // The document was loaded when the edit was made.
+        // The document was loaded when the patch was made.
         let mut stored = {
             let layers = self.layers();
             let base = &layers.sources()[0];
@@ -178,12 +178,10 @@ impl<V: Clone + Send + Sync + 'static> SharedState<V> {
         let mut attempts_left = MAX_SAVE_ATTEMPTS;
         loop {
             attempts_left -= 1;
-            let changes = edit.changes(stored.as_ref().map(Document::nested))?;
-            if let Some(stored) = stored.take_if(|_| changes.is_empty()) {
+            let document = patch.apply(stored.as_ref().map(Document::raw).as_deref())?;
+            if let Some(stored) = stored.take_if(|stored| document.has_same_value_and_text(&stored.raw())) {
                 return Ok(stored);
             }
-            let mut document = stored.as_ref().map(|stored| (*stored.raw()).clone()).unwrap_or_default();
-            document.apply(&changes);
             let document = Document::from_raw(document);
             let saved = match stored.map(|stored| stored.revision()) {
                 None => self.save_new(&document).await,

@@ -3,25 +3,22 @@
 use std::error::Error as StdError;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, Mutex};
-use std::time::Duration;
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
+use super::assignment::Assignment;
 use super::candidate::Candidate;
 use super::changes::Changes;
-use super::engine::{Engine, Snapshot};
+use super::engine::Engine;
 use super::sources_watch::Watch;
+use super::steps::Step;
 use super::typed_value::{self, TypeHints};
 use crate::config::document::Document;
+use crate::config::raw_value::RawMap;
 use crate::error::{Error, ErrorKind, Result};
 use crate::sync::locked;
-use crate::time::Backoff;
-
-/// How long to wait before an update that was in conflict is tried again.
-const MIN_PAUSE: Duration = Duration::from_millis(1);
-const MAX_PAUSE: Duration = Duration::from_secs(1);
 
 type ConfigRefused = Box<dyn StdError + Send + Sync>;
 pub(super) type Validator<T> = Arc<dyn Fn(&T) -> Result<(), ConfigRefused> + Send + Sync>;
@@ -59,57 +56,67 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> TypedEngine<T> {
     }
 
     pub(super) async fn read(&self) -> Result<Arc<T>> {
-        self.accept_or_refuse(self.engine.read().await?).await?;
+        self.accept_or_refuse(self.engine.read().await?, None).await?;
         Ok(self.engine.get())
     }
 
     pub(super) async fn write(&self, value: T) -> Result<()> {
-        self.write_to(&self.engine.snapshot(), value, false).await
+        let step = self.engine.write(&self.engine.snapshot(), Document::from_serialize(&value)?).await?;
+        self.run(step, Some(value), |_| None).await.map(drop)
     }
 
     pub(super) async fn update(&self, mut change: impl FnMut(&T) -> T) -> Result<Arc<T>> {
-        let mut pause = Backoff::new(MIN_PAUSE, MAX_PAUSE);
-        loop {
-            self.read().await?;
-            let snapshot = self.engine.snapshot();
-            match self.write_to(&snapshot, change(snapshot.value()), true).await {
-                Err(error) if error.kind() == ErrorKind::Conflict => pause.pause().await,
-                written => return written.map(|()| self.engine.get()),
-            }
-        }
+        self.run(self.engine.update().await?, None, |newest| Some(change(newest))).await
     }
 
-    /// With `is_strict`, it is also a conflict if another client has stored the same new value; for details, see
-    /// [`Engine::write_to`].
-    async fn write_to(&self, snapshot: &Snapshot<Arc<T>>, value: T, is_strict: bool) -> Result<()> {
-        let document = Document::from_serialize(&value)?;
-        let candidate = self.engine.write_to(snapshot, document, is_strict).await?;
-        // Validate both the value to be stored and, in `accept_or_refuse`, the merged one. They differ if another
-        // layer, such as the environment, takes precedence.
-        if let Err(why) = self.validate(&value) {
-            return Err(candidate.refuse(why));
+    pub(super) async fn assign(&self, assignment: Assignment) -> Result<Arc<T>> {
+        self.run(self.engine.assign(assignment).await?, None, |_| None).await
+    }
+
+    /// Takes the steps of a write. `written` is the configuration that the program has given last.
+    async fn run(
+        &self,
+        mut step: Step<Arc<T>>,
+        mut written: Option<T>,
+        mut change: impl FnMut(&T) -> Option<T>,
+    ) -> Result<Arc<T>> {
+        loop {
+            step = match step {
+                Step::Validate(candidate) => self.accept_or_refuse(*candidate, written.as_ref()).await?,
+                Step::Change(newest) => match change(newest.value()) {
+                    Some(value) => {
+                        self.engine.write(&newest, Document::from_serialize(&*written.insert(value))?).await?
+                    }
+                    None => Step::Done,
+                },
+                Step::Done => return Ok(self.engine.get()),
+            };
         }
-        self.accept_or_refuse(candidate).await
     }
 
     /// Activates a candidate (a merged configuration that is not validated yet) and calls the handlers, or refuses it.
-    async fn accept_or_refuse(&self, mut candidate: Candidate<Arc<T>>) -> Result<()> {
+    async fn accept_or_refuse(&self, mut candidate: Candidate<Arc<T>>, written: Option<&T>) -> Result<Step<Arc<T>>> {
         let value = loop {
-            let (raw, settings) = (candidate.document().raw(), self.engine.settings());
-            let hints = TypeHints {
-                defaults: settings.defaults.nested(),
-                untagged: &settings.untagged,
-                without_defaults: candidate.without_defaults(),
-            };
-            let read = typed_value::read::<T>(&raw, &hints).map_err(ConfigRefused::from);
-            match read.and_then(|value| self.validate(&value).map(|()| value)) {
+            let stored = candidate.unmerged().map_or(Ok(()), |unmerged| match written {
+                Some(written) => self.validate(written),
+                None => self.convert(&unmerged.raw(), None).map(drop),
+            });
+            match stored.and_then(|()| self.convert(&candidate.document().raw(), candidate.without_defaults())) {
                 Ok(value) => break value,
                 Err(why) => candidate = candidate.refuse_or_use_last_accepted(why)?,
             }
         };
-        candidate.accept(Document::from_serialize(&value)?, Arc::new(value)).await?;
+        let step = self.engine.accept(candidate, Document::from_serialize(&value)?, Arc::new(value)).await?;
         self.call_handlers();
-        Ok(())
+        Ok(step)
+    }
+
+    /// Converts a merged document to a valid configuration.
+    fn convert(&self, merged: &RawMap, without_defaults: Option<&RawMap>) -> Result<T, ConfigRefused> {
+        let settings = self.engine.settings();
+        let hints = TypeHints { defaults: settings.defaults.nested(), untagged: &settings.untagged, without_defaults };
+        let value = typed_value::read::<T>(merged, &hints)?;
+        self.validate(&value).map(|()| value)
     }
 
     fn validate(&self, value: &T) -> Result<(), ConfigRefused> {
@@ -160,7 +167,7 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> TypedEngine<T> {
 
     pub(super) async fn start_watch(self: &Arc<Self>, waits_until_available: bool) -> Result<()> {
         let read = match self.engine.read_to_watch(waits_until_available).await {
-            Ok(candidate) => self.accept_or_refuse(candidate).await,
+            Ok(candidate) => self.accept_or_refuse(candidate, None).await.map(drop),
             Err(error) => Err(error),
         };
         if read.as_ref().is_err_and(|error| !error.is_retryable()) {
@@ -177,7 +184,7 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> TypedEngine<T> {
     async fn apply_watched_changes(self: Arc<Self>, mut watch: Watch<Arc<T>>) {
         loop {
             let error = match watch.next().await {
-                Ok(candidate) => self.accept_or_refuse(candidate).await.err(),
+                Ok(candidate) => self.accept_or_refuse(candidate, None).await.err(),
                 Err(error) if error.kind() == ErrorKind::Closed => return,
                 Err(error) => Some(error),
             };

@@ -251,7 +251,7 @@ pub extern "C" fn gocore_etcd_config_manager_start_watch_async(
 }
 
 /// Prepares work on a manager that returns nothing but success.
-fn async_call<W>(
+pub(super) fn async_call<W>(
     manager: Arc<ManagerShared>,
     timeout: Timeout,
     writes: bool,

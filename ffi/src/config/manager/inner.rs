@@ -10,8 +10,8 @@ use std::time::Instant;
 
 use futures_util::{Stream, StreamExt, stream};
 use gocore_etcd_core::bridge::{BlockedSignals, ForkGeneration, Timeout, allow_signals};
-use gocore_etcd_core::config::engine::{Candidate, Engine, Snapshot};
-use gocore_etcd_core::{Document, Error, ErrorKind, Result};
+use gocore_etcd_core::config::engine::{Assignment, Candidate, Engine, Step};
+use gocore_etcd_core::{Document, Error, Result};
 use tokio::sync::{broadcast, oneshot};
 
 use super::Json;
@@ -185,141 +185,121 @@ impl ManagerInner {
     /// Reads all sources. The validator runs on this thread.
     pub(crate) fn read(&self, op: &'static str, timeout: Timeout) -> Result<()> {
         let engine = self.engine.clone();
-        let candidate = self.background.wait(op, timeout, async move { engine.read().await })?;
-        self.validate_and_apply(op, Timeout::Never, candidate)
+        self.run(op, timeout, async move { engine.read().await.map(Step::from) }, |_| None)
     }
 
     /// As [`ManagerInner::read`], before a watch. Without a timeout, it waits until the base can be reached.
     fn read_before_watch(&self, op: &'static str, timeout: Timeout) -> Result<()> {
         let engine = self.engine.clone();
-        let read = async move { engine.read_to_watch(timeout == Timeout::Never).await };
-        let candidate = self.background.wait(op, timeout, read)?;
-        self.validate_and_apply(op, Timeout::Never, candidate)
+        let read = async move { engine.read_to_watch(timeout == Timeout::Never).await.map(Step::from) };
+        self.run(op, timeout, read, |_| None)
     }
 
     /// Stores a document. The validator runs on this thread.
     pub(crate) fn write(&self, op: &'static str, timeout: Timeout, document: Document) -> Result<()> {
-        self.write_to(op, timeout, self.engine.snapshot(), document, false)
+        let (engine, snapshot) = (self.engine.clone(), self.engine.snapshot());
+        self.run(op, timeout, async move { engine.write(&snapshot, document).await }, |_| None)
     }
 
-    /// Lets `change` change the newest configuration, and stores the result, if there is one. Repeats that after a
-    /// conflict. `change` and the validator run on this thread.
-    pub(crate) fn update(
+    /// Sets or removes one value. The validator runs on this thread.
+    pub(crate) fn assign(&self, timeout: Timeout, assignment: Assignment) -> Result<()> {
+        let engine = self.engine.clone();
+        self.run(assignment.op(), timeout, async move { engine.assign(assignment).await }, |_| None)
+    }
+
+    /// Takes the steps of an operation, from the one that `start` returns. `change` and the validator run on this
+    /// thread. If `change` returns nothing, the operation ends.
+    pub(crate) fn run(
         &self,
         op: &'static str,
         timeout: Timeout,
+        start: impl Future<Output = Result<Step<Json>>> + Send + 'static,
         mut change: impl FnMut(&CStr) -> Option<Result<Document>>,
     ) -> Result<()> {
         let started = Instant::now();
+        let mut step = self.background.wait(op, timeout, start)?;
         loop {
-            self.read(op, time_left(timeout, started))?;
-            let snapshot = self.engine.snapshot();
-            let Some(document) = change(snapshot.value()) else { return Ok(()) };
-            match self.write_to(op, time_left(timeout, started), snapshot, document?, true) {
-                // Another client has written first. Read again and retry.
-                Err(error) if error.kind() == ErrorKind::Conflict => {}
-                written => return written,
-            }
+            step = match step {
+                Step::Validate(candidate) if candidate.write_op().is_some() => {
+                    let left = time_left(timeout, started);
+                    self.validate_and_apply(op, left, *candidate)
+                        .map_err(|error| mark_timed_out_write(error, left, &self.name))?
+                }
+                Step::Validate(candidate) => self.validate_and_apply(op, Timeout::Never, *candidate)?,
+                Step::Change(newest) => {
+                    let Some(document) = change(newest.value()).transpose()? else { return Ok(()) };
+                    let engine = self.engine.clone();
+                    let write = async move { engine.write(&newest, document).await };
+                    self.background.wait(op, time_left(timeout, started), write)?
+                }
+                Step::Done => return Ok(()),
+            };
         }
-    }
-
-    /// Stores `document`, which was made from `snapshot`. With `is_strict`, it is also a conflict if another client has
-    /// stored the same new value; see [`Engine::write_to`].
-    fn write_to(
-        &self,
-        op: &'static str,
-        timeout: Timeout,
-        snapshot: Snapshot<Json>,
-        document: Document,
-        is_strict: bool,
-    ) -> Result<()> {
-        let started = Instant::now();
-        let (engine, wanted) = (self.engine.clone(), document.clone());
-        let write = async move { engine.write_to(&snapshot, wanted, is_strict).await };
-        let candidate = self.background.wait(op, timeout, write)?;
-        if let Some(unmerged) = unmerged_json(&document, &candidate)
-            && let Err(why) = self.validator.check(&unmerged)
-        {
-            return Err(candidate.refuse(why));
-        }
-        let left = time_left(timeout, started);
-        self.validate_and_apply(op, left, candidate).map_err(|error| mark_timed_out_write(error, left, &self.name))
     }
 
     /// Validates a candidate and applies it. If it is refused, tries the configuration that the program accepted before
     /// its restart, if that is available.
-    fn validate_and_apply(&self, op: &'static str, timeout: Timeout, candidate: Candidate<Json>) -> Result<()> {
-        let merged = Json::from(json(candidate.document()));
-        let checked = self.validator.check(&merged);
+    fn validate_and_apply(&self, op: &'static str, timeout: Timeout, candidate: Candidate<Json>) -> Result<Step<Json>> {
+        let (unmerged, merged) = documents_to_validate(&candidate);
+        let checked = unmerged.iter().chain([&merged]).try_for_each(|json| self.validator.check(json));
         // The validator may have forked. The child cannot continue.
         self.created_in.check(op)?;
         if let Err(why) = checked {
             return self.validate_and_apply(op, timeout, candidate.refuse_or_use_last_accepted(why)?);
         }
-        let document = candidate.document().clone();
-        self.background.wait(op, timeout, candidate.accept(document, merged))
+        let (engine, document) = (self.engine.clone(), candidate.document().clone());
+        self.background.wait(op, timeout, async move { engine.accept(candidate, document, merged).await })
     }
 
     /// As [`ManagerInner::read`], without blocking. The validator runs where callbacks run.
     pub(crate) async fn read_async(self: Arc<Self>) -> Result<()> {
-        let candidate = self.engine.read().await?;
-        self.validate_and_apply_async(candidate).await
+        self.run_async(self.engine.read().await?.into(), None).await
     }
 
     /// As [`ManagerInner::read_async`], before a watch. With `retries`, it retries until the base can be reached.
     async fn read_before_watch_async(self: Arc<Self>, retries: bool) -> Result<()> {
-        let candidate = self.engine.read_to_watch(retries).await?;
-        self.validate_and_apply_async(candidate).await
+        self.run_async(self.engine.read_to_watch(retries).await?.into(), None).await
     }
 
-    /// As [`ManagerInner::write`], without blocking. The validator runs where callbacks run.
+    /// As [`ManagerInner::write`], without blocking.
     pub(crate) async fn write_async(self: Arc<Self>, document: Document) -> Result<()> {
-        self.write_to_async(&self.engine.snapshot(), document, false).await
+        self.run_async(self.engine.write(&self.engine.snapshot(), document).await?, None).await
     }
 
-    /// As [`ManagerInner::update`], without blocking. `change` and the validator run where callbacks run.
+    /// As [`ManagerInner::assign`], without blocking.
+    pub(crate) async fn assign_async(self: Arc<Self>, assignment: Assignment) -> Result<()> {
+        self.run_async(self.engine.assign(assignment).await?, None).await
+    }
+
+    /// Lets `change` change the newest configuration, without blocking.
     pub(crate) async fn update_async(self: Arc<Self>, change: UpdateCallback) -> Result<()> {
+        self.run_async(self.engine.update().await?, Some(change)).await
+    }
+
+    /// As [`ManagerInner::run`], without blocking. `change` and the validator run where callbacks run.
+    async fn run_async(self: &Arc<Self>, mut step: Step<Json>, change: Option<UpdateCallback>) -> Result<()> {
         loop {
-            self.clone().read_async().await?;
-            let snapshot = self.engine.snapshot();
-            let changed = change.change(&self.background, snapshot.value().clone());
-            let Some(document) = changed.await else { return Ok(()) };
-            match self.write_to_async(&snapshot, document?, true).await {
-                // Another client has written first. Read again and retry.
-                Err(error) if error.kind() == ErrorKind::Conflict => {}
-                written => return written,
-            }
+            step = match (step, &change) {
+                (Step::Validate(candidate), _) => {
+                    let (unmerged, merged) = documents_to_validate(&candidate);
+                    let document = candidate.document().clone();
+                    match self.check_async(unmerged.into_iter().chain([merged.clone()]).collect()).await {
+                        Ok(()) => self.engine.accept(*candidate, document, merged).await?,
+                        Err(why) => candidate.refuse_or_use_last_accepted(why)?.into(),
+                    }
+                }
+                (Step::Change(newest), Some(change)) => {
+                    let Some(document) = change.change(&self.background, newest.value().clone()).await else {
+                        return Ok(());
+                    };
+                    self.engine.write(&newest, document?).await?
+                }
+                _ => return Ok(()),
+            };
         }
     }
 
-    async fn write_to_async(
-        self: &Arc<Self>,
-        snapshot: &Snapshot<Json>,
-        document: Document,
-        is_strict: bool,
-    ) -> Result<()> {
-        let candidate = self.engine.write_to(snapshot, document.clone(), is_strict).await?;
-        if let Some(unmerged) = unmerged_json(&document, &candidate)
-            && let Err(why) = self.check_async(unmerged).await
-        {
-            return Err(candidate.refuse(why));
-        }
-        self.validate_and_apply_async(candidate).await
-    }
-
-    async fn validate_and_apply_async(self: &Arc<Self>, mut candidate: Candidate<Json>) -> Result<()> {
-        let merged = loop {
-            let merged = Json::from(json(candidate.document()));
-            match self.check_async(merged.clone()).await {
-                Ok(()) => break merged,
-                Err(why) => candidate = candidate.refuse_or_use_last_accepted(why)?,
-            }
-        };
-        let document = candidate.document().clone();
-        candidate.accept(document, merged).await
-    }
-
-    async fn check_async(self: &Arc<Self>, json: Json) -> Result<(), String> {
+    async fn check_async(self: &Arc<Self>, documents: Vec<Json>) -> Result<(), String> {
         if self.validator.validate.is_none() {
             return Ok(());
         }
@@ -330,7 +310,7 @@ impl ManagerInner {
         self.background.executor.push(Box::new(move || {
             // If the call was cancelled, nobody waits for the result.
             if !sender.is_closed() {
-                drop(sender.send(inner.validator.check(&json)));
+                drop(sender.send(documents.iter().try_for_each(|json| inner.validator.check(json))));
             }
             drop(pending);
         }));
@@ -377,10 +357,10 @@ fn time_left(timeout: Timeout, started: Instant) -> Timeout {
     }
 }
 
-/// The JSON of the document being written, if it differs from the merged configuration of all sources. In that case
-/// both are validated.
-fn unmerged_json(document: &Document, candidate: &Candidate<Json>) -> Option<Json> {
-    (document != candidate.document()).then(|| json(document).into())
+/// The written document if it differs from the merged one, and the merged one.
+fn documents_to_validate(candidate: &Candidate<Json>) -> (Option<Json>, Json) {
+    let unmerged = candidate.unmerged().filter(|unmerged| *unmerged != candidate.document());
+    (unmerged.map(|unmerged| json(unmerged).into()), json(candidate.document()).into())
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {

@@ -6,14 +6,14 @@ A candidate is a merged document that becomes the active configuration if it can
 from __future__ import annotations
 
 from collections.abc import Callable, Generator, Sequence
-from contextlib import suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final, Generic, TypeAlias, TypeVar
 
 from gocore_etcd import _native
-from gocore_etcd._errors import ConflictError, WrongContextError, invalid
+from gocore_etcd._errors import WrongContextError, invalid
 from gocore_etcd._internal.config.settings import SettingsConverter, error_reason, message_has_values
-from gocore_etcd._internal.shared.call import Call, discard_result, unchanged_result
+from gocore_etcd._internal.shared.arguments import check_str
+from gocore_etcd._internal.shared.call import Call, unchanged_result
 from gocore_etcd._internal.shared.handlers import check_predicate_result, is_async
 from gocore_etcd._native import Document
 from gocore_etcd._time import USE_DEFAULT_TIMEOUT, RemainingTimeout, request_timeout_ns
@@ -28,6 +28,9 @@ R = TypeVar("R")
 
 CallGenerator: TypeAlias = Generator[Call[Any], Any, R]
 """The body of a method as a generator. It yields calls; the blocking API or asyncio runs each and sends its result."""
+
+Step: TypeAlias = "ConfigCandidate | ConfigSnapshot | None"
+"""What the core asks for next: to validate a candidate, to change the newest settings, or nothing."""
 
 NO_TOTAL_TIMEOUT: Final = RemainingTimeout(USE_DEFAULT_TIMEOUT)
 
@@ -103,34 +106,57 @@ class ManagerCalls(Generic[T]):
         if self._class_environment:
             self._native.set_class_variables(variables)
 
-    def _write_calls(self, settings: T, timeout: Timeout) -> CallGenerator[None]:
-        yield from self._store(
-            settings, RemainingTimeout(request_timeout_ns("config.write", timeout)), self._native.snapshot()
+    def _assign_calls(
+        self, op: str, path: str, values: list[object], message: str, timeout: Timeout
+    ) -> CallGenerator[T]:
+        """Set the value at a path to the only one of ``values``, or remove it if there is none."""
+        native, time_left = self._native, RemainingTimeout(request_timeout_ns(op, timeout))
+        check_str(op, "path", path)
+        check_str(op, "message", message)
+        document = Document({path: values[0]} if values else {})
+        self._read_class_variables()
+        step = yield Call(
+            op, lambda: _native.config_assign(native, time_left(), path, document, message), unchanged_result
         )
+        yield from self._take_steps(step, time_left)
+        return self.get()
+
+    def _write_calls(self, settings: T, timeout: Timeout) -> CallGenerator[None]:
+        time_left = RemainingTimeout(request_timeout_ns("config.write", timeout))
+        yield from self._take_steps(self._native.snapshot(), time_left, lambda _: settings)
 
     def _update_calls(self, change: Callable[[T], T | None], timeout: Timeout) -> CallGenerator[T]:
         if not callable(change) or is_async(change):
             raise TypeError("change must be a plain function")
-        time_left = RemainingTimeout(request_timeout_ns("config.update", timeout))
-        while True:
-            yield from self._read(time_left)
-            snapshot = self._native.snapshot()
-            settings = self._converter.copy_to_change(snapshot.value.settings)
-            changed = change(settings)
-            with suppress(ConflictError):
-                yield from self._store(settings if changed is None else changed, time_left, snapshot, is_strict=True)
-                return self.get()
-            # A conflict means that another client has made progress, so this loop terminates.
 
-    def _store(
-        self,
-        settings: T,
-        time_left: RemainingTimeout,
-        snapshot: ConfigSnapshot,
-        *,
-        is_strict: bool = False,
+        def change_copy(newest: T) -> T:
+            settings = self._converter.copy_to_change(newest)
+            changed = change(settings)
+            return settings if changed is None else changed
+
+        native, time_left = self._native, RemainingTimeout(request_timeout_ns("config.update", timeout))
+        self._read_class_variables()
+        step = yield Call("config.read", lambda: _native.config_update(native, time_left()), unchanged_result)
+        yield from self._take_steps(step, time_left, change_copy)
+        return self.get()
+
+    def _take_steps(
+        self, step: Step, time_left: RemainingTimeout, change: Callable[[T], T] = unchanged_result
     ) -> CallGenerator[None]:
-        """Write settings. ``is_strict``: it is a conflict even if another client has stored the same new value."""
+        """Do what the core asks for, until the write has ended. The core starts again after a conflict."""
+        write = None
+        while step is not None:
+            if isinstance(step, _native.ConfigSnapshot):
+                step, write = yield from self._write(change(step.value.settings), time_left, step)
+            else:
+                step = yield from self._accept_or_refuse(step, time_left, None if step.unmerged is None else write)
+        if write is not None:
+            self._converter.excluded_fields_template = write.settings
+
+    def _write(
+        self, settings: T, time_left: RemainingTimeout, snapshot: ConfigSnapshot
+    ) -> CallGenerator[tuple[Step, _Write[T]]]:
+        """Give the core the settings that were made from a snapshot."""
         op, native = "config.write", self._native
         self._converter.check_type("settings", settings)
         # `settings` may be the active object, changed in place. Restore that, in case the new settings are refused.
@@ -140,41 +166,40 @@ class ManagerCalls(Generic[T]):
         for path in snapshot.value.overriding_lists:
             if written.get(path) != snapshot.value.document.get(path):
                 raise invalid(op, "settings", f'the list "{path}" is set by the environment, and is never stored')
-        candidate = yield Call(
-            op, lambda: _native.config_write(native, time_left(), written, snapshot, is_strict), unchanged_result
-        )
-        yield from self._accept_or_refuse(candidate, time_left, _Write(settings, written, inputs, before.document))
-        self._converter.excluded_fields_template = settings
+        step = yield Call(op, lambda: _native.config_write(native, time_left(), written, snapshot), unchanged_result)
+        return step, _Write(settings, written, inputs, before.document)
 
     def _accept_or_refuse(
         self,
         candidate: ConfigCandidate,
         time_left: RemainingTimeout = NO_TOTAL_TIMEOUT,
         write: _Write[T] | None = None,
-    ) -> CallGenerator[None]:
+    ) -> CallGenerator[Step]:
         """Activate the candidate, or refuse it and then try the last accepted configuration or raise the reason."""
         try:
             merged = candidate.document
+            if write is None and (unmerged := candidate.unmerged) is not None:
+                self._convert_and_validate(unmerged, None)
             accepted = self._convert_and_validate(merged, None) if write is None else self._check_write(write, merged)
         except Exception as error:  # noqa: BLE001 - the program's type or validator may raise anything
             why, cause = error_reason(error), None if message_has_values(error) else error
         else:
             self._converter.warn_of_aliases(merged, accepted.settings)
             document = accepted.document
-            yield Call(
+            step: Step = yield Call(
                 "config.write",
                 lambda: _native.config_accept(candidate, time_left(), document, accepted),
-                discard_result,
+                unchanged_result,
             )
             self._converter.warn_of_stored_values(self._native.stored_values, merged, document)
-            return
+            return step
         # Outside the `except` block. Otherwise the new exception would refer to the first one, whose message may
         # contain values.
         error_or_fallback = candidate.refuse(why)
         try:
             if not isinstance(error_or_fallback, _native.ConfigCandidate):
                 raise error_or_fallback from cause
-            yield from self._accept_or_refuse(error_or_fallback, time_left)
+            return (yield from self._accept_or_refuse(error_or_fallback, time_left))
         finally:
             # Their tracebacks refer to this frame, see `call.convert_answer`.
             del cause, error_or_fallback

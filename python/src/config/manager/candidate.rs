@@ -4,7 +4,7 @@
 use std::sync::{Arc, Mutex, PoisonError};
 
 use gocore_etcd_core::bridge::{ForkGuarded, new_error};
-use gocore_etcd_core::config::engine::Candidate;
+use gocore_etcd_core::config::engine::{Assignment, Candidate, Engine, Step};
 use gocore_etcd_core::{ErrorKind, Result};
 use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
@@ -59,6 +59,16 @@ impl ConfigCandidate {
         })
     }
 
+    /// The document with the written values where a higher layer hides them, which must be valid too. None for a read.
+    #[getter]
+    fn unmerged(&self, py: Python<'_>) -> PyResult<Option<Document>> {
+        let op = "config.candidate";
+        catch_errors(py, op, || {
+            let candidate = self.0.get(op)?.candidate.lock().unwrap_or_else(PoisonError::into_inner);
+            Ok(candidate.as_ref().and_then(Candidate::unmerged).cloned().map(Document))
+        })
+    }
+
     /// Refuses the configuration; the active one stays. Returns the exception for the caller of `config_read` or
     /// `config_write`, or the candidate to decide on instead: the last accepted configuration.
     fn refuse(&self, py: Python<'_>, why: String) -> PyResult<Py<PyAny>> {
@@ -79,8 +89,22 @@ impl ConfigCandidate {
     }
 }
 
-/// Starts reading all sources; the result is a `ConfigCandidate`. Set `watches` if the caller starts a watch
-/// afterwards, even after a retryable error. With `waits` too, the read is retried instead of returning such an error.
+/// Prepares a part of an operation. Its result is the next step: a `ConfigCandidate` to validate, a `ConfigSnapshot` to
+/// change, or None at the end.
+fn prepare_step<F>(shared: &Arc<Shared>, call: Call, work: impl FnOnce(Engine<Value>) -> F) -> Operation
+where
+    F: Future<Output = Result<Step<Value>>> + Send + 'static,
+{
+    let owner = Arc::clone(shared);
+    Operation::prepare(&shared.runtime, call, work(shared.engine.clone()), |py, step| match step {
+        Step::Validate(candidate) => ConfigCandidate::new_py_object(py, *candidate, owner, false),
+        Step::Change(newest) => ConfigSnapshot(Arc::new(newest)).into_py_any(py),
+        Step::Done => Ok(py.None()),
+    })
+}
+
+/// Starts reading all sources. Set `watches` if the caller starts a watch afterwards, even after a retryable error.
+/// With `waits` too, the read is retried instead of returning such an error.
 #[pyfunction]
 pub(crate) fn config_read(
     py: Python<'_>,
@@ -90,21 +114,37 @@ pub(crate) fn config_read(
     waits: bool,
 ) -> PyResult<Operation> {
     let op = "config.read";
-    let call = Call::read(op, timeout_ns);
-    catch_errors(py, op, || {
-        let shared = manager.0.get(op)?.clone();
-        let engine = shared.engine.clone();
-        let read = async move { if watches { engine.read_to_watch(waits).await } else { engine.read().await } };
-        let runtime = shared.runtime.clone();
-        Ok(Operation::prepare(&runtime, call, read, |py, candidate| {
-            ConfigCandidate::new_py_object(py, candidate, shared, false)
-        }))
-    })
+    let read = move |engine: Engine<Value>| async move {
+        if watches { engine.read_to_watch(waits).await } else { engine.read().await }.map(Step::from)
+    };
+    catch_errors(py, op, || Ok(prepare_step(manager.0.get(op)?, Call::read(op, timeout_ns), read)))
 }
 
-/// Starts computing the configuration that would be active if `document` were stored; the result is a
-/// `ConfigCandidate`. `document` was made from `snapshot`. If `is_strict`, it is a conflict if another client has
-/// stored the same new value.
+/// Starts an update.
+#[pyfunction]
+pub(crate) fn config_update(py: Python<'_>, manager: &ConfigManager, timeout_ns: Option<i64>) -> PyResult<Operation> {
+    let op = "config.read";
+    let update = |engine: Engine<Value>| async move { engine.update().await };
+    catch_errors(py, op, || Ok(prepare_step(manager.0.get(op)?, Call::read(op, timeout_ns), update)))
+}
+
+/// Starts to set the value at `path` to the only value of `document`, or to remove it if that is empty.
+#[pyfunction]
+pub(crate) fn config_assign(
+    py: Python<'_>,
+    manager: &ConfigManager,
+    timeout_ns: Option<i64>,
+    path: &str,
+    document: &Document,
+    message: &str,
+) -> PyResult<Operation> {
+    let assignment = Assignment::new(path, document.0.nested().values().next(), message);
+    let op = assignment.op();
+    let assign = |engine: Engine<Value>| async move { engine.assign(assignment).await };
+    catch_errors(py, op, || Ok(prepare_step(manager.0.get(op)?, Call::read(op, timeout_ns), assign)))
+}
+
+/// Starts to write `document`, which was made from `snapshot`.
 #[pyfunction]
 pub(crate) fn config_write(
     py: Python<'_>,
@@ -112,24 +152,14 @@ pub(crate) fn config_write(
     timeout_ns: Option<i64>,
     document: &Document,
     snapshot: &ConfigSnapshot,
-    is_strict: bool,
 ) -> PyResult<Operation> {
     let op = "config.write";
-    let call = Call::read(op, timeout_ns);
     let (document, snapshot) = (document.0.clone(), snapshot.0.clone());
-    catch_errors(py, op, || {
-        let shared = manager.0.get(op)?.clone();
-        let engine = shared.engine.clone();
-        let write = async move { engine.write_to(&snapshot, document, is_strict).await };
-        let runtime = shared.runtime.clone();
-        Ok(Operation::prepare(&runtime, call, write, |py, candidate| {
-            ConfigCandidate::new_py_object(py, candidate, shared, false)
-        }))
-    })
+    let write = |engine: Engine<Value>| async move { engine.write(&snapshot, document).await };
+    catch_errors(py, op, || Ok(prepare_step(manager.0.get(op)?, Call::read(op, timeout_ns), write)))
 }
 
-/// Starts activating a candidate; the result is None. A candidate from `config_write` is stored first. `document`
-/// is `value` converted back to a document.
+/// Starts to store what a candidate changes, and to activate it. `document` is `value` converted back to a document.
 #[pyfunction]
 pub(crate) fn config_accept(
     py: Python<'_>,
@@ -139,11 +169,12 @@ pub(crate) fn config_accept(
     value: Py<PyAny>,
 ) -> PyResult<Operation> {
     let op = "config.write";
-    let call = Call::write(op, timeout_ns);
     let document = document.0.clone();
     catch_errors(py, op, || {
         let pending = candidate.0.get(op)?;
-        let accept = pending.take(op)?.accept(document, Arc::new(value));
-        Ok(Operation::prepare(&pending.shared.runtime, call, accept, |py, ()| Ok(py.None())))
+        let candidate = pending.take(op)?;
+        let call = Call::write(candidate.write_op().unwrap_or(op), timeout_ns);
+        let accept = |engine: Engine<Value>| async move { engine.accept(candidate, document, Arc::new(value)).await };
+        Ok(prepare_step(&pending.shared, call, accept))
     })
 }

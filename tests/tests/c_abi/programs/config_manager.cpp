@@ -3,6 +3,7 @@
 
 #include <filesystem>
 #include <fstream>
+#include <future>
 #include <stdexcept>
 #include <thread>
 
@@ -275,12 +276,40 @@ static void destroyed_before_it_validates(char **argv)
     client.close();
 }
 
+static void one_value_is_set_repaired_and_removed()
+{
+    const Directory directory;
+    directory.write("port: 0");
+    auto manager = etcd::ConfigManager::create(settings_of(directory));
+    CHECK(thrown_by([&] { manager.read(); }) == GOCORE_ETCD_STATUS_MALFORMED);
+    manager.set("port", 81);
+    manager.set("host", "b\"\n");
+    CHECK(manager.get() == R"({"host":"b\"\n","port":81})");
+    etcd::Error error;
+    CHECK(!manager.set("port", 0, error) && error.status() == GOCORE_ETCD_STATUS_INVALID_ARGUMENT);
+    CHECK(!manager.set("port", etcd::ConfigValue::json("1, \"a\": 2"), error));
+    CHECK(!manager.unset("port", {"a file has no history"}, error));
+    CHECK(thrown_by([&] { manager.unset("prot"); }) == GOCORE_ETCD_STATUS_NOT_FOUND);
+
+    std::promise<bool> was_set, was_unset;
+    manager.set_async("a.wait", 1500ms, {}, [&](const etcd::Error &result) { was_set.set_value(!result); });
+    manager.unset_async("host", {}, [&](const etcd::Error &result) { was_unset.set_value(!result); });
+    CHECK(was_set.get_future().get() && was_unset.get_future().get());
+    manager.set("a.flags", std::vector<bool>{true, false});
+    manager.set("a.ratios", std::vector<std::optional<double>>{0.1, 2, std::nullopt});
+    CHECK(manager.get() ==
+          R"({"a":{"flags":[true,false],"ratios":[0.1,2.0,null],"wait":"1500ms"},"host":"a","port":81})");
+    manager.set("version", etcd::ConfigValue::json("1.10"));
+    CHECK(manager.snapshot().get<std::string>("version") == "1.10");
+}
+
 int main(int argc, char **argv)
 {
     CHECK(argc > 1);
     test_read_and_write();
     test_start_with_last_accepted(argv);
     test_update();
+    one_value_is_set_repaired_and_removed();
     an_update_fails_if_its_function_throws();
     another_spelling_of_a_number_is_a_change();
     an_override_for_a_string_stays_as_it_was_written();

@@ -1,0 +1,140 @@
+//! `set` and `unset`: what a path and a value change in the document of the base. No I/O.
+
+use std::sync::Arc;
+
+use super::merge::merge;
+use super::setup::Settings;
+use crate::config::flatten::check_depth;
+use crate::config::letter_case::Matching;
+use crate::config::patch::{Replacement, check_path};
+use crate::config::path::{Node, Path, value_at};
+use crate::config::raw_value::{RawMap, RawValue};
+use crate::config::value::{Map, Value};
+use crate::config::{json, yaml};
+use crate::error::{Error, ErrorKind, Result};
+
+const SET: &str = "config.set";
+const UNSET: &str = "config.unset";
+
+/// The arguments of `set` or `unset`.
+pub struct Assignment {
+    path: String,
+    /// None removes the value.
+    value: Option<RawValue>,
+    pub(super) message: String,
+}
+
+impl Assignment {
+    /// Sets a value, or removes it if there is none. `message` is for the history, and may be empty.
+    pub fn new(path: &str, value: Option<&Value>, message: &str) -> Self {
+        let value = value.map(|value| written_as(value, &yaml::write_inline(value)));
+        Self { path: path.to_owned(), value, message: message.to_owned() }
+    }
+
+    /// Sets a value that is written in JSON. Numbers are stored as they are written.
+    ///
+    /// # Errors
+    /// InvalidArgument if it is not JSON.
+    pub fn from_json(path: &str, json: &str, message: &str) -> Result<Self> {
+        let value = json::parse(json).map_err(|error| Error::invalid(SET, "json", error))?;
+        Ok(Self { value: Some(written_as(&value, json)), ..Self::new(path, None, message) })
+    }
+
+    /// The name of the operation in errors.
+    pub fn op(&self) -> &'static str {
+        if self.value.is_some() { SET } else { UNSET }
+    }
+
+    /// Checks the arguments.
+    pub(super) fn check(&self, settings: &Settings) -> Result<()> {
+        check_path(self.op(), &self.path)?;
+        settings.sources[0].check_message(self.op(), &self.message)
+    }
+
+    /// The change of `before`, the document of the base. `active` is the program's configuration.
+    ///
+    /// # Errors
+    /// InvalidArgument if the path does not fit the document. NotFound for removing what exists nowhere.
+    pub(super) fn replacement(
+        &self,
+        settings: &Settings,
+        active: &Map,
+        before: Arc<RawMap>,
+        revision: i64,
+    ) -> Result<Replacement> {
+        let (op, mut after) = (self.op(), (*before).clone());
+        let invalid = |why| Error::invalid(op, "path", why);
+        // A value that is not stored yet gets the spelling of the program.
+        let known = merge([&*settings.defaults.raw(), &before]);
+        let path = spelled_as_in(&known, &Path::parse_for(&self.path, &known.entries, Matching::Loose));
+        if let Some(list) =
+            list_around(&path, &known).filter(|list| list.find(&after.entries, Matching::Loose).is_none())
+        {
+            // A list is stored as one value, so the other items of its default are stored too.
+            let is_secret = list.find(&settings.unsaved_defaults(), Matching::Loose).is_some();
+            let items = list.find(&known.entries, Matching::Loose).filter(|_| !is_secret);
+            let why = || format!("the list {list} is not stored, and its default is never saved: set the whole list");
+            after.insert(&list, items.ok_or_else(why).map_err(invalid)?.1.clone(), Matching::Loose).map_err(invalid)?;
+        }
+        let path = spelled_as_in(&after, &path);
+        match &self.value {
+            Some(value) => drop(after.insert(&path, value.clone(), Matching::Loose).map_err(invalid)?),
+            None if after.remove(&path, Matching::Loose).is_some() => {}
+            None if path.find(active, Matching::Loose).is_some() => after = (*before).clone(),
+            None => return Err(Error::new(ErrorKind::NotFound, op).with_detail(format!("there is no setting {path}"))),
+        }
+        check_depth(op, &after.to_plain_map())?;
+        Ok(Replacement { op, path, before, revision, after, message: self.message.clone() })
+    }
+
+    /// If `upper`, the layers above the base, hide the new value: `merged` as it would be if they did not.
+    pub(super) fn unhidden(&self, change: &Replacement, merged: &RawMap, upper: &RawMap) -> Option<RawMap> {
+        let hiding = hiding_path(&change.path, upper).filter(|_| self.value.is_some())?;
+        let mut stored = RawMap::default();
+        stored.insert(&hiding, hiding.find(&change.after.entries, Matching::Loose)?.1.clone(), Matching::Loose).ok()?;
+        Some(merge([merged, &stored]))
+    }
+
+    /// Logs why the change may have no effect. `active` is the program's configuration with it.
+    pub(super) fn warn(&self, settings: &Settings, active: &Map, upper: &RawMap) {
+        let path = Path::parse_for(&self.path, active, Matching::Loose);
+        let fields = if settings.is_typed { Some(active) } else { settings.strict.then(|| settings.defaults.nested()) };
+        let lacks_field = |fields: &Map| {
+            let (_, found, rest) = path.follow(fields, Matching::Loose);
+            !rest.0.is_empty() && found.is_none_or(|it| it.as_map().is_some_and(|map| !map.is_empty()))
+        };
+        if hiding_path(&path, upper).is_some() {
+            let why = "is hidden by an override, a flag, an environment variable or an overlay";
+            tracing::warn!(name = settings.name, "the change of {path:?} is stored, but {why}");
+        } else if self.value.as_ref().is_some_and(|value| value.kind() != "null") && fields.is_some_and(lacks_field) {
+            tracing::warn!(name = settings.name, "{path:?} is stored, but matches no field of the configuration");
+        }
+    }
+}
+
+/// A value with the written form that it has in `text`. So it replaces another form of itself, as `1.1` does `1.10`.
+fn written_as(value: &Value, text: &str) -> RawValue {
+    let mut raw = RawValue::from(value);
+    if let Ok(written) = yaml::read(text) {
+        raw.keep_source_text_of(&written.value);
+    }
+    raw
+}
+
+fn spelled_as_in(document: &RawMap, path: &Path) -> Path {
+    let (keys, new) = document.place(path, Matching::Loose);
+    Path([Path::of(keys).0, new.0].concat())
+}
+
+/// The path of the outermost list that `path` leads into.
+fn list_around(path: &Path, document: &RawMap) -> Option<Path> {
+    let (keys, ..) = path.follow(&document.entries, Matching::Loose);
+    let mut outer = (1..path.0.len().min(keys.len() + 1)).map(|length| &keys[..length]);
+    outer.find(|keys| value_at(&document.entries, keys).is_some_and(|value| value.items().is_some())).map(Path::of)
+}
+
+/// The path of the value in `upper` that takes precedence over the one at `path`.
+fn hiding_path(path: &Path, upper: &RawMap) -> Option<Path> {
+    let (keys, value, rest) = path.follow(&upper.entries, Matching::Loose);
+    list_around(path, upper).or((value?.entries().is_none() || rest.0.is_empty()).then(|| Path::of(keys)))
+}

@@ -1,0 +1,169 @@
+//! The loop of every write: read, let the program change and validate, store, and start again after a conflict.
+//!
+//! Each call returns the next [`Step`]. The caller takes it on a thread of its choice and calls back, so that no
+//! language has a loop of its own.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::assignment::Assignment;
+use super::candidate::{Candidate, Retry};
+use super::engine::{Engine, Snapshot};
+use super::inference::{CurrentLayers, infer_edit};
+use super::shared_state::WRITE;
+use super::storage::MissingBase;
+use crate::config::document::Document;
+use crate::config::flatten::check_depth;
+use crate::config::patch::Patch;
+use crate::config::raw_value::RawMap;
+use crate::error::{Error, ErrorKind, Result};
+use crate::time::Backoff;
+
+/// How long to wait before a change that was in conflict is tried again.
+const MIN_PAUSE: Duration = Duration::from_millis(1);
+const MAX_PAUSE: Duration = Duration::from_millis(250);
+
+/// What the caller does next. Dropping a step ends the operation.
+pub enum Step<V> {
+    /// Convert and validate this configuration; then [accept](Engine::accept) or [refuse](Candidate::refuse) it.
+    Validate(Box<Candidate<V>>),
+    /// Let the program change this configuration, and [write](Engine::write) the result.
+    Change(Snapshot<V>),
+    /// Nothing.
+    Done,
+}
+
+impl<V> From<Candidate<V>> for Step<V> {
+    fn from(candidate: Candidate<V>) -> Self {
+        Self::Validate(Box::new(candidate))
+    }
+}
+
+impl<V: Clone + Send + Sync + 'static> Engine<V> {
+    /// Starts an update: the newest configuration is validated, changed, and validated again.
+    ///
+    /// # Errors
+    /// Those of [`Engine::read`].
+    pub async fn update(&self) -> Result<Step<V>> {
+        self.attempt(Retry { assignment: None, pause: Backoff::new(MIN_PAUSE, MAX_PAUSE) }).await
+    }
+
+    /// Starts to set or remove one value of the base. Only the result is validated, not what is stored now.
+    ///
+    /// # Errors
+    /// InvalidArgument for the path or the message. NotFound for removing what exists nowhere. Those of loading the
+    /// base.
+    pub async fn assign(&self, assignment: Assignment) -> Result<Step<V>> {
+        assignment.check(self.settings())?;
+        self.attempt(Retry { assignment: Some(Arc::new(assignment)), pause: Backoff::new(MIN_PAUSE, MAX_PAUSE) }).await
+    }
+
+    /// Starts to write a document that was made from `snapshot`, or continues an update.
+    ///
+    /// Only what differs from the snapshot is stored, in the newest document of the base. So values that other clients
+    /// have changed since stay, and so do those that come from a layer above the base.
+    ///
+    /// # Errors
+    /// Conflict if the program and somebody else have changed the same value, except in an update. InvalidArgument for
+    /// a document that cannot be stored, or that would lose stored values of a list or store those of another layer.
+    /// Those of loading the base.
+    pub async fn write(&self, snapshot: &Snapshot<V>, document: Document) -> Result<Step<V>> {
+        let retry = snapshot.1.clone();
+        match self.written(snapshot, document).await {
+            Ok(candidate) => Ok(with_retry(candidate, retry)),
+            Err(error) => self.retry_after(error, retry).await,
+        }
+    }
+
+    /// Stores what the candidate changes, and activates it unless a newer configuration is active. `document` is
+    /// `value` converted back to a document, so it lacks values for which the caller's type has no field.
+    ///
+    /// # Errors
+    /// Those of saving. The active configuration then stays.
+    ///
+    /// # Cancel safety
+    /// When the future is dropped, the change may or may not be stored; it is not active.
+    pub async fn accept(&self, mut candidate: Candidate<V>, document: Document, value: V) -> Result<Step<V>> {
+        let (retry, was_read) = (candidate.retry.take(), candidate.write_op().is_none());
+        match (candidate.accept(document, value).await, retry) {
+            (Err(error), retry) => self.retry_after(error, retry).await,
+            (Ok(()), Some(Retry { assignment: Some(assignment), .. })) => {
+                let active = self.0.active();
+                assignment.warn(self.settings(), &active.document, &self.upper_layers(&active.merged));
+                Ok(Step::Done)
+            }
+            (Ok(()), retry @ Some(_)) if was_read => Ok(Step::Change(Snapshot(self.0.active(), retry))),
+            (Ok(()), _) => Ok(Step::Done),
+        }
+    }
+
+    /// A conflict means that another client has made progress, so the attempts end.
+    async fn retry_after(&self, error: Error, retry: Option<Retry>) -> Result<Step<V>> {
+        let Some(mut retry) = retry.filter(|_| error.kind() == ErrorKind::Conflict) else { return Err(error) };
+        retry.pause.pause().await;
+        self.attempt(retry).await
+    }
+
+    async fn attempt(&self, retry: Retry) -> Result<Step<V>> {
+        let candidate = match &retry.assignment {
+            Some(assignment) => self.assigned(assignment).await?,
+            None => self.read().await?,
+        };
+        Ok(with_retry(candidate, Some(retry)))
+    }
+
+    /// The configuration that would be active after an assignment.
+    async fn assigned(&self, assignment: &Assignment) -> Result<Candidate<V>> {
+        self.load_for_write(assignment.op()).await?;
+        let (settings, active) = (self.settings(), self.0.active());
+        // The lock keeps a watch from replacing the base in between.
+        let mut layers = self.0.layers();
+        let change =
+            assignment.replacement(settings, &active.document, layers.base(), layers.sources()[0].revision())?;
+        // An empty document would keep the defaults from being saved.
+        let is_needless = layers.sources()[0].document().is_none() && change.after.entries.is_empty();
+        let patch = (!is_needless).then(|| Patch::Exact(change.clone()));
+        let candidate = Candidate::merge_unchecked(&self.0, &mut layers, patch)?;
+        drop(layers);
+        let merged = candidate.document().raw();
+        let unhidden = assignment.unhidden(&change, &merged, &self.upper_layers(&merged)).map(|mut unhidden| {
+            settings.coerce_to_default_types(&mut unhidden);
+            Document::from_raw(unhidden)
+        });
+        candidate.with_unmerged(unhidden)
+    }
+
+    /// The configuration that would be active after a write.
+    async fn written(&self, Snapshot(snapshot, update): &Snapshot<V>, document: Document) -> Result<Candidate<V>> {
+        check_depth(WRITE, document.nested())?;
+        self.load_for_write(WRITE).await?;
+        let base = self.0.layers().sources()[0].document().map(|base| base.to_plain_map());
+        let refused_base = self.0.refused_base().as_ref().map(|base| base.to_plain_map());
+        let layers = CurrentLayers { base, refused_base, upper: self.upper_layers(&snapshot.merged).to_plain_map() };
+        let edit =
+            infer_edit(self.settings(), snapshot, &document, layers, &mut self.0.former_values(), update.is_some())?;
+        let candidate = Candidate::merge_unchecked(&self.0, &mut self.0.layers(), Some(Patch::Inferred(edit)))?;
+        candidate.with_unmerged(Some(document))
+    }
+
+    /// Loads the base, and the other layers if they were never read.
+    async fn load_for_write(&self, op: &'static str) -> Result<()> {
+        let loaded = if self.0.layers().has_read() {
+            self.0.load(0, MissingBase::Leave).await
+        } else {
+            self.0.load_environment()?;
+            self.0.load_all(MissingBase::Leave).await
+        };
+        loaded.map_err(|error| error.with_op(op))
+    }
+
+    /// The merged layers above the base, with keys spelled as in `known`.
+    fn upper_layers(&self, known: &RawMap) -> RawMap {
+        self.0.layers().merged_above_base(known, &self.settings().overrides.raw())
+    }
+}
+
+fn with_retry<V>(mut candidate: Candidate<V>, retry: Option<Retry>) -> Step<V> {
+    candidate.retry = retry;
+    candidate.into()
+}

@@ -1,0 +1,138 @@
+//! Configuration manager: changing one value
+//!
+//! Paths are written as for snapshots. These calls say what changes, while a write must infer it.
+
+use std::ffi::{c_char, c_void};
+
+use gocore_etcd_core::Result;
+use gocore_etcd_core::config::engine::Assignment;
+
+use crate::common::args::{handle, optional_string, parse_timeout, string};
+use crate::common::callback::completion::ffi_call_async;
+use crate::common::entry_point::{OK, ffi_call};
+use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
+use crate::common::subscription::{gocore_etcd_done_callback, gocore_etcd_user_free};
+use crate::config::manager::callbacks::async_call;
+use crate::config::manager::gocore_etcd_config_manager;
+
+/// Changes the value at `path` in the base, after validating the result, and applies it.
+///
+/// `json` is one JSON value, such as 8080, "db" with its quotes, or [1, 2]. It replaces what the base has there, also a
+/// whole map or list. What is stored need not be valid, so this repairs a value that the validator refuses. If another
+/// client saves meanwhile, the new result is validated again. If a higher layer hides the value, a warning is logged.
+/// `message` may be NULL; a base with a history records it, and others refuse it. `timeout_ms`: as for
+/// gocore_etcd_config_manager_read.
+///
+/// Ownership: borrows `manager`; the caller frees `*err`. Threads: any; blocks, and runs the validator. Errors:
+/// INVALID_ARGUMENT, also if the result is refused, or if the path leads into a scalar or beyond the end of a list;
+/// MALFORMED if the base is not valid YAML; READ_ONLY; RESOURCE_EXHAUSTED if it is too large for etcd; UNAVAILABLE,
+/// DEADLINE_EXCEEDED if the base cannot be reached: gocore_etcd_error_maybe_applied says whether it may be stored
+/// nevertheless; PERMISSION_DENIED; CLOSED. After an error the active configuration stays. Since 0.4.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_config_manager_set(
+    manager: *mut gocore_etcd_config_manager,
+    path: *const c_char,
+    json: *const c_char,
+    message: *const c_char,
+    timeout_ms: i64,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let op = "config.set";
+    ffi_call(op, err, || {
+        let manager = handle(op, "manager", manager)?;
+        manager.inner.assign(parse_timeout(op, timeout_ms)?, assignment(op, path, Some(json), message)?)?;
+        Ok(OK)
+    })
+}
+
+/// Removes the value at `path` from the base, so that its default applies. A setting that the base does not have is
+/// left as it is.
+///
+/// `message` may be NULL. The other parameters are those of gocore_etcd_config_manager_set.
+///
+/// Ownership: borrows `manager`; the caller frees `*err`. Threads: any; blocks, and runs the validator. Errors: those
+/// of gocore_etcd_config_manager_set; NOT_FOUND if neither the base nor the active configuration has the path. Since
+/// 0.4.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_config_manager_unset(
+    manager: *mut gocore_etcd_config_manager,
+    path: *const c_char,
+    message: *const c_char,
+    timeout_ms: i64,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let op = "config.unset";
+    ffi_call(op, err, || {
+        let manager = handle(op, "manager", manager)?;
+        manager.inner.assign(parse_timeout(op, timeout_ms)?, assignment(op, path, None, message)?)?;
+        Ok(OK)
+    })
+}
+
+/// As gocore_etcd_config_manager_set, without waiting: `callback` runs exactly once with the result, possibly before
+/// this returns.
+///
+/// The other parameters are those of gocore_etcd_config_manager_set. The validator runs where callbacks run.
+///
+/// Ownership: borrows `manager`, which may be freed at once; the strings are only read during the call; the callback
+/// owns its error; `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller
+/// frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no
+/// thread. After an error the callback never runs. Since 0.4.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_config_manager_set_async(
+    manager: *mut gocore_etcd_config_manager,
+    path: *const c_char,
+    json: *const c_char,
+    message: *const c_char,
+    timeout_ms: i64,
+    callback: gocore_etcd_done_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    ffi_call_async("config.set_async", callback, (user_data, user_free), err, |op| {
+        let manager = handle(op, "manager", manager)?;
+        let assign = manager.inner.clone().assign_async(assignment(op, path, Some(json), message)?);
+        Ok(async_call(manager, parse_timeout(op, timeout_ms)?, true, assign))
+    })
+}
+
+/// As gocore_etcd_config_manager_unset, without waiting: `callback` runs exactly once with the result, possibly before
+/// this returns.
+///
+/// The other parameters are those of gocore_etcd_config_manager_unset. The validator runs where callbacks run.
+///
+/// Ownership: borrows `manager`, which may be freed at once; the strings are only read during the call; the callback
+/// owns its error; `user_data` is freed by `user_free` after the callback, or before this returns an error; the caller
+/// frees `*err`. Threads: any; never waits. Errors: INVALID_ARGUMENT; RESOURCE_EXHAUSTED if the system provides no
+/// thread. After an error the callback never runs. Since 0.4.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_config_manager_unset_async(
+    manager: *mut gocore_etcd_config_manager,
+    path: *const c_char,
+    message: *const c_char,
+    timeout_ms: i64,
+    callback: gocore_etcd_done_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    ffi_call_async("config.unset_async", callback, (user_data, user_free), err, |op| {
+        let manager = handle(op, "manager", manager)?;
+        let assign = manager.inner.clone().assign_async(assignment(op, path, None, message)?);
+        Ok(async_call(manager, parse_timeout(op, timeout_ms)?, true, assign))
+    })
+}
+
+fn assignment(
+    op: &'static str,
+    path: *const c_char,
+    json: Option<*const c_char>,
+    message: *const c_char,
+) -> Result<Assignment> {
+    let (path, message) = (string(op, "path", path)?, optional_string(op, "message", message)?.unwrap_or_default());
+    match json {
+        Some(json) => Assignment::from_json(path, string(op, "json", json)?, message),
+        None => Ok(Assignment::new(path, None, message)),
+    }
+}

@@ -1,0 +1,59 @@
+"""``set`` and ``unset``: changes of one value."""
+
+from dataclasses import dataclass, field
+from datetime import timedelta
+
+import pytest
+
+from gocore_etcd import FileSource, InvalidArgumentError, MalformedError, NotFoundError, config
+from support.async_adapter import each_api
+
+
+@dataclass
+class Shop:
+    port: int = 8080
+    timeout: timedelta = timedelta(seconds=5)
+    hosts: list[str] = field(default_factory=lambda: ["a", "b"])
+    labels: dict[str, str] = field(default_factory=dict)
+
+
+def is_valid(settings):
+    return settings.port > 0
+
+
+@each_api
+def test_one_value_is_stored_and_removed(make_manager, config_dir):
+    settings = make_manager(Shop, save_defaults=False)
+    assert settings.set("timeout", timedelta(seconds=90)) == Shop(timeout=timedelta(seconds=90))
+    assert settings.set("hosts[1]", "c").hosts == ["a", "c"]
+    assert settings.set('labels."k8s.io/os"', "linux").labels == {"k8s.io/os": "linux"}
+    assert settings.unset("hosts").hosts == ["a", "b"]
+    stored = FileSource(config_dir.path, "app").load()
+    assert stored.nested() == {"timeout": "1m30s", "labels": {"k8s.io/os": "linux"}}
+    with pytest.raises(NotFoundError, match="prot"):
+        settings.unset("prot")
+    with pytest.raises(TypeError, match="path"):
+        settings.set(1, 1)
+
+
+@each_api
+def test_a_hidden_value_is_validated_and_logged(make_manager, config_dir, caplog, until):
+    settings = make_manager(Shop, overrides={"port": 1}, validate=is_valid)
+    for wrong in [-1, "x"]:
+        with pytest.raises(InvalidArgumentError, match=r"config\.set"):
+            settings.set("port", wrong)
+    assert settings.set("port", 2).port == 1
+    assert FileSource(config_dir.path, "app").load().nested() == {"port": 2}
+    until(lambda: '"port" is stored, but is hidden' in caplog.text)
+    settings.set("prot", 2)
+    until(lambda: '"prot" is stored, but matches no field' in caplog.text)
+
+
+def test_a_refused_value_is_repaired_with_a_message(client):
+    source = client.config_source("shop", history=True)
+    source.save({"port": -1})
+    settings = config.Manager("shop", Shop, source=source, validate=is_valid)
+    with pytest.raises(MalformedError):
+        settings.read()
+    assert settings.set("port", 9090, message="repair").port == 9090
+    assert [(each.action, each.message) for each in source.history()][-1] == ("set port", "repair")
