@@ -42,6 +42,7 @@ mod flatten;
 pub(crate) mod fuzz;
 mod json;
 mod letter_case;
+mod list_items;
 mod lookup;
 mod manager;
 mod patch;

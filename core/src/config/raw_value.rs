@@ -7,14 +7,13 @@
 //! yaml.v2 is the Go package `gopkg.in/yaml.v2`. A layer is one source of a configuration, such as the defaults, a file
 //! or etcd; a higher layer overrides a lower one.
 
-mod source_text;
-
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem::discriminant;
 
 use super::change::Change;
 use super::json;
 use super::letter_case::{Matching, normalize_name, resolve_key};
+use super::list_items::guess_origins;
 use super::path::{Node, Path, index};
 use super::value::{Map, Value};
 
@@ -104,6 +103,24 @@ impl RawValue {
             Self::Map(map) if map.is_overridden_by_null => Value::Null,
             Self::Map(map) => Value::Map(map.to_plain_map()),
             Self::EnvVariable { text, .. } => text.as_str().into(),
+        }
+    }
+
+    /// Takes the text of each scalar that has none from `before`, if that has the same value in the same place. So a
+    /// program that knows only the value 668 does not replace `01234`.
+    pub(crate) fn keep_source_text_of(&mut self, before: &Self) {
+        match (self, before) {
+            (Self::Scalar { value, text: text @ None }, Self::Scalar { value: old, text: kept }) if value == old => {
+                text.clone_from(kept);
+            }
+            (Self::Map(map), Self::Map(before)) => map.keep_source_text_of(before),
+            (Self::List(items), Self::List(before)) => {
+                let [new, old] = [&*items, before].map(|list| list.iter().map(Self::value).collect::<Vec<_>>());
+                for (item, origin) in items.iter_mut().zip(guess_origins(&new, &old, true)) {
+                    origin.inspect(|from| item.keep_source_text_of(&before[*from]));
+                }
+            }
+            _ => {}
         }
     }
 
@@ -205,6 +222,13 @@ impl RawMap {
     /// See [`RawValue::comparison_form`].
     pub(super) fn comparison_form(&self) -> Map {
         self.entries.iter().map(|(key, value)| (key.clone(), value.comparison_form())).collect()
+    }
+
+    /// See [`RawValue::keep_source_text_of`].
+    pub(crate) fn keep_source_text_of(&mut self, before: &Self) {
+        for (key, value) in &mut self.entries {
+            before.entries.get(key).inspect(|before| value.keep_source_text_of(before));
+        }
     }
 
     /// See [`RawValue::has_same_value_and_text`].

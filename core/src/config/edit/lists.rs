@@ -3,16 +3,13 @@
 //!
 //! A layer is one of the sources that are merged into the configuration, such as the defaults, a file or etcd.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::BTreeSet;
 
-use super::leaf_edits;
 use crate::config::json;
 use crate::config::letter_case::{normalize_name, resolve_key};
+use crate::config::list_items::{Origins, nodes, scalars};
 use crate::config::raw_value::default_for_any_item;
 use crate::config::value::Value;
-
-/// The fields that identify an item, if no two items have the same value there. The first such field is used.
-const KEY_FIELDS: [&str; 2] = [".id", ".name"];
 
 /// A changed list, and the two lists that it is compared with.
 #[derive(Clone, Copy)]
@@ -66,7 +63,7 @@ impl ListChange<'_> {
         if !self.was_read_in_order() {
             return self.without_origins();
         }
-        let Matching { origins, unmatched } = Matching::of(items, before);
+        let Origins { origins, unmatched } = Origins::certain(items, before);
         // If the program's type for the list converts scalars, it may have sorted them too. Then it is unknown which
         // stored one is gone.
         if unmatched.iter().any(|gone| before[*gone].as_map().is_none() && before[*gone] != stored[*gone]) {
@@ -104,114 +101,10 @@ impl ListChange<'_> {
     }
 }
 
-/// Which item of a changed list was which item before.
-struct Matching {
-    /// For each item, its index before the change.
-    origins: Vec<Option<usize>>,
-    /// The indexes before the change that no item has.
-    unmatched: BTreeSet<usize>,
-}
-
-impl Matching {
-    fn of(items: &[Value], before: &[Value]) -> Self {
-        let mut matching = Self { origins: vec![None; items.len()], unmatched: (0..before.len()).collect() };
-        matching.match_by(|at| before.get(at).filter(|old| **old == items[at]).map(|_| at));
-
-        let mut equal = BTreeMap::<_, VecDeque<_>>::new();
-        matching
-            .unmatched
-            .iter()
-            .for_each(|at| equal.entry(json::write_value(&before[*at])).or_default().push_back(*at));
-        matching.match_by(|at| equal.get_mut(&json::write_value(&items[at]))?.pop_front());
-
-        let key_field = KEY_FIELDS.into_iter().find(|field| {
-            unique(before.iter().enumerate().filter_map(|(at, item)| Some((scalars(item).remove(*field)?, at)))).len()
-                == before.len()
-        });
-        let identities = |items: &[Value]| -> Vec<_> { items.iter().map(|item| identity(item, key_field)).collect() };
-        let by_identity =
-            |all: &[Vec<Scalar>]| unique(all.iter().cloned().zip(0..).filter(|(identity, _)| !identity.is_empty()));
-        let (old, new) = (identities(before), identities(items));
-        let (old_at, new_at) = (by_identity(&old), by_identity(&new));
-        matching.match_by(|at| new_at.get(&new[at]).and(old_at.get(&new[at])).copied());
-
-        if items.len() == before.len() {
-            let is_only_change = matching.unmatched.len() == 1;
-            let known: BTreeSet<_> = before.iter().flat_map(scalars).collect();
-            let is_changed_in_place = |at: usize| match (&before[at], &items[at]) {
-                // With several changes, a value that another item had may mean that the items have changed places.
-                (Value::Map(old), Value::Map(new)) if leaf_edits(old, new).len() == 1 => {
-                    let had = scalars(&before[at]);
-                    let is_new = |scalar: Scalar| had.get(&scalar.0) == Some(&scalar.1) || !known.contains(&scalar);
-                    is_only_change || scalars(&items[at]).into_iter().all(is_new)
-                }
-                (Value::List(_), Value::List(_)) => is_only_change,
-                _ => false,
-            };
-            // If the only identifying value of several items changes, they may be renamed or replaced, so none matches.
-            matching.match_by(|at| {
-                ((is_only_change || old[at] == new[at] || old[at].len() > 1) && is_changed_in_place(at)).then_some(at)
-            });
-        }
-        matching
-    }
-
-    fn match_by(&mut self, mut origin_of: impl FnMut(usize) -> Option<usize>) {
-        for (at, origin) in self.origins.iter_mut().enumerate().filter(|(_, origin)| origin.is_none()) {
-            *origin = origin_of(at).and_then(|found| self.unmatched.take(&found));
-        }
-    }
-}
-
-/// A path and a value as JSON.
-type Scalar = (String, String);
-
-/// What an item is recognized by: its key field, or else all its strings.
-fn identity(item: &Value, key_field: Option<&str>) -> Vec<Scalar> {
-    let is_part = |(path, json): &Scalar| match key_field {
-        Some(field) => path == field,
-        None => json.starts_with('"') && json != "\"\"",
-    };
-    scalars(item).into_iter().filter(is_part).collect()
-}
-
-/// The pairs whose key occurs once.
-fn unique<K: Ord>(pairs: impl Iterator<Item = (K, usize)>) -> BTreeMap<K, usize> {
-    let mut all = BTreeMap::new();
-    for (key, value) in pairs {
-        all.entry(key).and_modify(|value| *value = None).or_insert(Some(value));
-    }
-    all.into_iter().filter_map(|(key, value)| Some((key, value?))).collect()
-}
-
-/// An item and all values inside it, with their normalized paths. `[]` stands for any item of a list.
-fn nodes(item: &Value) -> Vec<(String, &Value)> {
-    let (mut found, mut next) = (vec![(String::new(), item)], 0);
-    while let Some((path, value)) = found.get(next).cloned() {
-        match value {
-            Value::Map(map) => {
-                found.extend(map.iter().map(|(key, value)| (format!("{path}.{}", normalize_name(key)), value)))
-            }
-            Value::List(items) => found.extend(items.iter().map(|item| (format!("{path}[]"), item))),
-            _ => {}
-        }
-        next += 1;
-    }
-    found
-}
-
 /// The paths of all fields that these items have, at any depth.
 fn fields(items: &[Value]) -> BTreeSet<String> {
     let paths = items.iter().flat_map(nodes).map(|(path, _)| path);
     paths.filter(|path| !path.is_empty() && !path.ends_with("[]")).collect()
-}
-
-/// The scalars of an item that are not inside a list.
-fn scalars(item: &Value) -> BTreeMap<String, String> {
-    let is_scalar =
-        |path: &str, value: &Value| !path.contains("[]") && !matches!(value, Value::Map(_) | Value::List(_));
-    let scalars = nodes(item).into_iter().filter(|(path, value)| is_scalar(path, value));
-    scalars.map(|(path, value)| (path, json::write_value(value))).collect()
 }
 
 /// Removes the fields from `before` that neither the items of `defaults` nor any of `items` have. A program that

@@ -1,6 +1,7 @@
 //! Matches the items of an old list with those of the new one, so that comments stay with their items.
 
-use crate::config::value::{Map, Value};
+use crate::config::list_items::guess_origins;
+use crate::config::value::Value;
 
 /// What happens to the items of a list, in their order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -11,92 +12,32 @@ pub(super) enum Step {
     Insert(usize),
 }
 
-/// How many pairs of items are compared. In longer lists, items are matched by position.
-const MAX_PAIRS: usize = 40_000;
-
-/// The cost of a removal or an insertion.
-const INSERT_OR_REMOVE_COST: u32 = 4;
-
+/// Keeps as many items as possible in their lines. Between those, items are matched by position.
 pub(super) fn steps(old: &[Value], new: &[Value]) -> Vec<Step> {
-    let start = old.iter().zip(new).take_while(|(old, new)| old == new).count();
-    let rest = old[start..].iter().rev().zip(new[start..].iter().rev());
-    let equal_suffix = rest.take_while(|(old, new)| old == new).count();
-    let (old_end, new_end) = (old.len() - equal_suffix, new.len() - equal_suffix);
-    let mut steps: Vec<Step> = (0..start).map(|at| Step::Change(at, at)).collect();
-    steps.extend(cheapest_steps(&old[start..old_end], &new[start..new_end]).into_iter().map(|step| match step {
-        Step::Change(old, new) => Step::Change(start + old, start + new),
-        Step::Remove(old) => Step::Remove(start + old),
-        Step::Insert(new) => Step::Insert(start + new),
-    }));
-    steps.extend((0..equal_suffix).map(|at| Step::Change(old_end + at, new_end + at)));
-    steps
-}
-
-fn cheapest_steps(old: &[Value], new: &[Value]) -> Vec<Step> {
-    let common = old.len().min(new.len());
-    if common == 0 || old.len() * new.len() > MAX_PAIRS {
-        let changed = (0..common).map(|at| Step::Change(at, at));
-        return changed
-            .chain((common..old.len()).map(Step::Remove))
-            .chain((common..new.len()).map(Step::Insert))
-            .collect();
-    }
-    // Edit distance: the cost of turning `old[at..]` into `new[to..]`, for each pair of positions.
-    let width = new.len() + 1;
-    let mut costs = vec![0; (old.len() + 1) * width];
-    let mut pair_costs = vec![0; old.len() * new.len()];
-    for at in (0..=old.len()).rev() {
-        for to in (0..=new.len()).rev() {
-            let remaining = (old.len() - at) + (new.len() - to);
-            costs[at * width + to] = if at == old.len() || to == new.len() {
-                remaining as u32 * INSERT_OR_REMOVE_COST
-            } else {
-                let pair = change_cost(&old[at], &new[to]);
-                pair_costs[at * new.len() + to] = pair;
-                let change = costs[(at + 1) * width + to + 1] + pair;
-                change
-                    .min(costs[(at + 1) * width + to] + INSERT_OR_REMOVE_COST)
-                    .min(costs[at * width + to + 1] + INSERT_OR_REMOVE_COST)
-            };
-        }
-    }
-    let (mut at, mut to, mut steps) = (0, 0, Vec::new());
-    while at < old.len() || to < new.len() {
-        let cost = costs[at * width + to];
-        let is_pair = at < old.len()
-            && to < new.len()
-            && cost == costs[(at + 1) * width + to + 1] + pair_costs[at * new.len() + to];
-        if is_pair {
-            steps.push(Step::Change(at, to));
-            (at, to) = (at + 1, to + 1);
-        } else if at < old.len() && cost == costs[(at + 1) * width + to] + INSERT_OR_REMOVE_COST {
-            steps.push(Step::Remove(at));
-            at += 1;
-        } else {
-            steps.push(Step::Insert(to));
-            to += 1;
-        }
+    let (mut steps, mut at, mut to) = (Vec::new(), 0, 0);
+    for (old_end, new_end) in in_order(&guess_origins(new, old, false)).into_iter().chain([(old.len(), new.len())]) {
+        let common = (old_end - at).min(new_end - to);
+        steps.extend((0..common).map(|n| Step::Change(at + n, to + n)));
+        steps.extend((at + common..old_end).map(Step::Remove).chain((to + common..new_end).map(Step::Insert)));
+        steps.extend((old_end < old.len()).then_some(Step::Change(old_end, new_end)));
+        (at, to) = (old_end + 1, new_end + 1);
     }
     steps
 }
 
-/// The cost of changing one item into another; lower for more similar items. It is always below that of a removal plus
-/// an insertion.
-fn change_cost(old: &Value, new: &Value) -> u32 {
-    match (old, new) {
-        _ if old == new => 0,
-        (Value::Map(old), Value::Map(new)) => match same_name(old, new) {
-            Some(true) => 1,
-            Some(false) => 7,
-            None if old.iter().any(|(key, value)| new.get(key) == Some(value)) => 2,
-            None => 6,
-        },
-        (Value::List(_), Value::List(_)) => 5,
-        _ => 6,
+/// The old and new positions of the most items that keep their order: the longest increasing subsequence.
+fn in_order(origins: &[Option<usize>]) -> Vec<(usize, usize)> {
+    // The last pair of the best sequence of each length, and the pair before each new position.
+    let (mut ends, mut previous) = (Vec::<(usize, usize)>::new(), vec![None; origins.len()]);
+    for (at, to) in origins.iter().zip(0..).filter_map(|(at, to)| Some(((*at)?, to))) {
+        let length = ends.partition_point(|(end, _)| *end < at);
+        previous[to] = ends[..length].last().copied();
+        match ends.get_mut(length) {
+            Some(end) => *end = (at, to),
+            None => ends.push((at, to)),
+        }
     }
-}
-
-/// Whether two maps have the same `name`, `id` or `key`. None if they share none of these fields.
-fn same_name(old: &Map, new: &Map) -> Option<bool> {
-    ["name", "id", "key"].iter().find_map(|key| Some(old.get(*key)? == new.get(*key)?))
+    let mut pairs: Vec<_> = std::iter::successors(ends.pop(), |(_, to)| previous[*to]).collect();
+    pairs.reverse();
+    pairs
 }
