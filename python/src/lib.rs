@@ -45,7 +45,8 @@ mod _native {
     use crate::config::custom_source::{ConfigNotifier, ConfigRequest, config_custom_source};
     #[pymodule_export]
     use crate::config::document::{
-        Document, config_convert_scalar, config_format_duration, config_is_secret, config_parse_duration,
+        Document, config_convert_scalar, config_format_duration, config_is_secret, config_normalize_name,
+        config_parse_duration,
     };
     #[pymodule_export]
     use crate::config::manager::candidate::{

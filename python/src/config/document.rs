@@ -142,6 +142,12 @@ pub(crate) fn config_is_secret(name: &str, string: &str) -> bool {
     is_secret_name(name) || contains_password(string)
 }
 
+/// A name in the form in which case, `_` and `-` do not matter.
+#[pyfunction]
+pub(crate) fn config_normalize_name(name: &str) -> String {
+    gocore_etcd_core::config::engine::normalize_name(name)
+}
+
 fn convert_only_value<T: DeserializeOwned + Into<Value>>(document: &CoreDocument) -> Option<Value> {
     document.to::<BTreeMap<String, T>>().ok()?.into_values().next().map(Into::into)
 }

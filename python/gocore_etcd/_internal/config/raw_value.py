@@ -6,6 +6,8 @@ import copy
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
+from gocore_etcd._native import config_normalize_name
+
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
@@ -88,7 +90,7 @@ def as_raw(value: Any) -> Any:
 
 def normalize_name(name: str) -> str:
     """Return a name in the form in which case, ``_`` and ``-`` do not matter."""
-    return name.lower().replace("_", "").replace("-", "")
+    return config_normalize_name(name)
 
 
 def value_at(values: Any, path: Path, *, any_spelling: bool = False) -> Any:
