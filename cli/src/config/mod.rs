@@ -53,7 +53,7 @@ enum Command {
     /// item, and a new list replaces the whole list.
     ///
     /// A dot in a new path starts a nested map, unless the same map already has a name with a dot and the same first
-    /// part: next to `org.app: INFO`, `org.web` is one name. Use `edit` for other names with dots.
+    /// part: next to `org.app: INFO`, `org.web` is one name. Write other such names as 'k8s\.io/os'.
     ///
     /// The value is YAML: `no` is a boolean and `[1, 2]` a list, in which anchors and aliases work. It is a string if
     /// YAML would drop a part of it, as in '#alerts'.

@@ -358,7 +358,7 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
     /// - A present or former secret of such a layer, or of a default that is never saved, is refused under the same
     ///   key, as in a copied section; a URL or connection string with a password under any key. A secret is recognized
     ///   by a key that ends with a word such as `password`, `token` or `api_key`, by a map such as `secrets`, or by its
-    ///   type.
+    ///   type. A number is no secret, nor is a URL without user information.
     /// - An entry that is missing or null, where such a layer has one, is removed from the base only, and a warning
     ///   names it.
     ///
