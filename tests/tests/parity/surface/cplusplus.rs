@@ -55,7 +55,9 @@ fn declared_class(line: &str) -> Option<(String, bool)> {
     if let (Some(template), Some(rest)) = (template, rest) {
         let parameters = template.strip_prefix("template <typename ").map(|rest| rest.trim_end_matches("> "));
         let is_class = template.is_empty() || parameters.is_some();
-        let derived_class = parameters.filter(|parameters| !parameters.contains(',')).map(str::to_owned);
+        // A class that extends one of the standard library is no base of its parameter.
+        let derived_class =
+            parameters.filter(|parameters| !parameters.contains(',') && !rest.contains("std::")).map(str::to_owned);
         let own_name = rest.split([' ', ':']).next().unwrap_or_default().to_owned();
         return is_class.then(|| (derived_class.unwrap_or(own_name), false));
     }
