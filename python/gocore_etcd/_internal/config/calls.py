@@ -29,7 +29,7 @@ R = TypeVar("R")
 CallGenerator: TypeAlias = Generator[Call[Any], Any, R]
 """The body of a method as a generator. It yields calls; the blocking API or asyncio runs each and sends its result."""
 
-Step: TypeAlias = "ConfigCandidate | ConfigSnapshot | None"
+Step: TypeAlias = _native.ConfigCandidate | _native.ConfigSnapshot | None
 """What the core asks for next: to validate a candidate, to change the newest settings, or nothing."""
 
 NO_TOTAL_TIMEOUT: Final = RemainingTimeout(USE_DEFAULT_TIMEOUT)
