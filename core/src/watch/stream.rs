@@ -372,12 +372,12 @@ impl Task {
         if std::mem::take(&mut self.is_down) {
             tracing::info!(watches = self.watches.len(), "watches resumed");
         }
-        let canceled = response.canceled;
+        let is_removed = watch_ids::is_removed(&response);
         let Some(id) = id else { return Ok(FollowUp::Nothing) };
         self.warned_of_unanswered_creations &= !response.created;
         let Some(watch) = self.watches.get_mut(&id) else {
             // Cancelled, or abandoned, before it was created.
-            return Ok(if response.created && !canceled { FollowUp::Cancel(id) } else { FollowUp::Nothing });
+            return Ok(if response.created && !is_removed { FollowUp::Cancel(id) } else { FollowUp::Nothing });
         };
         Ok(match watch.handle_response(response) {
             Progress::Continues => FollowUp::Nothing,
@@ -385,7 +385,7 @@ impl Task {
             Progress::NeedsSnapshot => {
                 self.watches.remove(&id);
                 // The consumer starts a new watch, so the server must end this one.
-                if canceled { FollowUp::Nothing } else { FollowUp::Cancel(id) }
+                if is_removed { FollowUp::Nothing } else { FollowUp::Cancel(id) }
             }
         })
     }

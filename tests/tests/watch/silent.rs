@@ -115,3 +115,22 @@ async fn idle_watches_stay_connected_with_one_message_every_three_seconds() {
     assert!((2..=2 * (started.elapsed().as_secs() / 3 + 1)).contains(&messages), "{messages}");
     assert_eq!((after.requests(), after.proposals()), (before.requests(), before.proposals()));
 }
+
+/// etcd answers no progress request on a stream with a compacted watch, so the stream would count as silent.
+#[tokio::test]
+async fn a_compacted_watch_is_cancelled() {
+    let server = Server::plain().await;
+    let client = client_of(&server).await;
+    let first = client.kv().put("/w/k", "1").await.expect("put");
+    client.cluster().compact(client.kv().put("/w/k", "2").await.expect("put")).await.expect("compact");
+    let mut other = client.kv().watch(Range::key("/other")).expect("watch");
+    next(&mut other).await;
+    let mut compacted =
+        client.kv().watch_with(Range::key("/w/k"), WatchOptions::new().start_revision(first)).expect("watch");
+    assert!(matches!(next(&mut compacted).await, WatchUpdate::Snapshot { .. }));
+    client.kv().put("/w/k", "3").await.expect("put");
+    assert!(matches!(next(&mut compacted).await, WatchUpdate::Changes { .. }));
+    // Longer than a silent stream is kept.
+    let disconnected = async { while !matches!(other.next().await.expect("open"), WatchUpdate::Connected(false)) {} };
+    timeout(Duration::from_secs(7), disconnected).await.expect_err("the other watch stays connected");
+}

@@ -58,8 +58,8 @@ impl WatchIds {
                 }
                 None
             }
-            (false, true) => self.created.remove(&response.watch_id),
-            (false, false) => self.created.get(&response.watch_id).copied(),
+            (false, true) if is_removed(response) => self.created.remove(&response.watch_id),
+            (false, _) => self.created.get(&response.watch_id).copied(),
         }
     }
 
@@ -127,6 +127,12 @@ impl WatchIds {
         }
         self.created.iter().find(|(_, id)| **id == ours).map(|(server_id, _)| *server_id)
     }
+}
+
+/// Whether the server has forgotten the watch. It keeps one that it has ended as compacted until the client cancels
+/// that, and answers no progress request on the stream meanwhile.
+pub(super) fn is_removed(response: &WatchResponse) -> bool {
+    response.canceled && response.compact_revision == 0
 }
 
 #[cfg(test)]
