@@ -3,7 +3,9 @@
 use std::process::ExitCode;
 use std::time::{Duration, Instant, SystemTime};
 
-use gocore_etcd_core::{Client, Cmp, Compare, EndpointStatus, Error, ErrorKind, Op, Txn, known_server_problem};
+use gocore_etcd_core::{
+    Client, Cmp, Compare, EndpointStatus, Error, ErrorKind, Op, Txn, etcd_client, known_server_problem,
+};
 use serde::Serialize;
 
 use crate::failure::{self, CliResult, Failure, print_message};
@@ -141,6 +143,8 @@ async fn examine(settings: &Settings, endpoint: String) -> CliResult<Endpoint> {
             found.problems.extend(known_server_problem(status.version()).map(|problem| format!("this etcd {problem}")));
             found.problems.extend(status.errors().iter().cloned());
         }
+        // Some versions of etcd let only root read it. The version is unknown then.
+        Ok(Err(etcd_client::Error::GRpcStatus(status))) if status.message().contains("permission denied") => {}
         Ok(Err(error)) => found.problems.push(format!("its status cannot be read: {error}")),
         Err(_) => found.problems.push("its status cannot be read: timed out".to_owned()),
     }

@@ -49,6 +49,7 @@ struct Inner {
     keyspace: Keyspace,
     tasks: Tasks,
     transport: Transport,
+    raw: etcd_client::Client,
     kv_client: KvClient,
     get_batcher: GetBatcher,
     leases: LeaseClient,
@@ -97,6 +98,7 @@ impl Client {
         let cache = Cache::new(&config, &addresses, &tasks);
         let terminate_guard = tasks.clone().terminate_on_drop();
         let transport = Transport::connect(&config, &keyspace, &tasks).await?;
+        let raw = transport.raw_client().await?;
         terminate_guard.disarm();
         transport.monitor().metrics().set_labels(&config.metric_labels);
 
@@ -112,6 +114,7 @@ impl Client {
             keyspace,
             tasks,
             transport,
+            raw,
             kv_client,
             get_batcher,
             leases,
@@ -183,7 +186,7 @@ impl Client {
     /// are down, or follows changes of the members any more. So it works until the token expires or the endpoints
     /// change.
     pub fn raw(&self) -> etcd_client::Client {
-        self.0.transport.raw()
+        self.0.raw.clone()
     }
 
     /// Closes the client: releases locks and leaderships, revokes leases and ends every background task. Idempotent;

@@ -69,7 +69,7 @@ impl Cluster {
     ///
     /// The members are queried at the client's endpoints and at the URLs that they advertise, with the client's TLS
     /// settings and token. A member that does not answer has an [`error`](MemberStatus::error); the call waits for it
-    /// until the timeout.
+    /// until the timeout. etcd's gRPC proxy lists only itself, with the id 0 and the status of a member behind it.
     ///
     /// 1 request, and 1 on a new connection for each of these addresses. No proposal.
     ///
@@ -88,7 +88,7 @@ impl Cluster {
         let query = async { Ok(Box::pin(kv_client.transport().member_status(&ids_and_urls, deadline)).await) };
         let (sent, is_write) = (AtomicBool::new(false), false);
         let responses = kv_client.unless_closing(&sent, is_write, query).await?;
-        Ok(members.into_iter().zip(responses).map(|(member, response)| MemberStatus::new(member, response)).collect())
+        Ok(MemberStatus::of_all(members, responses))
     }
 
     /// The current revision of the store. It includes every write that was finished before.

@@ -28,7 +28,8 @@ struct Member {
 /// The status of a member, as the member itself reports it.
 struct MemberStatus {
     Member member;
-    /// Why the member has not reported its status. If this is set, the following fields are zero or empty.
+    /// Why the member has not reported its status. If this is set, the following fields but `alarms` are zero or
+    /// empty.
     std::optional<std::string> error;
     /// The version of etcd, such as "3.6.5".
     std::string version;
@@ -41,7 +42,8 @@ struct MemberStatus {
     int64_t db_size = 0;
     /// The bytes of the file that are in use. Defragmenting frees the rest.
     int64_t db_size_in_use = 0;
-    /// The alarms that this member has raised: "NOSPACE", "CORRUPT". Each affects the whole cluster.
+    /// The alarms that this member has raised: "NOSPACE", "CORRUPT". Each affects the whole cluster. An alarm of a
+    /// member that was removed is shown for all members.
     std::vector<std::string> alarms;
 };
 

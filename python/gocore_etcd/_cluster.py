@@ -27,7 +27,7 @@ class MemberStatus:
 
     member: Member
     error: str | None
-    """Why the member has not reported its status. If this is set, the following fields are zero or empty."""
+    """Why the member has not reported its status. The following fields but ``alarms`` are then zero or empty."""
     version: str
     """The version of etcd, such as ``3.6.5``."""
     is_leader: bool
@@ -40,4 +40,7 @@ class MemberStatus:
     db_size_in_use: int
     """The bytes of the file that are in use. Defragmenting frees the rest."""
     alarms: list[str]
-    """The alarms that this member has raised: ``NOSPACE``, ``CORRUPT``. Each affects the whole cluster."""
+    """The alarms that this member has raised: ``NOSPACE``, ``CORRUPT``. Each affects the whole cluster.
+
+    An alarm of a member that was removed is shown for all members.
+    """

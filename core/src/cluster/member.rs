@@ -1,5 +1,7 @@
 //! What a cluster reports about its members.
 
+use std::collections::BTreeSet;
+
 use etcd_client::proto::{PbMember, PbStatusResponse};
 
 /// A member of the cluster.
@@ -24,7 +26,8 @@ pub struct Member {
 pub struct MemberStatus {
     /// The member.
     pub member: Member,
-    /// Why the member has not reported its status. If this is set, the following fields are zero or empty.
+    /// Why the member has not reported its status. If this is set, the following fields but `alarms` are zero or
+    /// empty.
     pub error: Option<String>,
     /// The version of etcd, such as `3.6.5`.
     pub version: String,
@@ -38,7 +41,8 @@ pub struct MemberStatus {
     pub db_size: i64,
     /// The bytes of the file that are in use. Defragmenting frees the rest.
     pub db_size_in_use: i64,
-    /// The alarms that this member has raised: `NOSPACE`, `CORRUPT`. Each affects the whole cluster.
+    /// The alarms that this member has raised: `NOSPACE`, `CORRUPT`. Each affects the whole cluster. An alarm of a
+    /// member that was removed is shown for all members.
     pub alarms: Vec<String>,
 }
 
@@ -50,28 +54,39 @@ impl Member {
 }
 
 impl MemberStatus {
-    pub(super) fn new(member: Member, response: Result<PbStatusResponse, String>) -> Self {
+    /// The status of each member, from its response. Every response names the alarms of all members.
+    pub(super) fn of_all(members: Vec<Member>, responses: Vec<Result<PbStatusResponse, String>>) -> Vec<Self> {
+        let errors = responses.iter().flatten().flat_map(|status| &status.errors);
+        let alarms: BTreeSet<_> = errors.filter_map(|error| parse_alarm(error)).collect();
+        let ids: BTreeSet<_> = members.iter().map(|member| member.id).collect();
+        let status_of = |(member, response): (Member, _)| {
+            let shown = alarms.iter().filter(|(_, id)| *id == member.id || !ids.contains(id));
+            let mut alarms: Vec<_> = shown.map(|(alarm, _)| alarm.clone()).collect();
+            alarms.dedup();
+            Self { alarms, ..Self::new(member, response) }
+        };
+        members.into_iter().zip(responses).map(status_of).collect()
+    }
+
+    fn new(member: Member, response: Result<PbStatusResponse, String>) -> Self {
         match response {
             Err(error) => Self { member, error: Some(error), ..Self::default() },
             Ok(status) => Self {
-                error: None,
-                is_leader: status.leader == member.id,
+                is_leader: status.header.as_ref().is_some_and(|header| header.member_id == status.leader),
                 leader: status.leader,
                 revision: status.header.map_or(0, |header| header.revision),
                 db_size: status.db_size,
                 db_size_in_use: status.db_size_in_use,
-                alarms: status.errors.iter().filter_map(|error| alarm_of(member.id, error)).collect(),
                 version: status.version,
                 member,
+                ..Self::default()
             },
         }
     }
 }
 
-/// A status has the alarms of all members among its errors, as `memberID:7 alarm:NOSPACE`. An alarm without an id
-/// counts for every member.
-fn alarm_of(member: u64, error: &str) -> Option<String> {
+/// Reads `memberID:7 alarm:NOSPACE`: the alarm, and the id of the member that has raised it, or 0.
+fn parse_alarm(error: &str) -> Option<(String, u64)> {
     let field = |name| error.split_once(name).and_then(|(_, rest)| rest.split_whitespace().next());
-    let alarm = field("alarm:")?;
-    field("memberID:").is_none_or(|id| id.parse() == Ok(member)).then(|| alarm.to_owned())
+    Some((field("alarm:")?.to_owned(), field("memberID:").and_then(|id| id.parse().ok()).unwrap_or(0)))
 }

@@ -35,7 +35,7 @@ impl RenewalCheck {
     /// # Cancel safety
     /// Safe. The test lease expires after its TTL.
     pub(super) async fn check(&self, kv_client: &KvClient) -> Result<()> {
-        if !kv_client.transport().has_token() || *self.0.get_or_try_init(|| is_renewable(kv_client)).await? {
+        if !kv_client.transport().needs_token() || *self.0.get_or_try_init(|| is_renewable(kv_client)).await? {
             return Ok(());
         }
         Err(Error::new(ErrorKind::Unsupported, kv_client.op()).with_detail(

@@ -34,6 +34,8 @@ pub(super) struct Attempt {
 pub(super) struct AttemptTarget {
     pub(super) endpoint: Arc<Endpoint>,
     pub(super) token: TokenVersion,
+    /// Whether it went without a token although there is a user.
+    pub(super) lacks_token: bool,
     /// [`Endpoint::connection_replacements`] before the attempt took its connection.
     pub(super) replacements: u32,
 }

@@ -2,29 +2,15 @@
 //!
 //! When several requests are refused with the same stale token, the token is renewed once.
 
-use std::time::Duration;
-
 use bytes::{Bytes, BytesMut};
-use tokio::time::sleep;
 use tracing::Instrument;
 
-use super::error_class;
 use super::handle::Transport;
 use super::retry::{Call, Outcome};
 use super::retry_policy::RetryPolicy;
 use crate::error::{ErrorKind, Result, printable};
-use crate::time::{SuspendAwareInstant, jittered};
+use crate::time::SuspendAwareInstant;
 use crate::wire::{Method, Request};
-
-/// A member that lags behind may refuse a new token for a moment. If requests are still refused after this many
-/// renewals, the token is not the cause.
-const MAX_RENEWALS: u32 = 5;
-const RENEWAL_PAUSE: Duration = Duration::from_millis(50);
-
-/// After this many attempts that failed because permissions changed, there is a pause before the next one. Until then,
-/// the request is sent again at once, as etcd's own client does.
-const IMMEDIATE_ATTEMPTS: u32 = 5;
-const AUTH_CHANGE_PAUSE: Duration = Duration::from_millis(5);
 
 impl Transport {
     /// Sends one request. Retries it, also at other endpoints, as `call` allows.
@@ -65,35 +51,17 @@ impl Transport {
 
     async fn run_with_token_renewal(&self, call: &Call<'_>, method: Method, message: &Bytes) -> Result<BytesMut> {
         let mut policy = RetryPolicy::new(call.kind);
-        let mut renewals = 0;
+        self.log_in(call.op, call.deadline).await.map_err(|error| error.with_key_if_missing(call.key))?;
+        let mut refusals = 0;
         loop {
-            let (stale_version, status) = match self.send_with_retries(call, method, message, &mut policy).await {
+            let (seen, refusal) = match self.send_with_retries(call, method, message, &mut policy).await {
                 Outcome::Response(response) => return response,
-                Outcome::StaleToken(stale_version, status) => (stale_version, status),
+                Outcome::StaleToken(seen, refusal) => (seen, refusal),
             };
-            if !self.has_user() && error_class::is_old_auth_revision(status.message()) && !call.deadline.has_passed() {
-                // A certificate identifies the user, so there is no token to renew.
-                renewals += 1;
-                if renewals > IMMEDIATE_ATTEMPTS {
-                    sleep(jittered(AUTH_CHANGE_PAUSE)).await;
-                }
-                continue;
-            }
-            if !self.has_user() || renewals == MAX_RENEWALS {
-                // The 0, here and below, is the number of sent attempts that are still in flight.
-                return Err(call.server_error(&status, policy.maybe_applied(0)));
-            }
-            let renewed = self.renew_token(call.op, stale_version, call.deadline).await;
-            renewed.map_err(|error| error.with_key_if_missing(call.key).with_maybe_applied(policy.maybe_applied(0)))?;
-            if renewals > 0 {
-                // The pause comes after the renewal, because it gives all members time to learn the new token.
-                let pause = sleep(jittered(RENEWAL_PAUSE * (1 << renewals)));
-                call.deadline
-                    .run_within(pause)
-                    .await
-                    .map_err(|_| call.server_error(&status, policy.maybe_applied(0)))?;
-            }
-            renewals += 1;
+            let recovered = self.recover_from_refusal(call, seen, &refusal, refusals).await;
+            // The 0 is the number of sent attempts that are still in flight.
+            recovered.map_err(|error| error.with_maybe_applied(policy.maybe_applied(0)))?;
+            refusals += 1;
         }
     }
 }

@@ -1,16 +1,14 @@
 //! Follows the cluster's membership: adds the endpoints of new members and removes those of former members.
 
 use std::collections::HashSet;
+use std::io;
 use std::time::Duration;
 
-use bytes::BytesMut;
 use etcd_client::proto::PbMemberListResponse;
 use futures_util::future::select_ok;
-use http::HeaderValue;
-use prost::Message;
 use tokio::task::JoinSet;
-use tonic::Status;
 
+use super::cluster_id;
 use super::handle::Transport;
 use super::health::HealthState;
 use super::http2::connection::Connection;
@@ -20,7 +18,7 @@ use super::retry_policy::CallKind;
 use crate::client_config::Address;
 use crate::error::Result;
 use crate::time::{Deadline, jittered};
-use crate::wire::{MemberListRequest, Request};
+use crate::wire::MemberListRequest;
 
 /// The addresses of a cluster's members.
 struct AdvertisedAddresses {
@@ -90,10 +88,9 @@ impl Transport {
         let known = self.endpoints();
         let mut responses = JoinSet::new();
         for address in addresses.extract_if(|address| known.iter().all(|endpoint| endpoint.address() != address)) {
-            let token = self.0.router.shared.tokens.current().header.clone();
             if let Ok(target) = self.0.connection_settings.target(&address) {
                 responses.spawn(async move {
-                    let id = deadline.run_within(cluster_id_at(&address, &target, token)).await;
+                    let id = deadline.run_within(cluster_id_at(&address, &target)).await;
                     (address, id)
                 });
             }
@@ -128,25 +125,15 @@ impl Transport {
 }
 
 /// The id of the cluster whose member answers first at an address of the host; None without a response.
-async fn cluster_id_at(address: &Address, target: &Target, token: Option<HeaderValue>) -> Option<u64> {
-    let request = MemberListRequest { linearizable: false };
-    let response = call_host(address, target, token.as_ref(), &request).await.ok()?;
-    PbMemberListResponse::decode(response).ok().map(|list| cluster_id(&list))
+async fn cluster_id_at(address: &Address, target: &Target) -> Option<u64> {
+    let ask = |connection| Box::pin(async move { cluster_id::fetch(&connection).await });
+    Some(select_ok(connections_to_host(address, target).await.ok()?.into_iter().map(ask)).await.ok()?.0)
 }
 
-/// Sends the request to all addresses of a host, on new connections, and returns the first response.
-pub(super) async fn call_host<R: Request>(
-    address: &Address,
-    target: &Target,
-    token: Option<&HeaderValue>,
-    request: &R,
-) -> Result<BytesMut, Status> {
-    let call_at = |socket| {
-        let connection = Connection::new(&target.with_socket_addr(socket));
-        Box::pin(async move { connection.call(token, request, R::METHOD.max_response).await })
-    };
-    let sockets = look_up(address).await.map_err(|error| Status::unavailable(error.to_string()))?;
-    Ok(select_ok(sockets.into_iter().map(call_at)).await?.0)
+/// A new connection for each address of a host. There is at least one.
+pub(super) async fn connections_to_host(address: &Address, target: &Target) -> io::Result<Vec<Connection>> {
+    let sockets = look_up(address).await?;
+    Ok(sockets.into_iter().map(|socket| Connection::new(&target.with_socket_addr(socket))).collect())
 }
 
 /// The cluster id in the response, or 0 if it has none, as in the responses of etcd's gRPC proxy.

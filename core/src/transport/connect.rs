@@ -15,7 +15,7 @@ use super::http2::target::ConnectionSettings;
 use super::picker::Picker;
 use super::retry::Call;
 use super::retry_policy::CallKind;
-use super::router::{self, Router};
+use super::router::Router;
 use super::shared_state::SharedState;
 use super::token::Tokens;
 use crate::client_config::ClientConfig;
@@ -64,6 +64,7 @@ impl Transport {
         tasks.spawn(transport.clone().probe_while_idle());
         if transport.has_user() {
             tasks.spawn(transport.clone().renew_token_for_raw_client());
+            tasks.spawn(transport.clone().renew_unanswered_token());
         }
         if let Some(interval) = config.auto_sync_interval {
             tasks.spawn(transport.clone().sync_endpoints_with_members(interval, config.request_timeout));
@@ -78,13 +79,8 @@ impl Transport {
         let tokens = Tokens::new(config.credentials.clone());
         let shared = SharedState::new(tokens, keyspace.probe_key().into_bytes(), config.dial_timeout);
         let router = Arc::new(Router { picker: Picker::new(Vec::new()), shared });
-        let channel = etcd_client::Channel::Custom(router::raw_channel(Arc::clone(&router)));
-        // Given no user, etcd-client sends no request here.
-        let client = etcd_client::Client::from_channel(channel, None).await;
-        let client = client.map_err(|error| Error::new(ErrorKind::Internal, OP).with_source(error))?;
         let transport = Transport(Arc::new(Inner {
             router,
-            raw: client,
             connection_settings: settings,
             next_id: AtomicU32::new(0),
             uses_tls,
@@ -115,7 +111,7 @@ impl Transport {
     async fn verify(&self, dial_timeout: Duration) -> Result<()> {
         let deadline = Deadline::after(dial_timeout);
         self.wait_for_healthy_endpoint(dial_timeout, deadline).await?;
-        self.renew_token(OP, self.token_version(), deadline).await?;
+        self.log_in(OP, deadline).await?;
         self.read_probe_key(deadline).await
     }
 

@@ -255,8 +255,7 @@ impl Endpoint {
 
     async fn probe(&self) {
         let timeout = locked(&self.health).timeout();
-        let probe =
-            Probe::new(&self.shared.probe_key, self.shared.tokens.current().header.clone(), &self.shared.cluster);
+        let probe = Probe::new(&self.shared.probe_key, &self.shared.cluster);
         let connection = self.connections().connection(TrafficClass::Unary);
         let started = SuspendAwareInstant::now();
         let ProbeResult { verdict, cause, is_permanent, replacement, .. } =
@@ -335,7 +334,7 @@ impl Endpoint {
     }
 
     /// Ends all streams. Later requests use new connections.
-    fn disconnect(&self) {
+    pub(super) fn disconnect(&self) {
         self.connections.swap(Arc::new(ConnectionSet::new(&self.connector))).abandoned.cancel();
         self.replacements.fetch_add(1, Ordering::Release);
     }

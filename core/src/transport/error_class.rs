@@ -46,6 +46,12 @@ impl ErrorClass {
         Self { kind, outcome, action }
     }
 
+    /// The class for a request that may have gone without the user's token, because authentication was disabled. If a
+    /// permission is denied then, it was turned on, and etcd took the name in the client certificate for the user.
+    pub(super) fn for_request(self, lacks_token: bool) -> Self {
+        if lacks_token && self.kind == ErrorKind::PermissionDenied { STALE_TOKEN } else { self }
+    }
+
     /// A definite refusal by the server.
     const fn refused(kind: ErrorKind) -> Self {
         Self::new(kind, SendOutcome::Refused, RetryAction::None)
@@ -60,6 +66,9 @@ const STALE_TOKEN: ErrorClass =
     ErrorClass::new(ErrorKind::Unauthenticated, SendOutcome::Refused, RetryAction::NewToken);
 
 const TOO_LARGE_FOR_PROXY: &str = "HTTP status 413";
+const OLD_AUTH_REVISION: &str = "revision of auth store is old";
+/// The same before etcd 3.4.19 and 3.5.2.
+const OLD_AUTH_REVISION_OF_OLD_ETCD: &str = "revision in header is old";
 
 /// etcd's error messages (api/v3rpc/rpctypes/error.go of 3.4 to 3.7) with their class. The first match is used.
 ///
@@ -67,7 +76,8 @@ const TOO_LARGE_FOR_PROXY: &str = "HTTP status 413";
 /// watches wrap the messages.
 const MESSAGES: &[(&str, ErrorClass)] = &[
     ("invalid auth token", STALE_TOKEN),
-    ("revision of auth store is old", STALE_TOKEN),
+    (OLD_AUTH_REVISION, STALE_TOKEN),
+    (OLD_AUTH_REVISION_OF_OLD_ETCD, STALE_TOKEN),
     ("user name is empty", STALE_TOKEN),
     // The request was proposed, and its outcome is unknown. For a read that does not matter.
     ("etcdserver: request timed out", MAYBE_APPLIED),
@@ -140,7 +150,7 @@ pub(super) fn is_stale_token(text: &str) -> bool {
 /// Whether permissions were changed while the server handled the request. With a new token, or at once if the
 /// certificate identifies the user, the same request succeeds.
 pub(super) fn is_old_auth_revision(text: &str) -> bool {
-    text.contains("revision of auth store is old")
+    text.contains(OLD_AUTH_REVISION) || text.contains(OLD_AUTH_REVISION_OF_OLD_ETCD)
 }
 
 /// Whether the server has authentication disabled.

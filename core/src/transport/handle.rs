@@ -20,7 +20,6 @@ pub(crate) struct Transport(pub(super) Arc<Inner>);
 
 pub(super) struct Inner {
     pub(super) router: Arc<Router>,
-    pub(super) raw: etcd_client::Client,
     pub(super) connection_settings: ConnectionSettings,
     /// The id of the next endpoint that is added.
     pub(super) next_id: AtomicU32,
@@ -31,20 +30,15 @@ pub(super) struct Inner {
 }
 
 impl Transport {
-    /// An etcd-client on this transport. Its requests and streams get the same failover and token handling.
-    pub(crate) fn raw(&self) -> etcd_client::Client {
-        self.0.raw.clone()
-    }
-
     /// The version of the auth token that requests carry now. Save it when opening a stream, for
     /// [`refresh_token`](Self::refresh_token).
     pub(crate) fn token_version(&self) -> TokenVersion {
         self.0.router.shared.tokens.current().version
     }
 
-    /// Whether requests carry an auth token: there is a user with a password, and etcd requires users.
-    pub(crate) fn has_token(&self) -> bool {
-        self.0.router.shared.tokens.current().header.is_some()
+    /// Whether there is a user with a password, and etcd has not said that authentication is disabled.
+    pub(crate) fn needs_token(&self) -> bool {
+        self.has_user() && !self.0.router.shared.tokens.current().is_disabled()
     }
 
     /// Why no endpoint can be used at the moment, with the cause for each. None if one can, or if that is not known

@@ -69,6 +69,7 @@ impl Transport {
     /// # Cancel safety
     /// Dropping the future ends the stream.
     pub(crate) async fn keep_alive(&self, deadline: Deadline) -> Result<KeepAlive> {
+        self.log_in(OP, deadline).await?;
         let (requests, ids) = mpsc::channel(MAX_QUEUED_REQUESTS);
         let (accepted_tx, mut accepted_rx) = oneshot::channel();
         let end = CancellationToken::new();

@@ -16,8 +16,9 @@
 //!   adds the token and `hasleader`, and tries the next endpoint if one did not take the request.
 //! - `handle`: [`Transport`], the handle through which a client sends everything
 //! - `retry_policy`, `in_flight`, `retry`: one unary request with its deadline. Sends it again where that is safe.
-//! - `authentication`, `call`: renews the auth token if etcd refuses it, and sends the request again
-//! - `keep_alive_stream`, `watch_stream`: the gRPC streams for lease renewals and watches
+//! - `authentication`: logs the user in before the first request, and again when the token no longer works
+//! - `call`, `keep_alive_stream`, `watch_stream`, `raw_channel`: what is sent as that user: unary requests, lease
+//!   renewals, watches, and the requests of `Client::raw()`
 //! - `idle_probe`: probes for a client that receives nothing from etcd
 //! - `host_names`: one endpoint for each address of a host name
 //! - `server_version`, `cluster_members`, `connect`: warnings about old versions, following the cluster's members,
@@ -53,6 +54,7 @@ mod member_status;
 mod our_cluster;
 mod picker;
 mod probe;
+mod raw_channel;
 mod retry;
 mod retry_policy;
 mod router;

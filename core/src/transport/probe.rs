@@ -1,7 +1,7 @@
 //! Checks whether one endpoint answers and has a quorum.
 //!
-//! The probe is a linearizable read of a key that is never written. It needs the leader, but no permissions beyond the
-//! client's own prefix: `PermissionDenied` also counts as a response. It uses the connection for unary requests and
+//! The probe is a linearizable read of a key that is never written. It needs the leader, but no user: it carries no
+//! token, and etcd refuses it only after the leader has answered. It uses the connection for unary requests and
 //! costs a healthy member one request. If that connection stays silent, a second connection shows the reason: the first
 //! connection is stuck (blocked by a large response, or dropped by a firewall), the member has no quorum, or nothing
 //! answers there. A second connection is also tried if the first reaches a learner, a member without a leader or
@@ -66,16 +66,15 @@ impl ProbeResult {
     }
 }
 
-/// The key to read, the auth token to read it with, and the cluster that must answer.
+/// The key to read, and the cluster that must answer.
 pub(super) struct Probe<'a> {
     key: &'a [u8],
-    token: Option<HeaderValue>,
     cluster: &'a OurCluster,
 }
 
 impl<'a> Probe<'a> {
-    pub(super) fn new(key: &'a [u8], token: Option<HeaderValue>, cluster: &'a OurCluster) -> Self {
-        Self { key, token, cluster }
+    pub(super) fn new(key: &'a [u8], cluster: &'a OurCluster) -> Self {
+        Self { key, cluster }
     }
 
     /// Probes over `connection`; if it is misdirected, or stays silent for half of `timeout`, also over a new one.
@@ -141,7 +140,7 @@ impl<'a> Probe<'a> {
     async fn send(&self, connection: &Connection, serializable: bool) -> ProbeResult {
         let mut tries = 0;
         loop {
-            let status = match self.read(connection, serializable).await.map(|id| self.cluster.check(id)) {
+            let status = match read(connection, self.key, None, serializable).await.map(|id| self.cluster.check(id)) {
                 Ok(Ok(())) => return ProbeResult::alive(),
                 Ok(Err(wrong)) => return ProbeResult::wrong_cluster(&wrong),
                 Err(status) => status,
@@ -169,13 +168,16 @@ impl<'a> Probe<'a> {
             }
         }
     }
+}
 
-    /// Returns the cluster id of the response.
-    async fn read(&self, connection: &Connection, serializable: bool) -> Result<u64, Status> {
-        let request = RangeRequest { key: self.key.to_vec(), serializable, keys_only: true, ..Default::default() };
-        connection
-            .call(self.token.as_ref(), &request, MAX_RESPONSE_BYTES)
-            .await
-            .map(|response| cluster_id::from_encoded_response(&response))
-    }
+/// Reads `key`. Returns the cluster id of the response.
+pub(super) async fn read(
+    connection: &Connection,
+    key: &[u8],
+    token: Option<&HeaderValue>,
+    serializable: bool,
+) -> Result<u64, Status> {
+    let request = RangeRequest { key: key.to_vec(), serializable, keys_only: true, ..Default::default() };
+    let response = connection.call(token, &request, MAX_RESPONSE_BYTES).await?;
+    Ok(cluster_id::from_encoded_response(&response))
 }

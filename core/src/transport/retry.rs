@@ -124,7 +124,8 @@ impl Transport {
                         Ok(response) => return Outcome::Response(Ok(response)),
                         Err(status) => status,
                     };
-                    next = policy.on_attempt_failed(error_class::classify(&status));
+                    let lacks_token = attempt.target().is_some_and(|target| target.lacks_token);
+                    next = policy.on_attempt_failed(error_class::classify(&status).for_request(lacks_token));
                     if policy.maybe_applied(0)
                         && let Some(sent) = call.sent
                     {

@@ -16,8 +16,7 @@ use bytes::BytesMut;
 use http::{Extensions, HeaderMap, HeaderName, HeaderValue, Request, Response, request};
 use tonic::Status;
 use tonic::body::Body;
-use tower::util::BoxCloneSyncService;
-use tower::{BoxError, ServiceExt};
+use tower::BoxError;
 
 use super::attempt::{Attempt, AttemptTarget};
 use super::cluster_id;
@@ -41,25 +40,6 @@ pub(super) const SILENCE_TIMEOUT: Duration = Duration::from_secs(1);
 pub(super) struct Router {
     pub(super) picker: Picker,
     pub(super) shared: Arc<SharedState>,
-}
-
-/// The service in the form that etcd-client and tonic accept.
-pub(super) type RawChannel = BoxCloneSyncService<Request<Body>, Response<Body>, BoxError>;
-
-/// The service for the requests and streams of `raw()`.
-pub(super) fn raw_channel(router: Arc<Router>) -> RawChannel {
-    let route = move |request| {
-        let (shared, attempt) = (Arc::clone(&router.shared), Arc::<Attempt>::default());
-        let observed_attempt = Arc::clone(&attempt);
-        // Our own calls and streams renew the token themselves. For requests of `raw()`, a background task does it.
-        let on_status = move |text: &str| {
-            if error_class::is_stale_token(text) {
-                shared.refused_raw_token.send_replace(observed_attempt.target().map(|target| target.token));
-            }
-        };
-        route(Arc::clone(&router), request, attempt, on_status)
-    };
-    BoxCloneSyncService::new(tower::service_fn(route).map_err(BoxError::from))
 }
 
 /// Sends a stream or a request of `raw()`. `on_status` gets the message of the server's status, if it has one.
@@ -149,9 +129,10 @@ impl<'a> RoutedRequest<'a> {
             self.attempt.set_target(AttemptTarget {
                 endpoint: Arc::clone(&endpoint),
                 token: token.version,
+                lacks_token: token.header().is_none() && token.is_disabled() && needs_auth_token(self.head.uri.path()),
                 replacements,
             });
-            let error = match self.send_to(&endpoint, &connections, token.header.as_ref()).await {
+            let error = match self.send_to(&endpoint, &connections, token.header()).await {
                 Ok(response) => {
                     if endpoint.state() == HealthState::Down {
                         endpoint.report(HealthSignal::Answered);

@@ -1,7 +1,7 @@
 //! How requests handle responses that a real etcd sends rarely or never. They come from a small HTTP/2 server.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -80,6 +80,20 @@ async fn a_write_is_retried_after_a_permission_change_for_a_user_without_a_token
     let (transport, _tasks) = connect(&config.await).await;
     put(&transport).await.unwrap();
     assert_eq!(puts.load(Ordering::Relaxed), 9);
+}
+
+#[tokio::test]
+async fn a_write_follows_the_login_and_an_old_etcd_gets_a_new_token_after_a_permission_change() {
+    let methods = Arc::new(Mutex::new(Vec::new()));
+    let seen = Arc::clone(&methods);
+    let config = serve(move |method| {
+        let mut seen = seen.lock().unwrap();
+        seen.extend(["Authenticate", "Put"].into_iter().find(|it| *it == method));
+        (method == "Put" && seen.len() == 2).then_some((200, Some((2, "auth: revision in header is old"))))
+    });
+    let (transport, _tasks) = connect(&config.await.user("app", "secret")).await;
+    put(&transport).await.unwrap();
+    assert_eq!(*methods.lock().unwrap(), ["Authenticate", "Put", "Authenticate", "Put"]);
 }
 
 #[tokio::test]

@@ -2,8 +2,8 @@
 //!
 //! This module holds the token instead of etcd-client, so that streams, `Client::raw()` and old clones of the client
 //! all use the newest one.
-//! An Authenticate request costs the server 60–80 ms of bcrypt. So the token is renewed only when the server refuses
-//! it, and all refused requests wait for the same renewal. The renewal runs in its own task. Otherwise callers with a
+//! An Authenticate request costs the server 60–80 ms of bcrypt. So the token is renewed only when it no longer
+//! works, and all refused requests wait for the same renewal. The renewal runs in its own task. Otherwise callers with a
 //! timeout shorter than bcrypt takes would restart it repeatedly without ever finishing it.
 
 use std::future::Future;
@@ -27,8 +27,59 @@ pub(crate) struct TokenVersion(u64);
 
 pub(super) struct Token {
     pub(super) version: TokenVersion,
-    /// None without a user, before the first authentication, and if the server has authentication disabled.
-    pub(super) header: Option<HeaderValue>,
+    state: State,
+}
+
+enum State {
+    /// There is no user, or the user has not logged in yet.
+    LoggedOut,
+    LoggedIn(HeaderValue),
+    /// The server has authentication disabled. Requests carry [`PLACEHOLDER`].
+    Disabled,
+    /// The server has authentication disabled and still refuses unknown tokens, as etcd 3.4 does.
+    DisabledAndRefusingTokens,
+}
+
+/// No valid token. Once authentication is turned on, etcd refuses it, and the user logs in. A request without a token
+/// would run as the name in the client certificate instead.
+static PLACEHOLDER: HeaderValue = HeaderValue::from_static("none");
+
+impl Token {
+    /// What requests carry.
+    pub(super) fn header(&self) -> Option<&HeaderValue> {
+        match &self.state {
+            State::LoggedIn(header) => Some(header),
+            State::Disabled => Some(&PLACEHOLDER),
+            State::LoggedOut | State::DisabledAndRefusingTokens => None,
+        }
+    }
+
+    /// Whether etcd has said that authentication is disabled.
+    pub(super) fn is_disabled(&self) -> bool {
+        matches!(self.state, State::Disabled | State::DisabledAndRefusingTokens)
+    }
+
+    /// The raft index at the end of a simple token. None for a JWT.
+    pub(super) fn raft_index(&self) -> Option<u64> {
+        self.header()?.to_str().ok()?.split_once('.')?.1.parse().ok()
+    }
+
+    /// The token that follows this one after a login.
+    fn next(&self, op: &'static str, granted: AuthOutcome) -> Result<Self> {
+        let state = match granted {
+            AuthOutcome::Token(token) => State::LoggedIn(header(op, token)?),
+            AuthOutcome::NotEnabled if self.is_disabled() => State::DisabledAndRefusingTokens,
+            AuthOutcome::NotEnabled => {
+                tracing::warn!("authentication is not enabled on the server; the configured user is not used");
+                State::Disabled
+            }
+        };
+        Ok(self.followed_by(state))
+    }
+
+    fn followed_by(&self, state: State) -> Self {
+        Self { version: TokenVersion(self.version.0 + 1), state }
+    }
 }
 
 /// The result of an authentication.
@@ -81,7 +132,7 @@ impl Tokens {
         let with_absolute_paths =
             |Credentials { name, password }| Credentials { name, password: password.with_absolute_paths() };
         Arc::new(Self {
-            current: ArcSwap::from_pointee(Token { version: TokenVersion(0), header: None }),
+            current: ArcSwap::from_pointee(Token { version: TokenVersion(0), state: State::LoggedOut }),
             credentials: credentials.map(with_absolute_paths).map(std::sync::Mutex::new),
             accepted: std::sync::Mutex::default(),
             refusal: Arc::default(),
@@ -90,6 +141,25 @@ impl Tokens {
 
     pub(super) fn current(&self) -> Guard<Arc<Token>> {
         self.current.load()
+    }
+
+    /// As [`current`](Self::current), to be kept for longer than a request.
+    pub(super) fn current_owned(&self) -> Arc<Token> {
+        self.current.load_full()
+    }
+
+    /// The current version, if there is a user who has not logged in.
+    pub(super) fn awaits_login(&self) -> Option<TokenVersion> {
+        let token = self.credentials.as_ref().map(|_| self.current())?;
+        matches!(token.state, State::LoggedOut).then_some(token.version)
+    }
+
+    /// Forgets the token, if `seen` is still the current one. Requests then wait for a login.
+    pub(super) async fn log_out(&self, seen: TokenVersion) {
+        let _no_renewal = self.refusal.lock().await;
+        if self.current().version == seen {
+            self.current.store(Arc::new(self.current().followed_by(State::LoggedOut)));
+        }
     }
 
     pub(super) fn has_user(&self) -> bool {
@@ -159,7 +229,7 @@ impl Tokens {
                     // The client began to close and ended the renewal.
                     Err(_) if !closing && tasks.is_closing() => {}
                     Err(_) => {
-                        let ended = Error::new(ErrorKind::Unavailable, op);
+                        let ended = Error::new(ErrorKind::Unavailable, op).with_retryable(false);
                         return Err(ended.with_detail("the renewal of the token was cancelled"));
                     }
                 }
@@ -176,12 +246,8 @@ impl Tokens {
         password: Zeroizing<String>,
         mut refusal: OwnedMutexGuard<Option<Refusal>>,
     ) -> Result<()> {
-        let renewed = granted.and_then(|granted| {
-            let version = TokenVersion(self.current().version.0 + 1);
-            let header = header(op, granted)?;
-            self.current.store(Arc::new(Token { version, header }));
-            Ok(())
-        });
+        let next = granted.and_then(|granted| self.current().next(op, granted));
+        let renewed = next.map(|token| self.current.store(Arc::new(token)));
         match &renewed {
             Ok(()) if refusal.take().is_some() => tracing::info!("etcd accepts the user again"),
             Ok(()) => {}
@@ -197,17 +263,13 @@ impl Tokens {
     }
 }
 
-fn header(op: &'static str, granted: AuthOutcome) -> Result<Option<HeaderValue>> {
-    let AuthOutcome::Token(token) = granted else {
-        tracing::warn!("authentication is not enabled on the server; the configured user is not used");
-        return Ok(None);
-    };
+fn header(op: &'static str, token: String) -> Result<HeaderValue> {
     let mut header = HeaderValue::try_from(token)
         .map_err(|_| Error::new(ErrorKind::Internal, op).with_detail("the server's token is not valid in a header"))?;
     // Keeps the token out of Debug output and out of the connection's header compression table.
     header.set_sensitive(true);
     tracing::debug!("token renewed");
-    Ok(Some(header))
+    Ok(header)
 }
 
 #[cfg(test)]

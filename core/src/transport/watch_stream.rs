@@ -29,7 +29,7 @@ use super::router::{Router, route};
 use super::token::TokenVersion;
 use super::traffic_class::{TrafficClass, WATCH};
 use crate::error::Result;
-use crate::time::SuspendAwareInstant;
+use crate::time::{Deadline, SuspendAwareInstant};
 use crate::wire::{MAX_RESPONSE_BYTES, WatchRequest, WatchResponse};
 
 const OP: &str = "watch";
@@ -61,6 +61,7 @@ impl Transport {
     /// # Cancel safety
     /// Dropping the future ends the stream.
     pub(crate) async fn watch(&self, first: WatchRequest) -> Result<WatchStream> {
+        self.log_in(OP, Deadline::NEVER).await?;
         let (requests, mut later) = mpsc::channel(MAX_QUEUED_REQUESTS);
         let mut first = Some(first);
         let body = futures_util::stream::poll_fn(move |cx| match first.take() {

@@ -194,7 +194,7 @@ pub extern "C" fn gocore_etcd_member_listing_db_size_in_use(
 }
 
 /// The alarm number `n` that it has raised, "NOSPACE" or "CORRUPT", or NULL beyond the last. Each affects the whole
-/// cluster.
+/// cluster. It is shown after an error too. An alarm of a member that was removed is shown for all members.
 ///
 /// Ownership: a string that lives as long as `listing`; NULL if that is NULL. Threads: any. Errors: none. Since 0.3.
 #[unsafe(no_mangle)]

@@ -16,7 +16,7 @@ use crate::random;
 use crate::rpc_error::{self, RpcError};
 use crate::store::{LeaseClock, Store};
 use crate::trace;
-use crate::users::{Tokens, Users};
+use crate::users::{FIRST_INDEX, Tokens, Users};
 
 mod direct_access;
 mod faults;
@@ -101,8 +101,8 @@ struct Member {
     paths: Paths,
     /// The revision that this member has applied.
     applied: watch::Sender<i64>,
-    /// The number of the newest auth token that this member knows.
-    newest_token_number: watch::Sender<u64>,
+    /// The raft index of the newest auth token that this member knows.
+    token_index: watch::Sender<u64>,
     state: Mutex<MemberState>,
 }
 
@@ -127,7 +127,7 @@ impl Cluster {
         let members = (0..settings.members).map(|_| Member {
             paths: Paths::default(),
             applied: watch::Sender::new(1),
-            newest_token_number: watch::Sender::new(0),
+            token_index: watch::Sender::new(FIRST_INDEX),
             state: Mutex::default(),
         });
         let cluster = Self(Arc::new(Inner {
@@ -230,9 +230,9 @@ impl Cluster {
     pub(crate) async fn catch_up(&self, member: usize) -> Result<i64, RpcError> {
         let deadline = Instant::now() + REQUEST_TIMEOUT;
         let term = self.leader_for(member, deadline).await?;
-        let (committed, issued) = (*self.0.committed.borrow(), locked(&self.0.users).issued_token_count);
+        let (committed, issued) = (*self.0.committed.borrow(), locked(&self.0.users).index);
         let mut applied = self.subscribe_applied_revision(member);
-        let mut newest_token = self.0.members[member].newest_token_number.subscribe();
+        let mut newest_token = self.0.members[member].token_index.subscribe();
         if timeout_at(deadline, newest_token.wait_for(|number| *number >= issued)).await.is_err() {
             return Err(rpc_error::TIMED_OUT);
         }

@@ -67,6 +67,7 @@ async fn inject_one(world: &World, client: &str, kind: usize) {
         12 => cluster.move_leader(),
         // The store is full, so writes are refused.
         13 => cluster.fill_store(duration),
+        14 if cluster.has_users() && random::happens(0.3) => cluster.restore(duration),
         14 => cluster.change_users(),
         15 => {
             trace!("the process of {client} is frozen for {duration:.1?}");

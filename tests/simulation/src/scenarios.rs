@@ -19,6 +19,7 @@ mod loss;
 mod member;
 mod pages;
 mod progress;
+mod restore;
 mod services;
 mod shared;
 mod status;
@@ -31,6 +32,9 @@ pub struct Scenario {
     pub name: &'static str,
     run: fn(&Options, Settings) -> Report,
 }
+
+/// etcd's default.
+const TOKEN_TTL: Duration = Duration::from_secs(300);
 
 /// All scenarios.
 pub const ALL: &[Scenario] = &[
@@ -56,6 +60,10 @@ pub const ALL: &[Scenario] = &[
     Scenario {
         name: "addresses",
         run: |options, settings| run(options, Settings { members: 3, ..settings }, addresses::run),
+    },
+    Scenario {
+        name: "restore",
+        run: |options, settings| run(options, Settings { auth_token_ttl: Some(TOKEN_TTL), ..settings }, restore::run),
     },
     Scenario { name: "discovery", run: |options, settings| run(options, settings, discovery::run) },
     Scenario { name: "pages", run: |options, settings| run(options, settings, pages::run) },

@@ -142,7 +142,7 @@ impl Member {
         keys: Vec<KeyRange>,
         change: impl FnOnce(&mut Store) -> Result<T, RpcError>,
     ) -> Result<(i64, T), RpcError> {
-        let caller = self.caller()?;
+        let caller = self.caller().await?;
         let permitted =
             |store: &mut Store, _| self.cluster.check_permission(caller, &keys).and_then(|()| change(store));
         let (revision, result) = self.cluster.propose(self.index, permitted).await?;
@@ -161,8 +161,8 @@ impl Member {
         self.change(keys, change).await
     }
 
-    fn caller(&self) -> Result<Caller, RpcError> {
-        self.cluster.identify(self.index, self.token.as_deref())
+    async fn caller(&self) -> Result<Caller, RpcError> {
+        self.cluster.identify(self.index, self.token.as_deref()).await
     }
 
     /// The revision to read at: a serializable read takes what this member has applied.
@@ -182,7 +182,7 @@ impl Member {
             return Err(rpc_error::EMPTY_KEY);
         }
         let revision = self.read_revision(request.serializable).await?;
-        self.cluster.check_permission(self.caller()?, &request.ranges())?;
+        self.cluster.check_permission(self.caller().await?, &request.ranges())?;
         Ok((revision, self.cluster.read_store(|store| store.range(request, revision))?))
     }
 
@@ -192,7 +192,7 @@ impl Member {
             return self.change_unless_full(request.ranges(), |store| store.txn(request, unused_read_revision)).await;
         }
         let revision = self.read_revision(false).await?;
-        self.cluster.check_permission(self.caller()?, &request.ranges())?;
+        self.cluster.check_permission(self.caller().await?, &request.ranges())?;
         // This transaction only reads, so it needs no proposal.
         Ok((revision, self.cluster.read_txn(request, revision)?))
     }
@@ -209,7 +209,7 @@ impl Member {
                 Some(Err(rpc_error)) => break Err(rpc_error),
                 Some(Ok(request)) => request.id,
             };
-            if let Err(rpc_error) = self.caller() {
+            if let Err(rpc_error) = self.caller().await {
                 break Err(rpc_error);
             }
             // Renewals need the leader, but no proposal.

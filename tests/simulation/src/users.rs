@@ -1,6 +1,8 @@
 //! The etcd user of the simulated cluster: permissions and auth tokens. No I/O; the time is a parameter.
 //!
-//! Each member has its own tokens. It forgets one that was not used there for a while, and all when it restarts.
+//! Each member has its own tokens. It forgets one that was not used there for a while, and all when it restarts. As in
+//! etcd, a token ends in a raft index, and a member does not answer before it has reached that index. Here only logins
+//! advance the index.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -15,12 +17,15 @@ use crate::rpc_error::{self, RpcError};
 pub(crate) const NAME: &str = "worker";
 pub(crate) const PASSWORD: &str = "worker's secret";
 
+/// The index of a cluster that has been running for a while. A restore sets it back to 0.
+pub(crate) const FIRST_INDEX: u64 = 1000;
+
 /// The auth tokens that one member knows, each with the time at which it expires unless it is used.
 #[derive(Debug, Default)]
-pub(crate) struct Tokens(BTreeMap<u64, Instant>);
+pub(crate) struct Tokens(BTreeMap<String, Instant>);
 
 impl Tokens {
-    pub(crate) fn learn(&mut self, token: u64, until: Instant) {
+    pub(crate) fn learn(&mut self, token: String, until: Instant) {
         self.0.insert(token, until);
     }
 
@@ -30,16 +35,15 @@ impl Tokens {
 
     /// Checks a token, and extends its lifetime to `ttl` from now.
     fn renew(&mut self, token: &str, now: Instant, ttl: Duration) -> Result<(), RpcError> {
-        let number = token.strip_prefix(NAME).and_then(|number| number.strip_prefix('.')?.parse().ok());
-        let until = number.and_then(|number: u64| self.0.get_mut(&number)).filter(|until| **until > now);
+        let until = self.0.get_mut(token).filter(|until| **until > now);
         *until.ok_or(rpc_error::INVALID_TOKEN)? = now + ttl;
         Ok(())
     }
 }
 
-/// The token as a string.
-pub(crate) fn token(number: u64) -> String {
-    format!("{NAME}.{number}")
+/// The raft index at the end of a token.
+pub(crate) fn index_of(token: &str) -> Option<u64> {
+    token.split_once('.')?.1.parse().ok()
 }
 
 /// Whether a request has an auth token, and which version of the permissions the member knew when it arrived.
@@ -58,12 +62,29 @@ pub(crate) struct Users {
     prefix: &'static str,
     /// Incremented whenever the permissions change.
     version: u64,
-    pub(crate) issued_token_count: u64,
+    /// The index of the newest token.
+    pub(crate) index: u64,
+    /// How often the cluster was restored.
+    restores: u64,
 }
 
 impl Users {
     pub(crate) fn new(ttl: Option<Duration>, prefix: &'static str) -> Self {
-        Self { ttl, prefix, version: 1, issued_token_count: 0 }
+        Self { ttl, prefix, version: 1, index: FIRST_INDEX, restores: 0 }
+    }
+
+    pub(crate) fn issue_token(&mut self) -> String {
+        self.index += 1;
+        format!("{NAME}{}.{}", self.restores, self.index)
+    }
+
+    /// Whether the token was issued since the last restore.
+    pub(crate) fn is_current(&self, token: &str) -> bool {
+        token.starts_with(&format!("{NAME}{}.", self.restores))
+    }
+
+    pub(crate) fn record_restore(&mut self) {
+        (self.index, self.restores) = (0, self.restores + 1);
     }
 
     pub(crate) fn ttl(&self) -> Result<Duration, RpcError> {

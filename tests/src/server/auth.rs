@@ -75,7 +75,10 @@ impl Auth {
     }
 
     /// Creates users and roles, then turns authentication on.
-    pub(crate) async fn enable(&self, client: &Client) -> Result<(), etcd_client::Error> {
+    ///
+    /// # Errors
+    /// Those of the server.
+    pub async fn enable(&self, client: &Client) -> Result<(), etcd_client::Error> {
         let mut auth = client.auth_client();
         auth.user_add("root", self.root_password.as_str(), None).await?;
         auth.user_grant_role("root", "root").await?;

@@ -200,3 +200,12 @@ async fn a_lock_and_an_idle_watch_stay_undisturbed_behind_a_proxy_that_allows_fe
     // "suspect" is the health state of an endpoint after a failure.
     assert!(!log.text().contains("suspect"), "{}", log.text());
 }
+
+#[tokio::test]
+async fn the_status_is_that_of_the_member_behind_the_proxy() {
+    let server = Server::plain().await;
+    let proxy = GrpcProxy::start(&server).await;
+    let all = client([proxy.endpoint()]).await.cluster().status().await.expect("status");
+    let found: Vec<_> = all.iter().map(|it| (it.error.as_deref(), it.version.clone(), it.is_leader)).collect();
+    assert_eq!(found, [(None, server.etcd().version.to_string(), true)]);
+}

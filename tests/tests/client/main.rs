@@ -13,6 +13,7 @@ mod host_names;
 mod large_messages;
 mod lazy;
 mod log;
+mod login;
 mod monitoring;
 mod outage;
 mod raw;

@@ -60,7 +60,7 @@ async fn an_advertised_address_where_another_cluster_answers_is_not_used() {
     let server = Server::start(ServerOptions::new().flag(elsewhere)).await;
     let log = Log::capture("gocore_etcd_core=warn");
     let client = connect_with(ClientConfig::new([server.endpoint()]).auto_sync_interval(Some(INTERVAL))).await;
-    let asked = async || (other.metrics().await.requests_of("MemberList") >= 3).then_some(());
+    let asked = async || (other.metrics().await.requests_of("Status") >= 3).then_some(());
     eventually(WAIT_TIMEOUT, "it was asked for its cluster three times", asked).await;
     for n in 0..20 {
         client.kv().put("/k", "v").await.unwrap_or_else(|error| panic!("put {n}: {error}"));

@@ -46,15 +46,25 @@ async fn each_member_reports_its_own_status_also_without_a_quorum() {
 }
 
 #[tokio::test]
-async fn a_status_has_the_alarms_of_its_member() {
-    let (server, client) = server_and_client().await;
-    let id = client.cluster().members().await.expect("members")[0].id;
-    for (member, wanted) in [(id ^ 1, vec![]), (id, vec!["NOSPACE"])] {
+async fn an_alarm_is_shown_for_its_member_even_if_that_is_down_and_for_all_if_it_was_removed() {
+    let mut cluster = Cluster::start(3).await;
+    let (client, mut etcd) = (client([cluster.endpoints().remove(0)]).await, cluster.client(0).await);
+    let down = client.cluster().members().await.expect("members")[2].id;
+    let mut raise = async |member| {
         let mut options = AlarmOptions::new();
         options.with_member(member);
-        server.client().await.alarm(AlarmAction::Activate, AlarmType::Nospace, Some(options)).await.expect("alarm");
-        assert_eq!(client.cluster().status().await.expect("status")[0].alarms, wanted);
-    }
+        etcd.alarm(AlarmAction::Activate, AlarmType::Nospace, Some(options)).await.expect("alarm");
+    };
+    let are_shown = async |wanted: [&str; 3]| {
+        let all = client.cluster().with_timeout(Duration::from_secs(1)).status().await.ok()?;
+        all.iter().map(|status| status.alarms.join(" ")).eq(wanted).then_some(())
+    };
+    raise(down).await;
+    cluster.kill(2);
+    eventually(WAIT_TIMEOUT, "its own", async || are_shown(["", "", "NOSPACE"]).await).await;
+    cluster.leader_other_than(2).await;
+    raise(down ^ 1).await;
+    eventually(WAIT_TIMEOUT, "that of no member", async || are_shown(["NOSPACE"; 3]).await).await;
 }
 
 #[tokio::test]

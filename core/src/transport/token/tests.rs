@@ -45,7 +45,7 @@ async fn many_refused_requests_cause_one_authentication() {
     }
     assert_eq!(logins.load(Ordering::Relaxed), 1);
     assert_ne!(tokens.current().version, seen);
-    assert_eq!(tokens.current().header.as_ref().unwrap(), "token-0");
+    assert_eq!(tokens.current().header().unwrap(), "token-0");
 }
 
 #[tokio::test]
@@ -89,7 +89,7 @@ async fn the_renewal_continues_when_its_callers_time_out() {
     grant.send_replace(true);
     tokens.renew("test", seen, soon(), &tasks, slow).await.unwrap();
     assert_eq!(logins.into_inner(), 1);
-    assert!(tokens.current().header.is_some());
+    assert!(tokens.current().header().is_some());
 }
 
 #[tokio::test]
@@ -119,12 +119,15 @@ async fn closing_cancels_a_renewal_and_another_can_start_until_the_tasks_are_ter
 }
 
 #[tokio::test]
-async fn a_server_without_authentication_leaves_no_token() {
+async fn a_server_without_authentication_gets_a_placeholder_until_it_refuses_that() {
     let (tokens, tasks) = tokens();
     let seen = tokens.current().version;
     tokens.renew("test", seen, soon(), &tasks, |_| async { Ok(AuthOutcome::NotEnabled) }).await.unwrap();
-    assert!(tokens.current().header.is_none());
-    assert_ne!(tokens.current().version, seen);
+    assert_eq!(tokens.current().header().unwrap(), "none");
+    assert_eq!(tokens.awaits_login(), None);
+    let refused = tokens.current().version;
+    tokens.renew("test", refused, soon(), &tasks, |_| async { Ok(AuthOutcome::NotEnabled) }).await.unwrap();
+    assert_eq!(tokens.current().header(), None);
 }
 
 #[tokio::test]
@@ -132,5 +135,5 @@ async fn a_token_is_never_shown() {
     let (tokens, tasks) = tokens();
     let seen = tokens.current().version;
     tokens.renew("test", seen, soon(), &tasks, |_| async { Ok(AuthOutcome::Token("hush".to_string())) }).await.unwrap();
-    assert!(!format!("{:?}", tokens.current().header).contains("hush"));
+    assert!(!format!("{:?}", tokens.current().header()).contains("hush"));
 }

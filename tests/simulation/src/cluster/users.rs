@@ -27,39 +27,53 @@ impl Cluster {
         sleep(PASSWORD_CHECK_TIME).await;
         locked(&self.0.users).check_password(request)?;
         let issue = |_: &mut _, _| {
-            let users = &mut locked(&self.0.users);
-            users.issued_token_count += 1;
-            (0..self.member_count()).for_each(|member| {
-                drop(tokio::spawn(self.clone().replicate_token(member, users.issued_token_count, ttl)))
-            });
-            users.issued_token_count
+            let token = locked(&self.0.users).issue_token();
+            for member in 0..self.member_count() {
+                tokio::spawn(self.clone().replicate_token(member, token.clone(), ttl));
+            }
+            token
         };
-        let (revision, number) = self.propose(member, issue).await?;
+        let (revision, token) = self.propose(member, issue).await?;
         // The member responds only after it has stored the new token itself.
-        self.store_token(member, number, ttl);
-        Ok((revision, users::token(number)))
+        self.store_token(member, &token, ttl);
+        Ok((revision, token))
     }
 
     /// Lets another member learn a token as soon as it applies what was committed.
-    async fn replicate_token(self, member: usize, token: u64, ttl: Duration) {
+    async fn replicate_token(self, member: usize, token: String, ttl: Duration) {
         let lag = locked(&self.0.members[member].state).lag;
         sleep(lag).await;
         while let Some(end) = self.isolated_until(member) {
             sleep_until(end).await;
         }
-        self.store_token(member, token, ttl);
+        self.store_token(member, &token, ttl);
     }
 
-    fn store_token(&self, member: usize, token: u64, ttl: Duration) {
-        let Member { state, newest_token_number, .. } = &self.0.members[member];
-        locked(state).tokens.learn(token, Instant::now() + ttl);
-        newest_token_number.send_modify(|newest| *newest = token.max(*newest));
+    fn store_token(&self, member: usize, token: &str, ttl: Duration) {
+        let Some(index) = users::index_of(token).filter(|_| locked(&self.0.users).is_current(token)) else { return };
+        let Member { state, token_index, .. } = &self.0.members[member];
+        locked(state).tokens.learn(token.to_owned(), Instant::now() + ttl);
+        token_index.send_modify(|newest| *newest = index.max(*newest));
     }
 
-    /// Identifies the sender of a request to `member` by its auth token.
-    pub(crate) fn identify(&self, member: usize, token: Option<&str>) -> Result<Caller, RpcError> {
+    /// Identifies the sender of a request to `member` by its auth token. Waits until the member has reached its index.
+    pub(crate) async fn identify(&self, member: usize, token: Option<&str>) -> Result<Caller, RpcError> {
+        if let Some(index) = token.and_then(users::index_of).filter(|_| self.has_users()) {
+            let mut reached = self.0.members[member].token_index.subscribe();
+            reached.wait_for(|reached| *reached >= index).await.expect("the member exists");
+        }
         let tokens = &mut locked(&self.0.members[member].state).tokens;
         locked(&self.0.users).identify(token, tokens, Instant::now())
+    }
+
+    /// Restores all members from a backup that was just taken. Keys and leases stay, but the raft index starts again.
+    pub(crate) fn restore(&self, duration: Duration) {
+        trace!("etcd is restored from a backup");
+        locked(&self.0.users).record_restore();
+        for member in 0..self.member_count() {
+            self.kill(member, duration);
+            self.0.members[member].token_index.send_replace(0);
+        }
     }
 
     /// Refuses a request for keys for which the caller has no permission.

@@ -121,9 +121,9 @@ pub const ALL: &[Mutation] = &[
     Mutation {
         name: "given-up-for-an-old-token",
         scenario: "healthy",
-        file: "transport/call.rs",
-        old: "renewals == MAX_RENEWALS",
-        new: "renewals == MAX_RENEWALS || MUTATED",
+        file: "transport/authentication.rs",
+        old: "refusals == MAX_RENEWALS",
+        new: "refusals == MAX_RENEWALS || MUTATED",
     },
     Mutation {
         name: "history-recorded-over-a-newer-one",
@@ -226,8 +226,8 @@ pub const ALL: &[Mutation] = &[
         name: "new-token-not-used",
         scenario: "healthy",
         file: "transport/token.rs",
-        old: "header(op, granted)?",
-        new: "if MUTATED { self.current().header.clone() } else { header(op, granted)? }",
+        old: "header(op, token)?",
+        new: "self.header().filter(|_| MUTATED).cloned().unwrap_or(header(op, token)?)",
     },
     Mutation {
         name: "old-identity-comes-back",
@@ -383,6 +383,13 @@ pub const ALL: &[Mutation] = &[
         file: "lock_queue/queue_entry/turn.rs",
         old: "someone_left = true;",
         new: "if MUTATED { return Ok(()); } someone_left = true;",
+    },
+    Mutation {
+        name: "unanswered-token-kept",
+        scenario: "restore",
+        file: "transport/authentication.rs",
+        old: "token.raft_index().is_some()",
+        new: "token.raft_index().is_some() && !MUTATED",
     },
     Mutation {
         name: "unlock-without-a-delete",

@@ -1,6 +1,6 @@
 //! A watch stream: many watches, each of which gets the changes of its range from its revision on.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::pin::pin;
 use std::time::Duration;
 
@@ -38,6 +38,8 @@ pub(super) async fn serve(
     let mut without_leader = pin!(member.cluster.wait_until_leaderless_timeout(member.index));
     let mut applied = member.cluster.subscribe_applied_revision(member.index);
     let mut watches: BTreeMap<i64, Watch> = BTreeMap::new();
+    // etcd keeps a compacted watch until the client cancels it.
+    let mut compacted = BTreeSet::new();
     let ended = loop {
         let revision = *applied.borrow_and_update();
         let now = Instant::now();
@@ -69,6 +71,7 @@ pub(super) async fn serve(
         }
         for id in cancelled {
             watches.remove(&id);
+            compacted.insert(id);
             let compact_revision = member.cluster.read_store(Store::compact_revision);
             let reason = rpc_error::COMPACTED.message.to_owned();
             let mut end = PbWatchResponse { canceled: true, compact_revision, ..member.response(id, 0) };
@@ -89,7 +92,7 @@ pub(super) async fn serve(
                 PbWatchRequestUnion::CreateRequest(create) => {
                     let range = KeyRange(create.key.clone(), create.range_end.clone());
                     let permitted =
-                        member.caller().and_then(|caller| member.cluster.check_permission(caller, &[range]));
+                        member.caller().await.and_then(|caller| member.cluster.check_permission(caller, &[range]));
                     let is_empty = !matches!(create.range_end[..], [] | [0]) && create.key >= create.range_end;
                     if permitted.is_err() || is_empty {
                         let mut refused =
@@ -119,14 +122,16 @@ pub(super) async fn serve(
                     watches.insert(id, watch);
                 }
                 PbWatchRequestUnion::CancelRequest(cancel) => {
-                    if watches.remove(&cancel.watch_id).is_some() {
+                    if watches.remove(&cancel.watch_id).is_some() || compacted.remove(&cancel.watch_id) {
                         responses
                             .send(&PbWatchResponse { canceled: true, ..member.response(cancel.watch_id, revision) })?;
                     }
                 }
                 PbWatchRequestUnion::ProgressRequest(_) => {
-                    // etcd does not answer if there is no watch, or if one starts after the revision of the store.
-                    if !watches.is_empty() && watches.values().all(|watch| watch.start_revision <= revision) {
+                    // etcd does not answer if there is no watch, if one is compacted, or if one starts after the
+                    // revision of the store.
+                    let are_in_sync = watches.values().all(|watch| watch.start_revision <= revision);
+                    if !watches.is_empty() && compacted.is_empty() && are_in_sync {
                         responses.send(&member.response(-1, revision))?;
                     }
                 }
