@@ -8,6 +8,8 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 
 #[cfg(feature = "tls")]
+mod identity;
+#[cfg(feature = "tls")]
 mod material;
 #[cfg(not(feature = "tls"))]
 #[path = "tls/absent.rs"]

@@ -4,7 +4,8 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
-use gocore_etcd_core::{ClientConfig, ErrorKind, TlsConfig};
+use gocore_etcd_core::{Client, ClientConfig, ErrorKind, TlsConfig};
+use gocore_etcd_tests::skip::skip_or_fail_in_ci;
 use gocore_etcd_tests::tls::OTHER_NAME;
 use gocore_etcd_tests::{Agent, Log, Pki, Proxy, Server, ServerOptions};
 
@@ -116,6 +117,41 @@ async fn a_server_that_wants_a_client_certificate_gets_it_or_refuses_the_handsha
         "fatal alert: ",
     )
     .await;
+}
+
+/// Makes a client certificate as most instructions do. OpenSSL before 3.2 gives it X.509 version 1 without `extensions`.
+fn openssl_identity(pki: &Pki, dir: &Path, new_key: &str, extensions: Option<&str>) -> TlsConfig {
+    let openssl = |arguments: String| {
+        let output =
+            Command::new("openssl").args(arguments.split_whitespace()).current_dir(dir).output().expect("openssl");
+        assert!(output.status.success(), "{output:?}");
+    };
+    std::fs::write(dir.join("extensions"), extensions.unwrap_or_default()).expect("written");
+    let extensions = extensions.map_or("", |_| "-extfile extensions");
+    let (ca, ca_key) = (pki.ca.cert_file.display(), pki.ca.key_file.display());
+    openssl(format!("req -new -newkey {new_key} -nodes -subj /CN=billing -keyout key -out request"));
+    openssl(format!("x509 -req -in request -CA {ca} -CAkey {ca_key} -set_serial 1 {extensions} -out cert"));
+    tls_with_ca(pki).cert(dir.join("cert")).key(dir.join("key"))
+}
+
+#[tokio::test]
+async fn a_client_certificate_that_etcd_accepts_is_accepted_with_its_own_key() {
+    if let Err(error) = Command::new("openssl").arg("version").output() {
+        return skip_or_fail_in_ci("client certificates of openssl", &format!("openssl: {error}"));
+    }
+    let (pki, dir) = (Pki::new(), tempfile::tempdir().expect("a directory"));
+    let server = Server::start(ServerOptions::new().mutual_tls(&pki)).await;
+    for (new_key, extensions) in [
+        ("rsa:2048", None),
+        ("ec -pkeyopt ec_paramgen_curve:P-521", None),
+        ("ec -pkeyopt ec_paramgen_curve:P-256", Some("certificatePolicies=critical,1.2.3")),
+    ] {
+        let tls = openssl_identity(&pki, dir.path(), new_key, extensions);
+        assert_accepted(&server, tls.clone()).await;
+        let config = ClientConfig::new([server.endpoint()]).tls(tls.key(pki.client.key_file.as_path()));
+        let error = Client::connect(config).await.expect_err("another key");
+        assert!(error.to_string().contains("client.key is not the key of the certificate in"), "{error}");
+    }
 }
 
 #[tokio::test]

@@ -4,6 +4,7 @@ use std::hash::{BuildHasher, RandomState};
 use std::sync::{Arc, Mutex};
 
 use rustls::pki_types::ServerName;
+use rustls::sign::SingleCertAndKey;
 use rustls::{CertificateError, ClientConfig, Error};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio_rustls::TlsConnector;
@@ -11,6 +12,7 @@ use tokio_rustls::client::TlsStream;
 use tower::BoxError;
 use zeroize::Zeroizing;
 
+use super::identity::certified_key;
 use super::pem::{certificates, private_key, roots, system_roots};
 use super::verifier::{ServerVerifier, provider};
 use super::{Pem, TlsConfig};
@@ -204,7 +206,7 @@ impl TlsConfig {
         }
         let provider = provider();
         let verifier = ServerVerifier::new(provider.clone(), roots?, ca_certs?).map_err(|why| note("", why)).ok()?;
-        let config = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions();
+        let config = ClientConfig::builder_with_provider(provider.clone()).with_safe_default_protocol_versions();
         let config = config.map_err(|error| note("", error.to_string())).ok()?;
         // rustls calls this "dangerous" because a custom verifier may accept too much. This one is webpki's verifier
         // with the two exceptions that `verifier.rs` describes.
@@ -212,8 +214,9 @@ impl TlsConfig {
         let mut config = match identity {
             None => config.with_no_client_auth(),
             Some((chain, private)) => {
-                let with_identity = config.with_client_auth_cert(chain, private);
-                with_identity.map_err(|error| note(".key", self.unusable_key(&error))).ok()?
+                let key = certified_key(&provider, chain, private);
+                let key = key.map_err(|error| note(".key", self.unusable_key(&error))).ok()?;
+                config.with_client_cert_resolver(Arc::new(SingleCertAndKey::from(key)))
             }
         };
         config.alpn_protocols.push(HTTP2.to_vec());
