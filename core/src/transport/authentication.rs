@@ -193,6 +193,8 @@ impl Transport {
                 self.replace_unanswered(&token).await;
                 sleep(UNANSWERED_TOKEN_PAUSE).await;
             }
+            // A slow etcd is probed all the time, and must not get as many checks.
+            sleep(SILENCE_TIMEOUT).await;
         }
     }
 

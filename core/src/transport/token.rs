@@ -36,7 +36,7 @@ enum State {
     LoggedIn(HeaderValue),
     /// The server has authentication disabled. Requests carry [`PLACEHOLDER`].
     Disabled,
-    /// The server has authentication disabled and still refuses unknown tokens, as etcd 3.4 does.
+    /// The server has authentication disabled and still refuses unknown tokens, as etcd 3.4 and 3.5.1 do.
     DisabledAndRefusingTokens,
 }
 

@@ -200,12 +200,17 @@ async fn a_result_that_is_not_recorded_before_the_lock_is_lost_is_a_warning() {
 }
 
 #[tokio::test]
-async fn a_run_that_is_dropped_without_a_result_is_a_warning() {
+async fn a_run_that_is_dropped_or_closed_without_a_result_is_a_warning() {
     let server = Server::plain().await;
     let log = Log::capture("gocore_etcd_core::lock::job=warn");
     let client = client_of(&server).await;
     once(&client, due(1)).await.expect("the first").finish().await.expect("finish");
     assert_eq!(log.lines(&["WARN"]), [""; 0]);
     assert!(once(&client, due(2)).await.is_some());
-    assert_eq!(log.lines(&["WARN", "dropped without a result"]).len(), 1);
+    assert_eq!(log.lines(&["WARN", "without a result"]).len(), 1);
+    let kept = once(&client, due(3)).await.expect("the third");
+    client.close().await.expect("close");
+    assert_eq!(log.lines(&["WARN", "without a result"]).len(), 2);
+    drop(kept);
+    assert_eq!(log.lines(&["WARN", "without a result"]).len(), 2);
 }

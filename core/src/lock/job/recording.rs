@@ -88,7 +88,9 @@ impl Recording {
                 let transport = kv_client.transport();
                 let is_down = transport.why_unavailable().is_some() && !Deadline::from_task_scope().has_passed();
                 let error = Error::new(if is_down { ErrorKind::Unavailable } else { ErrorKind::DeadlineExceeded }, op)
-                    .with_detail("the result is written in the background for as long as the lock is held");
+                    .with_detail(
+                        "the result is written in the background, unless the lock ends or the client closes first",
+                    );
                 Err(transport.with_endpoint_failures(error.with_maybe_applied(true)))
             }
         }

@@ -5,6 +5,8 @@ use std::ops::Deref;
 use std::sync::{Arc, OnceLock};
 use std::time::SystemTime;
 
+use tokio_util::sync::CancellationToken;
+
 use super::LOG;
 use super::record::{Record, RunResult, from_unix_millis};
 use super::recording::Recording;
@@ -21,7 +23,7 @@ const MAX_REASON_CHARS: usize = 200;
 /// writes and can be lost.
 ///
 /// End it with [`Run::finish`] or [`Run::fail`]. If it is dropped, unlocked or lost before that, it counts as
-/// interrupted. Dropping it without a result logs a warning.
+/// interrupted. Dropping it or closing its client without a result logs a warning.
 pub struct Run {
     lock: Arc<Lock>,
     store: JobStore,
@@ -31,13 +33,22 @@ pub struct Run {
     started: SuspendAwareInstant,
     /// Started by the first call of `finish` or `fail`.
     recording: OnceLock<Recording>,
+    /// Cancelled once the run has a result, or a warning has said that it has none.
+    settled: CancellationToken,
 }
 
 impl Run {
     pub(super) fn new(store: JobStore, owner: Owner, start_record: Record, revision: i64) -> Self {
         let lock = Arc::new(Lock::new(owner, store.client.clone()));
         let started = SuspendAwareInstant::now();
-        Self { lock, store, start_record, revision, started, recording: OnceLock::new() }
+        let settled = CancellationToken::new();
+        // A run in a global variable is never dropped.
+        let (tasks, job, watched) = (store.client.tasks().clone(), store.name.clone(), settled.clone());
+        store.client.tasks().spawn_self_terminating(async move {
+            watched.run_until_cancelled(tasks.closing()).await;
+            warn_unless_settled(&watched, &job);
+        });
+        Self { lock, store, start_record, revision, started, recording: OnceLock::new(), settled }
     }
 
     /// The due time that this run is for.
@@ -83,6 +94,7 @@ impl Run {
     /// Records the result, a success if `failure` is None, and releases the lock.
     async fn end(&self, op: &'static str, failure: Option<String>) -> Result<()> {
         let recording = self.recording.get_or_init(|| {
+            self.settled.cancel();
             let duration = u64::try_from(self.started.elapsed().as_millis()).unwrap_or(u64::MAX);
             let record = Record { end: Some(RunResult { duration, failure }), ..self.start_record.clone() };
             Recording::start(op, self.store.clone(), self.lock.clone(), self.revision, record)
@@ -101,13 +113,18 @@ impl Run {
 
 impl Drop for Run {
     fn drop(&mut self) {
-        if self.recording.get().is_none() {
-            tracing::warn!(
-                target: LOG, job = self.store.name,
-                "a job's run was dropped without a result and counts as interrupted: keep it until its work is done, \
-                 then call finish or fail"
-            );
-        }
+        warn_unless_settled(&self.settled, &self.store.name);
+    }
+}
+
+fn warn_unless_settled(settled: &CancellationToken, job: &str) {
+    if !settled.is_cancelled() {
+        settled.cancel();
+        tracing::warn!(
+            target: LOG, job,
+            "a job's run has ended without a result and counts as interrupted: keep it until its work is done, then \
+             call finish or fail"
+        );
     }
 }
 
