@@ -338,3 +338,57 @@ def test_a_stored_value_that_a_variable_replaces_under_another_alias_hides_nothi
     monkeypatch.setenv("MODEL_SIZE", "3")
     assert make_manager(Model, class_environment=True).read().size == 3
     assert "hides" not in caplog.text
+
+
+@pytest.mark.parametrize("save_defaults", [False, True])
+def test_the_first_write_stores_nothing_that_the_class_has_put_in_place_of_a_constant(
+    make_manager, monkeypatch, stored, save_defaults
+):
+    @dataclass
+    class Settings:
+        password: str = ""
+        url: str | None = None
+        port: int = 1
+
+        def __post_init__(self):
+            if self.password and not self.url:
+                self.url = f"postgres://shop:{self.password}@db"
+
+    monkeypatch.setenv("APP_PASSWORD", "hush")
+    settings = make_manager(Settings, environment=True, save_defaults=save_defaults)
+    assert settings.update(lambda newest: replace(newest, port=2)) == Settings("hush", port=2)
+    assert stored() == ({"password": "", "url": None, "port": 2} if save_defaults else {"port": 2})
+
+
+def test_set_takes_the_values_of_a_model(make_manager, stored):
+    class Model(pydantic.BaseModel):
+        token: pydantic.SecretStr | None = None
+        links: list[pydantic.HttpUrl] = []
+        names: dict[int, str] = {}
+
+    wanted = Model(token="hush", links=["http://a/"], names={1: "a"})
+    settings = make_manager(Model, save_defaults=False)
+    for name, value in wanted:
+        settings.set(name, value)
+    assert settings.get() == wanted
+    assert stored() == {"token": "hush", "links": ["http://a/"], "names.1": "a"}
+    with pytest.raises(TypeError, match="token: a configuration cannot hold object"):
+        settings.set("token", object())
+
+
+@pytest.mark.parametrize("class_environment", [False, True])
+def test_the_error_for_a_required_field_names_the_variable_of_the_class(make_manager, monkeypatch, class_environment):
+    class Inner(BaseSettings, env_prefix="inner_", case_sensitive=True):
+        size: int
+
+    class Model(BaseSettings, env_prefix="shop_"):
+        token: str
+        url: str = pydantic.Field(alias="DATABASE_URL")
+        inner: Inner
+
+    settings = make_manager(Model, class_environment=class_environment)
+    with pytest.raises(MalformedError, match=r"variable SHOP_TOKEN.*variable DATABASE_URL.*variable inner_size"):
+        settings.read()
+    for name in ["SHOP_TOKEN", "DATABASE_URL", "inner_size"]:
+        monkeypatch.setenv(name, "1")
+    assert make_manager(Model, class_environment=class_environment).read().inner.size == 1

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, Final, Generic, TypeAlias, TypeVar
 
 from gocore_etcd import _native
 from gocore_etcd._errors import WrongContextError, invalid
-from gocore_etcd._internal.config.settings import SettingsConverter, error_reason, message_has_values
+from gocore_etcd._internal.config.settings import SettingsConverter, message_has_values
 from gocore_etcd._internal.shared.arguments import check_str
 from gocore_etcd._internal.shared.call import Call, unchanged_result
 from gocore_etcd._internal.shared.handlers import check_predicate_result, is_async
@@ -113,7 +113,7 @@ class ManagerCalls(Generic[T]):
         native, time_left = self._native, RemainingTimeout(request_timeout_ns(op, timeout))
         check_str(op, "path", path)
         check_str(op, "message", message)
-        document = Document({path: values[0]} if values else {})
+        document = self._converter.document_with(path, values[0]) if values else Document()
         self._read_class_variables()
         step = yield Call(
             op, lambda: _native.config_assign(native, time_left(), path, document, message), unchanged_result
@@ -182,7 +182,7 @@ class ManagerCalls(Generic[T]):
                 self._convert_and_validate(unmerged, None)
             accepted = self._convert_and_validate(merged, None) if write is None else self._check_write(write, merged)
         except Exception as error:  # noqa: BLE001 - the program's type or validator may raise anything
-            why, cause = error_reason(error), None if message_has_values(error) else error
+            why, cause = self._converter.refusal_reason(error), None if message_has_values(error) else error
         else:
             self._converter.warn_of_aliases(merged, accepted.settings)
             document = accepted.document

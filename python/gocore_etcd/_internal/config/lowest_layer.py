@@ -58,7 +58,7 @@ class _Position:
 class LowestLayer:
     """The lowest layer for a dataclass or a pydantic model, or for an instance of one."""
 
-    def __init__(self, declared: Any, *, class_environment: bool) -> None:
+    def __init__(self, declared: Any, *, class_environment: bool, save_defaults: bool) -> None:
         """Inspect the defaults. With ``class_environment``, what pydantic-settings reads is a layer of its own."""
         self._class_environment = class_environment
         self._incomplete: list[Any] = []
@@ -85,7 +85,8 @@ class LowestLayer:
         self.whole, self.public = (Document(replaced(each, self._missing)) for each in (self._whole, self._public))
         cls: Any = type(self.settings)
         self._read = reader_of(cls)
-        self.constants = Document(self._accepted_constants())
+        self.constants = Document(self._accepted_constants() if save_defaults else {})
+        """The defaults that are saved. The first write to an empty base stores these fields even if unchanged."""
         self.bare = self._whole
         """What the class makes without any source, also without its own."""
         if self._hidden_by_variables:

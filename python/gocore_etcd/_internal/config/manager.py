@@ -104,7 +104,9 @@ class ManagerBase(ManagerCalls[T]):
         self._name = check_str(_OP, "name", name)
         self._validate = validate
         self._source_runners: list[SourceRunner] = []
-        self._converter: SettingsConverter[T] = SettingsConverter(_OP, defaults, class_environment=class_environment)
+        self._converter: SettingsConverter[T] = SettingsConverter(
+            _OP, defaults, class_environment=class_environment, save_defaults=save_defaults
+        )
         self._class_environment = class_environment
         layer, default_settings = self._converter.lowest_layer, self._converter.default_settings
         setup = _Setup(

@@ -48,6 +48,16 @@ def by_keys(cls: Any, values: dict[str, Any]) -> dict[str, Any]:
     return found
 
 
+def variable_of(cls: Any, key: str) -> str | None:
+    """Return the environment variable that a class reads for the field with this name or alias."""
+    field, config = next((field for field in fields(cls) if key in field.names), None), cls.model_config
+    if field is None:
+        return None
+    kind, name = ("alias", field.alias_paths[0][0]) if field.alias_paths else ("variable", field.name)
+    prefix = config["env_prefix"] if config.get("env_prefix_target", "variable") in {kind, "all"} else ""
+    return f"{prefix}{name}" if config["case_sensitive"] else f"{prefix}{name}".upper()
+
+
 def converted_values(cls: Any) -> dict[str, Any]:
     """Return the same values as the class would write them."""
     settings = from_own_sources(cls)

@@ -24,10 +24,16 @@ from gocore_etcd._internal.config.lossy_fields import (
     shadowed_by_alias,
 )
 from gocore_etcd._internal.config.lowest_layer import LowestLayer
-from gocore_etcd._internal.config.own_sources import by_keys, converted_values, unconverted_values
+from gocore_etcd._internal.config.own_sources import by_keys, converted_values, unconverted_values, variable_of
 from gocore_etcd._internal.config.pydantic_model import add_excluded_fields
 from gocore_etcd._internal.config.raw_value import MISSING, Path, as_raw, overlaid, replaced, unwrap_deep, value_at
-from gocore_etcd._internal.config.serialize import dump_model, has_own_sources, walk_values, without_secrets_and_env
+from gocore_etcd._internal.config.serialize import (
+    dump_model,
+    has_own_sources,
+    plain,
+    walk_values,
+    without_secrets_and_env,
+)
 from gocore_etcd._internal.config.typed import reader_of
 from gocore_etcd._internal.shared.log import emit
 from gocore_etcd._native import Document
@@ -46,14 +52,16 @@ _FROZEN = "%s: the stored value was derived from the defaults, and no longer fol
 class SettingsConverter(Generic[T]):
     """Converts documents to settings of one type."""
 
-    def __init__(self, op: str, declared: Any, *, class_environment: bool) -> None:
+    def __init__(self, op: str, declared: Any, *, class_environment: bool, save_defaults: bool) -> None:
         cls: Any = declared if isinstance(declared, type) else type(declared)
         if isinstance(declared, type) and not has_fields(declared):
             raise TypeError(f"defaults: the class {declared.__name__} is neither a dataclass nor a pydantic model")
         self.is_typed = has_fields(cls)
         self._settings_type = cls if self.is_typed else Mapping
         self._read: Callable[[Any], Any] = reader_of(cls) if self.is_typed else unwrap_deep
-        layer = LowestLayer(declared, class_environment=class_environment) if self.is_typed else None
+        layer = None
+        if self.is_typed:
+            layer = LowestLayer(declared, class_environment=class_environment, save_defaults=save_defaults)
         self.lowest_layer = layer
         self.default_settings: T = layer.settings if layer else declared
         """The defaults as settings. Their required values are missing or None."""
@@ -90,6 +98,21 @@ class SettingsConverter(Generic[T]):
         """Return a copy of the active settings for the function of ``update``."""
         self._last_copy = copied = copy.deepcopy(settings)
         return copied
+
+    def document_with(self, path: str, value: object) -> Document:
+        """Return a document of one value. For a model, that may be anything that pydantic writes."""
+        if hasattr(self._settings_type, "model_dump") and plain(value) is MISSING:
+            import pydantic  # noqa: PLC0415 - installed wherever there are pydantic models
+
+            # The error below says what to pass instead.
+            with suppress(TypeError):
+                return Document(dump_model(pydantic.RootModel[Any]({path: value})))
+        return Document({path: value})
+
+    def refusal_reason(self, error: Exception) -> str:
+        """Return :func:`error_reason`, with the class's own variable for each missing value."""
+        classes = self.lowest_layer.classes_with_sources if self.lowest_layer else {}
+        return error_reason(error, classes)
 
     def changes_of(self, settings: T, active: T, before: Document, merged: Document) -> tuple[Document, Values]:
         """Return the document to write, and the values from which the class makes the written settings.
@@ -289,10 +312,17 @@ def message_has_values(error: BaseException) -> bool:
     return hasattr(error, "error_count")
 
 
-def error_reason(error: BaseException) -> str:
+def error_reason(error: BaseException, classes_with_sources: Mapping[Path, type] | None = None) -> str:
     """Return why settings were refused, without their values, which may be secrets."""
+
+    def describe(detail: dict[str, Any]) -> str:
+        path = detail["loc"]
+        cls = (classes_with_sources or {}).get(path[:-1]) if detail["type"] == "missing" else None
+        hint = f", which the environment variable {name} sets" if cls and (name := variable_of(cls, path[-1])) else ""
+        return f"{'.'.join(map(str, path))}: {detail['msg']}{hint}"
+
     if message_has_values(error):
         details: Any = error
         errors = details.errors(include_url=False, include_input=False, include_context=False)
-        return "; ".join(f"{'.'.join(map(str, each['loc']))}: {each['msg']}" for each in errors)
+        return "; ".join(map(describe, errors))
     return str(error) or type(error).__name__
