@@ -2761,7 +2761,7 @@ int64_t gocore_etcd_member_listing_db_size_in_use(const gocore_etcd_member_listi
                                                   size_t index);
 
 /* The alarm number `n` that it has raised, "NOSPACE" or "CORRUPT", or NULL beyond the last. Each affects the whole
- * cluster.
+ * cluster. It is shown after an error too. An alarm of a member that was removed is shown for all members.
  *
  * Ownership: a string that lives as long as `listing`; NULL if that is NULL. Threads: any. Errors: none. Since 0.3.
  */
