@@ -35,14 +35,7 @@ fn collect_changes(path: &mut Vec<String>, old: &Map, new: &Map, changes: &mut V
     }
 }
 
-/// Applies changes. Maps on the way to a new value are created.
-pub(crate) fn apply(document: &mut Map, changes: &[Change]) {
-    for Change { path, value } in changes {
-        set(document, path, value.as_ref());
-    }
-}
-
-/// Sets or removes the value at a path.
+/// Sets or removes the value at a path. Maps on the way to a new value are created.
 pub(super) fn set(map: &mut Map, path: &[String], value: Option<&Value>) {
     let Some((key, rest)) = path.split_first() else { return };
     match (map.get_mut(key), value) {
@@ -59,4 +52,4 @@ pub(super) fn set(map: &mut Map, path: &[String], value: Option<&Value>) {
 }
 
 #[cfg(test)]
-mod tests;
+pub(super) mod tests;

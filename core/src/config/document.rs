@@ -123,7 +123,7 @@ impl Document {
     /// Writes the nested document as YAML, for people, as a new configuration file has it. Numbers, booleans and nulls
     /// are written as they were read.
     pub fn to_yaml(&self) -> String {
-        yaml::write_document_as_written(&self.raw())
+        yaml::write_document(&self.raw().entries)
     }
 
     /// What was ignored when the document was read, each with its position: a tag such as `!secret`, or a second

@@ -1,6 +1,5 @@
 //! The fuzz targets for configurations.
 
-use super::change::difference;
 use super::document::Document;
 use super::duration::{format_duration, parse_duration};
 pub(crate) use super::etcd::fuzz_history_copy as history_copy;
@@ -27,13 +26,13 @@ pub(crate) fn yaml(input: &[u8]) {
 pub(crate) fn yaml_edit(input: &[u8]) {
     let Some((text, old, entries)) = split(input) else { return };
     let Ok(entries) = Document::from_yaml(entries) else { return };
-    let mut new = old.nested().clone();
-    new.extend(entries.nested().clone());
+    let mut new = (*old.raw()).clone();
+    new.entries.extend(entries.raw().entries.clone());
     // A null removes its entry.
-    new.retain(|name, _| !entries.nested().get(name).is_some_and(Value::is_null));
-    let Some(edited) = edit_document(text, &difference(old.nested(), &new)) else { return };
+    new.entries.retain(|name, _| !entries.nested().get(name).is_some_and(Value::is_null));
+    let Some(edited) = edit_document(text, &new) else { return };
     let read = Document::from_yaml(&edited).expect("edited YAML is read");
-    assert_eq!(*read.nested(), new, "{edited:?}");
+    assert_eq!(*read.nested(), new.to_plain_map(), "{edited:?}");
 }
 
 /// A value that was set at a path is found there, and can be removed.

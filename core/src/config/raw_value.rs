@@ -106,6 +106,19 @@ impl RawValue {
         }
     }
 
+    /// The value of a string, else None.
+    pub(crate) fn as_str(&self) -> Option<&str> {
+        match self {
+            Self::Scalar { value: Value::Text(text), .. } | Self::EnvVariable { text, .. } => Some(text),
+            _ => None,
+        }
+    }
+
+    /// Whether this is a null that was written as no text, as in `key:`.
+    pub(crate) fn is_omitted(&self) -> bool {
+        matches!(self, Self::Scalar { text: Some(text), .. } if text.is_empty())
+    }
+
     /// Takes the text of each scalar that has none from `before`, if that has the same value in the same place. So a
     /// program that knows only the value 668 does not replace `01234`.
     pub(crate) fn keep_source_text_of(&mut self, before: &Self) {
@@ -302,7 +315,8 @@ impl RawMap {
         }
     }
 
-    /// Applies changes as [`change::apply`](super::change::apply) does. All other values stay as they were written.
+    /// Applies changes, and creates the maps on the way to a new value. All other values stay as they were written.
+    /// A program's type has no place for the text of a scalar, so the unchanged items of a list get theirs back here.
     pub(crate) fn apply(&mut self, changes: &[Change]) {
         for Change { path, value } in changes {
             self.set(path, value.as_ref());

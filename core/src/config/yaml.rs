@@ -10,7 +10,6 @@ mod layout;
 mod read;
 mod resolve;
 mod separators;
-mod spelling;
 mod text;
 mod warnings;
 mod write;
@@ -19,10 +18,8 @@ mod write;
 pub(crate) use decode::parse;
 pub(crate) use decode::{ParsedYaml, read};
 pub(crate) use edit::edit_document;
-#[cfg(test)]
 pub(crate) use layout::write_document;
 pub(crate) use read::MAX_BYTES;
-pub(crate) use spelling::{restore_written_form, write_document_as_written, write_inline_as_written};
 pub(crate) use write::write_inline;
 
 use std::fmt;

@@ -3,6 +3,10 @@ use proptest::prelude::*;
 use super::*;
 use crate::config::value::tests::any_document;
 
+pub(crate) fn apply(document: &mut Map, changes: &[Change]) {
+    changes.iter().for_each(|change| set(document, &change.path, change.value.as_ref()));
+}
+
 proptest! {
     #[test]
     fn the_difference_makes_the_new_document_from_the_old_one(old in any_document(), new in any_document()) {

@@ -1,7 +1,7 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::config::change::apply;
+use crate::config::change::tests::apply;
 use crate::config::yaml;
 
 fn map(text: &str) -> Map {

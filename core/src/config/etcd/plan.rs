@@ -6,7 +6,7 @@
 use super::leaves::{Leaf, Leaves, StoredState, path_of};
 use super::map_keys_comment;
 use crate::config::flatten;
-use crate::config::yaml::write_inline_as_written;
+use crate::config::yaml::write_inline;
 use crate::keyspace::prefix_end;
 use crate::kv_client::{Cmp, Compare, Op, Range, Txn};
 
@@ -125,7 +125,7 @@ pub(super) fn leaves(document: &flatten::Leaves, known: &Leaves) -> Leaves {
         }
         // `leaf.map_keys` lists the map keys that lead to the value, if its path is ambiguous. It is stored as a
         // comment.
-        let text = write_inline_as_written(&value)
+        let text = if value.is_omitted() { String::new() } else { write_inline(&value) }
             + &leaf.map_keys.as_deref().map(map_keys_comment::comment).unwrap_or_default();
         let leaf = Leaf::new(&key, text.as_bytes(), PENDING_REVISION);
         (key, leaf)

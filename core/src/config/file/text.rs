@@ -6,8 +6,7 @@
 
 use std::char::decode_utf16;
 
-use crate::config::change::Change;
-use crate::config::raw_value::{RawMap, RawValue};
+use crate::config::raw_value::RawMap;
 use crate::config::value::Value;
 use crate::config::yaml::{self, ParsedYaml, YamlError};
 
@@ -75,12 +74,11 @@ pub(super) fn decode(bytes: &[u8]) -> Result<FileText, YamlError> {
     Ok(FileText { text, encoding, has_byte_order_mark: rest.len() < bytes.len(), unreadable: Vec::new() })
 }
 
-/// Returns the content of a file with changes of its document, and with its comments, order, format and encoding. None
-/// if that is impossible. `wanted` is the changed document, with the text of its scalars.
-pub(super) fn edit(bytes: &[u8], changes: &[Change], wanted: &RawMap) -> Option<Vec<u8>> {
+/// Returns the content of a file with the document `wanted`, and with its own comments, order, format and encoding.
+/// None if that is impossible.
+pub(super) fn edit(bytes: &[u8], wanted: &RawMap) -> Option<Vec<u8>> {
     let file = decode(bytes).ok()?;
-    let text = if changes.is_empty() { file.text.clone() } else { yaml::edit_document(&file.text, changes)? };
-    let text = yaml::restore_written_form(&text, &RawValue::Map(wanted.clone()))?;
+    let text = yaml::edit_document(&file.text, wanted)?;
     let edited = file.encode(&text)?;
     // A new letter may be unreadable in a code page.
     (file.encoding != Encoding::CodePage || decode(&edited).is_ok_and(|edited| edited.text == text)).then_some(edited)

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use super::save::NewFile;
 use super::{FileState, SAVE, text};
-use crate::config::change::difference;
 use crate::config::document::Document;
 use crate::config::flatten::check_depth;
 use crate::config::patch::Patch;
@@ -66,13 +65,12 @@ impl FileState {
             {
                 return Ok(stored.clone());
             }
-            let changes = difference(&before.to_plain_map(), &wanted.to_plain_map());
-            let edited = non_empty.filter(|_| stored.is_ok()).and_then(|bytes| text::edit(bytes, &changes, &wanted));
+            let edited = non_empty.filter(|_| stored.is_ok()).and_then(|bytes| text::edit(bytes, &wanted));
             let content = edited.unwrap_or_else(|| {
                 if non_empty.is_some() {
                     tracing::warn!(file = self.display_path, "the file was rewritten without its comments");
                 }
-                yaml::write_document_as_written(&wanted).into_bytes()
+                yaml::write_document(&wanted.entries).into_bytes()
             });
             let new = NewFile::write(&self.file, &content).map_err(|error| self.save_error(error))?;
             if self.none_if_missing(self.read_without_grace_period())? != bytes {

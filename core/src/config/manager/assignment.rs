@@ -27,7 +27,7 @@ pub struct Assignment {
 impl Assignment {
     /// Sets a value, or removes it if there is none. `message` is for the history, and may be empty.
     pub fn new(path: &str, value: Option<&Value>, message: &str) -> Self {
-        let value = value.map(|value| written_as(value, &yaml::write_inline(value)));
+        let value = value.map(|value| written_as(value, &yaml::write_inline(&value.into())));
         Self { path: path.to_owned(), value, message: message.to_owned() }
     }
 

@@ -117,7 +117,7 @@ impl<'a> Decoder<'a> {
             Value::Text(_) => None,
             _ if resolve::plain(text) == *value => Some(text.to_owned()),
             Value::Null => None,
-            _ => Some(write_inline(value)),
+            _ => Some(write_inline(&value.into())),
         }
     }
 

@@ -3,7 +3,9 @@
 use super::resolve;
 use super::text::{self, BlockScalar};
 use super::write::{quoted, write_inline, write_key};
-use crate::config::value::{Map, Value};
+use crate::config::path::Node;
+use crate::config::raw_value::{Entries, RawValue};
+use crate::config::value::Value;
 
 /// How the blocks of a file are written.
 #[derive(Clone, Copy, Debug)]
@@ -17,7 +19,7 @@ pub(super) struct Layout {
 }
 
 /// Writes a document for people.
-pub(crate) fn write_document(root: &Map) -> String {
+pub(crate) fn write_document(root: &Entries) -> String {
     if root.is_empty() { "{}\n".to_owned() } else { Layout::DEFAULT.format_entries(root, 0) }
 }
 
@@ -25,13 +27,13 @@ impl Layout {
     pub(super) const DEFAULT: Self = Self { indent_width: 2, list_indent: None, may_omit_quotes: true };
 
     /// Writes the entries of a map as lines with this indent.
-    pub(super) fn format_entries(&self, entries: &Map, column: usize) -> String {
+    pub(super) fn format_entries(&self, entries: &Entries, column: usize) -> String {
         let mut out = String::new();
         self.add_entries(&mut out, entries, column);
         out
     }
 
-    fn add_entries(&self, out: &mut String, entries: &Map, column: usize) {
+    fn add_entries(&self, out: &mut String, entries: &Entries, column: usize) {
         for (name, value) in entries {
             out.extend(std::iter::repeat_n(' ', column));
             let is_long_key = write_key(out, name);
@@ -45,29 +47,29 @@ impl Layout {
     }
 
     /// Writes an item of a list, with its `-` in this column.
-    pub(super) fn format_item(&self, value: &Value, column: usize) -> String {
+    pub(super) fn format_item(&self, value: &RawValue, column: usize) -> String {
         let mut out = String::new();
         self.add_item(&mut out, value, column);
         out
     }
 
-    fn add_item(&self, out: &mut String, value: &Value, column: usize) {
+    fn add_item(&self, out: &mut String, value: &RawValue, column: usize) {
         out.extend(std::iter::repeat_n(' ', column));
         out.push('-');
         self.add_value(out, value, column, true);
     }
 
     /// Writes what follows a `:` or a `-` in this column, up to the end of its last line.
-    pub(super) fn format_value(&self, value: &Value, column: usize, is_item: bool) -> String {
+    pub(super) fn format_value(&self, value: &RawValue, column: usize, is_item: bool) -> String {
         let mut out = String::new();
         self.add_value(&mut out, value, column, is_item);
         out
     }
 
-    fn add_value(&self, out: &mut String, value: &Value, column: usize, is_item: bool) {
+    fn add_value(&self, out: &mut String, value: &RawValue, column: usize, is_item: bool) {
         let start = out.len();
-        match value {
-            Value::Map(entries) if !entries.is_empty() => {
+        match (value.entries(), value.items(), value.as_str()) {
+            (Some(entries), ..) if !entries.is_empty() => {
                 let column = column + if is_item { 2 } else { self.indent_width };
                 out.push('\n');
                 self.add_entries(out, entries, column);
@@ -75,7 +77,7 @@ impl Layout {
                     join_with_dash_line(out, start, column);
                 }
             }
-            Value::List(items) if self.is_block(items) => {
+            (_, Some(items), _) if self.is_block(items) => {
                 let column = column + if is_item { 2 } else { self.list_indent.unwrap_or(2) };
                 out.push('\n');
                 items.iter().for_each(|item| self.add_item(out, item, column));
@@ -83,23 +85,23 @@ impl Layout {
                     join_with_dash_line(out, start, column);
                 }
             }
-            Value::Text(value) if self.may_omit_quotes && value.trim_end_matches('\n').contains('\n') => {
+            (.., Some(value)) if self.may_omit_quotes && value.trim_end_matches('\n').contains('\n') => {
                 match text::literal(value, self.indent_width) {
                     Some(lines) => out.push_str(&lines.format_with_header(column + self.indent_width)),
                     None => out.push_str(&format!(" {}\n", quoted(value))),
                 }
             }
-            leaf => out.push_str(&format!(" {}\n", write_inline(leaf))),
+            _ if value.is_omitted() && !is_item => out.push('\n'),
+            _ => out.push_str(&format!(" {}\n", write_inline(value))),
         }
     }
 
     /// Whether a list has one item per line.
-    fn is_block(&self, items: &[Value]) -> bool {
-        let needs_own_line = |item: &Value| match item {
-            Value::Map(entries) => !entries.is_empty(),
-            Value::List(items) => !items.is_empty(),
-            Value::Text(text) => text.contains('\n'),
-            _ => false,
+    fn is_block(&self, items: &[RawValue]) -> bool {
+        let needs_own_line = |item: &RawValue| match item {
+            RawValue::List(items) => !items.is_empty(),
+            RawValue::Map(map) => !map.entries.is_empty() && !map.is_overridden_by_null,
+            scalar => scalar.as_str().is_some_and(|text| text.contains('\n')),
         };
         !items.is_empty() && (self.list_indent.is_some() || items.iter().any(needs_own_line))
     }
@@ -115,7 +117,7 @@ impl Layout {
                 format!("'{}'", value.replace('\'', "''"))
             }
             Some(first) if !matches!(first, '\'' | '[' | '{') && is_plain(value, in_brackets) => value.to_owned(),
-            _ => write_inline(&value.into()),
+            _ => write_inline(&(&Value::from(value)).into()),
         }
     }
 

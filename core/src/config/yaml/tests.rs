@@ -3,6 +3,7 @@ use std::collections::BTreeMap;
 use proptest::prelude::*;
 
 use super::*;
+use crate::config::Document;
 use crate::config::flatten::MAX_DEPTH;
 use crate::config::value::tests::{any_document, any_value};
 use crate::config::value::{Map, Value};
@@ -66,14 +67,14 @@ fn every_text_is_read_as_yaml_v2_reads_it() {
 proptest! {
     #[test]
     fn a_value_round_trips_through_one_line(value in any_value()) {
-        let line = write_inline(&value);
+        let line = write_inline(&(&value).into());
         prop_assert!(!line.contains('\n'));
         prop_assert_eq!(parse(&line), Ok(value), "{}", line);
     }
 
     #[test]
     fn a_document_round_trips_through_its_file(root in any_document()) {
-        let file = write_document(&root);
+        let file = Document::new(root.clone()).to_yaml();
         prop_assert!(file.ends_with('\n'));
         prop_assert_eq!(parse(&file), Ok(Value::Map(root)), "{}", file);
     }
@@ -202,7 +203,7 @@ fn a_file_is_written_for_people() {
         panic!("a map")
     };
     let file = "a:\n  \"1\": {}\n  e: 1.0e+21\n  \"n\": true\nb: [1, \"x y\"]\nc: null\nd: \"no\"\n";
-    assert_eq!(write_document(&root), file);
+    assert_eq!(Document::new(root.clone()).to_yaml(), file);
     let Ok(Value::Map(root)) =
         parse(r#"{a: [{k: 1.0, l: [2]}, "x\ny"], b: "one\ntwo\n", c: " x\n\ny\n\n", d: "one\n"}"#)
     else {
@@ -210,8 +211,8 @@ fn a_file_is_written_for_people() {
     };
     let file =
         "a:\n  - k: 1.0\n    l: [2]\n  - |-\n    x\n    y\nb: |\n  one\n  two\nc: |2+\n   x\n\n  y\n\nd: \"one\\n\"\n";
-    assert_eq!(write_document(&root), file);
-    assert_eq!(write_document(&Map::new()), "{}\n");
+    assert_eq!(Document::new(root.clone()).to_yaml(), file);
+    assert_eq!(Document::new(Map::new()).to_yaml(), "{}\n");
 }
 
 #[test]
@@ -253,6 +254,9 @@ fn a_key_without_text_is_null() {
 #[test]
 fn only_what_cannot_be_seen_is_escaped() {
     let visible = "“a” – b… 5 € 👍 ❤\u{fe0f} 👩\u{200d}💻 ！";
-    assert_eq!(write_inline(&visible.into()), format!("\"{visible}\""));
-    assert_eq!(write_inline(&"\u{200b}\u{202e}\u{2028}\u{feff}".into()), r#""\u200B\u202E\u2028\uFEFF""#);
+    assert_eq!(write_inline(&(&Value::from(visible)).into()), format!("\"{visible}\""));
+    assert_eq!(
+        write_inline(&(&Value::from("\u{200b}\u{202e}\u{2028}\u{feff}")).into()),
+        r#""\u200B\u202E\u2028\uFEFF""#
+    );
 }

@@ -2,13 +2,14 @@
 
 use std::fmt::Write;
 
+use crate::config::raw_value::RawValue;
 use crate::config::value::Value;
 
 /// Longer keys, in bytes, are written as `? key : value`, because YAML requires it above about this length.
 const LONGEST_SIMPLE_KEY: usize = 1000;
 
-/// Writes one value on one line.
-pub(crate) fn write_inline(value: &Value) -> String {
+/// Writes one value on one line. Scalars keep their text, as `1.10` does, but an omitted value becomes `null`.
+pub(crate) fn write_inline(value: &RawValue) -> String {
     let mut out = String::new();
     push_value(&mut out, value);
     out
@@ -24,15 +25,10 @@ pub(super) fn write_key(out: &mut String, name: &str) -> bool {
     long
 }
 
-fn push_value(out: &mut String, value: &Value) {
+fn push_value(out: &mut String, value: &RawValue) {
     match value {
-        Value::Null => out.push_str("null"),
-        Value::Bool(value) => out.push_str(if *value { "true" } else { "false" }),
-        Value::Int(value) => out.push_str(&value.to_string()),
-        Value::Uint(value) => out.push_str(&value.to_string()),
-        Value::Float(value) => out.push_str(&format_float(*value)),
-        Value::Text(value) => push_string(out, value),
-        Value::List(items) => {
+        RawValue::Scalar { text: Some(text), .. } if !text.is_empty() => out.push_str(text),
+        RawValue::List(items) => {
             out.push('[');
             for (index, item) in items.iter().enumerate() {
                 out.push_str(if index > 0 { ", " } else { "" });
@@ -40,9 +36,9 @@ fn push_value(out: &mut String, value: &Value) {
             }
             out.push(']');
         }
-        Value::Map(entries) => {
+        RawValue::Map(map) if !map.is_overridden_by_null => {
             out.push('{');
-            for (index, (name, value)) in entries.iter().enumerate() {
+            for (index, (name, value)) in map.entries.iter().enumerate() {
                 out.push_str(if index > 0 { ", " } else { "" });
                 let long = write_key(out, name);
                 out.push_str(if long { " : " } else { ": " });
@@ -50,6 +46,14 @@ fn push_value(out: &mut String, value: &Value) {
             }
             out.push('}');
         }
+        scalar => match scalar.value() {
+            Value::Bool(value) => out.push_str(if value { "true" } else { "false" }),
+            Value::Int(value) => out.push_str(&value.to_string()),
+            Value::Uint(value) => out.push_str(&value.to_string()),
+            Value::Float(value) => out.push_str(&format_float(value)),
+            Value::Text(value) => push_string(out, &value),
+            _ => out.push_str("null"),
+        },
     }
 }
 

@@ -10,7 +10,7 @@ proptest! {
     #[test]
     fn names_round_trip_and_the_value_is_unchanged(value in any_value(), name in prop::collection::vec(any_text(), 1..4)) {
         let path = lower(&name.join("."));
-        let text = write_inline(&value) + &comment(&name);
+        let text = write_inline(&(&value).into()) + &comment(&name);
         let read_value = yaml::read(&text).unwrap().value;
         prop_assert_eq!(read_value.value(), value);
         prop_assert_eq!(read(&path, &text, &read_value), Some(name));

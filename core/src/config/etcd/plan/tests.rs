@@ -135,7 +135,7 @@ fn store(leaves: &Map) -> Store {
         store.put(key.as_bytes(), "1");
     }
     for (path, value) in leaves {
-        store.put(format!("{PREFIX}{path}").as_bytes(), &write_inline(value));
+        store.put(format!("{PREFIX}{path}").as_bytes(), &write_inline(&value.into()));
     }
     store
 }

@@ -1,4 +1,6 @@
 use super::*;
+use crate::config::change::Change;
+use crate::config::raw_value::RawValue;
 use crate::config::value::Map;
 
 fn read(bytes: &[u8]) -> Result<Value, String> {
@@ -69,7 +71,7 @@ fn half_a_character_or_another_encoding_is_refused() {
 fn edit(bytes: &[u8], changes: &[Change]) -> Option<Vec<u8>> {
     let RawValue::Map(mut wanted) = decode(bytes).unwrap().parse().unwrap().value else { panic!("a map") };
     wanted.apply(changes);
-    super::edit(bytes, changes, &wanted)
+    super::edit(bytes, &wanted)
 }
 
 #[test]

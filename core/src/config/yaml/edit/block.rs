@@ -2,7 +2,7 @@
 
 use super::editor::{Editor, EntryEdit};
 use super::slots::Slot;
-use crate::config::value::Map;
+use crate::config::raw_value::Entries;
 
 impl Editor<'_> {
     /// Changes the entries or items of a block. `slots` are their positions in the text. Returns None if the block
@@ -42,7 +42,7 @@ impl Editor<'_> {
                 EntryEdit::Insert(name, value) => {
                     let lines = match name {
                         Some(name) => {
-                            self.layout.format_entries(&Map::from([((*name).to_owned(), (*value).clone())]), column)
+                            self.layout.format_entries(&Entries::from([((*name).to_owned(), (*value).clone())]), column)
                         }
                         None => self.layout.format_item(value, column),
                     };

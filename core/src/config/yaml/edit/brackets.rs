@@ -4,7 +4,7 @@
 
 use super::editor::{Editor, EntryEdit};
 use super::slots::Slot;
-use crate::config::value::Value;
+use crate::config::raw_value::RawValue;
 use crate::config::yaml::read::{Node, skip_whitespace};
 use crate::config::yaml::write::{write_inline, write_key};
 
@@ -76,10 +76,10 @@ impl Editor<'_> {
     }
 
     /// Writes an entry or item. A string gets the quotes of the value `style_example`.
-    fn entry_in_brackets(&self, name: Option<&str>, value: &Value, style_example: &str) -> String {
+    fn entry_in_brackets(&self, name: Option<&str>, value: &RawValue, style_example: &str) -> String {
         let mut entry = String::new();
         match name {
-            Some(name) if self.is_json => entry = format!("{}: ", json(&name.into())),
+            Some(name) if self.is_json => entry = format!("{}: ", json_string(name)),
             Some(name) => {
                 // A long key is written in YAML's explicit form, `? key : value`.
                 let is_long = write_key(&mut entry, name);
@@ -95,7 +95,7 @@ impl Editor<'_> {
     }
 
     /// Writes a value on one line.
-    pub(super) fn format_inline(&self, value: &Value) -> String {
+    pub(super) fn format_inline(&self, value: &RawValue) -> String {
         if self.is_json { json(value) } else { write_inline(value) }
     }
 
@@ -119,16 +119,19 @@ impl Editor<'_> {
     }
 }
 
-/// Writes a value as JSON, except for floats that JSON lacks.
-fn json(value: &Value) -> String {
+/// Writes a value as JSON, except for floats that JSON lacks and scalars that have their own text.
+fn json(value: &RawValue) -> String {
     let list = |items: Vec<String>| items.join(", ");
     match value {
-        Value::Text(text) => serde_json::to_string(text).unwrap_or_default(),
-        Value::List(items) => format!("[{}]", list(items.iter().map(json).collect())),
-        Value::Map(entries) => {
-            let entry = |(name, value): (&String, &Value)| format!("{}: {}", json(&name.as_str().into()), json(value));
-            format!("{{{}}}", list(entries.iter().map(entry).collect()))
+        RawValue::List(items) => format!("[{}]", list(items.iter().map(json).collect())),
+        RawValue::Map(map) if !map.is_overridden_by_null => {
+            let entry = |(name, value): (&String, &RawValue)| format!("{}: {}", json_string(name), json(value));
+            format!("{{{}}}", list(map.entries.iter().map(entry).collect()))
         }
-        scalar => write_inline(scalar),
+        scalar => scalar.as_str().map_or_else(|| write_inline(scalar), json_string),
     }
+}
+
+fn json_string(text: &str) -> String {
+    serde_json::to_string(text).unwrap_or_default()
 }

@@ -5,11 +5,15 @@ use std::ops::Range;
 
 use super::align::{self, Step};
 use super::slots::{Slot, slots};
-use crate::config::value::{Map, Value};
+use crate::config::path::Node as _;
+use crate::config::raw_value::{Entries, RawValue};
+use crate::config::value::Value;
 use crate::config::yaml::decode;
 use crate::config::yaml::layout::Layout;
 use crate::config::yaml::read::{Kind, MAX_BYTES, Node, Tree};
 use crate::config::yaml::write::write_inline;
+
+const NULL: &RawValue = &RawValue::Scalar { value: Value::Null, text: None };
 
 pub(super) struct Editor<'a> {
     pub(super) tree: &'a Tree<'a>,
@@ -27,10 +31,10 @@ pub(super) struct Editor<'a> {
 /// What happens to an entry or item.
 pub(super) enum EntryEdit<'a> {
     /// Its place in the text, its old value and its new value, which may be equal.
-    Change(&'a Slot<'a>, &'a Value, &'a Value),
+    Change(&'a Slot<'a>, &'a RawValue, &'a RawValue),
     Remove(&'a Slot<'a>),
     /// A new value, with its key if it is a map entry.
-    Insert(Option<&'a str>, &'a Value),
+    Insert(Option<&'a str>, &'a RawValue),
 }
 
 impl<'a> Editor<'a> {
@@ -85,7 +89,7 @@ impl<'a> Editor<'a> {
             let Kind::Alias(target) = alias.kind else { continue };
             let anchor = self.tree.anchors.get(&target)?;
             if is_removed(*anchor) && !is_removed(alias.start) {
-                let value = write_inline(&decode::value_at(self.tree, target).ok()?.value());
+                let value = write_inline(&decode::value_at(self.tree, target).ok()?);
                 length += value.len();
                 written.push((alias.start..alias.end, value));
             }
@@ -98,7 +102,7 @@ impl<'a> Editor<'a> {
     }
 
     /// Writes a whole document where there was none.
-    pub(super) fn insert_document(&mut self, root: Option<&Node>, new: &Map) {
+    pub(super) fn insert_document(&mut self, root: Option<&Node>, new: &Entries) {
         let range = root
             .filter(|root| root.end > root.start)
             .map_or(self.text.len()..self.text.len(), |root| root.start..root.end);
@@ -108,7 +112,7 @@ impl<'a> Editor<'a> {
         self.replace_range(range, lines);
     }
 
-    pub(super) fn edit_root(&mut self, root: &Node, old: &Map, new: &Map) -> Option<()> {
+    pub(super) fn edit_root(&mut self, root: &Node, old: &Entries, new: &Entries) -> Option<()> {
         if new.is_empty() && !root.is_flow {
             let slots = slots(self.tree, root, root.start)?;
             self.replace_range(
@@ -122,7 +126,7 @@ impl<'a> Editor<'a> {
     }
 
     /// Changes the entries of a map.
-    fn edit_map(&mut self, map: &Node, start: usize, old: &Map, new: &Map) -> Option<()> {
+    fn edit_map(&mut self, map: &Node, start: usize, old: &Entries, new: &Entries) -> Option<()> {
         let slots = slots(self.tree, map, start)?;
         let mut added = new.clone();
         let has_merge_key = slots.iter().any(|slot| slot.map_key.is_none());
@@ -133,7 +137,7 @@ impl<'a> Editor<'a> {
         for slot in &slots {
             edits.push(match &slot.map_key {
                 None if expands => EntryEdit::Remove(slot),
-                None => EntryEdit::Change(slot, &Value::Null, &Value::Null),
+                None => EntryEdit::Change(slot, NULL, NULL),
                 Some(name) => {
                     added.remove(name);
                     match (old.get(name), new.get(name)) {
@@ -144,13 +148,13 @@ impl<'a> Editor<'a> {
             });
         }
         // An entry that comes from a merge key is only written if it has changed.
-        added.retain(|name, value| expands || old.get(name) != Some(value));
+        added.retain(|name, value| expands || !old.get(name).is_some_and(|old| value.has_same_value_and_text(old)));
         edits.extend(added.iter().map(|(name, value)| EntryEdit::Insert(Some(name), value)));
         self.edit_collection(map, &slots, &edits)
     }
 
     /// Changes the items of a list.
-    fn edit_list(&mut self, list: &Node, start: usize, old: &[Value], new: &[Value]) -> Option<()> {
+    fn edit_list(&mut self, list: &Node, start: usize, old: &[RawValue], new: &[RawValue]) -> Option<()> {
         let slots = slots(self.tree, list, start)?;
         let to_edit = |step| {
             Some(match step {
@@ -159,7 +163,8 @@ impl<'a> Editor<'a> {
                 Step::Insert(to) => EntryEdit::Insert(None, &new[to]),
             })
         };
-        let edits: Vec<EntryEdit<'_>> = align::steps(old, new).into_iter().map(to_edit).collect::<Option<_>>()?;
+        let [old, new] = [old, new].map(|items| items.iter().map(RawValue::value).collect::<Vec<_>>());
+        let edits: Vec<EntryEdit<'_>> = align::steps(&old, &new).into_iter().map(to_edit).collect::<Option<_>>()?;
         self.edit_collection(list, &slots, &edits)
     }
 
@@ -178,20 +183,21 @@ impl<'a> Editor<'a> {
     pub(super) fn edit_value(
         &mut self,
         slot: &Slot<'_>,
-        old: &Value,
-        new: &Value,
+        old: &RawValue,
+        new: &RawValue,
         column: usize,
         in_brackets: bool,
     ) -> Option<()> {
-        if old == new {
+        let needs_text = in_brackets || slot.map_key.is_none();
+        if new.has_same_value_and_text(old) || (needs_text && new.is_omitted() && old.value().is_null()) {
             return Some(());
         }
         let before = self.changes.len();
-        let changed = match (&slot.node.kind, old, new) {
-            (Kind::Map(_), Value::Map(old), Value::Map(new)) if !new.is_empty() && !old.is_empty() => {
+        let changed = match (&slot.node.kind, old.entries().zip(new.entries()), old.items().zip(new.items())) {
+            (Kind::Map(_), Some((old, new)), _) if !new.is_empty() && !old.is_empty() => {
                 self.edit_map(slot.node, slot.content_start, old, new)
             }
-            (Kind::List(_), Value::List(old), Value::List(new)) if !new.is_empty() && !old.is_empty() => {
+            (Kind::List(_), _, Some((old, new))) if !new.is_empty() && !old.is_empty() => {
                 self.edit_list(slot.node, slot.content_start, old, new)
             }
             _ => None,

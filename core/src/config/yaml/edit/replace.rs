@@ -4,7 +4,8 @@ use std::ops::Range;
 
 use super::editor::Editor;
 use super::slots::{Slot, is_block};
-use crate::config::value::Value;
+use crate::config::path::Node;
+use crate::config::raw_value::RawValue;
 
 const BLANK: [char; 2] = [' ', '\t'];
 
@@ -13,8 +14,8 @@ impl Editor<'_> {
     pub(super) fn replace_value(
         &mut self,
         slot: &Slot<'_>,
-        old: &Value,
-        new: &Value,
+        old: &RawValue,
+        new: &RawValue,
         column: usize,
         in_brackets: bool,
     ) {
@@ -40,15 +41,15 @@ impl Editor<'_> {
 
     /// Whether the anchor and the tag of a value stay. A tag only fits strings, and an anchor may stay before any
     /// simple value.
-    fn keeps_properties(&self, slot: &Slot<'_>, old: &Value, new: &Value) -> bool {
+    fn keeps_properties(&self, slot: &Slot<'_>, old: &RawValue, new: &RawValue) -> bool {
         let properties = &self.text[slot.value_start..slot.content_start];
         let has_tag = properties.split_whitespace().any(|word| word.starts_with('!'));
-        let is_simple = |value: &Value| !matches!(value, Value::List(_) | Value::Map(_));
+        let is_simple = |value: &RawValue| value.items().is_none() && value.entries().is_none();
         let are_texts = old.as_str().is_some() && new.as_str().is_some() && !properties.contains("!!binary");
         is_simple(old) && is_simple(new) && (!has_tag || are_texts)
     }
 
-    fn format_in_brackets(&self, slot: &Slot<'_>, new: &Value) -> String {
+    fn format_in_brackets(&self, slot: &Slot<'_>, new: &RawValue) -> String {
         match new.as_str() {
             Some(text) => self.layout.format_string(text, &self.text[slot.content_start..slot.end], true),
             None => self.format_inline(new),
@@ -56,7 +57,7 @@ impl Editor<'_> {
     }
 
     /// What follows the key or the `-`, up to the end of the last line. Strings keep their notation.
-    fn text_after_indicator(&self, slot: &Slot<'_>, new: &Value, column: usize) -> String {
+    fn text_after_indicator(&self, slot: &Slot<'_>, new: &RawValue, column: usize) -> String {
         let written = &self.text[slot.content_start..slot.end];
         if let Some(text) = new.as_str() {
             if let Some(lines) = self.layout.format_block_scalar(text, written) {

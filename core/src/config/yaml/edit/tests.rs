@@ -1,6 +1,9 @@
 use proptest::prelude::*;
 
 use super::*;
+use crate::config::change;
+use crate::config::document::Document;
+use crate::config::value::Map;
 use crate::config::value::tests::any_text;
 use crate::config::yaml::parse;
 use crate::config::yaml::write::write_inline;
@@ -14,7 +17,7 @@ fn map(text: &str) -> Map {
 }
 
 fn edited(text: &str, new: &Map) -> Option<String> {
-    edit_document(text, &change::difference(&map(text), new))
+    edit_document(text, &new.into())
 }
 
 #[track_caller]
@@ -137,6 +140,18 @@ fn changing_an_anchored_value_or_an_alias_leaves_the_other_unchanged() {
     assert_edit(merged, "{a: {k: 2}, b: {k: 1, j: 1}}", &format!("{merged}  k: 1\n").replace("{k: 1}", "{k: 2}"));
 }
 
+#[test]
+fn scalars_get_the_text_that_they_have_in_the_new_document() {
+    for (text, new, expected) in [
+        ("a: 1.1 # one\nb: [8]\n", "{a: 1.10, b: [010, NO]}", "a: 1.10 # one\nb: [010, NO]\n"),
+        ("a: null # one\nb: {c: 1}\nd: [~]\n", "a:\nb:\n  c:\nd:\n-\n", "a: # one\nb: {c: null}\nd: [~]\n"),
+        ("a: &x 1.1 # one\nb: *x\n", "{a: 1.10, b: 1.1}", "a: &x 1.10 # one\nb: 1.1\n"),
+        ("{\"a\": 1}", "a:", "{\"a\": null}"),
+    ] {
+        assert_eq!(edit_document(text, &Document::from_yaml(new).unwrap().raw()).as_deref(), Some(expected));
+    }
+}
+
 /// Documents with few different keys, so that two of them overlap.
 fn any_entries() -> impl Strategy<Value = Map> {
     let leaf = prop_oneof![Just(Value::Null), (0..3i64).prop_map(Value::from), any_text().prop_map(Value::from)];
@@ -175,16 +190,16 @@ fn handwritten_value(value: &Value, indent: usize, list_indent: usize, counter: 
             format!("{comment}\n{}", items.iter().map(item).collect::<String>())
         }
         Value::List(items) if !items.is_empty() && style.is_multiple_of(8) => {
-            let item = |item: &Value| format!("{:indent$}  {}, # item\n", "", write_inline(item));
+            let item = |item: &Value| format!("{:indent$}  {}, # item\n", "", write_inline(&item.into()));
             format!(" [{comment}\n{}{:indent$} ]\n", items.iter().map(item).collect::<String>(), "")
         }
         Value::Text(text) if style.is_multiple_of(2) => {
             Layout::DEFAULT.format_block_scalar(text, if style.is_multiple_of(4) { ">" } else { "|" }).map_or_else(
-                || format!(" {}{comment}\n", write_inline(value)),
+                || format!(" {}{comment}\n", write_inline(&value.into())),
                 |lines| lines.format_with_header(indent + 2),
             )
         }
-        leaf => format!(" {}{comment}\n", write_inline(leaf)),
+        leaf => format!(" {}{comment}\n", write_inline(&leaf.into())),
     }
 }
 
@@ -214,8 +229,8 @@ proptest! {
         let changes = change::difference(&old, &new);
         for changes in [&changes[..1.min(changes.len())], &changes] {
             let mut wanted = old.clone();
-            change::apply(&mut wanted, changes);
-            if let Some(edited) = edit_document(&text, changes) {
+            change::tests::apply(&mut wanted, changes);
+            if let Some(edited) = edited(&text, &wanted) {
                 prop_assert!(matches!(parse(&edited), Ok(Value::Map(found)) if found == wanted) || wanted.is_empty());
             }
         }
@@ -236,11 +251,11 @@ proptest! {
         let found = edited(&text, &new);
         prop_assert!(found.is_some(), "{}", text);
         let edited = found.unwrap();
-        prop_assert_eq!(parse(&edited), Ok(Value::Map(new)));
+        prop_assert_eq!(parse(&edited), Ok(Value::Map(new.clone())));
         for comment in text.lines().filter(|line| line.starts_with('#')) {
             prop_assert!(edited.lines().any(|line| line == comment), "{} is lost in {}", comment, edited);
         }
         prop_assert_eq!(edited.contains("\r\n"), edited.contains('\n') && is_crlf);
-        prop_assert_eq!(edit_document(&edited, &[]), Some(edited));
+        prop_assert_eq!(edit_document(&edited, &(&new).into()), Some(edited));
     }
 }
