@@ -6,7 +6,7 @@ use std::io::{self, BufRead, IsTerminal, Write};
 use std::path::{Path, PathBuf};
 use std::thread;
 
-use gocore_etcd_core::config::engine::may_be_nested_key;
+use gocore_etcd_core::config::engine::{Editor, Saved, may_be_nested_key};
 use gocore_etcd_core::{Document, EtcdSource};
 use tempfile::TempPath;
 use tokio::process::Command;
@@ -16,8 +16,8 @@ use super::{file, load, warn_of_deleted_key};
 use crate::failure::{self, CliResult, Failure, print_message};
 use crate::signals::{Signals, set_command_running, terminated_by};
 
-pub(super) async fn run(source: &EtcdSource, name: &str) -> CliResult<()> {
-    let stored = match load(source).await {
+pub(super) async fn run(source: &EtcdSource, name: &str) -> CliResult<Saved> {
+    let stored = match load(source, None).await {
         // With revision 0, `save_if` saves only if nothing is stored.
         Err(failure) if failure.code == failure::NOT_FOUND => Document::default(),
         loaded => loaded?,
@@ -27,15 +27,11 @@ pub(super) async fn run(source: &EtcdSource, name: &str) -> CliResult<()> {
         write_temp_file(&before).map_err(|error| Failure::new(failure::OTHER, format!("a temporary file: {error}")))?;
     let mut signals = Signals::listen()?;
     match edit_until_valid(&file, &before, &mut signals).await {
-        Ok(None) => {
-            print_message(&format!("{name} was not changed"));
-            Ok(())
-        }
-        Ok(Some(document)) => match source.save_if(&document, stored.revision()).await {
-            Ok(revision) => {
-                print_message(&format!("{name} was saved at revision {revision}"));
+        Ok(None) => Ok(Editor(source).current().await?),
+        Ok(Some(document)) => match Editor(source).save_if(&document, stored.revision()).await {
+            Ok(saved) => {
                 warn_of_deleted_nested_keys(name, &stored, &document);
-                Ok(())
+                Ok(saved)
             }
             Err(error) => Err(keep_edited_file(file, &before, error.into())),
         },

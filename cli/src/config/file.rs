@@ -30,6 +30,20 @@ pub(super) fn read(file: &str) -> CliResult<Document> {
     Ok(document)
 }
 
+/// Reads one value from standard input. Empty input is refused: it is what a failed command leaves in a pipe.
+pub(super) fn read_value() -> CliResult<String> {
+    let (mut bytes, failed) = (Vec::new(), |code, why: &str| Failure::new(code, format!("standard input: {why}")));
+    io::stdin().take(MAX_BYTES).read_to_end(&mut bytes).map_err(|error| failed(failure::OTHER, &error.to_string()))?;
+    if bytes.len() as u64 == MAX_BYTES {
+        return Err(failed(failure::MALFORMED, "the value is too large"));
+    }
+    let text = String::from_utf8(bytes).map_err(|_| failed(failure::MALFORMED, "not UTF-8"))?;
+    match text.strip_suffix("\r\n").or(text.strip_suffix('\n')).unwrap_or(&text) {
+        "" => Err(failed(failure::MALFORMED, "no content; give an empty string as an argument")),
+        value => Ok(value.to_owned()),
+    }
+}
+
 /// Reads a document that replaces the stored one. Input without content is refused: it is what a failed command or an
 /// emptied file leaves, and would delete every value.
 pub(super) fn parse(yaml: &[u8]) -> CliResult<Document> {

@@ -1,62 +1,37 @@
-//! The history of a configuration: the options of commands that record, `history`, `rollback` and `forget`.
+//! The history of a configuration: `history`, `rollback` and `forget`.
 //!
 //! To record is to add a version to the history, with a copy of the configuration's values.
 
-use clap::Args;
-use gocore_etcd_core::config::engine::{Editor, RecordResult};
-use gocore_etcd_core::config::{EtcdSource, HistoryOptions};
+use gocore_etcd_core::config::EtcdSource;
+use gocore_etcd_core::config::engine::{Editor, RecordResult, Saved};
 use serde::Serialize;
 
 use crate::failure::{CliResult, print_message};
 use crate::output::Output;
 
-/// The options of each command that changes a configuration.
-#[derive(Args)]
-pub(super) struct HistoryFlags {
-    /// A message for the history
-    #[arg(short, long, conflicts_with = "no_history")]
-    message: Option<String>,
-    /// Do not record a version
-    #[arg(long)]
-    no_history: bool,
-}
-
-impl HistoryFlags {
-    /// Runs a change with a source that records it, and prints the notices about the history.
-    pub(super) async fn run(
-        self,
-        source: EtcdSource,
-        name: &str,
-        change: impl AsyncFnOnce(&EtcdSource) -> CliResult<()>,
-    ) -> CliResult<RecordResult> {
-        let source = if self.no_history { source } else { source.with_history(HistoryOptions::default())? };
-        let source = source.with_message(&self.message.unwrap_or_default());
-        change(&source).await?;
-        let recorded = Editor(&source).recorded();
-        match &recorded {
-            RecordResult::Version { is_first: true, .. } => print_that_copies_remain(name),
-            RecordResult::Denied(why) => print_message(&format!("warning: {why}")),
-            RecordResult::Version { .. } | RecordResult::Nothing => {}
-        }
-        Ok(recorded)
-    }
-}
-
-fn print_that_copies_remain(name: &str) {
-    print_message(&format!("copies of old values remain in the history; `config forget {name}` deletes them"));
+pub(super) fn print_that_copies_remain(name: &str) {
+    print_message(&format!(
+        "copies of old values remain in the history of {name}; `config forget {name}` deletes them"
+    ));
 }
 
 /// Prints that a deleted configuration still has copies in its history, unless that was printed already or it has none.
-pub(super) async fn warn_of_remaining_copies(source: &EtcdSource, name: &str, recorded: RecordResult) {
-    let may_have_copies = match recorded {
-        RecordResult::Version { is_first, .. } => !is_first,
-        // If the history cannot be read, assume that it has copies.
-        RecordResult::Nothing | RecordResult::Denied(_) => {
-            !source.history().await.is_ok_and(|versions| versions.is_empty())
-        }
-    };
-    if may_have_copies {
-        print_that_copies_remain(name);
+pub(super) async fn warn_of_remaining_copies(source: &EtcdSource, name: &str, recorded: &RecordResult) {
+    match recorded {
+        RecordResult::Version { is_first: true, .. } => {}
+        RecordResult::Version { .. } => print_that_copies_remain(name),
+        RecordResult::Nothing | RecordResult::Denied(_) => warn_of_copies_in(source, name).await,
+    }
+}
+
+/// Warns if the history of `name` has versions, or if that is unknown.
+async fn warn_of_copies_in(source: &EtcdSource, name: &str) {
+    match source.history().await {
+        Ok(versions) if versions.is_empty() => {}
+        Ok(_) => print_that_copies_remain(name),
+        Err(error) => print_message(&format!(
+            "copies of old values may remain in the history of {name} ({error}); `config forget {name}` deletes them"
+        )),
     }
 }
 
@@ -69,7 +44,7 @@ struct Version {
     host: String,
     action: String,
     message: String,
-    /// Whether programs that record no history wrote this version.
+    /// Whether programs that record no history wrote this version, at some time before `time`.
     by_others: bool,
     size: u64,
 }
@@ -94,32 +69,39 @@ pub(super) async fn list(source: &EtcdSource, output: Output) -> CliResult<()> {
         size: it.size,
     });
     output.print_list(&versions.collect::<Vec<_>>(), ["VERSION", "TIME", "USER", "HOST", "ACTION", "MESSAGE"], |it| {
-        [&it.version.to_string(), &it.time, &it.user, &it.host, &it.action, &it.message].map(String::clone)
+        let time = match it.action.as_str() {
+            "damaged" => String::new(),
+            _ if it.by_others => format!("before {}", it.time),
+            _ => it.time.clone(),
+        };
+        [&it.version.to_string(), &time, &it.user, &it.host, &it.action, &it.message].map(String::clone)
     })
 }
 
-pub(super) async fn rollback(source: &EtcdSource, name: &str, version: Option<i64>) -> CliResult<()> {
-    let (revision, target, nested_config_key) = Editor(source).rollback(version).await?;
+pub(super) async fn rollback(source: &EtcdSource, name: &str, version: Option<i64>) -> CliResult<Saved> {
+    let (saved, target, nested_config_key) = Editor(source).rollback(version).await?;
     if let Some(key) = nested_config_key {
         print_message(&format!(
             "warning: keys such as {key} were changed or deleted, and may belong to a nested configuration; `config rollback {name}` undoes this"
         ));
     }
-    print_message(&format!("{name} was rolled back to {target}, and saved at revision {revision}"));
-    Ok(())
+    if saved.has_changed() {
+        print_message(&format!("{name} was rolled back to {target}"));
+    }
+    Ok(saved)
 }
 
-pub(super) async fn forget(source: &EtcdSource, name: &str) -> CliResult<()> {
-    source.forget_history().await?;
-    print_message(&format!(
-        "the history of {name} was deleted; etcd keeps deleted values until its next compaction, and until then `config rollback` can restore them"
-    ));
+pub(super) async fn forget(open: impl Fn(&str) -> gocore_etcd_core::Result<EtcdSource>, name: &str) -> CliResult<()> {
+    print_message(&match Editor(&open(name)?).forget_history().await? {
+        true => format!(
+            "the history of {name} was deleted; etcd keeps deleted values until its next compaction, and until then `config rollback` can restore them"
+        ),
+        false => format!("{name} has no history, so nothing was deleted"),
+    });
+    // The history of an outer configuration has these values too.
     let name = name.trim_matches('/');
     for (slash, _) in name.match_indices('/') {
-        let outer = &name[..slash];
-        print_message(&format!(
-            "warning: a history of {outer} also has copies of these values; `config forget {outer}` deletes them"
-        ));
+        warn_of_copies_in(&open(&name[..slash])?, &name[..slash]).await;
     }
     Ok(())
 }

@@ -4,6 +4,7 @@
 //! A nested configuration is one whose name continues that of another, such as `app/eu` below `app`.
 
 mod history;
+mod versions;
 
 use std::fs;
 use std::os::unix::fs::{PermissionsExt, symlink};

@@ -30,6 +30,23 @@ pub(crate) struct CommandOutput {
     pub(crate) err: String,
 }
 
+impl CommandOutput {
+    /// Runs a command until it exits.
+    pub(crate) async fn of(command: &mut Command) -> Self {
+        let output = timeout(WAIT_TIMEOUT, command.output()).await;
+        let output = output.unwrap_or_else(|_| panic!("{command:?} does not exit")).expect("it starts");
+        Self {
+            code: output.status.code().expect("an exit code"),
+            out: String::from_utf8(output.stdout).expect("UTF-8"),
+            err: String::from_utf8(output.stderr).expect("UTF-8"),
+        }
+    }
+
+    pub(crate) fn json(&self) -> serde_json::Value {
+        serde_json::from_str(&self.out).unwrap_or_else(|error| panic!("{error}: {self:?}"))
+    }
+}
+
 impl Shell {
     pub(crate) async fn open() -> Self {
         let mut shared = SERVER.lock().await;
@@ -46,7 +63,7 @@ impl Shell {
         Self::with_server(Arc::new(Server::plain().await)).await
     }
 
-    async fn with_server(server: Arc<Server>) -> Self {
+    pub(crate) async fn with_server(server: Arc<Server>) -> Self {
         let prefix = format!("/shell-{}", NEXT_PREFIX_NUMBER.fetch_add(1, Ordering::Relaxed));
         let client = Client::connect(ClientConfig::new([server.endpoint()]).prefix(&prefix)).await.expect("connect");
         let variables = vec![("ETCDCTL_ENDPOINTS", server.endpoint()), ("GOCORE_ETCD_PREFIX", prefix)];
@@ -82,13 +99,14 @@ impl Shell {
 
     /// Runs `gocore-etcd` until it exits.
     pub(crate) async fn run(&self, arguments: &[&str]) -> CommandOutput {
-        let output = timeout(WAIT_TIMEOUT, self.command(arguments).output()).await;
-        let output = output.unwrap_or_else(|_| panic!("{arguments:?} does not exit")).expect("it starts");
-        CommandOutput {
-            code: output.status.code().expect("an exit code"),
-            out: String::from_utf8(output.stdout).expect("UTF-8"),
-            err: String::from_utf8(output.stderr).expect("UTF-8"),
-        }
+        CommandOutput::of(&mut self.command(arguments)).await
+    }
+
+    /// Runs `gocore-etcd config` and asserts its exit code.
+    pub(crate) async fn config(&self, arguments: &[&str], code: i32) -> CommandOutput {
+        let finished = self.run(&[&["config"], arguments].concat()).await;
+        assert_eq!(finished.code, code, "{arguments:?}: {finished:?}");
+        finished
     }
 
     /// Starts `gocore-etcd` in a process group of its own, as an interactive shell does.

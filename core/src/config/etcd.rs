@@ -43,7 +43,7 @@ pub use self::config_watch::ConfigWatch;
 pub use self::edits::{Editor, NestedKeys, NestedPolicy, PreviousValue};
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) use self::history::fuzz as fuzz_history_copy;
-pub use self::history::{ConfigVersion, HistoryOptions, RecordResult};
+pub use self::history::{ConfigVersion, HistoryOptions, RecordResult, Saved};
 pub use self::leaves::may_be_nested_key;
 
 /// How often reading starts again because etcd compacted the revision between two pages.

@@ -65,7 +65,7 @@ pub use value::{Map, Value};
 pub mod engine {
     pub use super::custom::{CustomSource, CustomSourceOptions, SourceNotifier, SourceRequest};
     pub use super::duration::{format_duration, parse_duration};
-    pub use super::etcd::{Editor, NestedKeys, NestedPolicy, PreviousValue, RecordResult, may_be_nested_key};
+    pub use super::etcd::{Editor, NestedKeys, NestedPolicy, PreviousValue, RecordResult, Saved, may_be_nested_key};
     pub use super::file::link_target;
     pub use super::letter_case::normalize_name;
     pub use super::lookup::{typed_at, value_at};

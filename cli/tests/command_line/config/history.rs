@@ -7,20 +7,13 @@ use gocore_etcd_tests::Server;
 use gocore_etcd_tests::fixtures::client_of;
 use serde_json::Value;
 
-use crate::shell::{CommandOutput, Shell};
+use crate::shell::Shell;
 
 const EXIT_NOT_FOUND: i32 = 66;
 const EXIT_DENIED: i32 = 77;
 
-/// Runs `gocore-etcd config` and asserts its exit code.
-async fn config(shell: &Shell, arguments: &[&str], code: i32) -> CommandOutput {
-    let finished = shell.run(&[&["config"], arguments].concat()).await;
-    assert_eq!(finished.code, code, "{arguments:?}: {finished:?}");
-    finished
-}
-
 async fn history_actions(shell: &Shell) -> Vec<String> {
-    let history = config(shell, &["history", "app", "--json"], 0).await.out;
+    let history = shell.config(&["history", "app", "--json"], 0).await.out;
     assert!(!history.contains("hush"), "the history shows the password: {history}");
     let versions: Vec<Value> = serde_json::from_str(&history).unwrap();
     versions
@@ -46,18 +39,18 @@ async fn a_wrong_import_is_undone_byte_for_byte_after_a_compaction() {
     let (before, folder) = (stored().await, tempfile::tempdir().unwrap());
     let file = folder.path().join("wrong.yaml").display().to_string();
     fs::write(&file, "other: 1\n").unwrap();
-    assert!(config(&shell, &["import", "app", &file, "--dry-run"], 0).await.out.contains("-zip: 01234\n+other: 1\n"));
+    assert!(shell.config(&["import", "app", &file, "--dry-run"], 0).await.out.contains("-zip: 01234\n+other: 1\n"));
     assert_eq!(stored().await, before);
-    let import = config(&shell, &["import", "app", &file, "-m", "by mistake"], 0).await;
+    let import = shell.config(&["import", "app", &file, "-m", "by mistake"], 0).await;
     assert!(import.err.contains("config forget app"), "{import:?}");
     let revision = kv.put("/other", "").await.unwrap();
     server.client().await.kv_client().compact(revision, None).await.unwrap();
 
-    assert!(config(&shell, &["diff", "app", "--version", "1"], 1).await.out.contains("+zip: 01234\n"));
-    config(&shell, &["diff", "app", "--version", "2"], 0).await;
-    assert!(config(&shell, &["rollback", "app", "--dry-run"], 0).await.out.contains("-other: 1\n"));
-    config(&shell, &["rollback", "app", "7"], EXIT_NOT_FOUND).await;
-    assert!(!config(&shell, &["rollback", "app"], 0).await.err.contains("forget"));
+    assert!(shell.config(&["diff", "app", "--version", "1"], 1).await.out.contains("+zip: 01234\n"));
+    shell.config(&["diff", "app", "--version", "2"], 0).await;
+    assert!(shell.config(&["rollback", "app", "--dry-run"], 0).await.out.contains("-other: 1\n"));
+    shell.config(&["rollback", "app", "7"], EXIT_NOT_FOUND).await;
+    assert!(!shell.config(&["rollback", "app"], 0).await.err.contains("forget"));
     assert_eq!(stored().await, before);
     assert_eq!(history_actions(&shell).await, ["changed by others: ", "save: by mistake", "rollback to version 1: "]);
 }
@@ -65,16 +58,22 @@ async fn a_wrong_import_is_undone_byte_for_byte_after_a_compaction() {
 #[tokio::test]
 async fn each_change_is_recorded_unless_asked_not_to_and_can_be_forgotten() {
     let shell = Shell::open().await.with_env("VISUAL", "").with_env("EDITOR", "sed -i s/2/3/");
-    config(&shell, &["set", "app", "password", "hush"], 0).await;
-    config(&shell, &["set", "app", "port", "2", "--no-history"], 0).await;
-    config(&shell, &["edit", "app", "-m", "edited"], 0).await;
-    config(&shell, &["unset", "app", "port"], 0).await;
-    assert!(config(&shell, &["delete", "app"], 0).await.err.contains("config forget app"));
+    shell.config(&["set", "app", "password", "hush"], 0).await;
+    shell.config(&["set", "app", "port", "2", "--no-history"], 0).await;
+    shell.config(&["edit", "app", "-m", "edited"], 0).await;
+    shell.config(&["unset", "app", "port"], 0).await;
+    assert!(shell.config(&["delete", "app"], 0).await.err.contains("config forget app"));
     let recorded = ["set password: ", "changed by others: ", "save: edited", "unset port: ", "delete: "];
     assert_eq!(history_actions(&shell).await, recorded);
-    config(&shell, &["rollback", "app"], 0).await;
-    assert_eq!(config(&shell, &["get", "app"], 0).await.out, "password: hush\n");
-    config(&shell, &["forget", "app"], 0).await;
+    let table = shell.config(&["history", "app"], 0).await.out;
+    assert!(table.lines().all(|row| row.contains("  before 2") == row.contains("by others")), "{table}");
+    assert_eq!(
+        shell.config(&["forget", "ap"], 0).await.err,
+        "gocore-etcd: ap has no history, so nothing was deleted\n"
+    );
+    shell.config(&["rollback", "app"], 0).await;
+    assert_eq!(shell.config(&["get", "app"], 0).await.out, "password: hush\n");
+    shell.config(&["forget", "app"], 0).await;
     let left = shell.client.kv().list(Range::prefix(shell.client.key([]) + "/")).await.unwrap();
     assert_eq!(left.kvs.len(), 1, "only the configuration itself");
 }
@@ -90,12 +89,26 @@ async fn a_user_without_the_permission_saves_and_a_warning_names_the_permission(
         Shell::open().await.with_env("ETCDCTL_ENDPOINTS", server.endpoint()).with_env("GOCORE_ETCD_PREFIX", "/go-core");
     let shell = shell.with_env("ETCDCTL_USER", &auth.user).with_env("ETCDCTL_PASSWORD", &auth.password);
     for port in ["1", "2"] {
-        let set = config(&shell, &["set", "app", "port", port], 0).await;
+        let set = shell.config(&["set", "app", "port", port], 0).await;
         assert!(set.err.contains("readwrite on the prefix /go-core/.gocore-history/app/"), "{set:?}");
     }
-    config(&shell, &["history", "app"], EXIT_DENIED).await;
-    config(&shell, &["rollback", "app"], 0).await;
-    assert_eq!(config(&shell, &["get", "app", "port"], 0).await.out, "1\n");
+    shell.config(&["rollback", "app"], 0).await;
+    assert_eq!(shell.config(&["get", "app", "port"], 0).await.out, "1\n");
+
+    let revision =
+        server.client().await.put("/go-core/config/other/a", "", None).await.unwrap().header().unwrap().revision();
+    server.client().await.compact(revision, None).await.unwrap();
+    for command in [
+        "history app",
+        "rollback app",
+        "rollback app 1",
+        "get app --version 1",
+        "forget app",
+        "unset app port --if-version 1",
+    ] {
+        let denied = shell.config(&command.split(' ').collect::<Vec<_>>(), EXIT_DENIED).await;
+        assert!(denied.err.contains("permission read") && denied.err.contains("/.gocore-history/app/"), "{denied:?}");
+    }
 }
 
 #[tokio::test]
@@ -106,14 +119,14 @@ async fn a_rollback_undoes_an_unrecorded_change_that_restored_the_newest_version
         Shell::open().await.with_env("ETCDCTL_ENDPOINTS", server.endpoint()).with_env("GOCORE_ETCD_PREFIX", "/go-core");
     let kv = client_of(&server).await.kv();
     let roll_back_and_get = async || {
-        config(&shell, &["rollback", "app"], 0).await;
-        config(&shell, &["get", "app"], 0).await.out
+        shell.config(&["rollback", "app"], 0).await;
+        shell.config(&["get", "app"], 0).await.out
     };
-    config(&shell, &["set", "app", "a", "1"], 0).await;
-    config(&shell, &["set", "app", "a", "2"], 0).await;
-    assert_eq!(config(&shell, &["history", "app"], 0).await.err, "");
+    shell.config(&["set", "app", "a", "1"], 0).await;
+    shell.config(&["set", "app", "a", "2"], 0).await;
+    assert_eq!(shell.config(&["history", "app"], 0).await.err, "");
     kv.put("/go-core/config/app/b", "2").await.unwrap();
-    assert!(config(&shell, &["history", "app"], 0).await.err.contains("not recorded"));
+    assert!(shell.config(&["history", "app"], 0).await.err.contains("not recorded"));
     kv.delete("/go-core/config/app/b").await.unwrap();
     kv.put("/other", "").await.unwrap();
     assert_eq!(roll_back_and_get().await, "a: 2\nb: 2\n");
@@ -129,16 +142,16 @@ async fn a_rollback_undoes_an_unrecorded_change_that_restored_the_newest_version
 #[tokio::test]
 async fn malformed_values_and_nested_configurations_are_not_changed_silently() {
     let shell = Shell::open().await;
-    config(&shell, &["set", "app", "a", "1"], 0).await;
+    shell.config(&["set", "app", "a", "1"], 0).await;
     shell.client.kv().put(shell.client.key(["config", "app", "pw"]), "*abc").await.unwrap();
-    let diff = config(&shell, &["diff", "app", "--version", "1"], 1).await;
+    let diff = shell.config(&["diff", "app", "--version", "1"], 1).await;
     assert!(diff.out.contains("\n-# not valid YAML: pw: *abc\n"), "{diff:?}");
-    assert!(!config(&shell, &["rollback", "app", "1"], 0).await.err.contains("nested"));
-    let diff = config(&shell, &["diff", "app", "--version", "2"], 1).await;
+    assert!(!shell.config(&["rollback", "app", "1"], 0).await.err.contains("nested"));
+    let diff = shell.config(&["diff", "app", "--version", "2"], 1).await;
     assert!(diff.out.contains("\n+# not valid YAML: pw: *abc\n"), "{diff:?}");
 
-    config(&shell, &["set", "app/eu", "port", "1", "--allow-nested-name"], 0).await;
-    assert!(config(&shell, &["rollback", "app", "1"], 0).await.err.contains("keys such as eu/port"));
-    let forget = config(&shell, &["forget", "app/eu", "--allow-nested-name"], 0).await;
+    shell.config(&["set", "app/eu", "port", "1", "--allow-nested-name"], 0).await;
+    assert!(shell.config(&["rollback", "app", "1"], 0).await.err.contains("keys such as eu/port"));
+    let forget = shell.config(&["forget", "app/eu", "--allow-nested-name"], 0).await;
     assert!(forget.err.contains("`config forget app`") && forget.err.contains("`config rollback`"), "{forget:?}");
 }

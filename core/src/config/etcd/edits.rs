@@ -6,9 +6,10 @@
 use std::sync::Arc;
 
 use super::leaves::{Leaf, Leaves, StoredState, malformed, path_of};
-use super::{EtcdSource, RecordResult, read};
+use super::{EtcdSource, Saved, read};
 use super::{map_keys_comment, plan};
 use crate::config::document::Document;
+use crate::config::flatten;
 use crate::config::letter_case::{Matching, lower};
 use crate::config::patch::{Replacement, check_nothing_is_lost, check_path};
 use crate::config::path::Path;
@@ -73,6 +74,40 @@ impl Editor<'_> {
         Ok((stored.readable_document(&self.0.prefix), malformed_lines(&stored)))
     }
 
+    /// A source whose changes through an `Editor` fail with Conflict unless `version` is the newest version and is
+    /// what is stored. 0 means that nothing is recorded or stored. With None, there is no such condition.
+    pub fn if_version(&self, version: Option<i64>) -> EtcdSource {
+        let mut source = self.0.clone();
+        source.recorder.required_version = version;
+        source
+    }
+
+    /// What is stored now, as the result of a save that has changed nothing. Fails as a save would for the message or
+    /// for [`Editor::if_version`].
+    pub async fn current(&self) -> Result<Saved> {
+        const OP: &str = "config.save";
+        self.0.recorder.check_history_message(OP)?;
+        self.0.current_as_saved(&self.0.kv(OP)).await
+    }
+
+    /// As [`EtcdSource::save_if`].
+    pub async fn save_if(&self, document: &Document, revision: i64) -> Result<Saved> {
+        self.0.save_if_with_details(document, revision).await
+    }
+
+    /// Stores again what a save has replaced, also without a history. If that was nothing, deletes the configuration.
+    ///
+    /// # Errors
+    /// Conflict if somebody has saved since.
+    pub async fn undo(&self, saved: &Saved) -> Result<Saved> {
+        self.if_version(None).undo(saved).await
+    }
+
+    /// As [`EtcdSource::forget_history`]. Returns whether there was a history.
+    pub async fn forget_history(&self) -> Result<bool> {
+        self.0.delete_history().await
+    }
+
     /// Whether versions are recorded, and the newest is not what is stored.
     pub async fn differs_from_history(&self) -> Result<bool> {
         self.0.differs_from_history().await
@@ -80,59 +115,38 @@ impl Editor<'_> {
 
     /// As [`EtcdSource::rollback`]. Also returns what was restored, such as `version 3`, and a changed or deleted key
     /// that may belong to a nested configuration.
-    pub async fn rollback(&self, version: Option<i64>) -> Result<(i64, String, Option<String>)> {
+    pub async fn rollback(&self, version: Option<i64>) -> Result<(Saved, String, Option<String>)> {
         self.0.rollback_with_details(version, None).await
     }
 
     /// As [`EtcdSource::save`], but also replaces unchanged values that have an ignored part, such as a tag. With
     /// `keeps_nested`, it keeps the keys of nested configurations that `document` lacks.
-    pub async fn import(&self, document: &Document, keeps_nested: bool) -> Result<(i64, NestedKeys)> {
+    pub async fn import(&self, document: &Document, keeps_nested: bool) -> Result<(Saved, NestedKeys)> {
         const OP: &str = "config.save";
         let (kv, flat) = (self.0.kv(OP), document.leaves(OP)?);
-        let change = |stored: &StoredState| {
-            let mut reusable = (*stored.leaves).clone();
-            reusable.retain(|key, leaf| leaf.warnings.is_empty() || leaf.is_of_nested_config(key));
-            let mut leaves = plan::leaves(&flat, &reusable);
-            let nested = if keeps_nested { nested_leaves(stored, document) } else { Leaves::new() };
-            let kept = nested.keys().next().map(|key| printable(key));
-            leaves.extend(nested);
-            let is_replaced = |(key, old): &(&Vec<u8>, &Leaf)| {
-                old.may_be_of_nested_config(key)
-                    && leaves.get(*key).is_none_or(|new| old.is_of_nested_config(key) && new.text != old.text)
-            };
-            let replaced = stored.leaves.iter().find(is_replaced).map(|(key, _)| printable(key));
-            Ok((leaves, NestedKeys { kept, replaced }))
-        };
-        let (nested, has_ignored_parts) = match read(&kv, &self.0.prefix, 0).await {
+        match self.0.is_stored(OP).await {
             // A user who may only write can still save.
-            Err(error) if error.kind() == ErrorKind::PermissionDenied => (NestedKeys::default(), false),
-            Err(error) => return Err(error),
-            Ok(stored) => (change(&stored)?.1, stored.leaves.values().any(|leaf| !leaf.warnings.is_empty())),
-        };
-        match nested.kept.is_some() || has_ignored_parts {
-            true => self.0.modify(&kv, "save", change).await,
-            false => Ok((self.0.save(document).await?, nested)),
+            Err(error) if error.kind() == ErrorKind::PermissionDenied && self.0.recorder.required_version.is_none() => {
+                Ok((self.0.save_with_details(document).await?, NestedKeys::default()))
+            }
+            Err(error) => Err(error),
+            Ok(_) => self.0.modify(&kv, "save", |stored| Ok(imported(stored, document, &flat, keeps_nested))).await,
         }
     }
 
-    /// What the last save has recorded in the version history.
-    pub fn recorded(&self) -> RecordResult {
-        self.0.recorder.last_result()
-    }
-
-    /// Checks a document as a save does, without a request.
-    ///
-    /// # Errors
-    /// InvalidArgument if it could not be read back unchanged.
-    pub fn check(document: &Document) -> Result<()> {
-        document.leaves("config.save").map(drop)
+    /// Fails as [`Editor::import`] would, and changes nothing. That takes one raft proposal.
+    pub async fn check_import(&self, document: &Document, keeps_nested: bool) -> Result<()> {
+        const OP: &str = "config.save";
+        let (flat, stored) = (document.leaves(OP)?, self.current().await?.after);
+        let (leaves, _) = imported(&stored, document, &flat, keeps_nested);
+        self.0.check_replacement(&self.0.kv(OP), &stored, leaves, "save").await
     }
 
     /// Sets one value in the newest document. All other values stay as they are stored.
     ///
     /// # Errors
     /// InvalidArgument if other values would be lost. Malformed if the path leads into a value that is not valid YAML.
-    pub async fn set(&self, path: &str, value: &RawValue) -> Result<PreviousValue> {
+    pub async fn set(&self, path: &str, value: &RawValue) -> Result<(Saved, PreviousValue)> {
         const OP: &str = "config.set";
         let change = |stored: &StoredState| {
             let insert = |root: &mut RawMap, path: &Path| {
@@ -152,14 +166,14 @@ impl Editor<'_> {
                 if stored.leaves.is_empty() { PreviousValue::NoConfiguration } else { PreviousValue::NoValue };
             Ok((leaves, before.map_or(missing, PreviousValue::Value)))
         };
-        self.0.modify(&self.0.kv(OP), &format!("set {path}"), change).await.map(|(_, replaced)| replaced)
+        self.0.modify(&self.0.kv(OP), &format!("set {path}"), change).await
     }
 
     /// Removes one value from the newest document. All other values stay as they are stored.
     ///
     /// # Errors
     /// NotFound if there is no such value.
-    pub async fn unset(&self, path: &str) -> Result<()> {
+    pub async fn unset(&self, path: &str) -> Result<Saved> {
         const OP: &str = "config.unset";
         let change = |stored: &StoredState| {
             let (leaves, removed) =
@@ -169,7 +183,7 @@ impl Editor<'_> {
             }
             Ok((leaves, ()))
         };
-        self.0.modify(&self.0.kv(OP), &format!("unset {path}"), change).await.map(drop)
+        self.0.modify(&self.0.kv(OP), &format!("unset {path}"), change).await.map(|(saved, ())| saved)
     }
 
     /// Stores a document that differs in one value, if the one that it was made from is still stored.
@@ -181,15 +195,15 @@ impl Editor<'_> {
             self.apply_change(op, &stored, &path.to_string(), |root, _| Ok(std::mem::replace(root, after.clone())))?;
         let action = format!("{} {path}", op.trim_start_matches("config."));
         let saved = self.0.replace_if_unchanged(&kv, &stored, leaves, &action).await?;
-        Ok(Document::from_raw(after.clone()).with_revision(saved.ok_or_else(|| replacement.conflict())?))
+        Ok(Document::from_raw(after.clone()).with_revision(saved.ok_or_else(|| replacement.conflict())?.revision()))
     }
 
-    /// Deletes the configuration in one revision. Returns that revision, and a deleted key that may belong to a
+    /// Deletes the configuration in one revision. Also returns a deleted key that may belong to a
     /// nested configuration.
     ///
     /// # Errors
     /// NotFound if nothing is stored. InvalidArgument for [`NestedPolicy::Refuse`].
-    pub async fn delete(&self, nested: NestedPolicy) -> Result<(i64, Option<String>)> {
+    pub async fn delete(&self, nested: NestedPolicy) -> Result<(Saved, Option<String>)> {
         const OP: &str = "config.delete";
         let change = |stored: &StoredState| {
             let mut kept = (*stored.leaves).clone();
@@ -272,6 +286,27 @@ fn with_null_for_malformed(stored: &StoredState) -> StoredState {
         Arc::make_mut(&mut replaced.leaves).insert(key.clone(), null);
     }
     replaced
+}
+
+/// What an import of `document`, whose leaves are `flat`, stores.
+fn imported(
+    stored: &StoredState,
+    document: &Document,
+    flat: &flatten::Leaves,
+    keeps_nested: bool,
+) -> (Leaves, NestedKeys) {
+    let mut reusable = (*stored.leaves).clone();
+    reusable.retain(|key, leaf| leaf.warnings.is_empty() || leaf.is_of_nested_config(key));
+    let mut leaves = plan::leaves(flat, &reusable);
+    let nested = if keeps_nested { nested_leaves(stored, document) } else { Leaves::new() };
+    let kept = nested.keys().next().map(|key| printable(key));
+    leaves.extend(nested);
+    let is_replaced = |(key, old): &(&Vec<u8>, &Leaf)| {
+        old.may_be_of_nested_config(key)
+            && leaves.get(*key).is_none_or(|new| old.is_of_nested_config(key) && new.text != old.text)
+    };
+    let replaced = stored.leaves.iter().find(is_replaced).map(|(key, _)| printable(key));
+    (leaves, NestedKeys { kept, replaced })
 }
 
 /// The stored keys that `document` lacks and that look like those of a nested configuration.

@@ -1,8 +1,8 @@
 //! The recorded versions of a configuration, and rolling back to one.
 //!
 //! `copy.rs` converts the stored keys to one value, and `log.rs` decides what a save adds and prunes; neither does I/O.
-//! `record.rs` saves, and `previous.rs` finds the state before the last change. docs/storage-format.md has the
-//! format.
+//! `record.rs` saves, `saved.rs` has the result of a save and the condition on a version, and `previous.rs` finds the
+//! state before the last change. docs/storage-format.md has the format.
 //!
 //! Each version has an entry in the log, with its metadata, and a copy of the keys and values that were stored.
 
@@ -19,13 +19,14 @@ pub(crate) use self::copy::fuzz;
 use self::log::Log;
 pub use self::log::{ConfigVersion, HistoryOptions};
 pub(super) use self::record::HistoryRecorder;
-pub use self::record::RecordResult;
+pub use self::saved::{RecordResult, Saved};
 
 mod copy;
 mod keys;
 mod log;
 mod previous;
 mod record;
+mod saved;
 
 /// What a rollback stores.
 struct RollbackTarget {
@@ -120,13 +121,14 @@ impl EtcdSource {
     ///
     /// # Errors
     /// NotFound for a version that is unknown, was pruned, or is a deletion. Malformed if its entry or copy is damaged.
+    /// PermissionDenied if it needs the history, and the user may not read that.
     /// Conflict if somebody else saves during the call. Nothing was written then. If the response was lost,
     /// [`Error::maybe_applied`] is true; before undoing again, look at the history, or the undo itself may be undone.
     ///
     /// # Cancel safety
     /// If the future is dropped, the version is saved completely or not at all.
     pub async fn rollback(&self, version: impl Into<Option<i64>>) -> Result<i64> {
-        Ok(self.rollback_with_details(version.into(), None).await?.0)
+        Ok(self.rollback_with_details(version.into(), None).await?.0.revision())
     }
 
     /// As [`EtcdSource::rollback`], but only if the document has not changed since `revision`; see
@@ -135,7 +137,7 @@ impl EtcdSource {
     /// # Errors
     /// Those of [`EtcdSource::rollback`].
     pub async fn rollback_if(&self, version: impl Into<Option<i64>>, revision: i64) -> Result<i64> {
-        Ok(self.rollback_with_details(version.into(), Some(revision)).await?.0)
+        Ok(self.rollback_with_details(version.into(), Some(revision)).await?.0.revision())
     }
 
     /// Deletes all recorded versions and their copies, with one request. The configuration stays, and the next version
@@ -147,8 +149,14 @@ impl EtcdSource {
     /// # Cancel safety
     /// If the future is dropped, all versions are deleted or none.
     pub async fn forget_history(&self) -> Result<()> {
+        self.delete_history().await.map(drop)
+    }
+
+    /// Returns whether there was a history.
+    pub(super) async fn delete_history(&self) -> Result<bool> {
         self.recorder.remember_log(None);
-        self.kv("config.forget_history").delete(Range::prefix(self.recorder.keys.prefix())).await.map(drop)
+        let deleted = self.kv("config.forget_history").delete(Range::prefix(self.recorder.keys.prefix())).await;
+        Ok(deleted.map_err(|error| self.recorder.name_permission("readwrite", error))? > 0)
     }
 
     /// Whether the history has versions, and the newest one differs from the stored configuration.
@@ -158,13 +166,13 @@ impl EtcdSource {
         Ok(self.read_log(&kv).await?.entries.last().is_some_and(|newest| !newest.has_digest(&digest)))
     }
 
-    /// Returns the new revision, the name of what was stored, and a changed or deleted key that may belong to a nested
+    /// Returns the save, the name of what was stored, and a changed or deleted key that may belong to a nested
     /// configuration (`app/db` below `app`).
     pub(super) async fn rollback_with_details(
         &self,
         version: Option<i64>,
         revision: Option<i64>,
-    ) -> Result<(i64, String, Option<String>)> {
+    ) -> Result<(Saved, String, Option<String>)> {
         const OP: &str = "config.rollback";
         check_version(OP, version)?;
         self.recorder.check_history_message(OP)?;
@@ -225,7 +233,14 @@ impl EtcdSource {
         let listing = kv.list_all(Range::prefix(self.recorder.keys.log_prefix())).await;
         let log = listing.map(|listing| Log::read(&self.recorder.keys, listing.revision, &listing.kvs));
         self.recorder.remember_log(log.as_ref().ok().cloned());
-        log
+        log.map_err(|error| self.recorder.name_permission("read", error))
+    }
+
+    async fn read_log_if_permitted(&self, kv: &KvClient) -> Result<Option<Log>> {
+        match self.read_log(kv).await {
+            Err(error) if error.kind() == ErrorKind::PermissionDenied => Ok(None),
+            log => log.map(Some),
+        }
     }
 }
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::leaves::{Leaves, StoredState};
 use super::plan::{self, SavePlan};
-use super::{EtcdSource, read};
+use super::{EtcdSource, Saved, read};
 use crate::config::document::Document;
 use crate::config::flatten;
 use crate::error::{Error, ErrorKind, Result};
@@ -39,6 +39,10 @@ impl EtcdSource {
     /// # Cancel safety
     /// If the future is dropped, the document is saved completely or not at all.
     pub async fn save(&self, document: &Document) -> Result<i64> {
+        Ok(self.save_with_details(document).await?.revision())
+    }
+
+    pub(super) async fn save_with_details(&self, document: &Document) -> Result<Saved> {
         let kv = self.kv(OP);
         let mut flat = document.leaves(OP)?;
         self.recorder.check_history_message(OP)?;
@@ -67,13 +71,8 @@ impl EtcdSource {
             };
             match self.commit(&kv, plan).await {
                 // The cluster was restored from a backup, and may contain keys that we do not know.
-                Ok(Some(revision)) if known.as_ref().is_some_and(|known| known.revision >= revision) => known = None,
-                Ok(Some(revision)) => {
-                    if self.recorder.is_enabled() {
-                        self.recorder.warn_save_not_recorded();
-                    }
-                    return Ok(revision);
-                }
+                Ok(Some(after)) if known.as_ref().is_some_and(|known| known.revision >= after.revision) => known = None,
+                Ok(Some(after)) => return Ok(Saved { before: known, after, recorded: self.recorder.not_recorded() }),
                 Ok(None) => known = None,
                 // If the stored keys are known, the request needs no range deletes and may shrink to a third.
                 Err(error) if known.is_none() && may_read && is_too_large(&error) => {
@@ -86,14 +85,14 @@ impl EtcdSource {
     }
 
     /// Saves and records a history version. That needs the state that it replaces, so the save is always conditional.
-    async fn save_recorded(&self, kv: &KvClient, flat: &flatten::Leaves) -> Result<i64> {
+    async fn save_recorded(&self, kv: &KvClient, flat: &flatten::Leaves) -> Result<Saved> {
         let leaves = |stored: &StoredState| plan::leaves(flat, &stored.leaves);
         if let Some(known) = self.known.get()
-            && let Some(revision) = self.replace_if_unchanged(kv, &known, leaves(&known), "save").await?
+            && let Some(saved) = self.replace_if_unchanged(kv, &known, leaves(&known), "save").await?
             // Otherwise the cluster was restored from a backup, and may contain keys that we do not know.
-            && revision > known.revision
+            && saved.revision() > known.revision
         {
-            return Ok(revision);
+            return Ok(saved);
         }
         Ok(self.modify(kv, "save", |stored| Ok((leaves(stored), ()))).await?.0)
     }
@@ -104,14 +103,14 @@ impl EtcdSource {
         kv: &KvClient,
         action: &str,
         change: impl Fn(&StoredState) -> Result<(Leaves, T)>,
-    ) -> Result<(i64, T)> {
+    ) -> Result<(Saved, T)> {
         self.recorder.check_history_message(kv.op())?;
         let mut pause = Backoff::new(MIN_PAUSE, MAX_PAUSE);
         for _ in 0..MAX_ATTEMPTS {
             let stored = self.read_current(kv).await?;
             let (leaves, result) = change(&stored)?;
-            if let Some(revision) = self.replace_if_unchanged(kv, &stored, leaves, action).await? {
-                return Ok((revision, result));
+            if let Some(saved) = self.replace_if_unchanged(kv, &stored, leaves, action).await? {
+                return Ok((saved, result));
             }
             pause.pause().await;
         }
@@ -133,6 +132,10 @@ impl EtcdSource {
     /// # Cancel safety
     /// If the future is dropped, the document is saved completely or not at all.
     pub async fn save_if(&self, document: &Document, revision: i64) -> Result<i64> {
+        Ok(self.save_if_with_details(document, revision).await?.revision())
+    }
+
+    pub(super) async fn save_if_with_details(&self, document: &Document, revision: i64) -> Result<Saved> {
         let kv = self.kv(OP);
         let flat = document.leaves(OP)?;
         self.recorder.check_history_message(OP)?;
@@ -159,15 +162,16 @@ impl EtcdSource {
         }
     }
 
-    /// Returns the revision, or `None` if a condition of the plan did not hold.
-    pub(super) async fn commit(&self, kv: &KvClient, plan: SavePlan) -> Result<Option<i64>> {
+    /// Returns what is stored now, or `None` if a condition of the plan did not hold.
+    pub(super) async fn commit(&self, kv: &KvClient, plan: SavePlan) -> Result<Option<StoredState>> {
         let requested_at = SuspendAwareInstant::now();
         let result = kv.commit(plan.txn, CallKind::Write).await?;
         if !result.succeeded {
             return Ok(None);
         }
-        self.known.record(&plan.saved.committed_at(result.revision), requested_at);
-        Ok(Some(result.revision))
+        let stored = plan.saved.committed_at(result.revision);
+        self.known.record(&stored, requested_at);
+        Ok(Some(stored))
     }
 }
 

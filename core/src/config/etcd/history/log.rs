@@ -70,7 +70,8 @@ pub struct ConfigVersion {
     pub version: i64,
     /// The revision of the save. For changes by others ([`Self::by_others`]), that of their newest value.
     pub revision: i64,
-    /// When it was recorded, by the clock of the recording host.
+    /// When it was recorded, by the clock of the recording host. For changes by others, that is an upper bound: they
+    /// were made at some time before it.
     pub time: SystemTime,
     /// The etcd user, or the login name if the client has none. Empty for changes by others.
     pub user: String,
@@ -166,6 +167,11 @@ impl Log {
         self.entries.iter().map(version).collect()
     }
 
+    /// Whether the newest version has this copy. Without versions, that is true of an empty one.
+    pub(super) fn is_newest(&self, copy: &[u8]) -> bool {
+        self.entries.last().map_or(copy.is_empty(), |newest| newest.has_digest(&copy::digest(copy)))
+    }
+
     pub(super) fn next_version(&self) -> i64 {
         self.entries.last().map_or(1, |newest| newest.version + 1)
     }
@@ -194,8 +200,7 @@ impl Log {
         let max_versions = options.max_versions.or(limits.and_then(|limits| limits.max_versions));
         let max_bytes = options.max_bytes.or(limits.and_then(|limits| limits.max_bytes));
         let (old, new) = (copy::encode(&before.leaves), copy::encode(after));
-        let is_recorded = newest.map_or(old.is_empty(), |newest| newest.has_digest(&copy::digest(&old)));
-        let others = (!is_recorded).then(|| {
+        let others = (!self.is_newest(&old)).then(|| {
             let revision = before.leaves.values().map(|leaf| leaf.mod_revision).max().unwrap_or(self.revision);
             let action = if old.is_empty() { "deleted by others" } else { "changed by others" }.to_owned();
             Record { time: own.time, action, others_revision: Some(revision), ..Record::default() }

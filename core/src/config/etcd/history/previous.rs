@@ -1,7 +1,6 @@
 //! Finds the state of a configuration before its last change: in the log of its recorded versions, or in etcd's own
 //! revisions. The leaves of a state are its stored keys and values. `copy` encodes them as a recorded version does.
 
-use super::log::Log;
 use super::{RollbackTarget, copy};
 use crate::config::etcd::leaves::StoredState;
 use crate::config::etcd::{EtcdSource, read};
@@ -19,11 +18,9 @@ impl EtcdSource {
         kv: &KvClient,
         current: &StoredState,
     ) -> Result<RollbackTarget> {
-        let log = match self.read_log(kv).await {
-            // etcd's own revisions need no further permission.
-            Err(error) if error.kind() == ErrorKind::PermissionDenied => Log::default(),
-            log => log?,
-        };
+        // etcd's own revisions need no further permission.
+        let log = self.read_log_if_permitted(kv).await?;
+        let (is_denied, log) = (log.is_none(), log.unwrap_or_default());
         let digest = copy::digest(&copy::encode(&current.leaves));
         let last_put = current.leaves.values().map(|leaf| leaf.mod_revision).max().unwrap_or(0);
         let last_recorded = log.entries.last().map_or(0, |newest| newest.revision);
@@ -47,6 +44,11 @@ impl EtcdSource {
         }
         match log.entries.last().filter(|newest| !newest.has_digest(&digest)) {
             Some(newest) => self.read_version(kv, &log, newest.version).await,
+            None if is_denied => {
+                let needs = self.recorder.needs_permission("read");
+                let why = format!("no earlier document was found in the revisions that etcd still has, and {needs}");
+                Err(self.error(ErrorKind::PermissionDenied, kv.op(), why))
+            }
             None => {
                 let why = "no earlier document is recorded, and none was found in the revisions that etcd still has";
                 Err(self.error(ErrorKind::NotFound, kv.op(), why))

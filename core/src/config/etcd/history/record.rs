@@ -11,6 +11,7 @@ use super::keys::HistoryKeys;
 use futures_util::future::join;
 
 use super::log::{Addition, HistoryOptions, Log, Record};
+use super::saved::{RecordResult, Saved};
 use crate::config::etcd::leaves::{Leaves, StoredState};
 use crate::config::etcd::plan::SavePlan;
 use crate::config::etcd::save::is_too_large;
@@ -28,23 +29,6 @@ const MAX_MESSAGE_BYTES: usize = 1024;
 /// How often a save is tried while the history changes and the document does not.
 const MAX_ATTEMPTS: usize = 5;
 
-/// What the last save of a configuration source has recorded in the version history.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub enum RecordResult {
-    /// Nothing: there is no history, or nothing has changed.
-    #[default]
-    Nothing,
-    /// A version.
-    Version {
-        /// The version with the saved document.
-        version: i64,
-        /// Whether nothing was recorded before.
-        is_first: bool,
-    },
-    /// Nothing, because the user lacks a permission. The message names it.
-    Denied(String),
-}
-
 /// The history settings of a source, and what it knows about the history. Clones share that knowledge.
 #[derive(Clone)]
 pub(in crate::config::etcd) struct HistoryRecorder {
@@ -52,28 +36,28 @@ pub(in crate::config::etcd) struct HistoryRecorder {
     /// None if saves are not recorded.
     pub(super) options: Option<HistoryOptions>,
     pub(super) message: Arc<str>,
+    /// The only version that saves may replace.
+    pub(in crate::config::etcd) required_version: Option<i64>,
     state: Arc<Mutex<State>>,
 }
 
 #[derive(Default)]
 struct State {
     log: Option<Log>,
-    last: RecordResult,
+    /// Whether the last save was not recorded, for lack of a permission.
+    was_denied: bool,
     /// The user and the host.
     author: Option<(String, String)>,
 }
 
 impl HistoryRecorder {
     pub(in crate::config::etcd) fn new(keyspace: &Keyspace, name: &str) -> Self {
-        Self { keys: HistoryKeys::new(keyspace, name), options: None, message: Arc::default(), state: Arc::default() }
+        let (options, message, required_version, state) = Default::default();
+        Self { keys: HistoryKeys::new(keyspace, name), options, message, required_version, state }
     }
 
     pub(in crate::config::etcd) fn is_enabled(&self) -> bool {
         self.options.is_some()
-    }
-
-    pub(in crate::config::etcd) fn last_result(&self) -> RecordResult {
-        locked(&self.state).last.clone()
     }
 
     /// Refuses a message that cannot be recorded.
@@ -91,15 +75,28 @@ impl HistoryRecorder {
         Ok(())
     }
 
-    /// Notes that a save was not recorded, and logs a warning unless the previous save was denied too.
-    pub(in crate::config::etcd) fn warn_save_not_recorded(&self) {
-        let why = format!(
-            "saved, but not recorded: the history needs the permission readwrite on the prefix {}",
-            self.keys.prefix()
-        );
-        let before = std::mem::replace(&mut locked(&self.state).last, RecordResult::Denied(why.clone()));
-        if !matches!(before, RecordResult::Denied(_)) {
+    /// The result of a save without a version. If one was wanted, logs a warning, unless the previous save was denied
+    /// too.
+    pub(in crate::config::etcd) fn not_recorded(&self) -> RecordResult {
+        if !self.is_enabled() {
+            return RecordResult::Nothing;
+        }
+        let why = format!("saved, but not recorded: {}", self.needs_permission("readwrite"));
+        if !std::mem::replace(&mut locked(&self.state).was_denied, true) {
             tracing::warn!("{why}");
+        }
+        RecordResult::Denied(why)
+    }
+
+    pub(super) fn needs_permission(&self, permission: &str) -> String {
+        format!("the history needs the permission {permission} on the prefix {}", self.keys.prefix())
+    }
+
+    /// Adds the permission that a request for the history needs to a PermissionDenied.
+    pub(super) fn name_permission(&self, permission: &str, error: Error) -> Error {
+        match error.kind() {
+            ErrorKind::PermissionDenied => error.with_detail(self.needs_permission(permission)),
+            _ => error,
         }
     }
 
@@ -138,26 +135,51 @@ impl EtcdSource {
         Box::pin(join(read(kv, &self.prefix, 0), self.read_log(kv))).await.0
     }
 
-    /// Stores `leaves`, the document's values by path, if `known` is still what is stored. Returns the new
-    /// revision, or None if the stored state has changed.
+    /// Stores `leaves`, the document's values by path, if `known` is still what is stored. Returns None if the
+    /// stored state has changed.
     pub(in crate::config::etcd) async fn replace_if_unchanged(
         &self,
         kv: &KvClient,
         known: &StoredState,
         leaves: Leaves,
         action: &str,
-    ) -> Result<Option<i64>> {
+    ) -> Result<Option<Saved>> {
+        Box::pin(self.check_required_version(kv, known)).await?;
         if let Some(options) = self.recorder.options {
             match Box::pin(self.record(kv, known, &leaves, action, options)).await {
                 Err(error) if error.kind() == ErrorKind::PermissionDenied && !error.maybe_applied() => {}
                 recorded => return recorded,
             }
         }
-        let saved = self.commit(kv, SavePlan::storing(&self.prefix, known, leaves, Vec::new(), Vec::new())).await?;
-        if saved.is_some() && self.recorder.is_enabled() {
-            self.recorder.warn_save_not_recorded();
+        let after = self.commit(kv, SavePlan::storing(&self.prefix, known, leaves, Vec::new(), Vec::new())).await?;
+        Ok(after.map(|after| Saved { before: Some(known.clone()), after, recorded: self.recorder.not_recorded() }))
+    }
+
+    /// Fails as [`EtcdSource::replace_if_unchanged`] would, and writes nothing. Only etcd knows its limits and the
+    /// user's permissions, so this sends the transaction, with a condition that never holds.
+    pub(in crate::config::etcd) async fn check_replacement(
+        &self,
+        kv: &KvClient,
+        known: &StoredState,
+        leaves: Leaves,
+        action: &str,
+    ) -> Result<()> {
+        let send = async |mut conditions: Vec<Compare>, ops| {
+            conditions.push(Compare::mod_revision(&*self.prefix, Cmp::Less, 0));
+            let plan = SavePlan::storing(&self.prefix, known, leaves.clone(), conditions, ops);
+            kv.commit(plan.txn, CallKind::Repeatable).await.map(drop)
+        };
+        if let Some(options) = self.recorder.options
+            && let Some(log) = self.read_log_if_permitted(kv).await?
+        {
+            let this_save = self.recorder.record_of_this_save(kv.transport().username().as_deref(), action);
+            let (keys, addition) = (&self.recorder.keys, log.addition(known, &leaves, &this_save, options));
+            match send(log.unchanged_conditions(keys), addition.operations(keys)).await {
+                Err(error) if error.kind() == ErrorKind::PermissionDenied => {}
+                checked => return checked,
+            }
         }
-        Ok(saved)
+        send(Vec::new(), Vec::new()).await
     }
 
     async fn record(
@@ -167,7 +189,7 @@ impl EtcdSource {
         leaves: &Leaves,
         action: &str,
         options: HistoryOptions,
-    ) -> Result<Option<i64>> {
+    ) -> Result<Option<Saved>> {
         let this_save = self.recorder.record_of_this_save(kv.transport().username().as_deref(), action);
         let remembered = locked(&self.recorder.state).log.clone();
         let mut log = match remembered {
@@ -193,14 +215,15 @@ impl EtcdSource {
                 self.discard_copies(kv, &log, &addition).await;
             }
             match saved {
-                Ok(Some(revision)) => {
-                    let (newest, is_first) =
-                        (addition.added().last().map(|entry| entry.version), log.entries.is_empty());
+                Ok(Some(after)) => {
+                    let (is_first, log) = (log.entries.is_empty(), addition.committed_at(after.revision));
+                    let recorded = match log.entries.last() {
+                        Some(newest) => RecordResult::Version { version: newest.version, is_first },
+                        None => RecordResult::Nothing,
+                    };
                     let mut state = locked(&self.recorder.state);
-                    state.last =
-                        newest.map_or(RecordResult::Nothing, |version| RecordResult::Version { version, is_first });
-                    state.log = Some(addition.committed_at(revision));
-                    return Ok(Some(revision));
+                    (state.log, state.was_denied) = (Some(log), false);
+                    return Ok(Some(Saved { before: Some(known.clone()), after, recorded }));
                 }
                 Ok(None) => {
                     let before = std::mem::replace(&mut log, self.read_log(kv).await?);
@@ -226,7 +249,7 @@ impl EtcdSource {
         leaves: &Leaves,
         (log, addition): (&Log, &Addition),
         is_large: bool,
-    ) -> Result<Option<i64>> {
+    ) -> Result<Option<StoredState>> {
         let keys = &self.recorder.keys;
         let (mut conditions, mut ops) = (log.unchanged_conditions(keys), addition.operations(keys));
         for copy in &addition.copies {

@@ -1,0 +1,196 @@
+//! The commands and flags of `gocore-etcd config`, with their help.
+
+use clap::{Args, Subcommand};
+
+use super::write::WriteFlags;
+
+/// Read, change and follow configurations
+#[derive(Args)]
+#[command(after_help = "Example: gocore-etcd config edit billing")]
+pub(crate) struct Arguments {
+    #[command(subcommand)]
+    pub(super) command: Command,
+    /// Accept a name with a / inside. Its values also belong to the configuration that the part before the / names.
+    #[arg(long, global = true)]
+    pub(super) allow_nested_name: bool,
+}
+
+#[derive(Subcommand)]
+pub(super) enum Command {
+    /// List all configurations; the values of a nested one count with the outer one
+    #[command(after_help = "Example: gocore-etcd config list")]
+    List,
+    /// Print a configuration, or one of its values
+    ///
+    /// Values are printed as they were written. Only --json prints `1.10`, `01234` and `NO` by the rules of YAML, as
+    /// 1.1, 668 and false, with a warning for each. One value is printed exactly as it is, except to a terminal, where
+    /// control characters are escaped.
+    #[command(verbatim_doc_comment, after_help = "Example: gocore-etcd config get billing server.port")]
+    Get {
+        /// The name of the configuration
+        name: String,
+        /// The path of a value; everything without it
+        path: Option<String>,
+        /// Print this version from the history
+        #[arg(long)]
+        version: Option<i64>,
+    },
+    /// Change one value
+    ///
+    /// It works also while other clients do the same, and if the old value is not valid YAML. The index after the last
+    /// item of a list adds one; to start a list, set it to `[]` first. Several `set`s of the same index write the same
+    /// item, and a new list replaces the whole list.
+    ///
+    /// A dot in a new path starts a nested map, unless the same map already has a name with a dot and the same first
+    /// part: next to `org.app: INFO`, `org.web` is one name. Write other such names as 'k8s\.io/os'.
+    ///
+    /// The value is YAML: `no` is a boolean and `[1, 2]` a list, in which anchors and aliases work. It is a string if
+    /// YAML would drop a part of it, as in '#alerts'.
+    ///
+    /// It refuses what would lose other values, such as a map with fewer entries, a string for a list or a path through
+    /// a string: `unset` those first. It also refuses to change an item of a list that has an ignored tag, a repeated
+    /// key or a second document: set the whole list.
+    #[command(verbatim_doc_comment, after_help = "Example: gocore-etcd config set billing server.port 8080")]
+    Set {
+        /// The name of the configuration
+        name: String,
+        /// The path of the value; servers.0.port is in the first item of a list
+        path: String,
+        /// The value, as it is written in a YAML file
+        #[arg(allow_hyphen_values = true, required_unless_present = "stdin")]
+        value: Option<String>,
+        /// Read the value from standard input, where `ps` does not show it. One line break at its end is dropped, and
+        /// empty input is refused. Give --text for a password
+        #[arg(long, conflicts_with = "value")]
+        stdin: bool,
+        /// Store the value as a string, also if it looks like a number, a boolean or a list
+        #[arg(long)]
+        text: bool,
+        #[command(flatten)]
+        flags: WriteFlags,
+    },
+    /// Remove one value
+    #[command(after_help = "Example: gocore-etcd config unset billing server.port")]
+    Unset {
+        /// The name of the configuration
+        name: String,
+        /// The path of the value
+        path: String,
+        #[command(flatten)]
+        flags: WriteFlags,
+    },
+    /// Delete a configuration
+    ///
+    /// It refuses a configuration with keys that may belong to a nested one, unless you give --recursive or
+    /// --keep-nested. The history keeps the old values until `forget`.
+    #[command(verbatim_doc_comment, after_help = "Example: gocore-etcd config delete billing")]
+    Delete {
+        /// The name of the configuration
+        name: String,
+        /// Also delete nested configurations, such as NAME/eu
+        #[arg(long, conflicts_with = "keep_nested")]
+        recursive: bool,
+        /// Keep nested configurations
+        #[arg(long)]
+        keep_nested: bool,
+        #[command(flatten)]
+        flags: WriteFlags,
+    },
+    /// Edit a configuration with $VISUAL or $EDITOR, and save it if nobody else did meanwhile. Comments are not kept.
+    ///
+    /// The default editor is vi. If the result cannot be saved, the name of the file with your changes is printed. If
+    /// it is not valid YAML, you can edit it again. While the editor runs, Ctrl-C is left to it. After SIGTERM, nothing
+    /// is saved. The text is read as by `import`.
+    #[command(verbatim_doc_comment, after_help = "Example: EDITOR='code --wait' gocore-etcd config edit billing")]
+    Edit {
+        /// The name of the configuration
+        name: String,
+        #[command(flatten)]
+        flags: WriteFlags,
+    },
+    /// Show what `import` or `rollback` would change; exit code 1 if there is a difference
+    #[command(after_help = "Example: gocore-etcd config diff billing billing.yaml")]
+    Diff {
+        /// The name of the configuration
+        name: String,
+        /// A YAML file, or - for standard input
+        #[arg(required_unless_present = "version")]
+        file: Option<String>,
+        /// Compare with a version from the history instead of a file
+        #[arg(long, conflicts_with = "file")]
+        version: Option<i64>,
+        /// Show what `import --recursive` would change
+        #[arg(long, conflicts_with = "version")]
+        recursive: bool,
+    },
+    /// Write a configuration to a YAML file that only its owner can read
+    #[command(after_help = "Example: gocore-etcd config export billing billing.yaml")]
+    Export {
+        /// The name of the configuration
+        name: String,
+        /// The file, or - for standard output
+        file: String,
+        /// Write this version from the history
+        #[arg(long)]
+        version: Option<i64>,
+    },
+    /// Replace a configuration by a YAML file. Comments are not kept.
+    ///
+    /// `{}` is an empty configuration, and an empty file is refused. An ignored tag, a repeated key or a second
+    /// document is a warning. A map that another program has stored in one key is split.
+    ///
+    /// Keys that may belong to a nested configuration are kept if the file lacks them, and `diff` ignores them, unless
+    /// you give --recursive. A key with a dot before the slash, such as labels.k8s.io/app, is an ordinary value. There
+    /// is a warning when keys of either kind are kept or deleted, or those of a nested configuration changed, unless
+    /// the user may not read them. A name that starts with a slash, such as /api, is always an ordinary value.
+    #[command(verbatim_doc_comment, after_help = "Example: gocore-etcd config import billing billing.yaml")]
+    Import {
+        /// The name of the configuration
+        name: String,
+        /// The file, or - for standard input
+        file: String,
+        /// Also delete nested configurations, such as NAME/eu
+        #[arg(long)]
+        recursive: bool,
+        /// Print the difference, and change nothing. It fails where the import would, as for a file that is too large
+        /// or a user who may not write; `diff` only reads
+        #[arg(long)]
+        dry_run: bool,
+        #[command(flatten)]
+        flags: WriteFlags,
+    },
+    /// List the recorded versions, without their values
+    ///
+    /// A change by a client that records no history is recorded by the next save. Only the time of that save is known:
+    /// the table shows it with `before`, and JSON has `by_others`.
+    #[command(verbatim_doc_comment, after_help = "Example: gocore-etcd config history billing")]
+    History {
+        /// The name of the configuration
+        name: String,
+    },
+    /// Undo the last change, or save a recorded version again
+    #[command(after_help = "Example: gocore-etcd config rollback billing 3 -m 'the new limits were too low'")]
+    Rollback {
+        /// The name of the configuration
+        name: String,
+        /// The version; without it, the state before the last change, also if that was not recorded
+        version: Option<i64>,
+        /// Print the difference, and change nothing
+        #[arg(long)]
+        dry_run: bool,
+        #[command(flatten)]
+        flags: WriteFlags,
+    },
+    /// Delete all recorded versions, for example because they contain an old password
+    #[command(after_help = "Example: gocore-etcd config forget billing")]
+    Forget {
+        /// The name of the configuration
+        name: String,
+    },
+    /// Print the values, and each change, until Ctrl-C
+    #[command(after_help = "Example: gocore-etcd config watch billing")]
+    Watch {
+        /// The name of the configuration
+        name: String,
+    },
+}
