@@ -1101,6 +1101,24 @@ void gocore_etcd_kv_listing_free(gocore_etcd_kv_listing *listing);
 /* By key, descending. */
 #define GOCORE_ETCD_ORDER_KEY_DESCENDING 3
 
+/* By the revision of the last change, ascending. Since 0.4. */
+#define GOCORE_ETCD_ORDER_MOD_REVISION 4
+
+/* By the revision of the last change, descending. Since 0.4. */
+#define GOCORE_ETCD_ORDER_MOD_REVISION_DESCENDING 5
+
+/* By how often the key was put since its creation, ascending. Since 0.4. */
+#define GOCORE_ETCD_ORDER_VERSION 6
+
+/* By how often the key was put since its creation, descending. Since 0.4. */
+#define GOCORE_ETCD_ORDER_VERSION_DESCENDING 7
+
+/* By value, byte by byte, ascending. Since 0.4. */
+#define GOCORE_ETCD_ORDER_VALUE 8
+
+/* By value, byte by byte, descending. Since 0.4. */
+#define GOCORE_ETCD_ORDER_VALUE_DESCENDING 9
+
 /* Selects a range together with a `key`, and how it is read. NULL, or zero in every field, selects this one key as it
  * is now.
  */
@@ -1115,7 +1133,8 @@ typedef struct gocore_etcd_range_options {
     const void *end;
     /* Its length in bytes. */
     size_t end_len;
-    /* GOCORE_ETCD_ORDER_KEY, _KEY_DESCENDING, _OLDEST_CREATED or _NEWEST_CREATED. For reading. */
+    /* One of GOCORE_ETCD_ORDER_…. Keys that are equal in it come in any order. `limit` applies after sorting. For
+       reading. */
     int32_t order;
     /* The maximum number of keys; 0 is no limit. For reading. */
     uint32_t limit;
@@ -1142,11 +1161,19 @@ typedef struct gocore_etcd_range_options {
     int32_t no_put;
     /* 1: leaves out deletes, in the same way. For watching. */
     int32_t no_delete;
+    /* Only keys created at or after this revision; 0 is all. `limit` and pages apply to the keys that remain. The
+       count of the listing includes the others too, so this and the next two fields cannot be used with
+       GOCORE_ETCD_CONTENT_COUNT. For reading. Since 0.4. */
+    int64_t min_create_revision;
+    /* Only keys whose last change was at or after this revision; 0 is all. For reading. Since 0.4. */
+    int64_t min_mod_revision;
+    /* Only keys whose last change was at or before this revision; 0 is all. For reading. Since 0.4. */
+    int64_t max_mod_revision;
 } gocore_etcd_range_options;
 
 /* Every field of gocore_etcd_range_options at its default. */
 #define GOCORE_ETCD_RANGE_OPTIONS_INIT \
-    { sizeof(gocore_etcd_range_options), 0, 0, NULL, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0 }
+    { sizeof(gocore_etcd_range_options), 0, 0, NULL, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0 }
 
 /* =================================================================================================================
  * Keys and values
@@ -1307,6 +1334,16 @@ gocore_etcd_status gocore_etcd_kv_delete(gocore_etcd_client *client,
 /* Run the nested transaction `txn`. If its conditions do not hold, the outer transaction still continues. */
 #define GOCORE_ETCD_OP_TXN 4
 
+/* As GOCORE_ETCD_OP_PUT, with the same fields. The result has one entry, the key as it was before, or none if it did
+ * not exist. The user needs the permission to read the key too. Since 0.4.
+ */
+#define GOCORE_ETCD_OP_PUT_WITH_PREV 5
+
+/* As GOCORE_ETCD_OP_DELETE, with the same fields. The entries of the result are the deleted keys with their last
+ * values. The user needs the permission to read the keys too. Since 0.4.
+ */
+#define GOCORE_ETCD_OP_DELETE_WITH_PREV 6
+
 /* One condition of a transaction. An element of an array, to be initialised with zeros. */
 typedef struct gocore_etcd_compare {
     /* The key. */
@@ -1427,11 +1464,13 @@ size_t gocore_etcd_txn_result_len(const gocore_etcd_txn_result *result);
  */
 int32_t gocore_etcd_txn_result_kind(const gocore_etcd_txn_result *result, size_t index);
 
-/* The number of entries that operation `index` read. 0 for any other kind of operation.
+/* The number of entries that operation `index` read: those of a get, or the previous ones of an operation that asks
+ * for them. 0 for any other kind of operation.
  *
  * Ownership: borrows `result`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
  */
-size_t gocore_etcd_txn_result_entries_len(const gocore_etcd_txn_result *result, size_t index);
+size_t gocore_etcd_txn_result_entries_len(const gocore_etcd_txn_result *result,
+                                          size_t index);
 
 /* Entry number `entry` of those that operation `index` read, or NULL if there is none.
  *
@@ -1617,7 +1656,7 @@ gocore_etcd_status gocore_etcd_kv_txn_async(gocore_etcd_client *client,
  *
  * Ownership: borrows `page`; the caller frees `*next` and `*err`. Threads: any; blocks. Errors: as for
  * gocore_etcd_kv_get; COMPACTED if the revision of the first page was compacted meanwhile; INVALID_ARGUMENT also if
- * `page` is sorted by creation, because etcd can only continue after a key. Since 0.2.
+ * `page` is not sorted by key, because etcd can only continue after a key. Since 0.2.
  */
 gocore_etcd_status gocore_etcd_kv_next_page(gocore_etcd_client *client,
                                             const gocore_etcd_kv_listing *page,
@@ -1645,7 +1684,7 @@ gocore_etcd_status gocore_etcd_kv_next_page_async(gocore_etcd_client *client,
 /* =================================================================================================================
  * Previous values
  *
- * Writes that return what was there before, as one atomic operation.
+ * Writes that return what was there before, as one atomic operation, and a delete that returns its revision.
  */
 
 /* Receives the result of gocore_etcd_kv_put_with_prev_async. With GOCORE_ETCD_STATUS_OK `revision` is that of the
@@ -1735,6 +1774,43 @@ gocore_etcd_status gocore_etcd_kv_delete_with_prev_async(gocore_etcd_client *cli
                                                          void *user_data,
                                                          gocore_etcd_user_free user_free,
                                                          gocore_etcd_error **err);
+
+/* Deletes a key or a range. `*deleted` has no entries. Its count is the number of deleted keys, and its revision is
+ * that of the deletion, or the current one if nothing was deleted.
+ *
+ * `options` may be NULL, and is as for gocore_etcd_kv_delete. `timeout_ms`: 0 is the client's request timeout. Cost:
+ * one request, one proposal.
+ *
+ * Ownership: the caller frees `*deleted` and `*err`. Threads: any; blocks. Errors: as for gocore_etcd_kv_delete.
+ * Since 0.4.
+ */
+gocore_etcd_status gocore_etcd_kv_delete_with_revision(gocore_etcd_client *client,
+                                                       const void *key,
+                                                       size_t key_len,
+                                                       const gocore_etcd_range_options *options,
+                                                       int64_t timeout_ms,
+                                                       gocore_etcd_kv_listing **deleted,
+                                                       gocore_etcd_error **err);
+
+/* As gocore_etcd_kv_delete_with_revision, without waiting: `callback` runs exactly once with the result, possibly
+ * before this returns.
+ *
+ * The other parameters are those of gocore_etcd_kv_delete_with_revision. Timeout and closing are as for
+ * gocore_etcd_kv_put_async.
+ *
+ * Ownership: the callback owns its listing and error; `user_data` is freed by `user_free` after the callback, or
+ * before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
+ * gocore_etcd_kv_get_async. Since 0.4.
+ */
+gocore_etcd_status gocore_etcd_kv_delete_with_revision_async(gocore_etcd_client *client,
+                                                             const void *key,
+                                                             size_t key_len,
+                                                             const gocore_etcd_range_options *options,
+                                                             int64_t timeout_ms,
+                                                             gocore_etcd_kv_list_callback callback,
+                                                             void *user_data,
+                                                             gocore_etcd_user_free user_free,
+                                                             gocore_etcd_error **err);
 
 /* =================================================================================================================
  * Watch
@@ -2455,6 +2531,45 @@ const uint8_t *gocore_etcd_lease_info_key(const gocore_etcd_lease_info *info,
 void gocore_etcd_lease_info_free(gocore_etcd_lease_info *info);
 
 /* =================================================================================================================
+ * Leases with a chosen id
+ *
+ * Such a grant is a write like a put. If its response is lost, it is not sent again, and the lease is not revoked,
+ * because a lease with this id may be that of another program.
+ */
+
+/* Grants a lease with the given `id`. The other parameters and the cost are those of gocore_etcd_leases_grant.
+ *
+ * Ownership: the caller frees `*err`. Threads: any; blocks. Errors: ALREADY_EXISTS if the id was taken before this
+ * call: that lease is unchanged; INVALID_ARGUMENT if `id` or `ttl_ms` is not above 0; UNAVAILABLE, DEADLINE_EXCEEDED
+ * if etcd is unavailable: gocore_etcd_error_maybe_applied says whether the lease may have been granted; CLOSED.
+ * Since 0.4.
+ */
+gocore_etcd_status gocore_etcd_leases_grant_with_id(gocore_etcd_client *client,
+                                                    int64_t id,
+                                                    int64_t ttl_ms,
+                                                    int64_t timeout_ms,
+                                                    gocore_etcd_error **err);
+
+/* As gocore_etcd_leases_grant_with_id, without waiting: `callback` runs exactly once with the result, possibly before
+ * this returns.
+ *
+ * The other parameters are those of gocore_etcd_leases_grant_with_id. Timeout and closing are as for
+ * gocore_etcd_kv_put_async.
+ *
+ * Ownership: the callback owns its error; `user_data` is freed by `user_free` after the callback, or before this
+ * returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of gocore_etcd_kv_get_async.
+ * Since 0.4.
+ */
+gocore_etcd_status gocore_etcd_leases_grant_with_id_async(gocore_etcd_client *client,
+                                                          int64_t id,
+                                                          int64_t ttl_ms,
+                                                          int64_t timeout_ms,
+                                                          gocore_etcd_done_callback callback,
+                                                          void *user_data,
+                                                          gocore_etcd_user_free user_free,
+                                                          gocore_etcd_error **err);
+
+/* =================================================================================================================
  * List of leases
  *
  * The ids of all leases in etcd.
@@ -2759,6 +2874,19 @@ int64_t gocore_etcd_member_listing_db_size(const gocore_etcd_member_listing *lis
  */
 int64_t gocore_etcd_member_listing_db_size_in_use(const gocore_etcd_member_listing *listing,
                                                   size_t index);
+
+/* The index of the last raft entry that it knows to be committed.
+ *
+ * Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.4.
+ */
+uint64_t gocore_etcd_member_listing_raft_index(const gocore_etcd_member_listing *listing,
+                                               size_t index);
+
+/* Its raft term, which grows with each election of a leader.
+ *
+ * Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.4.
+ */
+uint64_t gocore_etcd_member_listing_raft_term(const gocore_etcd_member_listing *listing, size_t index);
 
 /* The alarm number `n` that it has raised, "NOSPACE" or "CORRUPT", or NULL beyond the last. Each affects the whole
  * cluster. It is shown after an error too. An alarm of a member that was removed is shown for all members.

@@ -96,7 +96,7 @@ impl Kv {
     }
 
     /// Writes a key and returns its previous value too, as one atomic operation. `lease`: the id of the key's lease, 0
-    /// for none. (A transaction can do the same with [`Op::get`](crate::Op::get) before [`Op::put`](crate::Op::put).)
+    /// for none. (A transaction can do the same with [`Op::put_with_prev`](crate::Op::put_with_prev).)
     ///
     /// # Errors
     /// As for [`Kv::put_under`]. PermissionDenied also if the user may write the key but not read it; nothing is
@@ -113,10 +113,20 @@ impl Kv {
     /// Deletes a key or a range. Returns the number of deleted keys.
     ///
     /// # Errors
-    /// InvalidArgument if the range has a limit, a revision, `created_until` or `count_only`: etcd would delete all its
-    /// keys. Other errors as described in the [module documentation](crate::kv). Check [`Error::maybe_applied`].
+    /// InvalidArgument if the range has a limit, a revision, a bound such as `created_until`, or `count_only`: etcd
+    /// would delete all its keys. Other errors as described in the [module documentation](crate::kv). Check
+    /// [`Error::maybe_applied`].
     pub async fn delete(&self, range: impl Into<Range>) -> Result<u64> {
         self.kv_client.clone().with_op("kv.delete").delete(range.into()).await
+    }
+
+    /// Deletes a key or a range. The result has no keys: [`Listing::count`] is the number of deleted keys, and
+    /// [`Listing::revision`] the revision of the deletion, or the current one if nothing was deleted.
+    ///
+    /// # Errors
+    /// As for [`Kv::delete`].
+    pub async fn delete_with_revision(&self, range: impl Into<Range>) -> Result<Listing> {
+        self.kv_client.clone().with_op("kv.delete_with_revision").delete_and_report(range.into(), false).await
     }
 
     /// Deletes a key or a range and returns the deleted keys with their last values. [`Listing::revision`] is the
@@ -126,7 +136,7 @@ impl Kv {
     /// As for [`Kv::delete`]. PermissionDenied also if the user may write the keys but not read them; nothing is
     /// deleted then.
     pub async fn delete_with_prev(&self, range: impl Into<Range>) -> Result<Listing> {
-        self.kv_client.clone().with_op("kv.delete_with_prev").delete_with_prev(range.into()).await
+        self.kv_client.clone().with_op("kv.delete_with_prev").delete_and_report(range.into(), true).await
     }
 
     /// Executes a transaction.

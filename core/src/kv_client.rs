@@ -9,7 +9,7 @@ use crate::error::{Error, ErrorKind, Result, printable};
 use crate::tasks::Tasks;
 use crate::time::Deadline;
 use crate::transport::{Call, CallKind, Transport};
-use crate::wire::{PutRequest, Request};
+use crate::wire::{Operation, PutRequest, Request, TxnRequest};
 
 mod get_batch;
 mod key_value;
@@ -20,7 +20,7 @@ mod txn;
 pub(crate) use self::get_batch::GetBatcher;
 pub(crate) use self::key_value::Snapshot;
 pub use self::key_value::{KeyValue, Listing, PutOptions, PutResult};
-pub use self::range::{Order, Range};
+pub use self::range::{Order, Range, SortBy};
 pub(crate) use self::range::{check_key, check_lease};
 pub use self::txn::{Cmp, Compare, Guard, Op, OpResult, Txn, TxnResult};
 
@@ -232,9 +232,9 @@ impl KvClient {
         Ok(number_deleted(&self.send_delete(&range, false).await?))
     }
 
-    /// Deletes a range. Returns the deleted keys with their values.
-    pub(crate) async fn delete_with_prev(&self, range: Range) -> Result<Listing> {
-        let response = self.send_delete(&range, true).await?;
+    /// Deletes a range. Returns the count and the revision, and with `prev_kv` the deleted keys with their values.
+    pub(crate) async fn delete_and_report(&self, range: Range, prev_kv: bool) -> Result<Listing> {
+        let response = self.send_delete(&range, prev_kv).await?;
         let revision = self.revision_of(response.header.as_ref()).map_err(|error| error.with_maybe_applied(true))?;
         let count = number_deleted(&response);
         Ok(Listing { kvs: response.prev_kvs.into_iter().map(KeyValue::from).collect(), count, more: false, revision })
@@ -254,40 +254,42 @@ impl KvClient {
     /// As [`KvClient::commit`]. Sets `sent` as [`KvClient::call_tracking_sent`] does.
     pub(crate) async fn commit_tracking_sent(&self, txn: Txn, kind: CallKind, sent: &AtomicBool) -> Result<TxnResult> {
         txn.check(self.op)?;
-        let (writes, (then_len, else_len)) = (!kind.is_read(), txn.branch_lengths());
         let key = txn.first_key().to_vec();
-        let response = self.call_tracking_sent(&txn.into_request(), &key, kind, sent).await?;
+        let request = txn.into_request();
+        let response = self.call_tracking_sent(&request, &key, kind, sent).await?;
+        // Only the outermost response needs a header.
+        let result = self.revision_of(response.header.as_ref()).and_then(|_| self.to_txn_result(&request, response));
         // The request was executed, even if the response is malformed.
-        let result = self.to_txn_result(response, 0).map_err(|error| error.with_maybe_applied(writes))?;
-        // The caller must not mistake a missing result for an absent key.
-        if result.results.len() != if result.succeeded { then_len } else { else_len } {
-            return Err(self.malformed("a response with the wrong number of results").with_maybe_applied(writes));
-        }
-        Ok(result)
+        result.map_err(|error| error.with_maybe_applied(!kind.is_read()))
     }
 
-    fn to_txn_result(&self, response: PbTxnResponse, depth: usize) -> Result<TxnResult> {
-        // Only the outermost response needs a header. No valid response is nested deeper than its request.
-        const MAX_DEPTH: usize = 32;
-        let revision = match response.header {
-            None if depth > 0 => 0,
-            header => self.revision_of(header.as_ref())?,
-        };
-        if depth > MAX_DEPTH {
-            return Err(self.malformed("a response that is nested too deeply"));
+    /// Pairs each result with its operation, so the result is nested no deeper than the request.
+    fn to_txn_result(&self, request: &TxnRequest, response: PbTxnResponse) -> Result<TxnResult> {
+        use PbTxnOpResponse::{ResponseDeleteRange, ResponsePut, ResponseRange, ResponseTxn};
+        let ops = if response.succeeded { &request.success } else { &request.failure };
+        // The caller must not mistake a missing result for an absent key.
+        if response.responses.len() != ops.len() {
+            return Err(self.malformed("a response with the wrong number of results"));
         }
-        let mut results = Vec::with_capacity(response.responses.len());
-        for response in response.responses {
-            results.push(match response.response {
-                Some(PbTxnOpResponse::ResponsePut(_)) => OpResult::Put,
-                Some(PbTxnOpResponse::ResponseRange(range)) => {
+        let mut results = Vec::with_capacity(ops.len());
+        for (op, response) in ops.iter().zip(response.responses) {
+            results.push(match (&op.request, response.response) {
+                (Some(Operation::Put(op)), Some(ResponsePut(put))) => match op.prev_kv {
+                    true => OpResult::PutWithPrev(put.prev_kv.map(KeyValue::from)),
+                    false => OpResult::Put,
+                },
+                (Some(Operation::Range(_)), Some(ResponseRange(range))) => {
                     OpResult::Get(range.kvs.into_iter().map(KeyValue::from).collect())
                 }
-                Some(PbTxnOpResponse::ResponseDeleteRange(delete)) => OpResult::Delete(number_deleted(&delete)),
-                Some(PbTxnOpResponse::ResponseTxn(inner)) => OpResult::Txn(self.to_txn_result(inner, depth + 1)?),
-                None => return Err(self.malformed("an operation without a result")),
+                (Some(Operation::DeleteRange(op)), Some(ResponseDeleteRange(delete))) => match op.prev_kv {
+                    true => OpResult::DeleteWithPrev(delete.prev_kvs.into_iter().map(KeyValue::from).collect()),
+                    false => OpResult::Delete(number_deleted(&delete)),
+                },
+                (Some(Operation::Txn(op)), Some(ResponseTxn(inner))) => OpResult::Txn(self.to_txn_result(op, inner)?),
+                _ => return Err(self.malformed("an operation without a result of its kind")),
             });
         }
+        let revision = response.header.map_or(0, |header| header.revision);
         Ok(TxnResult { succeeded: response.succeeded, revision, results })
     }
 

@@ -64,7 +64,7 @@ impl Ttl {
         Self(u32::try_from(seconds.max(1)).unwrap_or(u32::MAX))
     }
 
-    fn seconds(self) -> i64 {
+    pub(crate) fn seconds(self) -> i64 {
         i64::from(self.0)
     }
 

@@ -121,7 +121,7 @@ pub use error::{Error, ErrorKind, Result};
 pub use etcd_client;
 pub use kv::{Change, KeyValue, Kv, KvWatch, Listing, PutOptions, PutResult, WatchOptions, WatchUpdate};
 pub use kv::{KvView, KvViewChanges, Publication, PublishOptions};
-pub use kv_client::{Cmp, Compare, Guard, Op, OpResult, Order, Range, Txn, TxnResult};
+pub use kv_client::{Cmp, Compare, Guard, Op, OpResult, Order, Range, SortBy, Txn, TxnResult};
 pub use lease::{Lease, LeaseInfo, Leases};
 pub use lock::job::{Job, JobState, OnceOptions, Run};
 pub use lock::{Lock, LockOptions};

@@ -70,6 +70,12 @@ pub(crate) struct RangeRequest {
     pub(crate) keys_only: bool,
     #[prost(bool, tag = "9")]
     pub(crate) count_only: bool,
+    #[prost(int64, tag = "10")]
+    pub(crate) min_mod_revision: i64,
+    #[prost(int64, tag = "11")]
+    pub(crate) max_mod_revision: i64,
+    #[prost(int64, tag = "12")]
+    pub(crate) min_create_revision: i64,
     #[prost(int64, tag = "13")]
     pub(crate) max_create_revision: i64,
 }
@@ -86,7 +92,10 @@ pub(crate) enum SortOrder {
 #[repr(i32)]
 pub(crate) enum SortTarget {
     Key = 0,
+    Version = 1,
     Create = 2,
+    Mod = 3,
+    Value = 4,
 }
 
 impl Request for RangeRequest {

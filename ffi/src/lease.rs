@@ -5,6 +5,7 @@
 
 pub mod by_id;
 pub mod callbacks;
+pub mod chosen_id;
 pub mod listing;
 
 use std::sync::Arc;

@@ -83,7 +83,13 @@ public:
     /// Reads a range of keys.
     Listing list(const Range &range, Timeout timeout, Error &error) const noexcept
     {
-        const gocore_etcd_range_options options = detail::to_c(range);
+        return list_filtered(range, {}, timeout, error);
+    }
+    /// Reads the keys of a range that `filter` selects. Pass the same filter for each page.
+    Listing list_filtered(const Range &range, const RevisionFilter &filter, Timeout timeout,
+                          Error &error) const noexcept
+    {
+        const gocore_etcd_range_options options = detail::to_c(range, filter);
         return detail::catch_oom(error, [&] {
             gocore_etcd_kv_listing *found = nullptr;
             gocore_etcd_kv_list(client_, range.key.data(), range.key.size(), &options, timeout.for_request(), &found,
@@ -96,7 +102,13 @@ public:
     template <typename Handler>
     bool list_async(const Range &range, Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
-        const gocore_etcd_range_options options = detail::to_c(range);
+        return list_filtered_async(range, {}, timeout, std::forward<Handler>(handler), error);
+    }
+    template <typename Handler>
+    bool list_filtered_async(const Range &range, const RevisionFilter &filter, Timeout timeout, Handler &&handler,
+                             Error &error) const noexcept
+    {
+        const gocore_etcd_range_options options = detail::to_c(range, filter);
         const auto start = [&](auto... callback) {
             return gocore_etcd_kv_list_async(client_, range.key.data(), range.key.size(), &options,
                                              timeout.for_request(), callback..., detail::ErrorOut(error));
@@ -180,6 +192,10 @@ public:
     // The same calls with default arguments.
     std::optional<Entry> get(std::string_view key, Error &error) const noexcept { return get(key, {}, error); }
     Listing list(const Range &range, Error &error) const noexcept { return list(range, {}, error); }
+    Listing list_filtered(const Range &range, const RevisionFilter &filter, Error &error) const noexcept
+    {
+        return list_filtered(range, filter, {}, error);
+    }
     int64_t put(std::string_view key, std::string_view value, Error &error) const noexcept
     {
         return put(key, value, {}, error);
@@ -195,6 +211,10 @@ public:
     Listing list(const Range &range, Timeout timeout = {}) const
     {
         return detail::or_throw([&](Error &error) { return list(range, timeout, error); });
+    }
+    Listing list_filtered(const Range &range, const RevisionFilter &filter, Timeout timeout = {}) const
+    {
+        return detail::or_throw([&](Error &error) { return list_filtered(range, filter, timeout, error); });
     }
     int64_t put(std::string_view key, std::string_view value, const PutOptions &options = {}) const
     {
@@ -216,6 +236,13 @@ public:
     {
         detail::or_throw(
             [&](Error &error) { return list_async(range, timeout, std::forward<Handler>(handler), error); });
+    }
+    template <typename Handler>
+    void list_filtered_async(const Range &range, const RevisionFilter &filter, Timeout timeout, Handler &&handler) const
+    {
+        detail::or_throw([&](Error &error) {
+            return list_filtered_async(range, filter, timeout, std::forward<Handler>(handler), error);
+        });
     }
     template <typename Handler>
     void put_async(std::string_view key, std::string_view value, const PutOptions &options, Handler &&handler) const

@@ -82,6 +82,23 @@ public:
                                                   detail::ErrorOut(error));
         });
     }
+    /// As grant, with an id that the caller chooses. False on an error, which is ALREADY_EXISTS if the id was taken
+    /// before this call. This is a write like a put. If its response is lost, it is not sent again, and the lease is
+    /// not revoked, because a lease with this id may be that of another program. Check Error::maybe_applied.
+    bool grant_with_id(int64_t id, Duration ttl, Timeout timeout, Error &error) const noexcept
+    {
+        return gocore_etcd_leases_grant_with_id(client_, id, ttl.count(), timeout.for_request(),
+                                                detail::ErrorOut(error)) == GOCORE_ETCD_STATUS_OK;
+    }
+    /// The handler is `handler(Error)`.
+    template <typename Handler>
+    bool grant_with_id_async(int64_t id, Duration ttl, Timeout timeout, Handler &&handler, Error &error) const noexcept
+    {
+        return detail::call_async(std::forward<Handler>(handler), error, [&](auto... callback) {
+            return gocore_etcd_leases_grant_with_id_async(client_, id, ttl.count(), timeout.for_request(), callback...,
+                                                          detail::ErrorOut(error));
+        });
+    }
     /// Renews a lease, so that its whole TTL begins again, and returns that TTL. The error is NOT_FOUND if the lease
     /// does not exist (any more).
     Milliseconds renew(int64_t id, Timeout timeout, Error &error) const noexcept
@@ -168,6 +185,10 @@ public:
     // The same calls with default arguments.
     std::vector<int64_t> list(Error &error) const noexcept { return list({}, error); }
     int64_t grant(Duration ttl, Error &error) const noexcept { return grant(ttl, {}, error); }
+    bool grant_with_id(int64_t id, Duration ttl, Error &error) const noexcept
+    {
+        return grant_with_id(id, ttl, {}, error);
+    }
     Milliseconds renew(int64_t id, Error &error) const noexcept { return renew(id, {}, error); }
     std::optional<LeaseInfo> time_to_live(int64_t id, Error &error) const noexcept
     {
@@ -188,6 +209,16 @@ public:
     {
         detail::or_throw(
             [&](Error &error) { return grant_async(ttl, timeout, std::forward<Handler>(handler), error); });
+    }
+    void grant_with_id(int64_t id, Duration ttl, Timeout timeout = {}) const
+    {
+        detail::or_throw([&](Error &error) { return grant_with_id(id, ttl, timeout, error); });
+    }
+    template <typename Handler>
+    void grant_with_id_async(int64_t id, Duration ttl, Timeout timeout, Handler &&handler) const
+    {
+        detail::or_throw(
+            [&](Error &error) { return grant_with_id_async(id, ttl, timeout, std::forward<Handler>(handler), error); });
     }
     Milliseconds renew(int64_t id, Timeout timeout = {}) const
     {

@@ -26,7 +26,7 @@ struct Member {
 };
 
 /// The status of a member, as the member itself reports it.
-struct MemberStatus {
+struct GOCORE_ETCD_ABI_TAG MemberStatus {
     Member member;
     /// Why the member has not reported its status. If this is set, the following fields but `alarms` are zero or
     /// empty.
@@ -45,6 +45,10 @@ struct MemberStatus {
     /// The alarms that this member has raised: "NOSPACE", "CORRUPT". Each affects the whole cluster. An alarm of a
     /// member that was removed is shown for all members.
     std::vector<std::string> alarms;
+    /// The index of the last raft entry that this member knows to be committed.
+    uint64_t raft_index = 0;
+    /// The raft term of this member. It grows with each election of a leader.
+    uint64_t raft_term = 0;
 };
 
 namespace detail {
@@ -87,6 +91,8 @@ inline std::vector<MemberStatus> copy_status(const gocore_etcd_member_listing *l
         all[n].db_size = gocore_etcd_member_listing_db_size(listing, n);
         all[n].db_size_in_use = gocore_etcd_member_listing_db_size_in_use(listing, n);
         all[n].alarms = copy_strings(gocore_etcd_member_listing_alarm, listing, n);
+        all[n].raft_index = gocore_etcd_member_listing_raft_index(listing, n);
+        all[n].raft_term = gocore_etcd_member_listing_raft_term(listing, n);
     }
     return all;
 }

@@ -1,4 +1,4 @@
-// Writes that return what was there before.
+// Writes that return what was there before, and a delete that returns its revision.
 #ifndef GOCORE_ETCD_PREVIOUS_HPP
 #define GOCORE_ETCD_PREVIOUS_HPP
 
@@ -34,7 +34,8 @@ inline PutResult put_result(int64_t revision, gocore_etcd_kv_entry *entry, Error
 
 } // namespace detail
 
-/// The functions of Kv that return previous values. The user needs permission to read the keys too.
+/// The functions of Kv that return previous values, for which the user needs permission to read the keys too, or the
+/// revision of a delete.
 template <typename Kv> class WithPrevious {
 public:
     /// Writes a key and returns its previous value, as one atomic operation.
@@ -71,26 +72,26 @@ public:
     /// that of the deletion.
     Listing remove_with_prev(const Range &range, Timeout timeout, Error &error) const noexcept
     {
-        const gocore_etcd_range_options options = detail::to_c(range);
-        gocore_etcd_kv_listing *deleted = nullptr;
-        gocore_etcd_kv_delete_with_prev(client(), range.key.data(), range.key.size(), &options, timeout.for_request(),
-                                        &deleted, detail::ErrorOut(error));
-        const detail::Handle<gocore_etcd_kv_listing, gocore_etcd_kv_listing_free> listing(deleted);
-        // The keys were deleted, even if there is no memory for the copy.
-        return error ? Listing()
-                     : detail::catch_oom(error, [&] { return Listing(listing.get()); }, /*maybe_applied=*/true);
+        return remove_by(gocore_etcd_kv_delete_with_prev, range, timeout, error);
     }
     /// As remove_with_prev, without blocking; see put_with_prev_async. The handler is `handler(Listing, Error)`.
     template <typename Handler>
     bool remove_with_prev_async(const Range &range, Timeout timeout, Handler &&handler, Error &error) const noexcept
     {
-        const gocore_etcd_range_options options = detail::to_c(range);
-        const auto start = [&](auto... callback) {
-            return gocore_etcd_kv_delete_with_prev_async(client(), range.key.data(), range.key.size(), &options,
-                                                         timeout.for_request(), callback..., detail::ErrorOut(error));
-        };
-        return detail::call_async_copying_result<Listing, gocore_etcd_kv_listing, gocore_etcd_kv_listing_free, copy_of,
-                                                 /*writes=*/true>(std::forward<Handler>(handler), error, start);
+        return start_remove(gocore_etcd_kv_delete_with_prev_async, range, timeout, std::forward<Handler>(handler),
+                            error);
+    }
+    /// Deletes a key or a range. The result has no entries. Its count is the number of deleted keys, and its revision
+    /// is that of the deletion, or the current one if nothing was deleted.
+    Listing remove_with_revision(const Range &range, Timeout timeout, Error &error) const noexcept
+    {
+        return remove_by(gocore_etcd_kv_delete_with_revision, range, timeout, error);
+    }
+    template <typename Handler>
+    bool remove_with_revision_async(const Range &range, Timeout timeout, Handler &&handler, Error &error) const noexcept
+    {
+        return start_remove(gocore_etcd_kv_delete_with_revision_async, range, timeout, std::forward<Handler>(handler),
+                            error);
     }
 
     // The same calls with default arguments.
@@ -101,6 +102,10 @@ public:
     Listing remove_with_prev(const Range &range, Error &error) const noexcept
     {
         return remove_with_prev(range, {}, error);
+    }
+    Listing remove_with_revision(const Range &range, Error &error) const noexcept
+    {
+        return remove_with_revision(range, {}, error);
     }
 
 #if GOCORE_ETCD_HAS_EXCEPTIONS
@@ -126,9 +131,44 @@ public:
         detail::or_throw(
             [&](Error &error) { return remove_with_prev_async(range, timeout, std::forward<Handler>(handler), error); });
     }
+    Listing remove_with_revision(const Range &range, Timeout timeout = {}) const
+    {
+        return detail::or_throw([&](Error &error) { return remove_with_revision(range, timeout, error); });
+    }
+    template <typename Handler>
+    void remove_with_revision_async(const Range &range, Timeout timeout, Handler &&handler) const
+    {
+        detail::or_throw([&](Error &error) {
+            return remove_with_revision_async(range, timeout, std::forward<Handler>(handler), error);
+        });
+    }
 #endif
 
 private:
+    template <typename Delete>
+    Listing remove_by(Delete c_delete, const Range &range, Timeout timeout, Error &error) const noexcept
+    {
+        const gocore_etcd_range_options options = detail::to_c(range);
+        gocore_etcd_kv_listing *deleted = nullptr;
+        c_delete(client(), range.key.data(), range.key.size(), &options, timeout.for_request(),
+                 &deleted, detail::ErrorOut(error));
+        const detail::Handle<gocore_etcd_kv_listing, gocore_etcd_kv_listing_free> listing(deleted);
+        // The keys were deleted, even if there is no memory for the copy.
+        return error ? Listing()
+                     : detail::catch_oom(error, [&] { return Listing(listing.get()); }, /*maybe_applied=*/true);
+    }
+    template <typename Delete, typename Handler>
+    bool start_remove(Delete c_delete, const Range &range, Timeout timeout, Handler &&handler,
+                      Error &error) const noexcept
+    {
+        const gocore_etcd_range_options options = detail::to_c(range);
+        const auto start = [&](auto... callback) {
+            return c_delete(client(), range.key.data(), range.key.size(), &options,
+                            timeout.for_request(), callback..., detail::ErrorOut(error));
+        };
+        return detail::call_async_copying_result<Listing, gocore_etcd_kv_listing, gocore_etcd_kv_listing_free, copy_of,
+                                                 /*writes=*/true>(std::forward<Handler>(handler), error, start);
+    }
     static Listing copy_of(const gocore_etcd_kv_listing *listing) { return Listing(listing); }
     gocore_etcd_client *client() const noexcept { return static_cast<const Kv *>(this)->get(); }
 };

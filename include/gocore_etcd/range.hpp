@@ -24,11 +24,32 @@ enum class Content : int32_t {
     count = GOCORE_ETCD_CONTENT_COUNT,
 };
 
-/// The order of a listing: by key, or by the revision at which each key was created.
+/// The order of a listing: by key, or by the revision at which each key was created. SortBy has further ones.
 enum class Order : int32_t {
     key = GOCORE_ETCD_ORDER_KEY,
     oldest_created = GOCORE_ETCD_ORDER_OLDEST_CREATED,
     newest_created = GOCORE_ETCD_ORDER_NEWEST_CREATED,
+};
+
+/// What Range::sort_by and Range::sort_by_descending sort by. Keys and values are compared byte by byte.
+enum class SortBy : int32_t {
+    key = GOCORE_ETCD_ORDER_KEY,
+    create_revision = GOCORE_ETCD_ORDER_OLDEST_CREATED,
+    mod_revision = GOCORE_ETCD_ORDER_MOD_REVISION,
+    version = GOCORE_ETCD_ORDER_VERSION,
+    value = GOCORE_ETCD_ORDER_VALUE,
+};
+
+/// Selects the keys of a range by their revisions, as Range::max_create_revision does, for Kv::list_filtered and
+/// Op::get. The bounds are inclusive; zero is none. A limit and pages apply to the keys that remain. Listing::count
+/// includes the others too, so a filter cannot be used with Content::count.
+struct GOCORE_ETCD_ABI_TAG RevisionFilter {
+    /// Only keys created at or after this revision.
+    int64_t min_create_revision = 0;
+    /// Only keys whose last change was at or after this revision.
+    int64_t min_mod_revision = 0;
+    /// Only keys whose last change was at or before this revision.
+    int64_t max_mod_revision = 0;
 };
 
 namespace detail {
@@ -93,6 +114,20 @@ struct Range {
         order = static_cast<Order>(GOCORE_ETCD_ORDER_KEY_DESCENDING);
         return *this;
     }
+    /// Sorts by this field, ascending, instead of in another `order`. Keys that are equal in it come in any order. A
+    /// `limit` applies after sorting.
+    Range &sort_by(SortBy field) noexcept
+    {
+        order = static_cast<Order>(field);
+        return *this;
+    }
+    /// As sort_by, descending.
+    Range &sort_by_descending(SortBy field) noexcept
+    {
+        // Except for keys, the constant of a descending order follows that of the ascending one.
+        order = static_cast<Order>(static_cast<int32_t>(field) + 1);
+        return field == SortBy::key ? descending() : *this;
+    }
     /// Lets any member answer from its own data, without consulting the others (a serializable read). This also works
     /// while the cluster has no quorum, and the response may be older than the last write.
     Range &serializable() noexcept
@@ -101,7 +136,7 @@ struct Range {
         return *this;
     }
     /// The range of the next page, after `page` was read with this range and a limit. Empty after the last page, and on
-    /// an error. All pages are of the revision of the first one. A range that is sorted by creation has no pages,
+    /// an error. All pages are of the revision of the first one. A range that is not sorted by key has no pages,
     /// because etcd can only continue after a key: that is the error INVALID_ARGUMENT.
     std::optional<Range> next_page(const Listing &page, Error &error) const noexcept
     {
@@ -155,7 +190,7 @@ struct Range {
 namespace detail {
 
 /// The range without its key, as a C struct. It borrows the strings.
-GOCORE_ETCD_ABI_TAG inline gocore_etcd_range_options to_c(const Range &range) noexcept
+inline gocore_etcd_range_options to_c(const Range &range, const RevisionFilter &filter = {}) noexcept
 {
     gocore_etcd_range_options c_value = GOCORE_ETCD_RANGE_OPTIONS_INIT;
     c_value.scope = static_cast<int32_t>(range.scope);
@@ -169,6 +204,9 @@ GOCORE_ETCD_ABI_TAG inline gocore_etcd_range_options to_c(const Range &range) no
     if (range.is_continued())
         c_value.prefix_len = decode_prefix_len(range.prefix_len) == 0 ? -1 : decode_prefix_len(range.prefix_len);
     c_value.max_create_revision = range.max_create_revision;
+    c_value.min_create_revision = filter.min_create_revision;
+    c_value.min_mod_revision = filter.min_mod_revision;
+    c_value.max_mod_revision = filter.max_mod_revision;
     return c_value;
 }
 

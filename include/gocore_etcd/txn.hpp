@@ -5,6 +5,7 @@
 #include "range.hpp"
 #include "txn_lock_guard.hpp"
 
+#include <cstring>
 #include <list>
 #include <memory>
 #include <utility>
@@ -19,7 +20,7 @@ class Txn;
 struct Op {
     int32_t kind = GOCORE_ETCD_OP_PUT;
     Range range;
-    /// The value of a put.
+    /// The value of a put, or the bytes of a get's RevisionFilter (this struct must keep its size).
     std::string bytes;
     /// The lease id of a put. Zero means no lease.
     int64_t under = 0;
@@ -30,10 +31,28 @@ struct Op {
     {
         return {GOCORE_ETCD_OP_PUT, Range(key), std::string(value), lease, nullptr};
     }
+    /// As put. OpResult::entries has the key as it was before, or nothing if it did not exist. The user needs the
+    /// permission to read the key too.
+    static Op put_with_prev(std::string_view key, std::string_view value, int64_t lease = 0)
+    {
+        return {GOCORE_ETCD_OP_PUT_WITH_PREV, Range(key), std::string(value), lease, nullptr};
+    }
     /// Reads a key or a range.
     static Op get(Range range) { return {GOCORE_ETCD_OP_GET, std::move(range), {}, 0, nullptr}; }
+    /// Reads the keys of a range that `filter` selects.
+    static Op get(Range range, const RevisionFilter &filter)
+    {
+        std::string encoded(reinterpret_cast<const char *>(&filter), sizeof filter);
+        return {GOCORE_ETCD_OP_GET, std::move(range), std::move(encoded), 0, nullptr};
+    }
     /// Deletes a key or a range.
     static Op remove(Range range) { return {GOCORE_ETCD_OP_DELETE, std::move(range), {}, 0, nullptr}; }
+    /// As remove. OpResult::entries has the deleted keys with their last values. The user needs the permission to read
+    /// the keys too.
+    static Op remove_with_prev(Range range)
+    {
+        return {GOCORE_ETCD_OP_DELETE_WITH_PREV, std::move(range), {}, 0, nullptr};
+    }
     /// A nested transaction. If its conditions do not hold, the outer transaction still continues. That
     /// applies to its guards (Txn::guarded_by) too, so put guards on the outer one.
     static Op txn(Txn inner);
@@ -134,17 +153,25 @@ private:
         c_value.value = op.bytes.data();
         c_value.value_len = op.bytes.size();
         c_value.lease = op.under;
-        c_value.range = &ranges_.emplace_back(detail::to_c(op.range));
+        RevisionFilter filter;
+        if (op.kind == GOCORE_ETCD_OP_GET && op.bytes.size() == sizeof filter)
+            std::memcpy(static_cast<void *>(&filter), op.bytes.data(), sizeof filter);
+        c_value.range = &ranges_.emplace_back(CRange{detail::to_c(op.range, filter)}).options;
         c_value.txn = op.inner ? inner_.emplace_back(*op.inner, error_).get() : nullptr;
         return c_value;
     }
+
+    // The C struct grows but has no ABI tag, so a list of it would share its code with older object files.
+    struct CRange {
+        gocore_etcd_range_options options;
+    };
 
     Error &error_;
     gocore_etcd_txn c_value_ = GOCORE_ETCD_TXN_INIT;
     std::vector<gocore_etcd_compare> compares_;
     std::vector<gocore_etcd_op> then_, else_;
     // Lists, because pointers to their elements stay valid.
-    std::list<gocore_etcd_range_options> ranges_;
+    std::list<CRange> ranges_;
     std::list<CTxn> inner_;
 };
 

@@ -26,7 +26,7 @@ struct TxnResult {
 struct OpResult {
     /// One of GOCORE_ETCD_OP_….
     int32_t kind = 0;
-    /// The entries that a get has read.
+    /// The entries that a get has read, or the previous ones of a put_with_prev or remove_with_prev.
     std::vector<Entry> entries;
     /// The number of keys that a remove has deleted.
     uint64_t deleted = 0;

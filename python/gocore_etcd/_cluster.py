@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from ._internal.shared.pickling import with_added_fields
+
 
 @dataclass(frozen=True, slots=True)
 class Member:
@@ -21,6 +23,7 @@ class Member:
     """Whether it is a learner, which does not vote."""
 
 
+@with_added_fields
 @dataclass(frozen=True, slots=True)
 class MemberStatus:
     """The status of a member, as the member itself reports it."""
@@ -44,3 +47,7 @@ class MemberStatus:
 
     An alarm of a member that was removed is shown for all members.
     """
+    raft_index: int = 0
+    """The index of the last raft entry that this member knows to be committed."""
+    raft_term: int = 0
+    """The raft term of this member. It grows with each election of a leader."""

@@ -8,13 +8,14 @@ from typing import TYPE_CHECKING, Any, Literal, TypeAlias, TypedDict, TypeVar, U
 
 from ._errors import invalid
 from ._internal.shared.arguments import Key, Value, key_bytes, lease_id, value_bytes
+from ._internal.shared.pickling import with_added_fields
 from ._native import KeyValue
 
 if TYPE_CHECKING:
     from ._internal.lease.calls import LeaseBase
 
-Order: TypeAlias = Literal["key", "oldest", "newest"]
-"""The order of the keys in a response: by key, or by the time of creation, oldest or newest first."""
+Order: TypeAlias = Literal["key", "oldest", "newest", "create_revision", "mod_revision", "version", "value"]
+"""The order of the keys in a response: by a field of :class:`KeyValue`, or by creation, oldest or newest first."""
 
 Cmp: TypeAlias = Literal["==", "!=", ">", "<"]
 """The operator of a comparison."""
@@ -32,7 +33,7 @@ class Listing:
     kvs: list[KeyValue]
     """The requested keys."""
     count: int
-    """The number of keys in the range, regardless of the limit."""
+    """The number of keys in the range, regardless of the limit and of bounds such as ``created_since``."""
     more: bool
     """Whether there are more keys than the limit allowed."""
     revision: int
@@ -60,6 +61,9 @@ class RangeOptions(TypedDict, total=False):
     created_until: int
     descending: bool
     serializable: bool
+    created_since: int
+    modified_since: int
+    modified_until: int
 
 
 def _check_i64(argument: str, value: int) -> int:
@@ -93,16 +97,24 @@ def _prefix_end(prefix: bytes) -> bytes:
     return trimmed[:-1] + bytes([trimmed[-1] + 1]) if trimmed else b"\0"
 
 
+@with_added_fields
 @dataclass(frozen=True, slots=True)
 class Range:
     """Which keys to read or delete, and how to read them. Created by :meth:`key`, :meth:`prefix` or :meth:`between`.
 
     ``limit``: the maximum number of keys, 0 for all. ``revision``: reads the state at this revision, 0 for the current
-    one. ``keys_only``: reads no values. ``count_only``: reads only the number of keys. ``order``: sorts by ``"key"``,
-    or by creation with the ``"oldest"`` or the ``"newest"`` first. ``created_until``: only keys created at or before
-    this revision, 0 for all. ``descending``: sorts by key, descending. ``serializable``: any member may answer from its
-    own data, without consulting the others. This also works while the cluster has no quorum, and the response may be
-    older than the last write.
+    one. ``keys_only``: reads no values. ``count_only``: reads only the number of keys. ``serializable``: any member
+    may answer from its own data, without consulting the others. This also works while the cluster has no quorum, and
+    the response may be older than the last write.
+
+    ``order``: sorts by ``"key"``, ``"create_revision"``, ``"mod_revision"``, ``"version"`` or ``"value"``, ascending
+    unless ``descending`` is set; or by creation with the ``"oldest"`` or the ``"newest"`` first. Keys that are equal in
+    that field come in any order. ``limit`` applies after sorting.
+
+    ``created_since``, ``created_until``: only keys created at or after, or at or before this revision, 0 for all.
+    ``modified_since``, ``modified_until``: the same for their last change. ``limit`` and pages apply to the keys that
+    remain. The ``count`` of the listing includes the others too, so ``count_only`` cannot be used with
+    ``created_since``, ``modified_since`` or ``modified_until``.
     """
 
     first: bytes
@@ -115,10 +127,13 @@ class Range:
     created_until: int = 0
     descending: bool = False
     serializable: bool = False
+    created_since: int = 0
+    modified_since: int = 0
+    modified_until: int = 0
 
     def __post_init__(self) -> None:
         """Check the options, with clearer errors than those of the native module."""
-        for name in ("limit", "revision", "created_until"):
+        for name in ("limit", "revision", "created_since", "created_until", "modified_since", "modified_until"):
             _check_i64(name, getattr(self, name))
         for name in ("keys_only", "count_only", "descending", "serializable"):
             if not isinstance(getattr(self, name), bool):
@@ -139,7 +154,7 @@ class Range:
         0 jobs
 
         Raises:
-            InvalidArgumentError: the range is sorted by creation, but etcd can only continue after a key; or ``page``
+            InvalidArgumentError: the range is not sorted by key, but etcd can only continue after a key; or ``page``
                 was read with another range.
 
         """
@@ -235,9 +250,9 @@ class Compare:
 
 @dataclass(frozen=True, slots=True)
 class Op:
-    """One operation inside a transaction. Created by :meth:`put`, :meth:`get`, :meth:`delete` or :meth:`txn`."""
+    """One operation inside a transaction. Created by :meth:`put`, :meth:`get` or another of its methods."""
 
-    kind: Literal["put", "get", "delete", "txn"]
+    kind: Literal["put", "get", "delete", "txn", "put_with_prev", "delete_with_prev"]
     key: bytes = b""
     value: bytes = b""
     lease: int = 0
@@ -253,6 +268,14 @@ class Op:
         return cls("put", key=key_bytes("kv.commit", "key", key), value=content, lease=lease_id("kv.commit", lease))
 
     @classmethod
+    def put_with_prev(cls, key: Key, value: Value, *, lease: LeaseBase | int = 0) -> Op:
+        """Write a key as :meth:`put`. The result is the :class:`KeyValue` as it was before, or None if it was absent.
+
+        The user needs the permission to read the key too.
+        """
+        return replace(cls.put(key, value, lease=lease), kind="put_with_prev")
+
+    @classmethod
     def get(cls, key: Key | Range) -> Op:
         """Read a key or a range. The result is a list of :class:`KeyValue`."""
         return cls("get", range=as_range("kv.commit", key))
@@ -261,6 +284,14 @@ class Op:
     def delete(cls, key: Key | Range) -> Op:
         """Delete a key or a range, as :meth:`gocore_etcd.Kv.delete` does. The result is the number of deleted keys."""
         return cls("delete", range=as_range("kv.commit", key))
+
+    @classmethod
+    def delete_with_prev(cls, key: Key | Range) -> Op:
+        """Delete a key or a range as :meth:`delete`. The result is a list of the deleted :class:`KeyValue`.
+
+        The user needs the permission to read the keys too.
+        """
+        return cls("delete_with_prev", range=as_range("kv.commit", key))
 
     @classmethod
     def txn(cls, when: Sequence[Compare] = (), then: Sequence[Op] = (), otherwise: Sequence[Op] = ()) -> Op:
@@ -273,7 +304,7 @@ class Op:
         )
 
 
-OpResult: TypeAlias = Union[list[KeyValue], int, "TxnResult", None]
+OpResult: TypeAlias = Union[list[KeyValue], KeyValue, int, "TxnResult", None]
 """The result of one operation of a transaction, see the methods of :class:`Op`."""
 
 

@@ -172,9 +172,18 @@ class Kv(KvBase):
     def delete(self, key: Key | Range, *, timeout: Timeout = DEFAULT) -> int:
         """Delete a key or a range, and return the number of deleted keys.
 
-        A range cannot have a ``limit``, ``revision``, ``created_until`` or ``count_only``: etcd deletes all its keys.
+        A range cannot have a ``limit``, ``revision``, ``count_only`` or a bound such as ``created_until``: etcd deletes
+        all its keys.
         """
         return run_sync(self._delete(key, timeout))
+
+    def delete_with_revision(self, key: Key | Range, *, timeout: Timeout = DEFAULT) -> Listing:
+        """Delete a key or a range as :meth:`delete`, and return the revision too.
+
+        The result has no keys. Its ``count`` is the number of deleted keys, and its ``revision`` is that of the
+        deletion, or the current one if nothing was deleted.
+        """
+        return run_sync(self._delete_and_report(key, timeout, prev_kv=False))
 
     def delete_with_prev(self, key: Key | Range, *, timeout: Timeout = DEFAULT) -> Listing:
         """Delete a key or a range as :meth:`delete`, and return the deleted keys with their last values.
@@ -185,7 +194,7 @@ class Kv(KvBase):
             PermissionDeniedError: the user may not write the keys, or not read them. Nothing was deleted.
 
         """
-        return run_sync(self._delete_with_prev(key, timeout))
+        return run_sync(self._delete_and_report(key, timeout, prev_kv=True))
 
     def txn(
         self,

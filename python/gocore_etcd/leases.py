@@ -34,19 +34,23 @@ class Leases(LeasesBase):
     True
     """
 
-    def grant(self, ttl: Seconds, *, timeout: Timeout = DEFAULT) -> int:
+    def grant(self, ttl: Seconds, *, id: int = 0, timeout: Timeout = DEFAULT) -> int:  # noqa: A002
         """Grant a lease and return its id.
 
         Args:
             ttl: how long the lease lives without a renewal, in seconds. Values below 1 are raised to 1, and fractions
                 are rounded up. The server may grant a longer TTL, which then applies.
+            id: the id of the lease; 0 selects a random one. With an id, the grant is a write like a put. If its
+                response is lost, it is not sent again, and the lease is not revoked, because a lease with this id may
+                be that of another program. The error then has ``maybe_applied``.
             timeout: seconds, retries included; by default the client's ``request_timeout``.
 
         Raises:
-            InvalidArgumentError: for ``ttl``, also if it is 0. Nothing was sent.
+            InvalidArgumentError: for ``ttl``, also if it is 0, or for a negative ``id``. Nothing was sent.
+            AlreadyExistsError: the ``id`` was taken before this call. That lease is unchanged.
 
         """
-        return run_sync(self._grant(ttl, timeout))
+        return run_sync(self._grant(ttl, id, timeout))
 
     def renew(self, lease: Lease | int, *, timeout: Timeout = DEFAULT) -> float:
         """Renew a lease, so that its whole TTL starts again, and return that TTL in seconds.

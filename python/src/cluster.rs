@@ -48,7 +48,19 @@ pub(crate) fn cluster_members(py: Python<'_>, client: &Client, timeout_ns: Optio
 pub(crate) fn cluster_status(py: Python<'_>, client: &Client, timeout_ns: Option<i64>) -> PyResult<Operation> {
     let fields = |it: MemberStatus| {
         let member = member_fields(it.member);
-        (member, it.error, it.version, it.is_leader, it.leader, it.revision, it.db_size, it.db_size_in_use, it.alarms)
+        (
+            member,
+            it.error,
+            it.version,
+            it.is_leader,
+            it.leader,
+            it.revision,
+            it.db_size,
+            it.db_size_in_use,
+            it.alarms,
+            it.raft_index,
+            it.raft_term,
+        )
     };
     prepare(py, client, Call::read("cluster.status", timeout_ns), |cluster| async move {
         Ok(cluster.status().await?.into_iter().map(fields).collect::<Vec<_>>())

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use gocore_etcd_core::bridge::{Timeout, invalid, with_op_name};
 use gocore_etcd_core::{
-    Client as CoreClient, Cmp, Compare, KeyValue, Kv, Listing, Op, OpResult, Order, Range, Result, Txn, TxnResult,
+    Client as CoreClient, Cmp, Compare, KeyValue, Kv, Listing, Op, OpResult, Range, Result, SortBy, Txn, TxnResult,
 };
 use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
@@ -36,20 +36,29 @@ pub(crate) struct RangeArgument {
     created_until: i64,
     descending: bool,
     serializable: bool,
+    created_since: i64,
+    modified_since: i64,
+    modified_until: i64,
 }
 
 impl RangeArgument {
     pub(crate) fn into_range(self, op: &'static str) -> Result<Range> {
-        let order = match &*self.order {
-            "key" => Order::Key,
-            _ if self.descending => return Err(invalid(op, "descending", "can only be used with the order \"key\"")),
-            "oldest" => Order::OldestCreated,
-            "newest" => Order::NewestCreated,
+        let (field, descending) = match &*self.order {
+            "key" => (SortBy::Key, self.descending),
+            "create_revision" => (SortBy::CreateRevision, self.descending),
+            "mod_revision" => (SortBy::ModRevision, self.descending),
+            "version" => (SortBy::Version, self.descending),
+            "value" => (SortBy::Value, self.descending),
+            order @ ("oldest" | "newest") if self.descending => {
+                return Err(invalid(op, "descending", format!("cannot be used with the order {order:?}")));
+            }
+            order @ ("oldest" | "newest") => (SortBy::CreateRevision, order == "newest"),
             other => return Err(invalid(op, "order", format!("there is no order {other:?}"))),
         };
-        let range = Range::between(self.first.to_vec(), self.end.to_vec());
-        let range = range.limit(self.limit).at_revision(self.revision).order(order).created_until(self.created_until);
-        let range = if self.descending { range.descending() } else { range };
+        let range = Range::between(self.first.to_vec(), self.end.to_vec()).limit(self.limit).at_revision(self.revision);
+        let range = range.created_since(self.created_since).created_until(self.created_until);
+        let range = range.modified_since(self.modified_since).modified_until(self.modified_until);
+        let range = if descending { range.sort_by_descending(field) } else { range.sort_by(field) };
         let range = if self.serializable { range.serializable() } else { range };
         let range = if self.keys_only { range.keys_only() } else { range };
         Ok(if self.count_only { range.count_only() } else { range })
@@ -131,13 +140,15 @@ fn convert_op(op: &'static str, py_op: &Bound<'_, PyAny>, depth: usize) -> PyRes
     let kind = py_op.getattr(pyo3::intern!(py, "kind"))?.extract::<PyBackedStr>()?;
     let range = || py_op.getattr(pyo3::intern!(py, "range"))?.extract::<RangeArgument>();
     Ok(match &*kind {
-        "put" => {
+        "put" | "put_with_prev" => {
             let bytes = |name| py_op.getattr(name)?.extract::<PyBackedBytes>().map_err(PyErr::from);
             let lease = py_op.getattr(pyo3::intern!(py, "lease"))?.extract::<i64>()?;
-            Ok(Op::put_under(bytes("key")?.to_vec(), bytes("value")?.to_vec(), lease))
+            let put = if &*kind == "put" { Op::put_under } else { Op::put_with_prev };
+            Ok(put(bytes("key")?.to_vec(), bytes("value")?.to_vec(), lease))
         }
         "get" => range()?.into_range(op).map(Op::Get),
         "delete" => range()?.into_range(op).map(Op::Delete),
+        "delete_with_prev" => range()?.into_range(op).map(Op::DeleteWithPrev),
         "txn" => convert_txn(op, &py_op.extract()?, depth + 1)?.map(Op::Txn),
         other => Err(invalid(op, "then", format!("there is no operation {other:?}"))),
     })
@@ -155,9 +166,11 @@ fn txn_result(py: Python<'_>, result: TxnResult) -> PyResult<Py<PyAny>> {
 }
 
 /// Converts a result: None for a put, a list for a read, a number for a delete, a tuple for a transaction.
+/// Previous values are a `KeyValue` or None for a put, and a list for a delete.
 fn op_result(py: Python<'_>, result: OpResult) -> PyResult<Py<PyAny>> {
     match result {
-        OpResult::Get(kvs) => Ok(key_values(py, kvs)?.into_any().unbind()),
+        OpResult::PutWithPrev(Some(kv)) => values::KeyValue::from_core(py, kv)?.into_py_any(py),
+        OpResult::Get(kvs) | OpResult::DeleteWithPrev(kvs) => Ok(key_values(py, kvs)?.into_any().unbind()),
         OpResult::Delete(count) => count.into_py_any(py),
         OpResult::Txn(result) => txn_result(py, result),
         _ => Ok(py.None()),
@@ -321,20 +334,25 @@ pub(crate) fn kv_put_with_prev(
     })
 }
 
-/// Starts deleting a range; the result is that of [`kv_list`] for the deleted keys, with the revision of the deletion.
+/// Starts deleting a range; the result is that of [`kv_list`], with the revision of the deletion. It has the deleted
+/// keys if `prev_kv` is set.
 #[pyfunction]
-pub(crate) fn kv_delete_with_prev(
+pub(crate) fn kv_delete_and_report(
     py: Python<'_>,
     client: &Client,
     timeout_ns: Option<i64>,
     wanted: RangeArgument,
+    prev_kv: bool,
 ) -> PyResult<Operation> {
-    let op = "kv.delete_with_prev";
+    let op = if prev_kv { "kv.delete_with_prev" } else { "kv.delete_with_revision" };
     let first = wanted.first.to_vec();
     let call = Call::write(op, timeout_ns).with_key(&first);
     catch_errors(py, op, || {
         let range = wanted.into_range(op)?;
-        prepare(client, call, |kv| async move { kv.delete_with_prev(range).await }, listing_tuple)
+        let delete = |kv: Kv| async move {
+            if prev_kv { kv.delete_with_prev(range).await } else { kv.delete_with_revision(range).await }
+        };
+        prepare(client, call, delete, listing_tuple)
     })
 }
 

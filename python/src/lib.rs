@@ -75,7 +75,7 @@ mod _native {
     #[pymodule_export]
     use crate::kv::view::{KvView, kv_view};
     #[pymodule_export]
-    use crate::kv::{kv_delete, kv_delete_with_prev, kv_get, kv_list, kv_put, kv_put_with_prev, kv_txn};
+    use crate::kv::{kv_delete, kv_delete_and_report, kv_get, kv_list, kv_put, kv_put_with_prev, kv_txn};
     #[pymodule_export]
     use crate::kv::{kv_put_if_absent, kv_wait_for};
     #[pymodule_export]

@@ -44,6 +44,10 @@ pub struct MemberStatus {
     /// The alarms that this member has raised: `NOSPACE`, `CORRUPT`. Each affects the whole cluster. An alarm of a
     /// member that was removed is shown for all members.
     pub alarms: Vec<String>,
+    /// The index of the last raft entry that this member knows to be committed.
+    pub raft_index: u64,
+    /// The raft term of this member. It grows with each election of a leader.
+    pub raft_term: u64,
 }
 
 impl Member {
@@ -77,6 +81,8 @@ impl MemberStatus {
                 revision: status.header.map_or(0, |header| header.revision),
                 db_size: status.db_size,
                 db_size_in_use: status.db_size_in_use,
+                raft_index: status.raft_index,
+                raft_term: status.raft_term,
                 version: status.version,
                 member,
                 ..Self::default()

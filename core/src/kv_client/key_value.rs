@@ -28,7 +28,9 @@ pub struct KeyValue {
 pub struct Listing {
     /// The requested keys.
     pub kvs: Vec<KeyValue>,
-    /// The number of keys in the range, regardless of the limit.
+    /// The number of keys in the range, regardless of the limit and of bounds such as [`created_since`].
+    ///
+    /// [`created_since`]: crate::Range::created_since
     pub count: u64,
     /// Whether there are more keys than the limit allowed.
     pub more: bool,

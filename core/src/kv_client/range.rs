@@ -30,13 +30,16 @@ pub struct Range {
     revision: i64,
     keys_only: bool,
     count_only: bool,
-    order: Order,
+    sort_by: SortBy,
     descending: bool,
+    min_create_revision: i64,
     max_create_revision: i64,
+    min_mod_revision: i64,
+    max_mod_revision: i64,
     serializable: bool,
 }
 
-/// The order of the keys in a response.
+/// The order of the keys in a response. [`SortBy`] has further ones.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Order {
     /// By key, ascending.
@@ -46,6 +49,23 @@ pub enum Order {
     OldestCreated,
     /// Newest creation first.
     NewestCreated,
+}
+
+/// What [`Range::sort_by`] and [`Range::sort_by_descending`] sort by.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum SortBy {
+    /// The key, byte by byte.
+    #[default]
+    Key,
+    /// The revision at which the key was created.
+    CreateRevision,
+    /// The revision of the key's last change.
+    ModRevision,
+    /// How often the key was put since its creation.
+    Version,
+    /// The value, byte by byte.
+    Value,
 }
 
 impl Range {
@@ -74,9 +94,12 @@ impl Range {
             revision: 0,
             keys_only: false,
             count_only: false,
-            order: Order::Key,
+            sort_by: SortBy::Key,
             descending: false,
+            min_create_revision: 0,
             max_create_revision: 0,
+            min_mod_revision: 0,
+            max_mod_revision: 0,
             serializable: false,
         }
     }
@@ -107,21 +130,61 @@ impl Range {
     }
 
     /// Sorts the keys in this order.
-    pub fn order(mut self, order: Order) -> Self {
-        (self.order, self.descending) = (order, false);
-        self
+    pub fn order(self, order: Order) -> Self {
+        match order {
+            Order::Key => self.sort_by(SortBy::Key),
+            Order::OldestCreated => self.sort_by(SortBy::CreateRevision),
+            Order::NewestCreated => self.sort_by_descending(SortBy::CreateRevision),
+        }
     }
 
     /// Sorts by key, descending. Replaces an [`order`](Range::order) that was set before, and is replaced by one that
     /// is set later.
-    pub fn descending(mut self) -> Self {
-        (self.order, self.descending) = (Order::Key, true);
+    pub fn descending(self) -> Self {
+        self.sort_by_descending(SortBy::Key)
+    }
+
+    /// Sorts by this field, ascending, instead of in an order that was set before. Keys that are equal in it come in
+    /// any order.
+    ///
+    /// A [`limit`](Range::limit) applies after sorting, so etcd reads the whole range. Only a range that is sorted by
+    /// key has [pages](Range::next_page).
+    pub fn sort_by(mut self, field: SortBy) -> Self {
+        (self.sort_by, self.descending) = (field, false);
         self
     }
 
-    /// Only keys created at or before this revision.
+    /// As [`Range::sort_by`], descending.
+    pub fn sort_by_descending(mut self, field: SortBy) -> Self {
+        (self.sort_by, self.descending) = (field, true);
+        self
+    }
+
+    /// Only keys created at or after this revision; 0 is all. See [`Range::modified_since`].
+    pub fn created_since(mut self, revision: i64) -> Self {
+        self.min_create_revision = revision;
+        self
+    }
+
+    /// Only keys created at or before this revision; 0 is all. [`Listing::count`] includes the other keys too.
     pub fn created_until(mut self, revision: i64) -> Self {
         self.max_create_revision = revision;
+        self
+    }
+
+    /// Only keys whose last change was at or after this revision; 0 is all.
+    ///
+    /// A [`limit`](Range::limit) and [pages](Range::next_page) apply to the keys that remain, but etcd reads the rest
+    /// of the range for each page. [`Listing::count`] includes the other keys too, so reading with
+    /// [`count_only`](Range::count_only) fails with InvalidArgument. So does a negative revision.
+    pub fn modified_since(mut self, revision: i64) -> Self {
+        self.min_mod_revision = revision;
+        self
+    }
+
+    /// Only keys whose last change was at or before this revision; 0 is all. See [`Range::modified_since`].
+    pub fn modified_until(mut self, revision: i64) -> Self {
+        self.max_mod_revision = revision;
         self
     }
 
@@ -139,12 +202,12 @@ impl Range {
     /// [`Listing::count`] of a later page counts the keys from that page on.
     ///
     /// # Errors
-    /// InvalidArgument if the range is sorted by creation, because etcd can only continue after a key; or if `page` was
+    /// InvalidArgument if the range is not sorted by key, because etcd can only continue after a key; or if `page` was
     /// read with another range.
     pub fn next_page(&self, page: &Listing) -> Result<Option<Self>> {
         const OP: &str = "range.next_page";
         let Some(last) = page.kvs.last().filter(|_| page.more) else { return Ok(None) };
-        if self.order != Order::Key {
+        if self.sort_by != SortBy::Key {
             return Err(Error::invalid(OP, "order", "only a range that is sorted by key has pages"));
         }
         // Each page shortens the range, so that reading in pages ends, whatever the server answers.
@@ -177,7 +240,24 @@ impl Range {
         if self.revision < 0 {
             return Err(Error::invalid(op, "revision", "must not be negative"));
         }
+        for (name, revision) in self.revision_bounds() {
+            if revision < 0 {
+                return Err(Error::invalid(op, name, "must not be negative"));
+            }
+            if revision > 0 && self.count_only {
+                return Err(Error::invalid(op, "count_only", "etcd counts the keys outside the revisions too"));
+            }
+        }
         check_end(op, &self.key, &self.end)
+    }
+
+    /// Without `created_until`, which programs may use with a negative revision or with `count_only`.
+    fn revision_bounds(&self) -> [(&'static str, i64); 3] {
+        [
+            ("created_since", self.min_create_revision),
+            ("modified_since", self.min_mod_revision),
+            ("modified_until", self.max_mod_revision),
+        ]
     }
 
     /// As [`Range::check`], for a delete, which etcd can only do for all keys of a range as they are now.
@@ -186,10 +266,11 @@ impl Range {
         let given = [
             ("limit", self.limit > 0),
             ("revision", self.revision > 0),
-            ("created_until", self.max_create_revision > 0),
+            ("created_until", self.max_create_revision != 0),
             ("count_only", self.count_only),
         ];
-        match given.into_iter().find(|(_, given)| *given) {
+        let bounds = self.revision_bounds().map(|(name, revision)| (name, revision != 0));
+        match given.into_iter().chain(bounds).find(|(_, given)| *given) {
             Some((name, _)) => Err(Error::invalid(op, name, "cannot restrict a delete")),
             None => Ok(()),
         }
@@ -204,11 +285,17 @@ impl Range {
     }
 
     pub(crate) fn to_get(&self) -> RangeRequest {
-        let (sort_order, sort_target) = match self.order {
-            Order::Key if self.descending => (SortOrder::Descend, SortTarget::Key),
-            Order::Key => (SortOrder::None, SortTarget::Key),
-            Order::OldestCreated => (SortOrder::Ascend, SortTarget::Create),
-            Order::NewestCreated => (SortOrder::Descend, SortTarget::Create),
+        let sort_order = match self.sort_by {
+            _ if self.descending => SortOrder::Descend,
+            SortBy::Key => SortOrder::None,
+            _ => SortOrder::Ascend,
+        };
+        let sort_target = match self.sort_by {
+            SortBy::Key => SortTarget::Key,
+            SortBy::CreateRevision => SortTarget::Create,
+            SortBy::ModRevision => SortTarget::Mod,
+            SortBy::Version => SortTarget::Version,
+            SortBy::Value => SortTarget::Value,
         };
         RangeRequest {
             key: self.key.clone(),
@@ -220,6 +307,9 @@ impl Range {
             serializable: self.serializable,
             keys_only: self.keys_only,
             count_only: self.count_only,
+            min_mod_revision: self.min_mod_revision,
+            max_mod_revision: self.max_mod_revision,
+            min_create_revision: self.min_create_revision,
             max_create_revision: self.max_create_revision,
         }
     }

@@ -112,6 +112,18 @@ pub enum Op {
     Delete(Range),
     /// A nested transaction. If its conditions do not hold, the outer transaction still continues.
     Txn(Txn),
+    /// As [`Op::Put`], with the result [`OpResult::PutWithPrev`]. The user needs the permission to read the key too.
+    PutWithPrev {
+        /// The key.
+        key: Vec<u8>,
+        /// Its new value.
+        value: Vec<u8>,
+        /// The id of the key's lease, 0 for none.
+        lease: i64,
+    },
+    /// As [`Op::Delete`], with the result [`OpResult::DeleteWithPrev`]. The user needs the permission to read the keys
+    /// too.
+    DeleteWithPrev(Range),
 }
 
 impl Op {
@@ -123,6 +135,16 @@ impl Op {
     /// Write a key under a lease.
     pub fn put_under(key: impl Into<Vec<u8>>, value: impl Into<Vec<u8>>, lease: i64) -> Self {
         Self::Put { key: key.into(), value: value.into(), lease }
+    }
+
+    /// Write a key and return it as it was before. `lease`: the id of the key's lease, 0 for none.
+    pub fn put_with_prev(key: impl Into<Vec<u8>>, value: impl Into<Vec<u8>>, lease: i64) -> Self {
+        Self::PutWithPrev { key: key.into(), value: value.into(), lease }
+    }
+
+    /// Delete a key or a range, and return the deleted keys with their last values.
+    pub fn delete_with_prev(range: impl Into<Range>) -> Self {
+        Self::DeleteWithPrev(range.into())
     }
 
     /// Delete one key.
@@ -138,8 +160,10 @@ impl Op {
     fn into_request(self) -> RequestOp {
         let operation = match self {
             Op::Put { key, value, lease } => Operation::Put(PutRequest { key, value, lease, prev_kv: false }),
+            Op::PutWithPrev { key, value, lease } => Operation::Put(PutRequest { key, value, lease, prev_kv: true }),
             Op::Get(range) => Operation::Range(range.to_get()),
             Op::Delete(range) => Operation::DeleteRange(range.to_delete(false)),
+            Op::DeleteWithPrev(range) => Operation::DeleteRange(range.to_delete(true)),
             Op::Txn(txn) => Operation::Txn(txn.into_request()),
         };
         RequestOp { request: Some(operation) }
@@ -147,16 +171,18 @@ impl Op {
 
     fn check(&self, op: &'static str) -> Result<()> {
         match self {
-            Op::Put { key, lease, .. } => check_key(op, key).and_then(|()| check_lease(op, *lease)),
+            Op::Put { key, lease, .. } | Op::PutWithPrev { key, lease, .. } => {
+                check_key(op, key).and_then(|()| check_lease(op, *lease))
+            }
             Op::Get(range) => range.check_in_txn(op),
-            Op::Delete(range) => range.check_delete(op),
+            Op::Delete(range) | Op::DeleteWithPrev(range) => range.check_delete(op),
             Op::Txn(txn) => txn.check(op),
         }
     }
 
     fn has_writes(&self) -> bool {
         match self {
-            Op::Put { .. } | Op::Delete(_) => true,
+            Op::Put { .. } | Op::PutWithPrev { .. } | Op::Delete(_) | Op::DeleteWithPrev(_) => true,
             Op::Get(_) => false,
             Op::Txn(txn) => txn.has_writes(),
         }
@@ -214,11 +240,6 @@ impl Txn {
         self
     }
 
-    /// The number of operations if all conditions hold, and if not.
-    pub(crate) fn branch_lengths(&self) -> (usize, usize) {
-        (self.then.len(), self.otherwise.len())
-    }
-
     /// Whether this transaction contains a write.
     pub(crate) fn has_writes(&self) -> bool {
         self.then.iter().chain(&self.otherwise).any(Op::has_writes)
@@ -235,8 +256,8 @@ impl Txn {
     /// A key to name in errors.
     pub(crate) fn first_key(&self) -> &[u8] {
         match self.then.first() {
-            Some(Op::Put { key, .. }) => key,
-            Some(Op::Get(range) | Op::Delete(range)) => &range.key,
+            Some(Op::Put { key, .. } | Op::PutWithPrev { key, .. }) => key,
+            Some(Op::Get(range) | Op::Delete(range) | Op::DeleteWithPrev(range)) => &range.key,
             Some(Op::Txn(txn)) => txn.first_key(),
             None => self.compares.first().map_or(&[], |compare| &compare.key),
         }
@@ -252,8 +273,8 @@ impl Txn {
         };
         for op in self.then.iter().chain(&self.otherwise) {
             match op {
-                Op::Put { key, .. } => add(keys, key, &[]),
-                Op::Get(range) | Op::Delete(range) => add(keys, &range.key, &range.end),
+                Op::Put { key, .. } | Op::PutWithPrev { key, .. } => add(keys, key, &[]),
+                Op::Get(range) | Op::Delete(range) | Op::DeleteWithPrev(range) => add(keys, &range.key, &range.end),
                 Op::Txn(txn) => txn.collect_keys(keys, max),
             }
         }
@@ -292,13 +313,19 @@ pub enum OpResult {
     Delete(u64),
     /// The result of a nested transaction.
     Txn(TxnResult),
+    /// The key was put. This is the key as it was before, or None if it did not exist.
+    PutWithPrev(Option<KeyValue>),
+    /// The keys that were deleted, with their last values.
+    DeleteWithPrev(Vec<KeyValue>),
 }
 
 impl OpResult {
-    /// The keys that a `Get` read. Empty for any other operation.
+    /// The keys that a `Get` read, or the previous ones of a `PutWithPrev` or `DeleteWithPrev`.
+    /// Empty for any other operation.
     pub fn into_kvs(self) -> Vec<KeyValue> {
         match self {
-            OpResult::Get(kvs) => kvs,
+            OpResult::Get(kvs) | OpResult::DeleteWithPrev(kvs) => kvs,
+            OpResult::PutWithPrev(prev_kv) => Vec::from_iter(prev_kv),
             _ => Vec::new(),
         }
     }

@@ -9,7 +9,7 @@ use crate::kv_client::KvClient;
 use crate::lease_client::{LeasePurpose, Ttl, revoke_if_exists};
 use crate::time::{Backoff, Deadline};
 use crate::transport::CallKind;
-use crate::wire::{LeaseLeasesRequest, LeaseTimeToLiveRequest};
+use crate::wire::{LeaseGrantRequest, LeaseLeasesRequest, LeaseTimeToLiveRequest};
 
 /// The pause between two attempts to renew a lease.
 const MIN_PAUSE: Duration = Duration::from_millis(20);
@@ -23,7 +23,8 @@ const MAX_PAUSE: Duration = Duration::from_secs(1);
 ///
 /// # Failure
 /// Each call ends at its deadline, which [`Leases::with_timeout`] or the client's request timeout sets. Until then it
-/// is retried, because sending one of these requests twice has no further effect.
+/// is retried, because sending one of these requests twice has no further effect. The exception is
+/// [`Leases::grant_with_id`].
 ///
 /// # Examples
 /// ```no_run
@@ -84,11 +85,35 @@ impl Leases {
     /// A lease that may have been granted is revoked in the background. If that fails, it expires after its TTL.
     pub async fn grant(&self, ttl: Duration) -> Result<i64> {
         const OP: &str = "leases.grant";
-        if ttl.is_zero() {
-            return Err(Error::invalid(OP, "ttl", "must be above 0"));
-        }
-        let (ttl, kv_client) = (Ttl::new(OP, ttl, ttl)?, self.kv_client.clone().with_op(OP));
+        let (ttl, kv_client) = (checked_ttl(OP, ttl)?, self.kv_client.clone().with_op(OP));
         Ok(self.client.lease_client().grant_unrenewed(&kv_client, ttl, LeasePurpose::UserKeys).await?.id())
+    }
+
+    /// As [`Leases::grant`], with an id that the caller chooses.
+    ///
+    /// This is a write like a put. If its response is lost, it is not sent again, and the lease is not revoked, because
+    /// a lease with this id may be that of another program.
+    ///
+    /// 1 request, 1 proposal.
+    ///
+    /// # Errors
+    /// AlreadyExists if the id was taken before this call; that lease is unchanged. InvalidArgument if `id` is not
+    /// above 0. Otherwise as for [`Leases::grant`]. With [`Error::maybe_applied`], the lease may exist until its TTL
+    /// has passed; [`Leases::time_to_live`] shows whether it does.
+    ///
+    /// # Cancel safety
+    /// The lease may be granted or not.
+    pub async fn grant_with_id(&self, id: i64, ttl: Duration) -> Result<()> {
+        const OP: &str = "leases.grant_with_id";
+        check_id(OP, id)?;
+        let request = LeaseGrantRequest { ttl: checked_ttl(OP, ttl)?.seconds(), id };
+        match self.kv_client.clone().with_op(OP).call(&request, &[], CallKind::Write).await {
+            Ok(_) => Ok(()),
+            Err(error) if error.kind() == ErrorKind::AlreadyExists => {
+                Err(error.append_detail(&format!("lease {id:x}")))
+            }
+            Err(error) => Err(error),
+        }
     }
 
     /// Renews a lease, so that its whole TTL begins again. Returns that TTL.
@@ -172,6 +197,10 @@ impl Leases {
         check_id(OP, id)?;
         revoke_if_exists(&self.kv_client.clone().with_op(OP), id).await
     }
+}
+
+fn checked_ttl(op: &'static str, ttl: Duration) -> Result<Ttl> {
+    if ttl.is_zero() { Err(Error::invalid(op, "ttl", "must be above 0")) } else { Ttl::new(op, ttl, ttl) }
 }
 
 fn check_id(op: &'static str, id: i64) -> Result<()> {

@@ -193,6 +193,28 @@ pub extern "C" fn gocore_etcd_member_listing_db_size_in_use(
     read_handle_or(listing, 0, |listing| listing.0.get(index).map_or(0, |it| it.status.db_size_in_use))
 }
 
+/// The index of the last raft entry that it knows to be committed.
+///
+/// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.4.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_member_listing_raft_index(
+    listing: *const gocore_etcd_member_listing,
+    index: usize,
+) -> u64 {
+    read_handle_or(listing, 0, |listing| listing.0.get(index).map_or(0, |it| it.status.raft_index))
+}
+
+/// Its raft term, which grows with each election of a leader.
+///
+/// Ownership: borrows `listing`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.4.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_member_listing_raft_term(
+    listing: *const gocore_etcd_member_listing,
+    index: usize,
+) -> u64 {
+    read_handle_or(listing, 0, |listing| listing.0.get(index).map_or(0, |it| it.status.raft_term))
+}
+
 /// The alarm number `n` that it has raised, "NOSPACE" or "CORRUPT", or NULL beyond the last. Each affects the whole
 /// cluster. It is shown after an error too. An alarm of a member that was removed is shown for all members.
 ///

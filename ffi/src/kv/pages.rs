@@ -48,7 +48,7 @@ fn next_page(
 ///
 /// Ownership: borrows `page`; the caller frees `*next` and `*err`. Threads: any; blocks. Errors: as for
 /// gocore_etcd_kv_get; COMPACTED if the revision of the first page was compacted meanwhile; INVALID_ARGUMENT also if
-/// `page` is sorted by creation, because etcd can only continue after a key. Since 0.2.
+/// `page` is not sorted by key, because etcd can only continue after a key. Since 0.2.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_next_page(
     client: *mut gocore_etcd_client,

@@ -1,6 +1,6 @@
 //! Previous values
 //!
-//! Writes that return what was there before, as one atomic operation.
+//! Writes that return what was there before, as one atomic operation, and a delete that returns its revision.
 
 use std::ffi::c_void;
 use std::ptr;
@@ -55,16 +55,21 @@ fn put(op: &'static str, client: &ClientShared, put: Put) -> Request<PutResult> 
     request(op, client, timeout, move |kv| async move { kv.put_with_prev(key, value, lease).await })
 }
 
+/// `prev_kv`: whether the listing has the deleted keys.
 fn delete(
     op: &'static str,
     client: &ClientShared,
     (key, key_len): (*const c_void, usize),
     options: *const gocore_etcd_range_options,
     timeout_ms: i64,
+    prev_kv: bool,
 ) -> Result<Request<gocore_etcd_kv_listing>> {
     let range = checked_range(op, range::read(op, key, key_len, options, RangeUsage::Delete)?)?;
     let timeout = parse_timeout(op, timeout_ms)?;
-    Ok(request(op, client, timeout, |kv| async move { kv.delete_with_prev(range).await.map(Into::into) }))
+    Ok(request(op, client, timeout, move |kv| async move {
+        let deleted = if prev_kv { kv.delete_with_prev(range).await } else { kv.delete_with_revision(range).await };
+        deleted.map(Into::into)
+    }))
 }
 
 /// Writes a key. `*prev_kv` is the key as it was before, or NULL if it did not exist. `*revision` (which may be NULL)
@@ -153,7 +158,7 @@ pub extern "C" fn gocore_etcd_kv_delete_with_prev(
     ffi_call(op, err, || {
         let out = Out::new(op, "deleted", deleted)?;
         let client = handle(op, "client", client)?;
-        let delete_request = delete(op, &client, (key, key_len), options, timeout_ms)?;
+        let delete_request = delete(op, &client, (key, key_len), options, timeout_ms, true)?;
         out.give(client.wait(op, Timeout::Never, delete_request)?);
         Ok(OK)
     })
@@ -182,7 +187,63 @@ pub extern "C" fn gocore_etcd_kv_delete_with_prev_async(
 ) -> gocore_etcd_status {
     ffi_call_async("kv.delete_with_prev_async", callback, (user_data, user_free), err, |op| {
         let client = handle(op, "client", client)?;
-        let delete_request = delete(op, &client, (key, key_len), options, timeout_ms)?;
+        let delete_request = delete(op, &client, (key, key_len), options, timeout_ms, true)?;
+        async_call(op, client, delete_request)
+    })
+}
+
+/// Deletes a key or a range. `*deleted` has no entries. Its count is the number of deleted keys, and its revision is
+/// that of the deletion, or the current one if nothing was deleted.
+///
+/// `options` may be NULL, and is as for gocore_etcd_kv_delete. `timeout_ms`: 0 is the client's request timeout. Cost:
+/// one request, one proposal.
+///
+/// Ownership: the caller frees `*deleted` and `*err`. Threads: any; blocks. Errors: as for gocore_etcd_kv_delete.
+/// Since 0.4.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_kv_delete_with_revision(
+    client: *mut gocore_etcd_client,
+    key: *const c_void,
+    key_len: usize,
+    options: *const gocore_etcd_range_options,
+    timeout_ms: i64,
+    deleted: *mut *mut gocore_etcd_kv_listing,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    let op = "kv.delete_with_revision";
+    ffi_call(op, err, || {
+        let out = Out::new(op, "deleted", deleted)?;
+        let client = handle(op, "client", client)?;
+        let delete_request = delete(op, &client, (key, key_len), options, timeout_ms, false)?;
+        out.give(client.wait(op, Timeout::Never, delete_request)?);
+        Ok(OK)
+    })
+}
+
+/// As gocore_etcd_kv_delete_with_revision, without waiting: `callback` runs exactly once with the result, possibly
+/// before this returns.
+///
+/// The other parameters are those of gocore_etcd_kv_delete_with_revision. Timeout and closing are as for
+/// gocore_etcd_kv_put_async.
+///
+/// Ownership: the callback owns its listing and error; `user_data` is freed by `user_free` after the callback, or
+/// before this returns an error; the caller frees `*err`. Threads: any; never waits. Errors: those of
+/// gocore_etcd_kv_get_async. Since 0.4.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_kv_delete_with_revision_async(
+    client: *mut gocore_etcd_client,
+    key: *const c_void,
+    key_len: usize,
+    options: *const gocore_etcd_range_options,
+    timeout_ms: i64,
+    callback: gocore_etcd_kv_list_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    ffi_call_async("kv.delete_with_revision_async", callback, (user_data, user_free), err, |op| {
+        let client = handle(op, "client", client)?;
+        let delete_request = delete(op, &client, (key, key_len), options, timeout_ms, false)?;
         async_call(op, client, delete_request)
     })
 }

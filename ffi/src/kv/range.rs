@@ -5,7 +5,7 @@
 use std::ffi::c_void;
 
 use gocore_etcd_core::bridge::range_starting_at;
-use gocore_etcd_core::{Order, Range, Result, WatchOptions};
+use gocore_etcd_core::{Order, Range, Result, SortBy, WatchOptions};
 
 use crate::common::args::{VersionedStruct, bytes, enum_value, flag, invalid_argument, must_be_zero, versioned_struct};
 
@@ -31,6 +31,18 @@ pub const GOCORE_ETCD_ORDER_OLDEST_CREATED: i32 = 1;
 pub const GOCORE_ETCD_ORDER_NEWEST_CREATED: i32 = 2;
 /// By key, descending.
 pub const GOCORE_ETCD_ORDER_KEY_DESCENDING: i32 = 3;
+/// By the revision of the last change, ascending. Since 0.4.
+pub const GOCORE_ETCD_ORDER_MOD_REVISION: i32 = 4;
+/// By the revision of the last change, descending. Since 0.4.
+pub const GOCORE_ETCD_ORDER_MOD_REVISION_DESCENDING: i32 = 5;
+/// By how often the key was put since its creation, ascending. Since 0.4.
+pub const GOCORE_ETCD_ORDER_VERSION: i32 = 6;
+/// By how often the key was put since its creation, descending. Since 0.4.
+pub const GOCORE_ETCD_ORDER_VERSION_DESCENDING: i32 = 7;
+/// By value, byte by byte, ascending. Since 0.4.
+pub const GOCORE_ETCD_ORDER_VALUE: i32 = 8;
+/// By value, byte by byte, descending. Since 0.4.
+pub const GOCORE_ETCD_ORDER_VALUE_DESCENDING: i32 = 9;
 
 /// Selects a range together with a `key`, and how it is read. NULL, or zero in every field, selects this one key as it
 /// is now.
@@ -47,7 +59,8 @@ pub struct gocore_etcd_range_options {
     pub end: *const c_void,
     /// Its length in bytes.
     pub end_len: usize,
-    /// GOCORE_ETCD_ORDER_KEY, _KEY_DESCENDING, _OLDEST_CREATED or _NEWEST_CREATED. For reading.
+    /// One of GOCORE_ETCD_ORDER_…. Keys that are equal in it come in any order. `limit` applies after sorting. For
+    /// reading.
     pub order: i32,
     /// The maximum number of keys; 0 is no limit. For reading.
     pub limit: u32,
@@ -74,6 +87,14 @@ pub struct gocore_etcd_range_options {
     pub no_put: i32,
     /// 1: leaves out deletes, in the same way. For watching.
     pub no_delete: i32,
+    /// Only keys created at or after this revision; 0 is all. `limit` and pages apply to the keys that remain. The
+    /// count of the listing includes the others too, so this and the next two fields cannot be used with
+    /// GOCORE_ETCD_CONTENT_COUNT. For reading. Since 0.4.
+    pub min_create_revision: i64,
+    /// Only keys whose last change was at or after this revision; 0 is all. For reading. Since 0.4.
+    pub min_mod_revision: i64,
+    /// Only keys whose last change was at or before this revision; 0 is all. For reading. Since 0.4.
+    pub max_mod_revision: i64,
 }
 
 // SAFETY: repr(C), begins with the size; numbers and raw pointers.
@@ -169,6 +190,12 @@ fn build_range(
         (GOCORE_ETCD_ORDER_OLDEST_CREATED, |range| range.order(Order::OldestCreated)),
         (GOCORE_ETCD_ORDER_NEWEST_CREATED, |range| range.order(Order::NewestCreated)),
         (GOCORE_ETCD_ORDER_KEY_DESCENDING, Range::descending),
+        (GOCORE_ETCD_ORDER_MOD_REVISION, |range| range.sort_by(SortBy::ModRevision)),
+        (GOCORE_ETCD_ORDER_MOD_REVISION_DESCENDING, |range| range.sort_by_descending(SortBy::ModRevision)),
+        (GOCORE_ETCD_ORDER_VERSION, |range| range.sort_by(SortBy::Version)),
+        (GOCORE_ETCD_ORDER_VERSION_DESCENDING, |range| range.sort_by_descending(SortBy::Version)),
+        (GOCORE_ETCD_ORDER_VALUE, |range| range.sort_by(SortBy::Value)),
+        (GOCORE_ETCD_ORDER_VALUE_DESCENDING, |range| range.sort_by_descending(SortBy::Value)),
     ];
     let order = enum_value(op, format_args!("{name}.order"), given.order, &orders)?;
     let contents: [(i32, ApplyOption); 3] = [
@@ -177,8 +204,14 @@ fn build_range(
         (GOCORE_ETCD_CONTENT_COUNT, Range::count_only),
     ];
     let content = enum_value(op, format_args!("{name}.content"), given.content, &contents)?;
-    if given.max_create_revision < 0 {
-        return Err(invalid_argument(op, format_args!("{name}.max_create_revision"), "must not be negative"));
+    let bounds = [
+        ("min_create_revision", given.min_create_revision),
+        ("max_create_revision", given.max_create_revision),
+        ("min_mod_revision", given.min_mod_revision),
+        ("max_mod_revision", given.max_mod_revision),
+    ];
+    if let Some((field, _)) = bounds.iter().find(|(_, revision)| *revision < 0) {
+        return Err(invalid_argument(op, format_args!("{name}.{field}"), "must not be negative"));
     }
     let with_previous = flag(op, format_args!("{name}.prev_kv"), given.prev_kv)?;
     let serializable = flag(op, format_args!("{name}.serializable"), given.serializable)?;
@@ -192,7 +225,10 @@ fn build_range(
         ("order", given.order != 0),
         ("limit", given.limit != 0),
         ("revision", given.revision != 0),
+        ("min_create_revision", given.min_create_revision != 0),
         ("max_create_revision", given.max_create_revision != 0),
+        ("min_mod_revision", given.min_mod_revision != 0),
+        ("max_mod_revision", given.max_mod_revision != 0),
         ("serializable", serializable),
     ];
     let watch_fields = [
@@ -222,5 +258,6 @@ fn build_range(
         range = range.serializable();
     }
     range = order(content(range)).limit(given.limit).at_revision(given.revision);
-    Ok(range.created_until(given.max_create_revision))
+    range = range.created_since(given.min_create_revision).created_until(given.max_create_revision);
+    Ok(range.modified_since(given.min_mod_revision).modified_until(given.max_mod_revision))
 }

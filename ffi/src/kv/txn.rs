@@ -57,6 +57,12 @@ pub const GOCORE_ETCD_OP_GET: i32 = 2;
 pub const GOCORE_ETCD_OP_DELETE: i32 = 3;
 /// Run the nested transaction `txn`. If its conditions do not hold, the outer transaction still continues.
 pub const GOCORE_ETCD_OP_TXN: i32 = 4;
+/// As GOCORE_ETCD_OP_PUT, with the same fields. The result has one entry, the key as it was before, or none if it did
+/// not exist. The user needs the permission to read the key too. Since 0.4.
+pub const GOCORE_ETCD_OP_PUT_WITH_PREV: i32 = 5;
+/// As GOCORE_ETCD_OP_DELETE, with the same fields. The entries of the result are the deleted keys with their last
+/// values. The user needs the permission to read the keys too. Since 0.4.
+pub const GOCORE_ETCD_OP_DELETE_WITH_PREV: i32 = 6;
 
 /// How deep transactions may be nested.
 const MAX_DEPTH: usize = 16;
@@ -235,13 +241,15 @@ fn operation(op: &'static str, given: &gocore_etcd_op, depth: usize) -> Result<O
     must_be_zero(op, "txn.ops.reserved", given.reserved)?;
     let range = |purpose| range::read_in_txn(op, given.key, given.key_len, given.range, purpose);
     match given.kind {
-        GOCORE_ETCD_OP_PUT => {
+        GOCORE_ETCD_OP_PUT | GOCORE_ETCD_OP_PUT_WITH_PREV => {
             let key = bytes(op, "txn.ops.key", given.key, given.key_len)?;
             let value = bytes(op, "txn.ops.value", given.value, given.value_len)?;
-            Ok(Op::put_under(key, value, given.lease))
+            let put = if given.kind == GOCORE_ETCD_OP_PUT { Op::put_under } else { Op::put_with_prev };
+            Ok(put(key, value, given.lease))
         }
         GOCORE_ETCD_OP_GET => range(RangeUsage::Read).map(Op::Get),
         GOCORE_ETCD_OP_DELETE => range(RangeUsage::Delete).map(Op::Delete),
+        GOCORE_ETCD_OP_DELETE_WITH_PREV => range(RangeUsage::Delete).map(Op::DeleteWithPrev),
         GOCORE_ETCD_OP_TXN => to_txn(op, given.txn, depth + 1).map(Op::Txn),
         unknown => Err(invalid(op, "txn.ops.kind", format!("{unknown} is not a valid value"))),
     }

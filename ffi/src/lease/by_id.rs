@@ -78,7 +78,7 @@ pub(crate) fn lease_request<T, F: Future<Output = Result<T>> + Send>(
     Ok(Box::pin(async move { send(leases).await.map_err(|error| with_op_name(error, op)) }))
 }
 
-fn checked_id(op: &'static str, id: i64) -> Result<i64> {
+pub(super) fn checked_id(op: &'static str, id: i64) -> Result<i64> {
     if id > 0 { Ok(id) } else { Err(invalid(op, "id", "must be above 0")) }
 }
 
@@ -86,11 +86,13 @@ fn as_ms(duration: Duration) -> i64 {
     i64::try_from(duration.as_millis()).unwrap_or(i64::MAX)
 }
 
-fn grant(op: &'static str, client: &ClientShared, ttl_ms: i64, timeout_ms: i64) -> Result<Request<i64>> {
+pub(super) fn checked_ttl(op: &'static str, ttl_ms: i64) -> Result<Duration> {
     let ttl = milliseconds(op, "ttl_ms", ttl_ms)?;
-    if ttl.is_zero() {
-        return Err(invalid(op, "ttl_ms", "must be above 0"));
-    }
+    if ttl.is_zero() { Err(invalid(op, "ttl_ms", "must be above 0")) } else { Ok(ttl) }
+}
+
+fn grant(op: &'static str, client: &ClientShared, ttl_ms: i64, timeout_ms: i64) -> Result<Request<i64>> {
+    let ttl = checked_ttl(op, ttl_ms)?;
     lease_request(op, client, timeout_ms, move |leases| async move { leases.grant(ttl).await })
 }
 

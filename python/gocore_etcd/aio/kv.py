@@ -106,9 +106,13 @@ class Kv(KvBase):
         """Delete a key or a range and return the number of deleted keys."""
         return await run_async(self._delete(key, timeout))
 
+    async def delete_with_revision(self, key: Key | Range, *, timeout: Timeout = DEFAULT) -> Listing:
+        """Delete a key or a range and return the revision too, as :meth:`gocore_etcd.Kv.delete_with_revision`."""
+        return await run_async(self._delete_and_report(key, timeout, prev_kv=False))
+
     async def delete_with_prev(self, key: Key | Range, *, timeout: Timeout = DEFAULT) -> Listing:
         """Delete a key or a range and return what was deleted, as :meth:`gocore_etcd.Kv.delete_with_prev`."""
-        return await run_async(self._delete_with_prev(key, timeout))
+        return await run_async(self._delete_and_report(key, timeout, prev_kv=True))
 
     async def txn(
         self,

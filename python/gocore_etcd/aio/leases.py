@@ -17,12 +17,13 @@ if TYPE_CHECKING:
 class Leases(LeasesBase):
     """Grants, renews, reads and revokes leases by their id, as :class:`gocore_etcd.Leases`, with coroutines.
 
-    If a call is cancelled, it may or may not have an effect. A lease that may have been granted is revoked.
+    If a call is cancelled, it may or may not have an effect. A lease that may have been granted is revoked,
+    unless you chose its id.
     """
 
-    async def grant(self, ttl: Seconds, *, timeout: Timeout = DEFAULT) -> int:
+    async def grant(self, ttl: Seconds, *, id: int = 0, timeout: Timeout = DEFAULT) -> int:  # noqa: A002
         """Grant a lease and return its id, as :meth:`gocore_etcd.Leases.grant`."""
-        return await run_async(self._grant(ttl, timeout))
+        return await run_async(self._grant(ttl, id, timeout))
 
     async def renew(self, lease: Lease | int, *, timeout: Timeout = DEFAULT) -> float:
         """Renew a lease and return its TTL in seconds, as :meth:`gocore_etcd.Leases.renew`."""

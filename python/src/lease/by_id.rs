@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use gocore_etcd_core::bridge::Timeout;
+use gocore_etcd_core::bridge::{Timeout, with_op_name};
 use gocore_etcd_core::{Client as CoreClient, Leases, Result};
 use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
@@ -36,12 +36,23 @@ where
     client.prepare(call, request, convert)
 }
 
-/// Starts granting a lease for `ttl` nanoseconds; the result is its id.
+/// Starts granting a lease for `ttl` nanoseconds, with a random id if `id` is 0; the result is its id.
 #[pyfunction]
-pub(crate) fn leases_grant(py: Python<'_>, client: &Client, timeout_ns: Option<i64>, ttl: u64) -> PyResult<Operation> {
-    let op = "leases.grant";
+pub(crate) fn leases_grant(
+    py: Python<'_>,
+    client: &Client,
+    timeout_ns: Option<i64>,
+    ttl: u64,
+    id: i64,
+) -> PyResult<Operation> {
+    let (op, ttl) = ("leases.grant", Duration::from_nanos(ttl));
     catch_errors(py, op, || {
-        let grant = |leases: Leases| async move { leases.grant(Duration::from_nanos(ttl)).await };
+        let grant = |leases: Leases| async move {
+            match id {
+                0 => leases.grant(ttl).await,
+                id => leases.grant_with_id(id, ttl).await.map(|()| id).map_err(|error| with_op_name(error, op)),
+            }
+        };
         prepare(client, Call::write(op, timeout_ns), grant, |py, id| id.into_py_any(py))
     })
 }

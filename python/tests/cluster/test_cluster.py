@@ -12,6 +12,7 @@ def test_the_members_and_their_status(client, endpoint):
     assert (member.name, member.client_urls, member.is_learner) == ("etcd-1", [f"http://{endpoint}"], False)
     assert (status.member, status.error, status.is_leader, status.leader) == (member, None, True, member.id)
     assert (status.version[:2], status.revision, status.alarms) == ("3.", client.cluster.revision(), [])
+    assert status.raft_index > status.raft_term > 0
     assert status.db_size >= status.db_size_in_use > 0
 
 

@@ -159,6 +159,11 @@ async fn cplusplus_reads_the_members_compacts_and_sends_raw_calls() {
 }
 
 #[tokio::test]
+async fn cplusplus_sorts_and_filters_ranges_and_gets_previous_values_and_chosen_leases() {
+    run_cplusplus_program("kv_options.cpp").await;
+}
+
+#[tokio::test]
 async fn cplusplus_settings_support_types_flags_and_custom_sources() {
     run_cplusplus_program("settings.cpp").await;
 }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;
+use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
 use gocore_etcd_core::{Cmp, Compare, Op, Range, Result, Txn};
@@ -51,6 +52,7 @@ async fn each_call_is_one_request_and_only_what_writes_is_a_proposal() {
     costs(&server, "put with the previous value", "Put", 1, async || kv.put_with_prev("/k", "v", 0).await).await;
     let delete = async || kv.delete_with_prev("/nothing").await;
     costs(&server, "delete with the previous values", "DeleteRange", 1, delete).await;
+    costs(&server, "delete with its revision", "DeleteRange", 1, async || kv.delete_with_revision("/no").await).await;
     costs(&server, "delete", "DeleteRange", 1, async || kv.delete("/nothing").await).await;
     let (cluster, leases) = (client.cluster(), client.leases());
     costs(&server, "members", "MemberList", 0, async || cluster.members().await).await;
@@ -103,6 +105,9 @@ async fn each_call_for_a_lease_is_one_request_and_only_granting_and_revoking_are
         Ok(())
     };
     costs(&server, "grant", "LeaseGrant", 1, grant).await;
+    let ids = AtomicI64::new(1);
+    let grant_with_id = async || leases.grant_with_id(ids.fetch_add(1, Ordering::Relaxed), TTL).await;
+    costs(&server, "grant with an id", "LeaseGrant", 1, grant_with_id).await;
     costs(&server, "renew", "LeaseKeepAlive", 0, async || leases.renew(id).await).await;
     costs(&server, "time to live", "LeaseTimeToLive", 0, async || leases.time_to_live(id, true).await).await;
     let revoke = async || {

@@ -46,6 +46,19 @@ async fn each_member_reports_its_own_status_also_without_a_quorum() {
 }
 
 #[tokio::test]
+async fn the_raft_index_grows_with_each_write_and_the_term_with_each_election() {
+    let (mut server, client) = server_and_client().await;
+    let status = async || client.cluster().status().await.expect("status").remove(0);
+    let first = status().await;
+    client.kv().put("/k", "v").await.expect("put");
+    let written = status().await;
+    assert!(written.raft_index > first.raft_index && written.raft_term == first.raft_term, "{first:?} {written:?}");
+    server.kill();
+    server.restart().await;
+    eventually(WAIT_TIMEOUT, "a new term", async || (status().await.raft_term > first.raft_term).then_some(())).await;
+}
+
+#[tokio::test]
 async fn an_alarm_is_shown_for_its_member_even_if_that_is_down_and_for_all_if_it_was_removed() {
     let mut cluster = Cluster::start(3).await;
     let (client, mut etcd) = (client([cluster.endpoints().remove(0)]).await, cluster.client(0).await);

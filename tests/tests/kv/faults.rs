@@ -107,6 +107,8 @@ async fn a_write_whose_response_was_lost_is_never_sent_again() {
         with_lost_response(route, "Put", kv.put_with_prev("/prev", "v", 0)).await.map(drop),
         with_lost_response(route, "Txn", kv.commit(txn)).await.map(drop),
         with_lost_response(route, "DeleteRange", kv.delete("/deleted")).await.map(drop),
+        with_lost_response(route, "Txn", kv.commit(Txn::new().then(Op::put_with_prev("/op", "v", 0)))).await.map(drop),
+        with_lost_response(route, "Txn", kv.commit(Txn::new().then(Op::delete_with_prev("/none")))).await.map(drop),
     ];
     for result in results {
         let error = result.expect_err("its answer is lost, and it is not sent again");
@@ -114,8 +116,23 @@ async fn a_write_whose_response_was_lost_is_never_sent_again() {
         assert!(matches!(error.kind(), ErrorKind::Unavailable | ErrorKind::DeadlineExceeded), "{error}");
     }
     let written = client_of(&server).await.kv().list(Range::prefix("/")).await.expect("list");
-    assert_eq!(key_names(&written), ["/prev", "/put", "/txn"]);
+    assert_eq!(key_names(&written), ["/op", "/prev", "/put", "/txn"]);
     assert!(written.kvs.iter().all(|kv| kv.version == 1), "written once: {written:?}");
+}
+
+#[tokio::test]
+async fn a_grant_with_a_chosen_id_whose_response_was_lost_is_neither_sent_again_nor_revoked() {
+    let server = Server::plain().await;
+    let proxy = Proxy::start(server.address());
+    let client = client([proxy.endpoint()]).await;
+    let leases = client.leases();
+    let granted = with_lost_response((&server, &proxy), "LeaseGrant", leases.grant_with_id(7, 10 * WAIT_TIMEOUT)).await;
+    let error = granted.expect_err("its answer is lost");
+    assert!(error.maybe_applied() && error.kind() != ErrorKind::AlreadyExists, "{error}");
+    // Closing waits for revocations in the background.
+    client.close().await.expect("close");
+    assert_eq!(server.metrics().await.requests_of("LeaseGrant"), 1);
+    assert_eq!(client_of(&server).await.leases().list().await.expect("list"), [7]);
 }
 
 /// These requests are idempotent, so it is safe to send them again.

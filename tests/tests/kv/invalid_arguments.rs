@@ -35,18 +35,27 @@ async fn bad_arguments_are_refused_before_anything_is_sent() {
         assert_refused("end", kv.delete(Range::between(first, end)).await);
     }
     assert_refused("revision", kv.list(Range::prefix("/").at_revision(-1)).await);
+    assert_refused("modified_since", kv.list(Range::prefix("/").modified_since(-1)).await);
+    assert_refused("count_only", kv.list(Range::prefix("/").created_since(1).count_only()).await);
     for (argument, range) in [
         ("limit", Range::prefix("/").limit(1)),
         ("revision", Range::prefix("/").at_revision(1)),
         ("created_until", Range::prefix("/").created_until(1)),
+        ("created_until", Range::prefix("/").created_until(-1)),
+        ("created_since", Range::prefix("/").created_since(1)),
+        ("modified_since", Range::prefix("/").modified_since(1)),
+        ("modified_until", Range::prefix("/").modified_until(1)),
         ("count_only", Range::prefix("/").count_only()),
     ] {
         assert_refused(argument, kv.delete(range.clone()).await);
+        assert_refused(argument, kv.delete_with_revision(range.clone()).await);
+        assert_refused(argument, kv.commit(Txn::new().then(Op::delete_with_prev(range.clone()))).await);
         assert_refused(argument, kv.commit(Txn::new().then(Op::Delete(range))).await);
     }
 
     let bad_ops = [
         ("key", Op::put("", "v")),
+        ("lease", Op::put_with_prev("/k", "v", -1)),
         ("key", Op::get("")),
         ("key", Op::delete("")),
         ("lease", Op::put_under("/k", "v", -1)),

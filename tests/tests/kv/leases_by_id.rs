@@ -38,6 +38,18 @@ async fn a_lease_is_known_by_its_id_until_it_is_revoked() {
 }
 
 #[tokio::test]
+async fn a_chosen_id_is_granted_once_and_a_second_grant_leaves_the_lease_alone() {
+    let (server, client) = server_and_client().await;
+    client.leases().grant_with_id(0xabc, TTL).await.expect("grant");
+    client.kv().put_under("/k", "v", 0xabc).await.expect("put");
+    let error = expect_error(ErrorKind::AlreadyExists, client.leases().grant_with_id(0xabc, 2 * TTL).await);
+    assert!(error.to_string().contains("lease abc"), "{error}");
+    client.close().await.expect("close");
+    let info = client_of(&server).await.leases().time_to_live(0xabc, true).await.expect("read").expect("exists");
+    assert_eq!((info.granted_ttl, info.keys), (TTL, vec![b"/k".to_vec()]));
+}
+
+#[tokio::test]
 async fn a_lease_lives_as_long_as_it_is_renewed_and_no_longer() {
     let (server, client) = server_and_client().await;
     let leases = client.leases();
@@ -63,6 +75,7 @@ async fn bad_ids_and_ttls_are_refused_with_the_name_of_the_argument() {
     }
     for id in [0, -1, i64::MIN] {
         let errors = [
+            expect_error(ErrorKind::InvalidArgument, leases.grant_with_id(id, TTL).await),
             expect_error(ErrorKind::InvalidArgument, leases.renew(id).await),
             expect_error(ErrorKind::InvalidArgument, leases.time_to_live(id, true).await),
             expect_error(ErrorKind::InvalidArgument, leases.revoke(id).await),

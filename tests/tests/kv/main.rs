@@ -12,4 +12,5 @@ mod own_layout;
 mod pages;
 mod previous;
 mod ranges;
+mod sorted_and_filtered;
 mod txns;

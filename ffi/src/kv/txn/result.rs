@@ -9,7 +9,10 @@ use gocore_etcd_core::{OpResult, TxnResult};
 use crate::common::args::read_handle_or;
 use crate::common::out;
 use crate::kv::entry::{entries, entry_at, gocore_etcd_kv_entry};
-use crate::kv::txn::{GOCORE_ETCD_OP_DELETE, GOCORE_ETCD_OP_GET, GOCORE_ETCD_OP_PUT, GOCORE_ETCD_OP_TXN};
+use crate::kv::txn::{
+    GOCORE_ETCD_OP_DELETE, GOCORE_ETCD_OP_DELETE_WITH_PREV, GOCORE_ETCD_OP_GET, GOCORE_ETCD_OP_PUT,
+    GOCORE_ETCD_OP_PUT_WITH_PREV, GOCORE_ETCD_OP_TXN,
+};
 
 /// The result of a transaction.
 ///
@@ -27,6 +30,8 @@ enum OpOutcome {
     Get(Vec<gocore_etcd_kv_entry>),
     Delete(u64),
     Txn(gocore_etcd_txn_result),
+    PutWithPrev(Vec<gocore_etcd_kv_entry>),
+    DeleteWithPrev(Vec<gocore_etcd_kv_entry>),
     /// A result that the core may add later. No operation of this interface has it.
     Other,
 }
@@ -38,6 +43,8 @@ impl From<TxnResult> for gocore_etcd_txn_result {
             OpResult::Get(kvs) => OpOutcome::Get(entries(kvs)),
             OpResult::Delete(deleted) => OpOutcome::Delete(deleted),
             OpResult::Txn(inner) => OpOutcome::Txn(inner.into()),
+            OpResult::PutWithPrev(prev_kv) => OpOutcome::PutWithPrev(entries(Vec::from_iter(prev_kv))),
+            OpResult::DeleteWithPrev(kvs) => OpOutcome::DeleteWithPrev(entries(kvs)),
             _ => OpOutcome::Other,
         });
         Self { succeeded, revision, results: results.collect() }
@@ -78,11 +85,14 @@ pub extern "C" fn gocore_etcd_txn_result_kind(result: *const gocore_etcd_txn_res
         Some(OpOutcome::Get(_)) => GOCORE_ETCD_OP_GET,
         Some(OpOutcome::Delete(_)) => GOCORE_ETCD_OP_DELETE,
         Some(OpOutcome::Txn(_)) => GOCORE_ETCD_OP_TXN,
+        Some(OpOutcome::PutWithPrev(_)) => GOCORE_ETCD_OP_PUT_WITH_PREV,
+        Some(OpOutcome::DeleteWithPrev(_)) => GOCORE_ETCD_OP_DELETE_WITH_PREV,
         Some(OpOutcome::Other) | None => 0,
     })
 }
 
-/// The number of entries that operation `index` read. 0 for any other kind of operation.
+/// The number of entries that operation `index` read: those of a get, or the previous ones of an operation that asks
+/// for them. 0 for any other kind of operation.
 ///
 /// Ownership: borrows `result`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.1.
 #[unsafe(no_mangle)]
@@ -109,6 +119,7 @@ pub extern "C" fn gocore_etcd_txn_result_entry(
 pub extern "C" fn gocore_etcd_txn_result_deleted(result: *const gocore_etcd_txn_result, index: usize) -> u64 {
     read_handle_or(result, 0, |result| match result.results.get(index) {
         Some(OpOutcome::Delete(deleted)) => *deleted,
+        Some(OpOutcome::DeleteWithPrev(kvs)) => kvs.len() as u64,
         _ => 0,
     })
 }
@@ -135,10 +146,10 @@ pub extern "C" fn gocore_etcd_txn_result_free(result: *mut gocore_etcd_txn_resul
     out::free(result);
 }
 
-/// The entries that the operation at `index` has read. Empty unless it is a get.
+/// The entries that the operation at `index` has read.
 fn entries_read_by_op(result: &gocore_etcd_txn_result, index: usize) -> &[gocore_etcd_kv_entry] {
     match result.results.get(index) {
-        Some(OpOutcome::Get(kvs)) => kvs,
+        Some(OpOutcome::Get(kvs) | OpOutcome::PutWithPrev(kvs) | OpOutcome::DeleteWithPrev(kvs)) => kvs,
         _ => &[],
     }
 }

@@ -107,10 +107,10 @@ class KvBase:
         start = partial(_native.kv_publish, native, nanos, wanted, content, nanoseconds(op, "ttl", ttl), flags)
         return Call(op, start, partial(wrap_publication, self._client))
 
-    def _delete_with_prev(self, key: Key | Range, timeout: Timeout) -> Call[Listing]:
-        op, native = "kv.delete_with_prev", self._native
+    def _delete_and_report(self, key: Key | Range, timeout: Timeout, *, prev_kv: bool) -> Call[Listing]:
+        op, native = "kv.delete_with_prev" if prev_kv else "kv.delete_with_revision", self._native
         wanted, nanos = as_range(op, key), request_timeout_ns(op, timeout)
-        return Call(op, lambda: _native.kv_delete_with_prev(native, nanos, wanted), convert_listing)
+        return Call(op, lambda: _native.kv_delete_and_report(native, nanos, wanted, prev_kv), convert_listing)
 
     def _delete(self, key: Key | Range, timeout: Timeout) -> Call[int]:
         native, wanted, nanos = self._native, as_range("kv.delete", key), request_timeout_ns("kv.delete", timeout)

@@ -24,10 +24,14 @@ class LeasesBase:
         self._client = client
         self._native = client._native_client("leases")  # noqa: SLF001
 
-    def _grant(self, ttl: Seconds, timeout: Timeout) -> Call[int]:
+    def _grant(self, ttl: Seconds, chosen_id: int, timeout: Timeout) -> Call[int]:
         op, native = "leases.grant", self._native
         nanos, ttl_nanos = request_timeout_ns(op, timeout), nanoseconds(op, "ttl", ttl)
-        return Call(op, lambda: _native.leases_grant(native, nanos, ttl_nanos), unchanged_result)
+        if not isinstance(chosen_id, int) or isinstance(chosen_id, bool):
+            raise TypeError(f"id must be int, not {type(chosen_id).__name__}")
+        if not 0 <= chosen_id < 2**63:
+            raise invalid(op, "id", "must not be negative, and must fit into 63 bits")
+        return Call(op, lambda: _native.leases_grant(native, nanos, ttl_nanos, chosen_id), unchanged_result)
 
     def _renew(self, lease: LeaseBase | int, timeout: Timeout) -> Call[float]:
         op, native = "leases.renew", self._native

@@ -10,6 +10,7 @@ static void members(const etcd::Client &client)
     const auto status = client.cluster().status().at(0);
     CHECK(status.member.id == members[0].id && !status.error && status.is_leader && status.leader == members[0].id);
     CHECK(status.version.rfind("3.", 0) == 0 && status.revision > 0 && status.alarms.empty());
+    CHECK(status.raft_term > 0 && status.raft_index > status.raft_term);
     CHECK(status.db_size >= status.db_size_in_use && status.db_size_in_use > 0);
 }
 
