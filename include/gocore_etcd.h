@@ -5968,7 +5968,8 @@ gocore_etcd_status gocore_etcd_config_manager_parse_args(gocore_etcd_config_mana
  * integer as a string. Errors name the path, never the value, which may be a secret.
  */
 
-/* A snapshot of the active configuration. Before the first read, of the defaults.
+/* A snapshot of the active configuration. Before the first read, of the defaults. All snapshots of one configuration
+ * share it, so only the first takes more time for more values.
  *
  * Ownership: the caller frees the result with gocore_etcd_config_snapshot_free; NULL if `manager` is NULL. Threads:
  * any; never waits. Errors: none; NULL in a forked child. Since 0.3.

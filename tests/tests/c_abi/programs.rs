@@ -214,6 +214,11 @@ async fn a_cplusplus_program_manages_its_configuration_and_waits_for_its_validat
 }
 
 #[tokio::test]
+async fn the_snapshots_of_one_configuration_share_its_memory() {
+    run_cplusplus_program("snapshots.cpp").await;
+}
+
+#[tokio::test]
 async fn a_handler_of_cplusplus_gets_the_result_or_the_error_exactly_once() {
     if !has_cplusplus() {
         return;

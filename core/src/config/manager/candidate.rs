@@ -154,7 +154,7 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
         };
         let (document, merged, base) = (document.nested().clone(), merged.raw(), Some(base));
         warn_of_mistakes(&shared, &merged, &document);
-        shared.activate(ActiveConfig { generation, document, merged, base, value });
+        shared.activate(ActiveConfig { generation, document, merged, base, value, with_texts: Default::default() });
         drop(saving);
         if let Some((error, age)) = fallback_cause {
             tracing::warn!(%error, ?age, "starting with the last accepted configuration");

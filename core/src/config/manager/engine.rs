@@ -45,11 +45,14 @@ impl<V> Snapshot<V> {
         &self.0.value
     }
 
-    /// The configuration as a document, which keeps the original text of its scalars, such as `01234`.
-    pub fn document(&self) -> Document {
-        let mut raw = RawMap::from(&self.0.document);
-        raw.keep_source_text_of(&self.0.merged);
-        Document::from_raw(raw)
+    /// The configuration as a document, which keeps the original text of its scalars, such as `01234`. All snapshots
+    /// of one configuration share it.
+    pub fn document(&self) -> Arc<Document> {
+        Arc::clone(self.0.with_texts.get_or_init(|| {
+            let mut raw = RawMap::from(&self.0.document);
+            raw.keep_source_text_of(&self.0.merged);
+            Arc::new(Document::from_raw(raw))
+        }))
     }
 }
 

@@ -3,7 +3,7 @@
 //! The base is the source that the manager writes to. Overlays are read-only sources, merged on top of it.
 //! The layers are everything that is merged: the defaults, these sources, the environment, flags and overrides.
 
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 
 use arc_swap::ArcSwap;
 use tokio::sync::watch;
@@ -45,11 +45,14 @@ pub(super) struct ActiveConfig<V> {
     /// The base document that went into `merged`. None if nothing was read.
     pub(super) base: Option<Arc<RawMap>>,
     pub(super) value: V,
+    /// The result of `Snapshot::document`, which its first call builds.
+    pub(super) with_texts: OnceLock<Arc<Document>>,
 }
 
 impl<V> ActiveConfig<V> {
     fn of_defaults(generation: Generation, defaults: &Document, value: V) -> Self {
-        Self { generation, document: defaults.nested().clone(), merged: defaults.raw(), base: None, value }
+        let (document, merged) = (defaults.nested().clone(), defaults.raw());
+        Self { generation, document, merged, base: None, value, with_texts: OnceLock::new() }
     }
 }
 

@@ -10,6 +10,7 @@
 
 use std::ffi::{CString, c_char};
 use std::ptr;
+use std::sync::Arc;
 
 use gocore_etcd_core::bridge::{invalid, new_error};
 use gocore_etcd_core::config::Value;
@@ -29,9 +30,10 @@ const OP: &str = "config.get";
 ///
 /// Ownership: freed with gocore_etcd_config_snapshot_free. It belongs to no manager or client. Threads: any number may
 /// read it at once.
-pub struct gocore_etcd_config_snapshot(Document);
+pub struct gocore_etcd_config_snapshot(Arc<Document>);
 
-/// A snapshot of the active configuration. Before the first read, of the defaults.
+/// A snapshot of the active configuration. Before the first read, of the defaults. All snapshots of one configuration
+/// share it, so only the first takes more time for more values.
 ///
 /// Ownership: the caller frees the result with gocore_etcd_config_snapshot_free; NULL if `manager` is NULL. Threads:
 /// any; never waits. Errors: none; NULL in a forked child. Since 0.3.
@@ -61,7 +63,7 @@ pub extern "C" fn gocore_etcd_config_snapshot_parse(
         let out = Out::new(op, "snapshot", snapshot)?;
         // Converted once here, and not by each getter.
         let raw = document(op, "json", json)?.raw();
-        out.give(gocore_etcd_config_snapshot(Document::from_raw((*raw).clone())));
+        out.give(gocore_etcd_config_snapshot(Arc::new(Document::from_raw((*raw).clone()))));
         Ok(OK)
     })
 }
