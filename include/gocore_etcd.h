@@ -473,6 +473,13 @@ bool gocore_etcd_error_retryable(const gocore_etcd_error *error);
  */
 bool gocore_etcd_error_maybe_applied(const gocore_etcd_error *error);
 
+/* For the COMPACTED error that ends a lossless watch: a revision at which a new watch can start. After a compaction it
+ * is the oldest one that etcd still has, and after a restore the current one. 0 for all other errors.
+ *
+ * Ownership: borrows `error`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.4.
+ */
+int64_t gocore_etcd_error_compact_revision(const gocore_etcd_error *error);
+
 /* Copies an error, for a callback that wants to keep one that it borrows. Returns NULL for NULL.
  *
  * Ownership: the caller frees the result with gocore_etcd_error_free. Threads: any. Errors: none. Since 0.1.
@@ -1169,11 +1176,15 @@ typedef struct gocore_etcd_range_options {
     int64_t min_mod_revision;
     /* Only keys whose last change was at or before this revision; 0 is all. For reading. Since 0.4. */
     int64_t max_mod_revision;
+    /* 1: nothing is coalesced, and no snapshot replaces changes; see gocore_etcd_kv_watch. For watching. Since 0.4. */
+    int32_t lossless;
+    /* 1: starts from now, without a snapshot; see gocore_etcd_kv_watch. For watching. Since 0.4. */
+    int32_t no_snapshot;
 } gocore_etcd_range_options;
 
 /* Every field of gocore_etcd_range_options at its default. */
 #define GOCORE_ETCD_RANGE_OPTIONS_INIT \
-    { sizeof(gocore_etcd_range_options), 0, 0, NULL, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0 }
+    { sizeof(gocore_etcd_range_options), 0, 0, NULL, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0 }
 
 /* =================================================================================================================
  * Keys and values
@@ -1827,20 +1838,27 @@ typedef void (*gocore_etcd_kv_watch_callback)(void *user_data, const gocore_etcd
 /* Watches the range that `key` and `options` select: `callback` receives a snapshot of its keys first, and then every
  * change. `*subscription` is the subscription.
  *
- * `options` may be NULL: then it is this one key. Its fields `scope`, `end`, `start_revision`, `prev_kv`, `no_put`
- * and `no_delete` can be used for watching.
+ * `options` may be NULL: then it is this one key. Its fields `scope`, `end`, `start_revision`, `prev_kv`, `no_put`,
+ * `no_delete`, `lossless` and `no_snapshot` can be used for watching.
  *
  * The range may have any size. The first update is a snapshot, apart from updates of the kind
  * GOCORE_ETCD_UPDATE_CONNECTED, which report whenever the connection is lost or restored; at the beginning it counts
  * as lost. While etcd is unavailable, the watch waits. If etcd denies access to the range, this is reported once, as
- * GOCORE_ETCD_UPDATE_PROBLEM, and the watch tries again. For a slow callback up to 4,096 changes or 32 MiB are kept.
- * Beyond that it receives only the newest change of each key, and if that is still too much, a new snapshot.
+ * GOCORE_ETCD_UPDATE_PROBLEM, and the watch tries again.
+ *
+ * A callback that returns within a second receives every change. If none begins for longer, and more than 4,096
+ * changes or 32 MiB wait, it receives only the newest change of each key, and if that is still too much, a new
+ * snapshot. With `lossless`, the watch pauses instead, and only its first update can be a snapshot. If etcd no longer
+ * has its next changes, after a compaction or a restore, its last update is a GOCORE_ETCD_UPDATE_PROBLEM with the
+ * status COMPACTED (see gocore_etcd_error_compact_revision).
  *
  * With a `start_revision`, the watch starts with the changes of that revision instead of a snapshot. If the store has
  * not reached the revision yet, the watch waits for it. A snapshot still comes first if the changes are not available,
- * because etcd has compacted them or refuses the watch at first, so no change is missed silently. If there are more
- * past changes than are kept for a slow callback, the watch may start with only the newest change of each key, or with
- * a snapshot.
+ * because etcd has compacted them or refuses the watch at first, so no change is missed silently.
+ *
+ * With `no_snapshot` and no `start_revision`, the watch has every write that begins after this call has returned. For
+ * that, the call reads the current revision: it blocks for at most the client's request timeout, and has the errors of
+ * gocore_etcd_kv_get.
  *
  * The watch continues after gocore_etcd_client_free, until the subscription is cancelled or freed.
  * gocore_etcd_client_close ends it, and no callback begins after that. `user_free` runs when the watch has ended.
@@ -1849,8 +1867,8 @@ typedef void (*gocore_etcd_kv_watch_callback)(void *user_data, const gocore_etcd
  * others share. Changes cost no request.
  *
  * Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is freed by `user_free`.
- * Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED; RESOURCE_EXHAUSTED if the system provides no thread.
- * After an error the callback never runs. Since 0.1.
+ * Threads: any; never waits, except with `no_snapshot`. Errors: INVALID_ARGUMENT; CLOSED; RESOURCE_EXHAUSTED if the
+ * system provides no thread. After an error the callback never runs. Since 0.1.
  */
 gocore_etcd_status gocore_etcd_kv_watch(gocore_etcd_client *client,
                                         const void *key,
@@ -1878,7 +1896,7 @@ gocore_etcd_status gocore_etcd_kv_watch(gocore_etcd_client *client,
 #define GOCORE_ETCD_UPDATE_CONNECTED 3
 
 /* etcd denies access to the range (PERMISSION_DENIED, UNAUTHENTICATED and similar errors). The watch tries again, and
- * a snapshot follows once it succeeds.
+ * a snapshot follows once it succeeds. Or, with the status COMPACTED, a lossless watch has ended.
  */
 #define GOCORE_ETCD_UPDATE_PROBLEM 4
 
@@ -4493,6 +4511,21 @@ gocore_etcd_status gocore_etcd_discovery_watch(gocore_etcd_client *client,
                                                gocore_etcd_user_free user_free,
                                                gocore_etcd_subscription **subscription,
                                                gocore_etcd_error **err);
+
+/* As gocore_etcd_discovery_watch, but never replaces events with the differences between two states, however slow the
+ * callback is: the watch pauses instead. If etcd no longer has the next changes, after a compaction or a restore, the
+ * last event is a GOCORE_ETCD_SERVICE_PROBLEM with the status COMPACTED.
+ *
+ * Ownership: as for gocore_etcd_discovery_watch. Threads: any; never waits. Errors: those of
+ * gocore_etcd_discovery_watch. Since 0.4.
+ */
+gocore_etcd_status gocore_etcd_discovery_watch_lossless(gocore_etcd_client *client,
+                                                        const char *name,
+                                                        gocore_etcd_service_callback callback,
+                                                        void *user_data,
+                                                        gocore_etcd_user_free user_free,
+                                                        gocore_etcd_subscription **subscription,
+                                                        gocore_etcd_error **err);
 
 /* =================================================================================================================
  * Discovery: listings

@@ -130,6 +130,7 @@ struct Repr {
     detail: Option<String>,
     retryable: bool,
     maybe_applied: bool,
+    compact_revision: Option<i64>,
     source: Option<Arc<dyn StdError + Send + Sync>>,
 }
 
@@ -138,7 +139,8 @@ impl Error {
     /// `Unavailable` and `DeadlineExceeded` are retryable unless [`Error::with_retryable`] changes that.
     pub fn new(kind: ErrorKind, op: &'static str) -> Self {
         let retryable = matches!(kind, ErrorKind::Unavailable | ErrorKind::DeadlineExceeded);
-        Self(Box::new(Repr { kind, op, key: None, detail: None, retryable, maybe_applied: false, source: None }))
+        let (key, detail, compact_revision, source) = (None, None, None, None);
+        Self(Box::new(Repr { kind, op, key, detail, retryable, maybe_applied: false, compact_revision, source }))
     }
 
     /// An `InvalidArgument` error. `argument` is the argument's name as the caller knows it.
@@ -197,6 +199,18 @@ impl Error {
         self
     }
 
+    pub(crate) fn with_compact_revision(mut self, revision: i64) -> Self {
+        self.0.compact_revision = Some(revision);
+        self
+    }
+
+    /// For the Compacted error that ends a [lossless](crate::WatchOptions::lossless) watch: a revision at which a new
+    /// watch can start. After a compaction it is the oldest one that etcd still has, and after a restore the current
+    /// one of the restored store. None for all other errors.
+    pub fn compact_revision(&self) -> Option<i64> {
+        self.0.compact_revision
+    }
+
     /// The kind of the error.
     pub fn kind(&self) -> ErrorKind {
         self.0.kind
@@ -253,7 +267,7 @@ pub(crate) fn printable(key: &[u8]) -> String {
 
 impl fmt::Display for Error {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Repr { kind, op, key, detail, retryable, maybe_applied, source } = &*self.0;
+        let Repr { kind, op, key, detail, retryable, maybe_applied, source, .. } = &*self.0;
         write!(f, "{op}: {kind}")?;
         if let Some(detail) = detail {
             write!(f, ": {detail}")?;

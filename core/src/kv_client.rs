@@ -42,6 +42,8 @@ pub(crate) struct StoreRevision {
     pub(crate) revision: i64,
     /// The id of the cluster. 0 if unknown.
     pub(crate) cluster: u64,
+    /// The raft term. 0 if unknown.
+    pub(crate) term: u64,
 }
 
 /// Sends requests for keys and values on behalf of one operation, with its name and deadline. Does not keep the client
@@ -158,8 +160,13 @@ impl KvClient {
         Ok(self.read(range).await?.0)
     }
 
-    /// Reads a range with one request. Returns the id of the cluster too, or 0 if unknown.
-    async fn read(&self, range: Range) -> Result<(Listing, u64)> {
+    /// The current revision of the store. Fails if the user may not read `range`.
+    pub(crate) async fn store_revision(&self, range: Range) -> Result<StoreRevision> {
+        Ok(self.read(range.count_only()).await?.1)
+    }
+
+    /// Reads a range with one request.
+    async fn read(&self, range: Range) -> Result<(Listing, StoreRevision)> {
         range.check(self.op)?;
         let response = self.call(&range.to_get(), &range.key, CallKind::Read).await;
         let response = response.map_err(|error| with_denied_range(error, &range.key, &range.end))?;
@@ -169,7 +176,9 @@ impl KvClient {
             count: u64::try_from(response.count).unwrap_or(0),
             more: response.more,
         };
-        Ok((listing, response.header.map_or(0, |header| header.cluster_id)))
+        let (cluster, term) = response.header.map_or((0, 0), |header| (header.cluster_id, header.raft_term));
+        let store = StoreRevision { revision: listing.revision, cluster, term };
+        Ok((listing, store))
     }
 
     /// Reads a range of any size, page by page, all at the same revision: that of the range if it has one, otherwise
@@ -181,7 +190,7 @@ impl KvClient {
         mut range: Range,
         mut on_page: impl FnMut(Vec<KeyValue>),
     ) -> Result<StoreRevision> {
-        let (mut page, cluster) = self.read(range.clone().limit(MIN_PAGE as u32)).await?;
+        let (mut page, store) = self.read(range.clone().limit(MIN_PAGE as u32)).await?;
         // The header of a response has the store's current revision, even if the range names an older one.
         let revision = if range.revision() == 0 { page.revision } else { range.revision() };
         let malformed = |_| self.malformed("a page of another range");
@@ -201,7 +210,7 @@ impl KvClient {
             }
         }
         on_page(page.kvs);
-        Ok(StoreRevision { revision, cluster })
+        Ok(StoreRevision { revision, ..store })
     }
 
     /// As [`KvClient::for_each_page`], but returns all keys at once.

@@ -148,6 +148,10 @@ impl<T> PendingRead<T> {
         Self(None)
     }
 
+    pub(crate) fn running(read: JoinHandle<T>) -> Self {
+        Self(Some(AbortOnDropHandle::new(read)))
+    }
+
     /// Waits for the running read, or for a new one from `start`.
     ///
     /// # Errors

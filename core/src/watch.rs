@@ -3,13 +3,13 @@
 //! A [`Watch`] yields the changes of a range in revision order, without duplicates, and without gaps for a consumer
 //! that keeps up. It resumes after any failure, with jittered backoff, until it is dropped. Its buffer is bounded. A
 //! slow consumer gets only the newest change of each key, marked as coalesced. If it is slower still, it gets an
-//! [`Update::Resync`], as after a compaction or a restore of the cluster. Changes are never lost silently, and a slow
-//! consumer never delays other watches.
+//! [`Update::Resync`], as after a compaction or a restore of the cluster. [`Delivery`] says which consumer counts as
+//! slow; for the others, the watch pauses. Changes are never lost silently, and no consumer delays other watches.
 //!
 //! A watch detects a restored cluster by its different id. If the id is the same, it detects the restore when it
-//! resumes and the store is behind what the watch has seen, or in an earlier raft term. A restored cluster with the
-//! same id that has already reached the same revision and term cannot be distinguished from the old one. A watch that
-//! was disconnected during all that time misses the changes that the restored cluster has made.
+//! resumes and the store is behind what the watch has seen, is in an earlier raft term, or does not repeat the put that
+//! the watch has seen last. If none of this holds, a watch that was disconnected until the restored cluster had reached
+//! its revision misses the changes that this cluster has made.
 //!
 //! Many watches share one stream (`stream.rs`), which is always read. `cursor.rs` and `buffer.rs` decide without I/O
 //! where to resume and which changes were already seen. `consumer.rs` is what other modules use, and `staleness.rs`
@@ -26,15 +26,17 @@ use std::time::Duration;
 pub(crate) use self::consumer::Watch;
 use self::cursor::Cursor;
 pub use self::staleness::Staleness;
+pub(crate) use self::target::Delivery;
 use self::target::Target;
 pub(crate) use crate::kv_client::Snapshot;
-use crate::kv_client::{KeyValue, KvClient, Range};
+use crate::kv_client::{KeyValue, KvClient, Range, StoreRevision};
 use crate::sync::locked;
 use crate::tasks::Tasks;
 
 mod buffer;
 mod consumer;
 mod cursor;
+mod recovery;
 mod staleness;
 mod stream;
 mod subscription;
@@ -102,6 +104,8 @@ pub(crate) enum Update {
 enum ResyncCause {
     Compacted,
     OtherCluster,
+    /// The store has other changes at the revisions that the watch has seen: it was restored from a backup.
+    OtherHistory,
     /// The store is behind what the watch has seen: it was restored from a backup, or the member lags.
     StoreBehind,
     SlowConsumer,
@@ -133,14 +137,20 @@ impl Watches {
 
     /// Watches `range` (only its key and end matter). The first update is a snapshot.
     pub(crate) fn snapshot_and_watch(&self, range: Range) -> Watch {
-        self.watch(range, None, false).listed_in_status()
+        self.watch(range, None, false, Delivery::NewestState).listed_in_status()
     }
 
     /// Watches `range` from `start` on. A snapshot comes first only if the changes since then are not available.
     /// Without `start`, a snapshot always comes first. With `prev_kv`, each change contains the previous key-value
-    /// pair. Sends no request.
-    pub(crate) fn watch_from(&self, range: Range, start: Option<i64>, prev_kv: bool) -> Watch {
-        self.watch(range, start.map(Cursor::at_user_revision), prev_kv).listed_in_status()
+    /// pair. Sends no request, except that a lossless watch with `start` subscribes at once.
+    pub(crate) fn watch_from(&self, range: Range, start: Option<i64>, prev_kv: bool, delivery: Delivery) -> Watch {
+        let watch = self.watch(range, start.map(Cursor::at_user_revision), prev_kv, delivery).listed_in_status();
+        if delivery == Delivery::Lossless { watch.started() } else { watch }
+    }
+
+    /// As [`Watches::watch_from`], after the revision of a read.
+    pub(crate) fn watch_after(&self, range: Range, read: StoreRevision, prev_kv: bool, delivery: Delivery) -> Watch {
+        self.watch(range, Some(Cursor::after(read)), prev_kv, delivery).listed_in_status().started()
     }
 
     /// Watches `key` after the revision `seen`, without a snapshot first. Sends no request.
@@ -148,14 +158,14 @@ impl Watches {
         self.watch_key(key, Cursor::new(seen.saturating_add(1)))
     }
 
-    fn watch(&self, range: Range, start: Option<Cursor>, prev_kv: bool) -> Watch {
+    fn watch(&self, range: Range, start: Option<Cursor>, prev_kv: bool, delivery: Delivery) -> Watch {
         let metrics = self.0.kv_client.transport().monitor().metrics().watches().clone();
-        let target = Target::new(range, prev_kv, Staleness::new(start.is_none()), metrics);
+        let target = Target::new(range, prev_kv, delivery, Staleness::new(start.is_none()), metrics);
         Watch::new(self.clone(), target, start)
     }
 
     fn watch_key(&self, key: &[u8], start: Cursor) -> Watch {
-        self.watch(Range::key(key), Some(start), false)
+        self.watch(Range::key(key), Some(start), false, Delivery::NewestState)
     }
 
     /// Waits until `key`, which existed at the revision `seen`, is gone: it was deleted or, if its create revision is

@@ -15,9 +15,8 @@ pub mod service_view;
 
 use std::ffi::{c_char, c_void};
 
-use futures_util::stream;
-use gocore_etcd_core::Result;
-use gocore_etcd_core::bridge::{CancelToken, checked_discover, checked_services};
+use gocore_etcd_core::bridge::{CancelToken, checked_discover, checked_services, stream_until_end};
+use gocore_etcd_core::{Client, Result, ServiceEvent, ServiceWatch};
 
 use crate::client::gocore_etcd_client;
 use crate::common::args::{handle, parse_timeout, string};
@@ -213,15 +212,43 @@ pub extern "C" fn gocore_etcd_discovery_watch(
     subscription: *mut *mut gocore_etcd_subscription,
     err: *mut *mut gocore_etcd_error,
 ) -> gocore_etcd_status {
-    ffi_subscribe("discovery.watch", callback, (user_data, user_free), subscription, err, |op, callback, user, out| {
+    watch_service(client, name, Client::watch_service, callback, (user_data, user_free), subscription, err)
+}
+
+/// As gocore_etcd_discovery_watch, but never replaces events with the differences between two states, however slow the
+/// callback is: the watch pauses instead. If etcd no longer has the next changes, after a compaction or a restore, the
+/// last event is a GOCORE_ETCD_SERVICE_PROBLEM with the status COMPACTED.
+///
+/// Ownership: as for gocore_etcd_discovery_watch. Threads: any; never waits. Errors: those of
+/// gocore_etcd_discovery_watch. Since 0.4.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_discovery_watch_lossless(
+    client: *mut gocore_etcd_client,
+    name: *const c_char,
+    callback: gocore_etcd_service_callback,
+    user_data: *mut c_void,
+    user_free: gocore_etcd_user_free,
+    subscription: *mut *mut gocore_etcd_subscription,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    watch_service(client, name, Client::watch_service_lossless, callback, (user_data, user_free), subscription, err)
+}
+
+fn watch_service(
+    client: *mut gocore_etcd_client,
+    name: *const c_char,
+    start: fn(&Client, &str) -> Result<ServiceWatch>,
+    callback: gocore_etcd_service_callback,
+    user: (*mut c_void, gocore_etcd_user_free),
+    subscription: *mut *mut gocore_etcd_subscription,
+    err: *mut *mut gocore_etcd_error,
+) -> gocore_etcd_status {
+    ffi_subscribe("discovery.watch", callback, user, subscription, err, |op, callback, user, out| {
         let client = handle(op, "client", client)?;
-        let name = string(op, "name", name)?;
-        let events = stream::unfold(client.client.watch_service(name)?, |mut watch| async {
-            Some((watch.next().await.map(gocore_etcd_service_event::from), watch))
-        });
-        let call = move |user_data, event: Result<gocore_etcd_service_event>| {
-            callback(user_data, &event.unwrap_or_else(Into::into));
+        let watch = start(&client.client, string(op, "name", name)?)?;
+        let call = move |user_data, event: Result<ServiceEvent>| {
+            callback(user_data, &event.map_or_else(Into::into, gocore_etcd_service_event::from));
         };
-        subscribe(op, &client, events, user, call, |subscriber| out.give(subscriber.into()))
+        subscribe(op, &client, stream_until_end!(watch), user, call, |subscriber| out.give(subscriber.into()))
     })
 }

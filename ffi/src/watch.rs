@@ -8,8 +8,10 @@
 pub mod update;
 
 use std::ffi::c_void;
+use std::future::ready;
 
-use futures_util::{Stream, stream};
+use futures_util::{Stream, StreamExt};
+use gocore_etcd_core::bridge::{Timeout, stream_until_end};
 use gocore_etcd_core::{ErrorKind, KvWatch, Result};
 
 use crate::client::gocore_etcd_client;
@@ -27,20 +29,27 @@ pub type gocore_etcd_kv_watch_callback =
 /// Watches the range that `key` and `options` select: `callback` receives a snapshot of its keys first, and then every
 /// change. `*subscription` is the subscription.
 ///
-/// `options` may be NULL: then it is this one key. Its fields `scope`, `end`, `start_revision`, `prev_kv`, `no_put`
-/// and `no_delete` can be used for watching.
+/// `options` may be NULL: then it is this one key. Its fields `scope`, `end`, `start_revision`, `prev_kv`, `no_put`,
+/// `no_delete`, `lossless` and `no_snapshot` can be used for watching.
 ///
 /// The range may have any size. The first update is a snapshot, apart from updates of the kind
 /// GOCORE_ETCD_UPDATE_CONNECTED, which report whenever the connection is lost or restored; at the beginning it counts
 /// as lost. While etcd is unavailable, the watch waits. If etcd denies access to the range, this is reported once, as
-/// GOCORE_ETCD_UPDATE_PROBLEM, and the watch tries again. For a slow callback up to 4,096 changes or 32 MiB are kept.
-/// Beyond that it receives only the newest change of each key, and if that is still too much, a new snapshot.
+/// GOCORE_ETCD_UPDATE_PROBLEM, and the watch tries again.
+///
+/// A callback that returns within a second receives every change. If none begins for longer, and more than 4,096
+/// changes or 32 MiB wait, it receives only the newest change of each key, and if that is still too much, a new
+/// snapshot. With `lossless`, the watch pauses instead, and only its first update can be a snapshot. If etcd no longer
+/// has its next changes, after a compaction or a restore, its last update is a GOCORE_ETCD_UPDATE_PROBLEM with the
+/// status COMPACTED (see gocore_etcd_error_compact_revision).
 ///
 /// With a `start_revision`, the watch starts with the changes of that revision instead of a snapshot. If the store has
 /// not reached the revision yet, the watch waits for it. A snapshot still comes first if the changes are not available,
-/// because etcd has compacted them or refuses the watch at first, so no change is missed silently. If there are more
-/// past changes than are kept for a slow callback, the watch may start with only the newest change of each key, or with
-/// a snapshot.
+/// because etcd has compacted them or refuses the watch at first, so no change is missed silently.
+///
+/// With `no_snapshot` and no `start_revision`, the watch has every write that begins after this call has returned. For
+/// that, the call reads the current revision: it blocks for at most the client's request timeout, and has the errors of
+/// gocore_etcd_kv_get.
 ///
 /// The watch continues after gocore_etcd_client_free, until the subscription is cancelled or freed.
 /// gocore_etcd_client_close ends it, and no callback begins after that. `user_free` runs when the watch has ended.
@@ -49,8 +58,8 @@ pub type gocore_etcd_kv_watch_callback =
 /// others share. Changes cost no request.
 ///
 /// Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is freed by `user_free`.
-/// Threads: any; never waits. Errors: INVALID_ARGUMENT; CLOSED; RESOURCE_EXHAUSTED if the system provides no thread.
-/// After an error the callback never runs. Since 0.1.
+/// Threads: any; never waits, except with `no_snapshot`. Errors: INVALID_ARGUMENT; CLOSED; RESOURCE_EXHAUSTED if the
+/// system provides no thread. After an error the callback never runs. Since 0.1.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_kv_watch(
     client: *mut gocore_etcd_client,
@@ -66,7 +75,11 @@ pub extern "C" fn gocore_etcd_kv_watch(
     ffi_subscribe("kv.watch", callback, (user_data, user_free), subscription, err, |op, callback, user, out| {
         let client = handle(op, "client", client)?;
         let range = range::read(op, key, key_len, options, RangeUsage::Watch)?;
-        let watch = client.client.kv().watch_with(range, range::watch_options(op, options)?)?;
+        let (kv, (options, is_from_now)) = (client.client.kv(), range::watch_options(op, options)?);
+        let watch = match is_from_now {
+            true => client.wait(op, Timeout::Default, async move { kv.watch_from_now(range, options).await })?,
+            false => kv.watch_with(range, options)?,
+        };
         let call = move |user_data, update: Result<_>| match update {
             Ok(update) => callback(user_data, &update),
             // Only after a bug in the library. The watch ends, and `user_free` runs.
@@ -76,18 +89,14 @@ pub extern "C" fn gocore_etcd_kv_watch(
     })
 }
 
-/// The updates of a watch, until its client is closed.
+/// The updates of a watch, until it has ended.
 fn updates(watch: KvWatch) -> impl Stream<Item = Result<gocore_etcd_kv_update>> + Send {
-    stream::unfold(watch, |mut watch| async {
-        loop {
-            let update = match watch.next().await {
-                Ok(update) => gocore_etcd_kv_update::new(update),
-                Err(error) if error.kind() == ErrorKind::Closed => return None,
-                Err(error) => Some(gocore_etcd_kv_update::from_error(error)),
-            };
-            if let Some(update) = update {
-                return Some((Ok(update), watch));
-            }
-        }
+    stream_until_end!(watch).filter_map(|update| {
+        let update = match update {
+            Ok(update) => gocore_etcd_kv_update::new(update),
+            Err(error) if error.kind() == ErrorKind::Closed => None,
+            Err(error) => Some(gocore_etcd_kv_update::from_error(error)),
+        };
+        ready(update.map(Ok))
     })
 }

@@ -76,16 +76,14 @@ public:
     template <typename Handler>
     Subscription watch_service(const std::string &name, Handler &&handler, Error &error) const noexcept
     {
-        using Data = detail::UserData<Handler>;
-        const char *text = detail::c_service_name(name, error);
-        if (text == nullptr)
-            return {};
-        const gocore_etcd_service_callback callback = [](void *data, const gocore_etcd_service_event *event) {
-            detail::run_handler([&] { Data::of(data)(ServiceEvent(event)); });
-        };
-        return detail::subscribe(std::forward<Handler>(handler), error, [&](auto... args) {
-            gocore_etcd_discovery_watch(client(), text, callback, args..., detail::ErrorOut(error));
-        });
+        return watch_service_with(gocore_etcd_discovery_watch, name, std::forward<Handler>(handler), error);
+    }
+    /// As watch_service, but the handler gets every event however slow it is. If etcd no longer has the next changes,
+    /// after a compaction or a restore, the last event is a problem with the status COMPACTED.
+    template <typename Handler>
+    Subscription watch_service_lossless(const std::string &name, Handler &&handler, Error &error) const noexcept
+    {
+        return watch_service_with(gocore_etcd_discovery_watch_lossless, name, std::forward<Handler>(handler), error);
     }
     /// Creates a live list of the instances of a service. Create one for each service that you call, and keep it. Empty
     /// on an error.
@@ -140,6 +138,11 @@ public:
         return detail::or_throw(
             [&](Error &error) { return watch_service(name, std::forward<Handler>(handler), error); });
     }
+    template <typename Handler> Subscription watch_service_lossless(const std::string &name, Handler &&handler) const
+    {
+        return detail::or_throw(
+            [&](Error &error) { return watch_service_lossless(name, std::forward<Handler>(handler), error); });
+    }
     ServiceView service_view(const std::string &name, const ViewOptions &options = {}) const
     {
         return *detail::or_throw([&](Error &error) { return service_view(name, options, error); });
@@ -148,6 +151,20 @@ public:
 
 private:
     gocore_etcd_client *client() const noexcept { return static_cast<const Client *>(this)->get(); }
+
+    template <typename Start, typename Handler>
+    Subscription watch_service_with(Start start, const std::string &name, Handler &&handler, Error &error) const noexcept
+    {
+        using Data = detail::UserData<Handler>;
+        const char *text = detail::c_service_name(name, error);
+        if (text == nullptr)
+            return {};
+        const gocore_etcd_service_callback callback = [](void *data, const gocore_etcd_service_event *event) {
+            detail::run_handler([&] { Data::of(data)(ServiceEvent(event)); });
+        };
+        return detail::subscribe(std::forward<Handler>(handler), error,
+                                 [&](auto... args) { start(client(), text, callback, args..., detail::ErrorOut(error)); });
+    }
 };
 
 GOCORE_ETCD_END

@@ -219,6 +219,8 @@ public:
     bool retryable() const noexcept { return retryable_; }
     /// Whether the request may have been applied, or may still be, although it failed.
     bool maybe_applied() const noexcept { return maybe_applied_; }
+    /// For the COMPACTED error that ends a lossless watch: a revision at which a new watch can start. Otherwise 0.
+    int64_t compact_revision() const noexcept { return gocore_etcd_error_compact_revision(error_.get()); }
     /// Whether there is an error.
     explicit operator bool() const noexcept { return status_ != GOCORE_ETCD_STATUS_OK; }
 

@@ -11,7 +11,7 @@
 GOCORE_ETCD_BEGIN
 
 /// Options of a watch.
-struct WatchOptions {
+struct GOCORE_ETCD_ABI_TAG WatchOptions {
     /// Starts with the changes of this revision instead of a snapshot; zero starts with a snapshot. A snapshot still
     /// comes first if those changes are no longer available.
     int64_t start_revision = 0;
@@ -21,6 +21,12 @@ struct WatchOptions {
     /// newest change of each key, for a slow handler) may be empty.
     bool no_put = false;
     bool no_delete = false;
+    /// Whether the handler gets every change however slow it is: nothing is coalesced, and only the first update can be
+    /// a snapshot. If etcd no longer has the next changes, the last update is a problem with the status COMPACTED.
+    bool lossless = false;
+    /// False starts from now, unless there is a `start_revision`. The watch then has every write that begins after the
+    /// call has returned. For that, the call blocks for one read, and has its errors.
+    bool snapshot = true;
 };
 
 /// The functions of Kv for watches.
@@ -34,7 +40,7 @@ public:
     {
         return watch(range, WatchOptions(), std::forward<Handler>(handler), error);
     }
-    /// As above, but from a given revision on, or with the previous value of each change.
+    /// As above, but from a given revision on, with the previous value of each change, or lossless.
     template <typename Handler>
     Subscription watch(const Range &range, const WatchOptions &how, Handler &&handler, Error &error) const noexcept
     {
@@ -44,6 +50,8 @@ public:
         options.prev_kv = how.prev_kv ? 1 : 0;
         options.no_put = how.no_put ? 1 : 0;
         options.no_delete = how.no_delete ? 1 : 0;
+        options.lossless = how.lossless ? 1 : 0;
+        options.no_snapshot = how.snapshot ? 0 : 1;
         const gocore_etcd_kv_watch_callback callback = [](void *data, const gocore_etcd_kv_update *update) {
             const WatchUpdate wrapped(update);
             detail::run_handler([&] { Data::of(data)(wrapped); });

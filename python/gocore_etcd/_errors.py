@@ -112,6 +112,11 @@ class CompactedError(EtcdError):
     """The requested revision was compacted: list again."""
 
     kind = ErrorKind.COMPACTED
+    compact_revision: int | None = None
+    """If a lossless watch has ended: a revision at which a new one can start.
+
+    After a compaction it is the oldest one that etcd still has, and after a restore the current one.
+    """
 
 
 class DeadlineExceededError(EtcdError, TimeoutError):

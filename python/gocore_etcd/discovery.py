@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from types import TracebackType
 
     from ._discovery import Instances, ServiceEvent
-    from ._internal.shared.handlers import Subscription
+    from ._internal.shared.handlers import OnError, Subscription
     from ._registry import Descriptor
 
 
@@ -94,11 +94,23 @@ class WithDiscovery(ClientBase):
         return run_sync(calls.services(self, timeout))
 
     @overload
-    def watch_service(self, name: str, handler: None = None) -> Watch[ServiceEvent]: ...
+    def watch_service(self, name: str, handler: None = None, *, lossless: bool = False) -> Watch[ServiceEvent]: ...
     @overload
-    def watch_service(self, name: str, handler: Callable[[ServiceEvent], object]) -> Subscription: ...
     def watch_service(
-        self, name: str, handler: Callable[[ServiceEvent], object] | None = None
+        self,
+        name: str,
+        handler: Callable[[ServiceEvent], object],
+        *,
+        lossless: bool = False,
+        on_error: OnError | None = None,
+    ) -> Subscription: ...
+    def watch_service(
+        self,
+        name: str,
+        handler: Callable[[ServiceEvent], object] | None = None,
+        *,
+        lossless: bool = False,
+        on_error: OnError | None = None,
     ) -> Watch[ServiceEvent] | Subscription:
         """Watch a service: first an "added" event for each current instance, then every change, despite any failure.
 
@@ -114,16 +126,19 @@ class WithDiscovery(ClientBase):
             handler: called with each event on a daemon thread, one at a time and in order. It may block. Exceptions are
                 logged, and the next event follows. The calls end with the subscription's ``cancel()``, or with the
                 client.
+            lossless: whether you get every event however slow you are, as in :meth:`Kv.watch`. If the changes are gone,
+                the watch ends with :class:`CompactedError`.
+            on_error: with a handler, called in its place with each error, which is otherwise logged.
 
         Applying the events in order always gives the correct list of instances. If the consumer is slow, or changes
         were lost (by a compaction while etcd was unavailable), the events are the differences between the last known
         and the current instances. Starting never waits.
 
         If etcd denies access (PermissionDeniedError and similar errors), the iterator raises that once, and the watch
-        keeps trying: continue to iterate. For a handler it is logged.
+        keeps trying: continue to iterate.
 
         """
-        return iterate_or_subscribe(calls.watch(self, name), handler)
+        return iterate_or_subscribe(calls.watch(self, name, lossless), handler, on_error)
 
     def service_view(self, name: str, *, keep_last: Seconds = 0) -> ServiceView:
         """Create a local list of a service's instances that is kept up to date. This is what most callers need.

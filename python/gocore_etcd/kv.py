@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, overload
 
 from ._internal.kv.calls import KvBase
 from ._internal.kv.publication import retain_in_client
+from ._internal.shared.arguments import check_bool
 from ._internal.shared.call import run_sync
 from ._time import DEFAULT, Seconds, Timeout
 from .kv_view import KvView
@@ -16,7 +17,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
     from ._internal.shared.arguments import Key, Value
-    from ._internal.shared.handlers import Subscription
+    from ._internal.shared.handlers import OnError, Subscription
     from ._internal.watch import WatchUpdate
     from ._native import Guard, KeyValue
     from ._txn import Compare, Listing, Op, PutResult, Range, TxnResult
@@ -228,6 +229,8 @@ class Kv(KvBase):
         prev_kv: bool = False,
         no_put: bool = False,
         no_delete: bool = False,
+        lossless: bool = False,
+        snapshot: bool = True,
     ) -> Watch[WatchUpdate]: ...
     @overload
     def watch(
@@ -239,6 +242,9 @@ class Kv(KvBase):
         prev_kv: bool = False,
         no_put: bool = False,
         no_delete: bool = False,
+        lossless: bool = False,
+        snapshot: bool = True,
+        on_error: OnError | None = None,
     ) -> Subscription: ...
     def watch(
         self,
@@ -249,6 +255,9 @@ class Kv(KvBase):
         prev_kv: bool = False,
         no_put: bool = False,
         no_delete: bool = False,
+        lossless: bool = False,
+        snapshot: bool = True,
+        on_error: OnError | None = None,
     ) -> Watch[WatchUpdate] | Subscription:
         """Watch a key or a range: first its current state, then every change, without gaps or duplicates.
 
@@ -279,13 +288,23 @@ class Kv(KvBase):
             no_put: whether to leave out puts. Snapshots are complete nevertheless, and a coalesced update (see below)
                 may be empty.
             no_delete: whether to leave out deletes, in the same way.
+            lossless: whether you get every change however slow you are: nothing is coalesced, and only the first update
+                can be a snapshot. The watch pauses while 4,096 changes or 32 MB wait. If etcd no longer has the next
+                changes, after a compaction or a restore, it ends with :class:`CompactedError`.
+            snapshot: False starts from now, unless there is a ``start_revision``. The watch then has every write that
+                begins after this call has returned. For that, the call waits for one read, and has its errors.
+            on_error: with a handler, called in its place with each error, which is otherwise logged. A lossless watch
+                needs it to learn that it has ended.
 
-        The watch resumes after any failure. Starting never waits. At most 4,096 changes or 32 MB are kept for a slow
-        consumer. Beyond that, the changes are coalesced: only the newest of each key is kept. If that is still too
-        much, a new snapshot replaces the changes.
+        The watch resumes after any failure. A consumer that keeps taking updates gets every change. If it takes none
+        for a second, and more than 4,096 changes or 32 MB wait, they are coalesced: only the newest of each key is
+        kept. If that is still too much, a new snapshot replaces the changes.
 
         If etcd denies access (PermissionDeniedError and similar errors), the iterator raises that once, and the watch
-        keeps trying. Continue to iterate; a snapshot follows once access is allowed. For a handler the error is logged.
+        keeps trying. Continue to iterate; a snapshot follows once access is allowed.
 
         """
-        return iterate_or_subscribe(self._watch(key, start_revision, (prev_kv, no_put, no_delete)), handler)
+        flags = (prev_kv, no_put, no_delete, lossless)
+        if check_bool("snapshot", snapshot) or start_revision:
+            return iterate_or_subscribe(self._watch(key, start_revision, flags), handler, on_error)
+        return iterate_or_subscribe(run_sync(self._watch_from_now(key, flags)), handler, on_error)

@@ -10,7 +10,7 @@ from ._internal.shared import dispatch
 from ._internal.shared.call import run_sync
 from ._internal.shared.events import NO_EVENT
 from ._internal.shared.handlers import THREAD_RUNNER, Subscription
-from ._internal.watch import WatchBase
+from ._internal.watch import WatchBase, check_no_on_error
 from ._time import DEFAULT, NANOS_PER_SECOND, Timeout, wait_timeout_ns
 
 if TYPE_CHECKING:
@@ -18,6 +18,7 @@ if TYPE_CHECKING:
     from types import TracebackType
 
     from ._internal.shared.events import Events
+    from ._internal.shared.handlers import OnError
 
 E = TypeVar("E")
 
@@ -27,8 +28,8 @@ class Watch(WatchBase[E]):
 
     Iterating waits for the next update without a timeout, even while etcd is unavailable. Permanent
     errors, such as a missing permission, are raised once; the watch continues, so iterate again. The iteration ends
-    when any thread closes the watch, and raises ClosedError when the client was closed. If threads share a watch, each
-    update goes to one of them.
+    when any thread closes the watch. It raises ClosedError when the client was closed, and CompactedError when a
+    lossless watch has ended. If threads share a watch, each update goes to one of them.
 
     Ctrl-C, or an exception of another signal handler, ends the wait. The watch can then be continued. No update is lost
     by that in a ``for`` loop or in :meth:`next`. (The built-in ``next(watch)`` can lose one, if the signal comes after
@@ -76,15 +77,19 @@ class Watch(WatchBase[E]):
     def _next(self, deadline: float | None) -> E:
         dispatch.check_may_block(self._events.op)
         while (event := self._events.pop()) is NO_EVENT:
-            # Fetch only one event, so that no event is held for a busy thread while another thread waits for one.
-            if not self._events.fill(1):
+            if not self._events.fill():
                 run_sync(self._events.ready(None if deadline is None else deadline - monotonic()))
         return event
 
 
-def iterate_or_subscribe(events: Events[E], handler: Callable[[E], object] | None) -> Watch[E] | Subscription:
+def iterate_or_subscribe(
+    events: Events[E], handler: Callable[[E], object] | None, on_error: OnError | None = None
+) -> Watch[E] | Subscription:
     """Return an iterator over the events, or call the handler with each."""
-    return Watch(events) if handler is None else subscribe(events, handler)
+    if handler is not None:
+        return Subscription(events, handler, THREAD_RUNNER, on_error).begin()
+    check_no_on_error(on_error)
+    return Watch(events)
 
 
 def subscribe(events: Events[E], handler: Callable[[E], object]) -> Subscription:

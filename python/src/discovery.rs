@@ -2,6 +2,7 @@
 
 pub(crate) mod view;
 
+use gocore_etcd_core::bridge::stream_until_end;
 use gocore_etcd_core::{Client as CoreClient, Descriptor, Instances, Problem, ServiceEvent, ServiceEventKind};
 use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
@@ -10,7 +11,7 @@ use crate::client::Client;
 use crate::registry::descriptor::descriptor_to_py;
 use crate::shared::call::{Call, catch_errors};
 use crate::shared::error::to_py_exception;
-use crate::shared::event_stream::{EventStream, stream_until_closed};
+use crate::shared::event_stream::EventStream;
 use crate::shared::operation::Operation;
 
 /// Starts listing the instances of a service; the result is (instances, revision, [(key, exception)]).
@@ -37,12 +38,13 @@ pub(crate) fn discovery_services(py: Python<'_>, client: &Client, timeout_ns: Op
 
 /// Starts watching a service. It yields (event kind, instance, previous instance or None, revision).
 #[pyfunction]
-pub(crate) fn discovery_watch(py: Python<'_>, client: &Client, name: &str) -> PyResult<EventStream> {
+pub(crate) fn discovery_watch(py: Python<'_>, client: &Client, name: &str, lossless: bool) -> PyResult<EventStream> {
     let op = "discovery.watch";
     catch_errors(py, op, || {
         let connection = client.connection(op)?;
-        let watch = connection.client.watch_service(name)?;
-        Ok(EventStream::new(&connection.runtime, op, stream_until_closed!(watch), event_to_py))
+        let start = if lossless { CoreClient::watch_service_lossless } else { CoreClient::watch_service };
+        let watch = start(&connection.client, name)?;
+        Ok(EventStream::new(&connection.runtime, op, stream_until_end!(watch), event_to_py))
     })
 }
 

@@ -6,7 +6,7 @@ pub(crate) mod leadership;
 use std::sync::Arc;
 use std::time::Duration;
 
-use gocore_etcd_core::bridge::is_current_fn;
+use gocore_etcd_core::bridge::{is_current_fn, stream_until_end};
 use gocore_etcd_core::{Client as CoreClient, Leader, Observation};
 use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
@@ -14,7 +14,7 @@ use pyo3::prelude::*;
 use crate::client::{Client, Connection};
 use crate::election::leadership::Leadership;
 use crate::shared::call::{Call, USE_DEFAULT_TIMEOUT, catch_errors};
-use crate::shared::event_stream::{EventStream, stream_until_closed};
+use crate::shared::event_stream::EventStream;
 use crate::shared::operation::Operation;
 
 /// Starts campaigning; the result is a `Leadership`. `ttl` is in nanoseconds.
@@ -87,7 +87,7 @@ pub(crate) fn election_observe(py: Python<'_>, client: &Client, key: &str) -> Py
 /// Wraps an observation in a stream of leaders for Python.
 pub(crate) fn leader_stream(connection: &Connection, observation: Observation) -> EventStream {
     let is_current = is_current_fn(&observation);
-    EventStream::new(&connection.runtime, "election.observe", stream_until_closed!(observation), leader_to_py)
+    EventStream::new(&connection.runtime, "election.observe", stream_until_end!(observation), leader_to_py)
         .with_is_current(is_current)
 }
 

@@ -109,7 +109,7 @@ mod _native {
     #[pymodule_export]
     use crate::shared::operation::Operation;
     #[pymodule_export]
-    use crate::watch::kv_watch;
+    use crate::watch::{kv_watch, kv_watch_from_now};
     #[pymodule_export]
     const VERSION: &str = env!("CARGO_PKG_VERSION");
 }

@@ -1,6 +1,7 @@
 //! Watches keys.
 
-use gocore_etcd_core::{self as core, Change, WatchOptions, WatchUpdate};
+use gocore_etcd_core::bridge::{Runtime, stream_until_end};
+use gocore_etcd_core::{self as core, Change, KvWatch, WatchOptions, WatchUpdate};
 use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
 use pyo3::types::{PyBytes, PyTuple};
@@ -10,9 +11,19 @@ use crate::kv::RangeArgument;
 use crate::kv::values::{
     Changes, Connected, Delete, DeleteWithPrev, KeyValue, Put, PutWithPrev, Snapshot, new_gc_untracked,
 };
-use crate::shared::call::catch_errors;
+use crate::shared::call::{Call, USE_DEFAULT_TIMEOUT, catch_errors};
 use crate::shared::error::{to_py_err, unknown_variant};
-use crate::shared::event_stream::{EventStream, stream_until_closed};
+use crate::shared::event_stream::EventStream;
+use crate::shared::operation::Operation;
+
+const OP: &str = "kv.watch";
+
+/// (prev_kv, no_put, no_delete, lossless)
+type Flags = (bool, bool, bool, bool);
+
+fn options((prev_kv, no_put, no_delete, lossless): Flags) -> WatchOptions {
+    WatchOptions::new().prev_kv(prev_kv).no_put(no_put).no_delete(no_delete).lossless(lossless)
+}
 
 /// Starts a watch. It yields a `Snapshot`, `Changes` or `Connected`.
 #[pyfunction]
@@ -21,17 +32,33 @@ pub(crate) fn kv_watch(
     client: &Client,
     wanted: RangeArgument,
     start_revision: i64,
-    flags: (bool, bool, bool),
+    flags: Flags,
 ) -> PyResult<EventStream> {
-    let op = "kv.watch";
-    catch_errors(py, op, || {
-        let connection = client.connection(op)?;
-        let (prev_kv, no_put, no_delete) = flags;
-        let options =
-            WatchOptions::new().start_revision(start_revision).prev_kv(prev_kv).no_put(no_put).no_delete(no_delete);
-        let watch = connection.client.kv().watch_with(wanted.into_range(op)?, options)?;
-        Ok(EventStream::new(&connection.runtime, op, stream_until_closed!(watch), update_to_py))
+    catch_errors(py, OP, || {
+        let connection = client.connection(OP)?;
+        let options = options(flags).start_revision(start_revision);
+        Ok(updates(&connection.runtime, connection.client.kv().watch_with(wanted.into_range(OP)?, options)?))
     })
+}
+
+/// Starts reading the current revision; the result is a watch that begins after it.
+#[pyfunction]
+pub(crate) fn kv_watch_from_now(
+    py: Python<'_>,
+    client: &Client,
+    wanted: RangeArgument,
+    flags: Flags,
+) -> PyResult<Operation> {
+    catch_errors(py, OP, || {
+        let (runtime, range) = (client.connection(OP)?.runtime.clone(), wanted.into_range(OP)?);
+        let start = |client: core::Client| async move { client.kv().watch_from_now(range, options(flags)).await };
+        let convert = move |py: Python<'_>, watch| updates(&runtime, watch).into_py_any(py);
+        client.prepare(Call::read(OP, USE_DEFAULT_TIMEOUT), start, convert)
+    })
+}
+
+fn updates(runtime: &Runtime, watch: KvWatch) -> EventStream {
+    EventStream::new(runtime, OP, stream_until_end!(watch), update_to_py)
 }
 
 fn update_to_py(py: Python<'_>, update: WatchUpdate) -> PyResult<Py<PyAny>> {
@@ -46,7 +73,7 @@ fn update_to_py(py: Python<'_>, update: WatchUpdate) -> PyResult<Py<PyAny>> {
             Changes { revision, changes: PyTuple::new(py, changes)?.unbind(), coalesced }.into_py_any(py)
         }
         WatchUpdate::Connected(connected) => Connected { connected }.into_py_any(py),
-        other => Err(to_py_err(py, &unknown_variant("kv.watch", other))),
+        other => Err(to_py_err(py, &unknown_variant(OP, other))),
     }
 }
 
@@ -64,7 +91,7 @@ fn change_to_py(py: Python<'_>, change: Change) -> PyResult<Py<PyAny>> {
             let key = PyBytes::new(py, &key).unbind();
             new_gc_untracked(py, DeleteWithPrev::new(key, revision, prev_key_value(py, prev_kv)?))?.into_py_any(py)
         }
-        other => Err(to_py_err(py, &unknown_variant("kv.watch", other))),
+        other => Err(to_py_err(py, &unknown_variant(OP, other))),
     }
 }
 

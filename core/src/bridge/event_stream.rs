@@ -21,6 +21,25 @@ use super::runtime::Runtime;
 use crate::error::Result;
 use crate::sync::locked;
 
+/// Turns a source with a `next` method into a stream. It continues after errors, except those that end the source:
+/// Closed, and the Compacted of a lossless watch.
+#[doc(hidden)]
+#[macro_export]
+macro_rules! __stream_until_end {
+    ($source:expr) => {
+        futures_util::stream::unfold(Some($source), |source| async move {
+            let mut source = source?;
+            let event = source.next().await;
+            let is_last =
+                |error: &$crate::Error| error.kind() == $crate::ErrorKind::Closed || error.compact_revision().is_some();
+            let is_over = event.as_ref().is_err_and(is_last);
+            Some((event, (!is_over).then_some(source)))
+        })
+    };
+}
+
+pub use __stream_until_end as stream_until_end;
+
 /// Events for one consumer. Dropping it ends their source.
 pub struct EventStream<E> {
     state: Mutex<State<E>>,

@@ -41,7 +41,7 @@ pub use argument_checks::{
     checked_txn, checked_update, start_set_paused,
 };
 pub use argument_checks::{checked_publication_update, checked_publish, start_publication_pause};
-pub use event_stream::{EventBatch, EventStream};
+pub use event_stream::{EventBatch, EventStream, stream_until_end};
 pub use failure::{
     error_reason, invalid, mark_maybe_applied, new_error, unparsable_argument, with_key_if_missing, with_op_name,
 };

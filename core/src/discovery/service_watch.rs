@@ -8,7 +8,7 @@ use super::service_range;
 use crate::client::Client;
 use crate::error::{Error, Result};
 use crate::keyspace;
-use crate::watch::Watch;
+use crate::watch::{Delivery, Watch};
 
 const OP: &str = "discovery.watch";
 
@@ -36,7 +36,7 @@ impl ServiceWatch {
     /// # Errors
     /// Closed when the client was closed; no further event follows. PermissionDenied, Unauthenticated and the like when
     /// etcd denies access to the service: they are returned once, and the watch continues. Call again for the next
-    /// event.
+    /// event. Compacted when a watch from [`Client::watch_service_lossless`] has ended; no further event follows.
     ///
     /// # Cancel safety
     /// Safe: no event is lost.
@@ -44,6 +44,7 @@ impl ServiceWatch {
         loop {
             self.client.check_open(OP)?;
             if let Some(event) = self.pending.pop_front() {
+                self.watch.record_progress();
                 return Ok(event);
             }
             let update = tokio::select! {
@@ -82,10 +83,24 @@ impl Client {
     /// # }
     /// ```
     pub fn watch_service(&self, name: &str) -> Result<ServiceWatch> {
+        self.service_watch(name, Delivery::EveryChange)
+    }
+
+    /// As [`Client::watch_service`], but never replaces events with the differences between two states, however slow
+    /// the consumer is. If the changes are gone, the watch ends with Compacted. See
+    /// [`WatchOptions::lossless`](crate::WatchOptions::lossless).
+    ///
+    /// # Errors
+    /// InvalidArgument for `name`; Closed.
+    pub fn watch_service_lossless(&self, name: &str) -> Result<ServiceWatch> {
+        self.service_watch(name, Delivery::Lossless)
+    }
+
+    fn service_watch(&self, name: &str, delivery: Delivery) -> Result<ServiceWatch> {
         let name = keyspace::check_name(OP, "name", name)?;
         self.check_open(OP)?;
         Ok(ServiceWatch {
-            watch: self.watches().snapshot_and_watch(service_range(self, name)),
+            watch: self.watches().watch_from(service_range(self, name), None, false, delivery),
             tracker: InstanceTracker::new(OP, self.keyspace().clone(), name),
             pending: VecDeque::new(),
             client: self.clone(),

@@ -5,7 +5,9 @@ use crate::error::{Error, Result};
 use crate::kv::Kv;
 use crate::kv_client::{KeyValue, Range};
 use crate::tasks::Tasks;
-use crate::watch;
+use crate::watch::{self, Delivery};
+
+const OP: &str = "kv.watch";
 
 /// One change of a key.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -78,6 +80,7 @@ pub struct WatchOptions {
     prev_kv: bool,
     no_put: bool,
     no_delete: bool,
+    lossless: bool,
 }
 
 impl WatchOptions {
@@ -90,8 +93,7 @@ impl WatchOptions {
     /// the watch waits for it. 0, the default, starts with a snapshot.
     ///
     /// A snapshot still comes first if the changes since then are not available, because etcd has compacted them or
-    /// refuses the watch at first. So no change is missed silently. If there are more past changes than the watch
-    /// buffers, it may return only the newest change of each key, or a snapshot.
+    /// refuses the watch at first. So no change is missed silently.
     pub fn start_revision(mut self, revision: i64) -> Self {
         self.start_revision = revision;
         self
@@ -119,6 +121,35 @@ impl WatchOptions {
         self
     }
 
+    /// Whether the watch returns every change however slow its consumer is, so that it can serve as a queue or a log.
+    ///
+    /// Nothing is coalesced, and only the first update can be a snapshot. When more than 4,096 changes or 32 MiB wait,
+    /// the watch pauses, and it resumes from its revision when the consumer has taken them. It holds at most that much
+    /// and one response of etcd, which has up to 1,000 revisions. Other watches go on meanwhile.
+    ///
+    /// If etcd no longer has the next changes, after a compaction or a restore, the watch first returns those that it
+    /// has. Then it ends with Compacted, which has a [`compact_revision`](Error::compact_revision). That also happens
+    /// if no watched key has changed, because etcd cannot tell: it confirms the revision of a quiet watch only every 10
+    /// minutes. So let etcd keep its history for longer than that, plus the longest outage or break of the consumer.
+    pub fn lossless(mut self, lossless: bool) -> Self {
+        self.lossless = lossless;
+        self
+    }
+
+    fn delivery(&self) -> Delivery {
+        if self.lossless { Delivery::Lossless } else { Delivery::EveryChange }
+    }
+
+    fn check(&self) -> Result<()> {
+        if self.no_put && self.no_delete {
+            return Err(Error::invalid(OP, "no_put", "together with no_delete, it leaves no change"));
+        }
+        if self.start_revision < 0 {
+            return Err(Error::invalid(OP, "start_revision", "must not be negative"));
+        }
+        Ok(())
+    }
+
     fn wants(&self, change: &watch::Change) -> bool {
         match change {
             watch::Change::Put { .. } => !self.no_put,
@@ -140,10 +171,12 @@ impl KvWatch {
     /// Waits for the next update, without a timeout. If etcd cannot be reached, the watch resumes as soon as it can.
     ///
     /// # Errors
-    /// Closed if the client was closed; no updates follow. After any other error, the watch continues: call again.
+    /// Closed if the client was closed, and Compacted if a [lossless](WatchOptions::lossless) watch has ended; no
+    /// updates follow. After any other error, the watch continues: call again.
     /// PermissionDenied, Unauthenticated and similar errors mean that etcd does not let the user read the range, also
     /// if the user loses the permission later. Each of them is returned once. When the range can be read again, a
-    /// snapshot follows. (If the server refused the user's password, the next attempt follows after up to 30 s.)
+    /// snapshot follows, or the next change of a lossless watch. (If the server refused the user's password, the next
+    /// attempt follows after up to 30 s.)
     ///
     /// # Cancel safety
     /// Safe: an update is removed only when it is returned.
@@ -151,8 +184,8 @@ impl KvWatch {
         loop {
             let update = tokio::select! {
                 biased;
-                () = self.tasks.closing() => return Err(Error::closed("kv.watch")),
-                update = self.watch.next_or_error() => update.map_err(|error| error.with_op("kv.watch"))?,
+                () = self.tasks.closing() => return Err(Error::closed(OP)),
+                update = self.watch.next_or_error() => update.map_err(|error| error.with_op(OP))?,
             };
             if let Some(update) = self.to_public_update(update) {
                 return Ok(update);
@@ -179,13 +212,16 @@ impl Kv {
     /// Watches a range. Only its key and end are used; its other settings have no effect.
     ///
     /// If the cluster is restored from a backup, the watch detects it and returns a new snapshot. There is one
-    /// exception: the restored cluster has the same cluster id and has reached the revision and raft term of the old
-    /// one before the watch connects to it. To avoid this, stop watchers during a restore, or give the restored cluster
-    /// a new token (`--initial-cluster-token`).
+    /// exception: if the restored cluster has the same cluster id and has reached the revision and raft term of the old
+    /// one before the watch connects to it, the watch may notice that late or never. To avoid this, stop watchers during
+    /// a restore, or give the restored cluster a new token (`--initial-cluster-token`).
     ///
     /// The first watch of a client opens a stream, which later watches share. A snapshot is at most one request per
-    /// 1,000 keys. A watch buffers at most 4,096 changes or 32 MiB. Beyond that, it keeps only the newest change of
-    /// each key, and if that is still too much, it returns a new snapshot.
+    /// 1,000 keys.
+    ///
+    /// A consumer that keeps taking updates gets every change: when 32 MiB wait, the watch pauses until it has taken
+    /// them. If it takes none for a second, and more than 4,096 changes or 32 MiB wait, the watch keeps only the newest
+    /// change of each key. If that is still too much, it returns a new snapshot. See [`WatchOptions::lossless`].
     ///
     /// # Errors
     /// InvalidArgument for an empty key or an end that is not after the key. Closed if the client was closed.
@@ -211,8 +247,8 @@ impl Kv {
         self.watch_with(range, WatchOptions::new())
     }
 
-    /// As [`Kv::watch`], but from a given revision on, with the previous value of each change, or with a filter. The
-    /// options apply for the lifetime of the watch, also after a lost connection.
+    /// As [`Kv::watch`], but from a given revision on, with the previous value of each change, with a filter, or
+    /// lossless. The options apply for the lifetime of the watch, also after a lost connection.
     ///
     /// # Errors
     /// Same as for [`Kv::watch`]; InvalidArgument for a negative revision, and for both filters together.
@@ -231,20 +267,55 @@ impl Kv {
     /// # }
     /// ```
     pub fn watch_with(&self, range: impl Into<Range>, options: WatchOptions) -> Result<KvWatch> {
-        const OP: &str = "kv.watch";
-        let range = range.into();
+        let range = self.check_watch(range.into(), options)?;
+        let start = (options.start_revision > 0).then_some(options.start_revision);
+        Ok(self
+            .wrap_watch(self.client.watches().watch_from(range, start, options.prev_kv, options.delivery()), options))
+    }
+
+    /// As [`Kv::watch_with`], but starts from now, without a snapshot. The watch has every write that begins after this
+    /// call has returned, and none that had ended before it began. If those changes become unavailable, a snapshot
+    /// replaces them, as in any watch that is not lossless.
+    ///
+    /// 1 request, which reads the current revision. No proposal.
+    ///
+    /// # Errors
+    /// Those of [`Kv::watch_with`] and [`Kv::list`]; InvalidArgument for a start revision.
+    ///
+    /// # Cancel safety
+    /// Safe: it only reads.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(client: gocore_etcd_core::Client) -> gocore_etcd_core::Result<()> {
+    /// use gocore_etcd_core::WatchOptions;
+    ///
+    /// let mut replies = client.kv().watch_from_now("/replies/7", WatchOptions::new()).await?;
+    /// client.kv().put("/requests/7", "ping").await?;
+    /// let update = replies.next().await?;
+    /// # Ok(())
+    /// # }
+    /// ```
+    pub async fn watch_from_now(&self, range: impl Into<Range>, options: WatchOptions) -> Result<KvWatch> {
+        let range = self.check_watch(range.into(), options)?;
+        if options.start_revision != 0 {
+            return Err(Error::invalid(OP, "start_revision", "cannot be given for a watch that starts from now"));
+        }
+        let read = self.kv_client.clone().with_op(OP).store_revision(range.clone()).await?;
+        Ok(self
+            .wrap_watch(self.client.watches().watch_after(range, read, options.prev_kv, options.delivery()), options))
+    }
+
+    /// Returns the range without its settings for reading.
+    fn check_watch(&self, range: Range, options: WatchOptions) -> Result<Range> {
         range.check(OP)?;
-        let WatchOptions { start_revision, prev_kv, no_put, no_delete } = options;
-        if no_put && no_delete {
-            return Err(Error::invalid(OP, "no_put", "together with no_delete, it leaves no change"));
-        }
-        if start_revision < 0 {
-            return Err(Error::invalid(OP, "start_revision", "must not be negative"));
-        }
+        options.check()?;
         self.client.check_open(OP)?;
-        let start = (start_revision > 0).then_some(start_revision);
-        let watch = self.client.watches().watch_from(range, start, prev_kv);
-        Ok(KvWatch { watch, options, tasks: self.client.tasks().clone(), _client: self.client.clone() })
+        Ok(Range::between(range.key, range.end))
+    }
+
+    fn wrap_watch(&self, watch: watch::Watch, options: WatchOptions) -> KvWatch {
+        KvWatch { watch, options, tasks: self.client.tasks().clone(), _client: self.client.clone() }
     }
 }
 

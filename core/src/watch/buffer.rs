@@ -2,22 +2,30 @@
 //!
 //! The stream never waits for the consumer. If the consumer is slow, the buffer keeps only the newest change of each
 //! key. If that is still too much, it discards all changes and reports it, so that the consumer reads a snapshot.
+//! For a consumer that gets every change ([`Delivery`]), it asks the stream to pause the watch instead.
 
 use std::collections::{HashMap, VecDeque};
 use std::future::poll_fn;
+use std::ops::ControlFlow;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::task::{Poll, Waker};
+use std::time::Duration;
 
+use super::recovery::Interruption;
 use super::target::Target;
-use super::{Change, ResyncCause};
-
+use super::{Change, Delivery, ResyncCause};
+use crate::error::printable;
 use crate::sync::locked;
 use crate::time::SuspendAwareInstant;
 
-/// With more changes than this, only the newest change of each key is kept.
+/// With more changes than this, the buffer is full.
 const MAX_CHANGES: usize = 4096;
 /// The same limit for the memory of the changes, in bytes.
 const MAX_BYTES: usize = 32 << 20;
+/// The simulation has few changes, and lossless watches must pause there too.
+const MAX_LOSSLESS_CHANGES: usize = if cfg!(simulation) { 4 } else { MAX_CHANGES };
+/// A consumer that takes nothing for this long, although changes wait, has stopped taking them.
+const MAX_BREAK: Duration = Duration::from_secs(1);
 
 /// What the consumer receives.
 #[derive(Debug, PartialEq, Eq)]
@@ -35,6 +43,8 @@ pub(super) enum BufferItem {
     Gap,
     /// Events are missing. Read a snapshot and start a new watch.
     Invalidated(ResyncCause),
+    /// No more changes follow. Call [`Buffer::take_interruption`].
+    Interrupted,
 }
 
 #[derive(Debug)]
@@ -54,7 +64,10 @@ struct Queue {
     coalesced_until: i64,
     /// Whether the consumer has been too slow and has not caught up since.
     is_behind: bool,
+    /// While there are changes: when the consumer took the last one, or when the first arrived.
+    progress_at: Option<SuspendAwareInstant>,
     gap: bool,
+    interruption: Option<Box<Interruption>>,
     invalidated: Option<ResyncCause>,
     /// The connection state that the consumer has yet to receive, and the one that it received last.
     connected: Option<bool>,
@@ -70,14 +83,47 @@ impl Buffer {
         Self { target, queue }
     }
 
-    /// Returns true if the consumer has just become too slow to get every change. This happens only once until it has
-    /// caught up.
-    pub(super) fn push(&self, changes: Vec<Change>) -> bool {
+    /// Breaks if the watch must pause until the consumer has taken these changes.
+    pub(super) fn push(&self, changes: Vec<Change>) -> ControlFlow<()> {
         self.target.metrics.record_received(changes.len());
-        self.update_and_wake(|queue| {
+        let must_pause = self.update_and_wake(|queue| {
             queue.oldest_at.get_or_insert_with(|| self.target.staleness.earliest_change());
-            queue.push(changes, MAX_CHANGES, MAX_BYTES)
-        })
+            queue.progress_at.get_or_insert_with(SuspendAwareInstant::now);
+            queue.push(changes);
+            self.shrink_if_slow(queue);
+            // One who keeps taking changes may have more than the usual number: a pause would only slow it down.
+            queue.bytes > MAX_BYTES
+                || (self.target.delivery == Delivery::Lossless && queue.changes.len() > MAX_LOSSLESS_CHANGES)
+        });
+        if must_pause { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+    }
+
+    fn shrink_if_slow(&self, queue: &mut Queue) {
+        let is_slow = |queue: &Queue| match self.target.delivery {
+            Delivery::NewestState => true,
+            Delivery::EveryChange => queue.progress_at.is_some_and(|at| at.elapsed() >= MAX_BREAK),
+            Delivery::Lossless => false,
+        };
+        if queue.exceeds(MAX_CHANGES, MAX_BYTES) && is_slow(queue) && queue.shrink(MAX_CHANGES, MAX_BYTES) {
+            let key = printable(&self.target.key);
+            tracing::warn!(key, "a slow consumer gets only the newest change of each key, or a new snapshot");
+        }
+    }
+
+    pub(super) fn record_progress(&self) {
+        self.queue().record_progress();
+    }
+
+    /// Ends the changes. The consumer is behind from now on, until its next subscription is connected.
+    pub(super) fn interrupt(&self, interruption: Interruption) {
+        self.update_and_wake(|queue| {
+            self.target.staleness.disconnected(queue.oldest_at.unwrap_or_else(SuspendAwareInstant::now));
+            queue.interruption = Some(Box::new(interruption));
+        });
+    }
+
+    pub(super) fn take_interruption(&self) -> Option<Box<Interruption>> {
+        self.queue().interruption.take()
     }
 
     pub(super) fn mark_changed_before_start(&self) {
@@ -110,6 +156,15 @@ impl Buffer {
     }
 
     fn update_and_wake<T>(&self, update: impl FnOnce(&mut Queue) -> T) -> T {
+        let (result, consumer) = self.update(|queue| (update(queue), queue.consumer.take()));
+        if let Some(consumer) = consumer {
+            consumer.wake();
+        }
+        result
+    }
+
+    /// Changes the queue, and keeps the staleness and the metrics in step with it.
+    fn update<T>(&self, update: impl FnOnce(&mut Queue) -> T) -> T {
         let mut queue = self.queue();
         let (before, was_invalidated) = (queue.changes.len(), queue.invalidated.is_some());
         let result = update(&mut queue);
@@ -120,11 +175,6 @@ impl Buffer {
             }
         }
         self.target.metrics.update_backlog(before, queue.changes.len());
-        let consumer = queue.consumer.take();
-        drop(queue);
-        if let Some(consumer) = consumer {
-            consumer.wake();
-        }
         result
     }
 
@@ -138,18 +188,14 @@ impl Buffer {
     /// Safe: an item is removed only when it is returned.
     pub(super) fn take(&self) -> impl Future<Output = BufferItem> {
         poll_fn(|context| {
-            let mut queue = self.queue();
-            let before = queue.changes.len();
-            match queue.take() {
-                Some(taken) => {
-                    self.target.metrics.update_backlog(before, queue.changes.len());
-                    Poll::Ready(taken)
-                }
-                None => {
+            self.update(|queue| {
+                self.shrink_if_slow(queue);
+                let taken = queue.take();
+                if taken.is_none() {
                     queue.consumer = Some(context.waker().clone());
-                    Poll::Pending
                 }
-            }
+                taken.map_or(Poll::Pending, Poll::Ready)
+            })
         })
     }
 }
@@ -161,9 +207,9 @@ impl Drop for Buffer {
 }
 
 impl Queue {
-    fn push(&mut self, changes: Vec<Change>, max_changes: usize, max_bytes: usize) -> bool {
+    fn push(&mut self, changes: Vec<Change>) {
         if self.invalidated.is_some() {
-            return false;
+            return;
         }
         self.bytes += changes.iter().map(Change::memory_size).sum::<usize>();
         match self.changes.is_empty() {
@@ -171,12 +217,23 @@ impl Queue {
             true => self.changes = changes.into(),
             false => self.changes.extend(changes),
         }
-        if self.changes.len() <= max_changes && self.bytes <= max_bytes {
-            return false;
-        }
+    }
+
+    fn exceeds(&self, max_changes: usize, max_bytes: usize) -> bool {
+        self.changes.len() > max_changes || self.bytes > max_bytes
+    }
+
+    fn record_progress(&mut self) {
+        self.progress_at = (!self.changes.is_empty()).then(SuspendAwareInstant::now);
+    }
+
+    /// Makes room in a full queue. Returns true if the consumer has just become too slow to get every change. This
+    /// happens only once until it has caught up.
+    fn shrink(&mut self, max_changes: usize, max_bytes: usize) -> bool {
         self.coalesce();
-        // Still more than half full. Coalescing at every push would cost more than a snapshot.
-        if self.changes.len() > max_changes / 2 || self.bytes > max_bytes / 2 {
+        // If it is still more than half full, coalescing at every push would cost more than a snapshot. And the newest
+        // changes of a paused watch are not here.
+        if self.exceeds(max_changes / 2, max_bytes / 2) || self.interruption.is_some() {
             self.invalidate(ResyncCause::SlowConsumer);
         }
         !std::mem::replace(&mut self.is_behind, true)
@@ -211,7 +268,9 @@ impl Queue {
         if std::mem::take(&mut self.gap) {
             return Some(BufferItem::Gap);
         }
-        let revision = self.changes.front()?.revision();
+        let Some(revision) = self.changes.front().map(Change::revision) else {
+            return self.interruption.is_some().then_some(BufferItem::Interrupted);
+        };
         let coalesced = revision <= self.coalesced_until;
         let end = self.changes.iter().position(|change| change.revision() != revision).unwrap_or(self.changes.len());
         let changes = match end == self.changes.len() {
@@ -221,6 +280,7 @@ impl Queue {
         self.bytes = self.bytes.saturating_sub(changes.iter().map(Change::memory_size).sum());
         self.is_behind &= !self.changes.is_empty();
         self.oldest_at = self.oldest_at.filter(|_| !self.changes.is_empty());
+        self.record_progress();
         // The last change is always kept.
         let is_consistent = revision >= self.coalesced_until;
         Some(BufferItem::Events { revision, changes, coalesced, is_consistent })

@@ -8,22 +8,16 @@ use tokio::sync::mpsc;
 
 use super::buffer::{Buffer, BufferItem};
 use super::cursor::Cursor;
+use super::recovery::{self, Attempt, Interruption, Retries};
 use super::staleness::Staleness;
 use super::subscription::Subscription;
 use super::target::Target;
 use super::{ResyncCause, Update, Watches, stream};
-use crate::error::{ErrorKind, Result, printable};
-use crate::kv_client::{Range, Snapshot};
+use crate::error::{Result, printable};
+use crate::kv_client::Snapshot;
 use crate::monitoring::{StatusEntryKind, StatusGuard};
 use crate::tasks::PendingRead;
-use crate::time::{Backoff, SuspendAwareInstant};
-
-/// The name of the operation that reads a snapshot, for errors.
-const RESYNC: &str = "watch.resync";
-
-/// The pause between two attempts to read a snapshot.
-const MIN_PAUSE: Duration = Duration::from_millis(50);
-const MAX_PAUSE: Duration = Duration::from_secs(2);
+use crate::time::SuspendAwareInstant;
 
 /// One watch. Dropping it cancels the watch.
 #[derive(Debug)]
@@ -47,10 +41,10 @@ pub(crate) struct Watch {
     /// The connection state that the consumer received last; None if it received none.
     connected: Option<bool>,
     /// The attempt to read the next snapshot.
-    reading: PendingRead<Option<Result<SnapshotRead>>>,
-    backoff: Backoff,
-    /// The errors that were already returned since the last successful snapshot.
-    returned_errors: Vec<ErrorKind>,
+    reading: Attempt<SnapshotRead>,
+    retries: Retries,
+    /// Why the last feed has ended, if the watch does not continue with a snapshot.
+    interruption: Option<Box<Interruption>>,
     /// Lists the watch in the client's status, if the application created it.
     status_entry: Option<StatusGuard>,
 }
@@ -79,7 +73,7 @@ impl Feed {
         let id = watches.0.last_id.fetch_add(1, Ordering::Relaxed) + 1;
         let buffer = Arc::new(Buffer::new(connected, target.clone()));
         let stream = watches.stream();
-        stream.add(Subscription::new(id, cursor, buffer.clone(), connected));
+        stream.add(Subscription::new(id, cursor, buffer.clone(), connected, watches));
         Self { id, buffer, stream: stream.commands() }
     }
 }
@@ -99,8 +93,8 @@ impl Watch {
             consumer_marks_applied: false,
             connected: None,
             reading: PendingRead::none(),
-            backoff: Backoff::new(MIN_PAUSE, MAX_PAUSE),
-            returned_errors: Vec::new(),
+            retries: Retries::new(),
+            interruption: None,
             status_entry: None,
         }
     }
@@ -110,6 +104,23 @@ impl Watch {
         let monitor = self.watches.0.kv_client.transport().monitor();
         self.status_entry = Some(monitor.add_status_entry(StatusEntryKind::Watch, self.target.clone()));
         self
+    }
+
+    /// Subscribes now instead of at the first call of [`Watch::next`], unless the watch starts with a snapshot.
+    pub(super) fn started(mut self) -> Self {
+        self.start();
+        self
+    }
+
+    fn start(&mut self) {
+        if let Some(cursor) = self.start.take() {
+            self.feed = Some(Feed::new(&self.watches, &self.target, cursor, self.connected));
+        }
+    }
+
+    /// Records that the consumer still takes changes, from an update that it has received before.
+    pub(crate) fn record_progress(&self) {
+        self.feed.iter().for_each(|feed| feed.buffer.record_progress());
     }
 
     /// For a consumer whose state other threads read. That state is current only after the consumer has called
@@ -148,15 +159,17 @@ impl Watch {
     /// kind of error is returned once until a snapshot succeeds. The watch continues: call again.
     ///
     /// # Errors
-    /// PermissionDenied and other errors that a retry cannot fix.
+    /// PermissionDenied and other errors that a retry cannot fix. Compacted, at every call, once a lossless watch has
+    /// ended.
     ///
     /// # Cancel safety
     /// As for [`Watch::next`].
     pub(crate) async fn next_or_error(&mut self) -> Result<Update> {
-        if let Some(cursor) = self.start.take() {
-            self.feed = Some(Feed::new(&self.watches, &self.target, cursor, self.connected));
-        }
+        self.start();
         loop {
+            if self.interruption.is_some() {
+                Box::pin(self.resume()).await?;
+            }
             let Some(feed) = self.feed.as_ref().filter(|_| !self.has_gap) else {
                 // Boxed, because this is rare, and many watches only wait for changes.
                 let (snapshot, requested_at, feed) = Box::pin(self.snapshot()).await?;
@@ -188,6 +201,10 @@ impl Watch {
                     return Ok(Update::Connected(connected));
                 }
                 BufferItem::Gap => self.has_gap = true,
+                BufferItem::Interrupted => {
+                    self.interruption = feed.buffer.take_interruption();
+                    self.feed = None;
+                }
                 BufferItem::Invalidated(why) => {
                     self.resync_cause = Some(why);
                     self.snapshot_revision = 0;
@@ -200,7 +217,7 @@ impl Watch {
     /// Whether the next update is a snapshot. It may have been read long ago.
     pub(crate) fn needs_snapshot(&self) -> bool {
         let has_missed_changes = |feed: &Feed| self.has_gap || feed.buffer.needs_snapshot();
-        self.start.is_none() && self.feed.as_ref().is_none_or(has_missed_changes)
+        self.start.is_none() && self.interruption.is_none() && self.feed.as_ref().is_none_or(has_missed_changes)
     }
 
     /// Returns a function that says whether changes arrive without delay. Any thread may call it at any time.
@@ -212,53 +229,47 @@ impl Watch {
     /// Reads the next snapshot and, if the watch has no feed, subscribes to the changes after it at once: the caller
     /// may poll for the result much later. Retries until etcd answers.
     async fn snapshot(&mut self) -> Result<SnapshotRead> {
-        let mut pause = Duration::ZERO;
-        loop {
-            let spawn_read = || {
-                let (watches, target) = (self.watches.clone(), self.target.clone());
-                let connected = self.feed.is_none().then_some(self.connected);
-                // After an outage, many watches may need a snapshot at once.
-                let is_initial_read = self.resync_cause.is_none() && pause.is_zero();
-                self.watches.0.tasks.spawn_with_result(async move {
-                    if !pause.is_zero() {
-                        tokio::time::sleep(pause).await;
-                    }
-                    let range = Range::between(target.key.as_slice(), target.end.as_slice());
-                    let mut kvs = Vec::new();
-                    let kv_client = watches.0.kv_client.clone().with_op(RESYNC);
-                    let reading = kv_client.for_each_page(range, |page| kvs.extend(page));
-                    let requested_at = SuspendAwareInstant::now();
-                    let read = watches.0.tasks.background_concurrency_limit(is_initial_read).run(reading).await?;
-                    let feed = connected.map(|connected| {
-                        // Set before subscribing, because the new stream may report a lost connection at once.
-                        target.staleness.connected();
-                        Feed::new(&watches, &target, Cursor::after(read), connected)
-                    });
-                    Ok((Snapshot { revision: read.revision, kvs }, requested_at, feed))
-                })
-            };
-            let error = match self.reading.result(spawn_read).await {
-                Ok(Some(Ok(read))) => {
-                    self.backoff.reset();
-                    self.returned_errors.clear();
-                    return Ok(read);
+        let connected = self.feed.is_none().then_some(self.connected);
+        let spawn = |pause: Duration| {
+            let (watches, target) = (self.watches.clone(), self.target.clone());
+            let is_initial = self.resync_cause.is_none() && pause.is_zero();
+            recovery::spawn_read(&self.watches, pause, is_initial, async move |kv_client| {
+                let (mut kvs, requested_at) = (Vec::new(), SuspendAwareInstant::now());
+                let read = kv_client.for_each_page(target.range(), |page| kvs.extend(page)).await?;
+                let feed = connected.map(|connected| {
+                    // Set before subscribing, because the new stream may report a lost connection at once.
+                    target.staleness.connected();
+                    Feed::new(&watches, &target, Cursor::after(read), connected)
+                });
+                Ok((Snapshot { revision: read.revision, kvs }, requested_at, feed))
+            })
+        };
+        self.retries.read(&mut self.reading, spawn).await
+    }
+
+    /// Subscribes again after an interruption.
+    ///
+    /// # Errors
+    /// Compacted if the watch has ended, and those of [`Retries::read`].
+    async fn resume(&mut self) -> Result<()> {
+        while let Some(interruption) = self.interruption.as_deref_mut() {
+            match interruption {
+                Interruption::Paused(cursor) => {
+                    self.feed = Some(Feed::new(&self.watches, &self.target, cursor.clone(), self.connected));
+                    self.interruption = None;
                 }
-                Ok(Some(Err(error))) => error,
-                // The client closes, or its runtime has ended. The next read would fail before its backoff, in a busy
-                // loop.
-                Ok(None) | Err(_) => {
-                    self.backoff.pause().await;
-                    continue;
+                Interruption::Failed(cursor, attempt) => {
+                    let spawn = |pause| recovery::read_revision(&self.watches, &self.target, pause);
+                    let read = self.retries.read(attempt, spawn).await?;
+                    *interruption = match cursor.confirm(read) {
+                        true => Interruption::Paused(cursor.clone()),
+                        false => Interruption::restored(&self.target, read.revision),
+                    };
                 }
-            };
-            let is_transient = error.is_retryable() || matches!(error.kind(), ErrorKind::Compacted | ErrorKind::Closed);
-            if !is_transient && !self.returned_errors.contains(&error.kind()) {
-                self.returned_errors.push(error.kind());
-                return Err(error);
+                Interruption::Ended(error) => return Err(error.clone()),
             }
-            tracing::debug!(%error, "reading a new snapshot failed; trying again");
-            pause = self.backoff.next_pause();
         }
+        Ok(())
     }
 }
 

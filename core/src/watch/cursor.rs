@@ -1,5 +1,7 @@
 //! The position of a watch: what it has seen, what a response of the server means, and where to resume. No I/O.
 
+use std::hash::{DefaultHasher, Hash, Hasher};
+
 use super::{Change, ResyncCause};
 use crate::kv_client::StoreRevision;
 use crate::wire::WatchResponse;
@@ -68,6 +70,18 @@ pub(super) struct Cursor {
     cluster: u64,
     /// The highest raft term seen.
     term: u64,
+    /// The digest of a put at the revision before `next`, if one was seen. etcd repeats it when the watch resumes.
+    last_put: Option<u64>,
+    /// Whether the watch has resumed, and etcd has yet to repeat that put.
+    awaits_last_put: bool,
+}
+
+/// None for a delete, which old servers do not repeat if its revision is compacted.
+fn digest_of_put(change: &Change) -> Option<u64> {
+    let Change::Put { kv, .. } = change else { return None };
+    let mut hasher = DefaultHasher::new();
+    (&kv.key, &kv.value, kv.create_revision, kv.mod_revision, kv.version).hash(&mut hasher);
+    Some(hasher.finish())
 }
 
 impl Cursor {
@@ -82,6 +96,8 @@ impl Cursor {
             may_lag: true,
             cluster: 0,
             term: 0,
+            last_put: None,
+            awaits_last_put: false,
         }
     }
 
@@ -120,6 +136,38 @@ impl Cursor {
         self.may_lag = false;
     }
 
+    /// Whether the store has everything that was seen, as a linearizable read shows. If so, a member that is behind it
+    /// only lags.
+    pub(super) fn confirm(&mut self, read: StoreRevision) -> bool {
+        self.may_lag = !self.is_other_cluster(read.cluster) && !self.is_ahead_of(read.revision, read.term);
+        self.may_lag
+    }
+
+    fn is_other_cluster(&self, cluster: u64) -> bool {
+        self.cluster != 0 && cluster != 0 && self.cluster != cluster
+    }
+
+    /// Whether a store at this revision and term lacks something that was seen.
+    fn is_ahead_of(&self, revision: i64, term: u64) -> bool {
+        let lacks_what_was_seen = revision.saturating_add(1) < self.next && !self.may_be_in_future;
+        lacks_what_was_seen || (1..self.term).contains(&term)
+    }
+
+    /// Whether the store has another change at the last revision that was seen. Then it was restored from a backup, and
+    /// has passed that revision again.
+    fn has_other_history(&mut self, message: &Message) -> bool {
+        let seen = self.next.saturating_sub(1);
+        if message.created {
+            self.awaits_last_put = self.last_put.is_some();
+            return false;
+        }
+        let has_reached_it = message.events.last().map_or(message.revision, Change::revision) >= seen;
+        let mut repeated = message.events.iter().filter(|change| change.revision() == seen);
+        has_reached_it
+            && std::mem::take(&mut self.awaits_last_put)
+            && !repeated.any(|change| digest_of_put(change) == self.last_put)
+    }
+
     pub(super) fn step(&mut self, message: Message) -> Step {
         if message.canceled {
             return if message.compact_revision > 0 {
@@ -128,16 +176,17 @@ impl Cursor {
                 Step::CanceledByServer
             };
         }
-        if self.cluster != 0 && message.cluster != 0 && self.cluster != message.cluster {
+        if self.is_other_cluster(message.cluster) {
             return Step::Invalidated(ResyncCause::OtherCluster);
         }
         // If the store is behind what was seen, or in an earlier term, when a watch resumes, it was restored from a
         // backup. When a watch is created right after its start revision was read, its member may only lag behind
         // the one that was read. If a member lags when a watch resumes, that costs an unnecessary snapshot.
-        let lacks_what_was_seen = message.revision.saturating_add(1) < self.next && !self.may_be_in_future;
-        let is_behind = lacks_what_was_seen || (1..self.term).contains(&message.term);
-        if !self.may_lag && message.created && is_behind {
+        if !self.may_lag && message.created && self.is_ahead_of(message.revision, message.term) {
             return Step::Invalidated(ResyncCause::StoreBehind);
+        }
+        if self.has_other_history(&message) {
+            return Step::Invalidated(ResyncCause::OtherHistory);
         }
         (self.has_started, self.may_lag) = (true, false);
         self.may_be_in_future &= message.revision.saturating_add(1) < self.next;
@@ -158,10 +207,13 @@ impl Cursor {
         events.sort_by_key(Change::revision);
         if let Some(last) = events.last() {
             self.next = last.revision().saturating_add(1);
+            let mut newest = events.iter().rev().take_while(|change| change.revision() == last.revision());
+            self.last_put = newest.find_map(digest_of_put);
             self.may_be_in_future = false;
         } else if is_progress && message.revision >= self.next {
             // A progress notification: everything up to its revision was seen.
             self.next = message.revision.saturating_add(1);
+            self.last_put = None;
             self.may_be_in_future = false;
         }
         Step::Deliver(events)

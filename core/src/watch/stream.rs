@@ -382,7 +382,7 @@ impl Task {
         Ok(match watch.handle_response(response) {
             Progress::Continues => FollowUp::Nothing,
             Progress::Refused => FollowUp::RestartLater(id),
-            Progress::NeedsSnapshot => {
+            Progress::Ended => {
                 self.watches.remove(&id);
                 // The consumer starts a new watch, so the server must end this one.
                 if is_removed { FollowUp::Nothing } else { FollowUp::Cancel(id) }

@@ -3,10 +3,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::ResyncCause;
 use super::buffer::Buffer;
 use super::cursor::{Cursor, Message, Step};
-use crate::error::printable;
+use super::recovery::Interruption;
+use super::{Delivery, ResyncCause, Watches};
 use crate::time::SuspendAwareInstant;
 use crate::wire::{WatchRequest, WatchResponse};
 
@@ -19,8 +19,8 @@ const MAX_LAG: Duration = Duration::from_secs(1);
 /// What a response means for its watch.
 pub(super) enum Progress {
     Continues,
-    /// Changes are missing, so the consumer starts a new watch with a snapshot.
-    NeedsSnapshot,
+    /// Changes are missing, or the buffer is full. The consumer starts a new subscription.
+    Ended,
     /// The server refused the watch, or ended it.
     Refused,
 }
@@ -40,12 +40,22 @@ pub(super) struct Subscription {
     is_answered: bool,
     /// Whether a warning was logged that the server ended this watch.
     warned: bool,
+    /// For a lossless watch, which starts a read as soon as it fails.
+    lossless: Option<Watches>,
 }
 
 impl Subscription {
     /// `connected` is the state that the consumer received last.
-    pub(super) fn new(id: i64, cursor: Cursor, buffer: Arc<Buffer>, connected: Option<bool>) -> Self {
-        Self { id, cursor, began: SuspendAwareInstant::now(), buffer, connected, is_answered: false, warned: false }
+    pub(super) fn new(
+        id: i64,
+        cursor: Cursor,
+        buffer: Arc<Buffer>,
+        connected: Option<bool>,
+        watches: &Watches,
+    ) -> Self {
+        let lossless = (buffer.target.delivery == Delivery::Lossless).then(|| watches.clone());
+        let began = SuspendAwareInstant::now();
+        Self { id, cursor, began, buffer, connected, is_answered: false, warned: false, lossless }
     }
 
     pub(super) fn id(&self) -> i64 {
@@ -69,12 +79,14 @@ impl Subscription {
             self.cursor.expect_no_lag();
         }
         let reason = response.cancel_reason.clone();
-        match self.cursor.step(Message::from(response)) {
+        let message = Message::from(response);
+        let available_from = if message.compact_revision > 0 { message.compact_revision } else { message.revision };
+        match self.cursor.step(message) {
             Step::Deliver(changes) => {
                 self.set_connected(true);
-                if !changes.is_empty() && self.buffer.push(changes) {
-                    let key = printable(&self.buffer.target.key);
-                    tracing::warn!(key, "a slow consumer gets only the newest change of each key, or a new snapshot");
+                if !changes.is_empty() && self.buffer.push(changes).is_break() {
+                    self.buffer.interrupt(Interruption::Paused(self.cursor.clone()));
+                    return Progress::Ended;
                 }
                 Progress::Continues
             }
@@ -84,8 +96,8 @@ impl Subscription {
                 Progress::Continues
             }
             Step::Invalidated(why) => {
-                self.invalidate(why);
-                Progress::NeedsSnapshot
+                self.end(why, available_from);
+                Progress::Ended
             }
             Step::CanceledByServer => {
                 self.refused(&reason);
@@ -94,9 +106,15 @@ impl Subscription {
         }
     }
 
-    /// The consumer must start again with a snapshot.
+    /// The consumer must start again: with a snapshot or, if the watch is lossless, where it is.
     pub(super) fn invalidate(&self, why: ResyncCause) {
-        self.buffer.invalidate(why);
+        self.end(why, 0);
+    }
+
+    /// `available_from` is the revision at which a new watch can start, if the server has named it.
+    fn end(&self, why: ResyncCause, available_from: i64) {
+        let Some(watches) = &self.lossless else { return self.buffer.invalidate(why) };
+        self.buffer.interrupt(Interruption::new(why, available_from, &self.cursor, watches, &self.buffer.target));
     }
 
     pub(super) fn set_connected(&mut self, connected: bool) {
@@ -120,7 +138,7 @@ impl Subscription {
         self.is_answered = true;
         self.set_connected(false);
         if !std::mem::replace(&mut self.warned, true) {
-            tracing::warn!(reason, "the server refused a watch; it starts again with a snapshot");
+            tracing::warn!(reason, "the server refused a watch; it starts again");
         }
     }
 

@@ -7,6 +7,17 @@ use crate::error::printable;
 use crate::kv_client::Range;
 use crate::monitoring::{StatusSource, WatchMetrics};
 
+/// What a consumer gets if more changes arrive than its buffer holds.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Delivery {
+    /// The newest change of each key, or a snapshot. For a consumer that only needs the current state.
+    NewestState,
+    /// Every change, as long as it keeps taking them. After a longer break, as [`Delivery::NewestState`].
+    EveryChange,
+    /// Every change, however slow it is. If they are not available any more, the watch ends.
+    Lossless,
+}
+
 /// What is watched. The watch and its subscriptions share it.
 #[derive(Debug)]
 pub(super) struct Target {
@@ -14,14 +25,25 @@ pub(super) struct Target {
     pub(super) end: Vec<u8>,
     /// Whether each change contains the previous key-value pair.
     pub(super) prev_kv: bool,
+    pub(super) delivery: Delivery,
     pub(super) staleness: Staleness,
     pub(super) metrics: WatchMetrics,
 }
 
 impl Target {
     /// Only the key and the end of `range` matter.
-    pub(super) fn new(range: Range, prev_kv: bool, staleness: Staleness, metrics: WatchMetrics) -> Self {
-        Self { key: range.key, end: range.end, prev_kv, staleness, metrics }
+    pub(super) fn new(
+        range: Range,
+        prev_kv: bool,
+        delivery: Delivery,
+        staleness: Staleness,
+        metrics: WatchMetrics,
+    ) -> Self {
+        Self { key: range.key, end: range.end, prev_kv, delivery, staleness, metrics }
+    }
+
+    pub(super) fn range(&self) -> Range {
+        Range::between(self.key.as_slice(), self.end.as_slice())
     }
 }
 

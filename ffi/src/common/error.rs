@@ -134,6 +134,15 @@ pub extern "C" fn gocore_etcd_error_maybe_applied(error: *const gocore_etcd_erro
     read_handle_or(error, false, |error| error.error.maybe_applied())
 }
 
+/// For the COMPACTED error that ends a lossless watch: a revision at which a new watch can start. After a compaction it
+/// is the oldest one that etcd still has, and after a restore the current one. 0 for all other errors.
+///
+/// Ownership: borrows `error`; returns 0 if it is NULL. Threads: any. Errors: none. Since 0.4.
+#[unsafe(no_mangle)]
+pub extern "C" fn gocore_etcd_error_compact_revision(error: *const gocore_etcd_error) -> i64 {
+    read_handle_or(error, 0, |error| error.error.compact_revision().unwrap_or(0))
+}
+
 /// Copies an error, for a callback that wants to keep one that it borrows. Returns NULL for NULL.
 ///
 /// Ownership: the caller frees the result with gocore_etcd_error_free. Threads: any. Errors: none. Since 0.1.

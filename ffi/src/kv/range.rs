@@ -95,6 +95,10 @@ pub struct gocore_etcd_range_options {
     pub min_mod_revision: i64,
     /// Only keys whose last change was at or before this revision; 0 is all. For reading. Since 0.4.
     pub max_mod_revision: i64,
+    /// 1: nothing is coalesced, and no snapshot replaces changes; see gocore_etcd_kv_watch. For watching. Since 0.4.
+    pub lossless: i32,
+    /// 1: starts from now, without a snapshot; see gocore_etcd_kv_watch. For watching. Since 0.4.
+    pub no_snapshot: i32,
 }
 
 // SAFETY: repr(C), begins with the size; numbers and raw pointers.
@@ -110,11 +114,15 @@ pub(crate) enum RangeUsage {
     Watch,
 }
 
-/// The options that only a watch uses.
-pub(crate) fn watch_options(op: &'static str, options: *const gocore_etcd_range_options) -> Result<WatchOptions> {
-    let Some(given) = versioned_struct(op, "options", options)? else { return Ok(WatchOptions::new()) };
+/// The options that only a watch uses, and whether it starts from now.
+pub(crate) fn watch_options(
+    op: &'static str,
+    options: *const gocore_etcd_range_options,
+) -> Result<(WatchOptions, bool)> {
+    let Some(given) = versioned_struct(op, "options", options)? else { return Ok((WatchOptions::new(), false)) };
     let options = WatchOptions::new().start_revision(given.start_revision).prev_kv(given.prev_kv != 0);
-    Ok(options.no_put(given.no_put != 0).no_delete(given.no_delete != 0))
+    let options = options.no_put(given.no_put != 0).no_delete(given.no_delete != 0).lossless(given.lossless != 0);
+    Ok((options, given.no_snapshot != 0 && given.start_revision == 0))
 }
 
 /// The range for the parameters `key` and `options` of a function.
@@ -236,6 +244,8 @@ fn build_range(
         ("prev_kv", with_previous),
         ("no_put", flag(op, format_args!("{name}.no_put"), given.no_put)?),
         ("no_delete", flag(op, format_args!("{name}.no_delete"), given.no_delete)?),
+        ("lossless", flag(op, format_args!("{name}.lossless"), given.lossless)?),
+        ("no_snapshot", flag(op, format_args!("{name}.no_snapshot"), given.no_snapshot)?),
     ];
     let (this, options_of_other_usages) = match purpose {
         RangeUsage::Read => ("reads", [("watching", &watch_fields[..]), ("", &[])]),

@@ -71,7 +71,7 @@ pub extern "C" fn gocore_etcd_kv_view_new(
         let out = Out::new(op, "view", view)?;
         let client = handle(op, "client", client)?;
         let range = range::read(op, key, key_len, options, RangeUsage::Watch)?;
-        if range::watch_options(op, options)? != WatchOptions::new() {
+        if range::watch_options(op, options)? != (WatchOptions::new(), false) {
             return Err(invalid_argument(
                 op,
                 "options",

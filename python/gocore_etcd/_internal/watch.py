@@ -19,6 +19,12 @@ WatchUpdate: TypeAlias = Snapshot | Changes | Connected
 """What a watch on keys yields."""
 
 
+def check_no_on_error(on_error: object) -> None:
+    """Refuse ``on_error`` for a watch without a handler."""
+    if on_error is not None:
+        raise TypeError("on_error needs a handler: an iterator raises its errors")
+
+
 class WatchBase(Generic[E]):
     """What blocking and asyncio watches share."""
 

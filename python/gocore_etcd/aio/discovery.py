@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from types import TracebackType
 
     from gocore_etcd._discovery import Instances, ServiceEvent
-    from gocore_etcd._internal.shared.handlers import Subscription
+    from gocore_etcd._internal.shared.handlers import OnError, Subscription
     from gocore_etcd._registry import Descriptor
 
 
@@ -59,11 +59,23 @@ class WithDiscovery(ClientBase):
         return await run_async(calls.services(self, timeout))
 
     @overload
-    def watch_service(self, name: str, handler: None = None) -> Watch[ServiceEvent]: ...
+    def watch_service(self, name: str, handler: None = None, *, lossless: bool = False) -> Watch[ServiceEvent]: ...
     @overload
-    def watch_service(self, name: str, handler: Callable[[ServiceEvent], object]) -> Subscription: ...
     def watch_service(
-        self, name: str, handler: Callable[[ServiceEvent], object] | None = None
+        self,
+        name: str,
+        handler: Callable[[ServiceEvent], object],
+        *,
+        lossless: bool = False,
+        on_error: OnError | None = None,
+    ) -> Subscription: ...
+    def watch_service(
+        self,
+        name: str,
+        handler: Callable[[ServiceEvent], object] | None = None,
+        *,
+        lossless: bool = False,
+        on_error: OnError | None = None,
     ) -> Watch[ServiceEvent] | Subscription:
         """Watch a service, as :meth:`gocore_etcd.Client.watch_service`. Not a coroutine; iterate with ``async for``.
 
@@ -78,7 +90,7 @@ class WithDiscovery(ClientBase):
         A handler runs in the running loop. If it is ``async def``, it is awaited before the next event. The
         subscription ends with the loop.
         """
-        return iterate_or_subscribe(calls.watch(self, name), handler)
+        return iterate_or_subscribe(calls.watch(self, name, lossless), handler, on_error)
 
     def service_view(self, name: str, *, keep_last: Seconds = 0) -> ServiceView:
         """Create a local list of a service's instances, as :meth:`gocore_etcd.Client.service_view`. Not a coroutine.

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, overload
+from typing import TYPE_CHECKING, Any, Literal, overload
 
 from gocore_etcd._internal.client import ClientBase
 from gocore_etcd._internal.kv.calls import KvBase
 from gocore_etcd._internal.kv.publication import retain_in_client
+from gocore_etcd._internal.shared.arguments import check_bool
 from gocore_etcd._internal.shared.call_async import run_async
 from gocore_etcd._internal.shared.pending import Pending
 from gocore_etcd._time import DEFAULT, Seconds, Timeout
@@ -16,10 +17,10 @@ from .publication import Publication
 from .watch import Watch, iterate_or_subscribe
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
+    from collections.abc import Awaitable, Callable, Sequence
 
     from gocore_etcd._internal.shared.arguments import Key, Value
-    from gocore_etcd._internal.shared.handlers import Subscription
+    from gocore_etcd._internal.shared.handlers import OnError, Subscription
     from gocore_etcd._internal.watch import WatchUpdate
     from gocore_etcd._native import Guard, KeyValue
     from gocore_etcd._txn import Compare, Listing, Op, PutResult, Range, TxnResult
@@ -136,7 +137,22 @@ class Kv(KvBase):
         prev_kv: bool = False,
         no_put: bool = False,
         no_delete: bool = False,
+        lossless: bool = False,
+        snapshot: Literal[True] = True,
     ) -> Watch[WatchUpdate]: ...
+    @overload
+    def watch(
+        self,
+        key: Key | Range,
+        handler: None = None,
+        *,
+        start_revision: int = 0,
+        prev_kv: bool = False,
+        no_put: bool = False,
+        no_delete: bool = False,
+        lossless: bool = False,
+        snapshot: Literal[False],
+    ) -> Pending[Watch[WatchUpdate]]: ...
     @overload
     def watch(
         self,
@@ -147,7 +163,24 @@ class Kv(KvBase):
         prev_kv: bool = False,
         no_put: bool = False,
         no_delete: bool = False,
+        lossless: bool = False,
+        snapshot: Literal[True] = True,
+        on_error: OnError | None = None,
     ) -> Subscription: ...
+    @overload
+    def watch(
+        self,
+        key: Key | Range,
+        handler: Callable[[WatchUpdate], object],
+        *,
+        start_revision: int = 0,
+        prev_kv: bool = False,
+        no_put: bool = False,
+        no_delete: bool = False,
+        lossless: bool = False,
+        snapshot: Literal[False],
+        on_error: OnError | None = None,
+    ) -> Awaitable[Subscription]: ...
     def watch(
         self,
         key: Key | Range,
@@ -157,7 +190,10 @@ class Kv(KvBase):
         prev_kv: bool = False,
         no_put: bool = False,
         no_delete: bool = False,
-    ) -> Watch[WatchUpdate] | Subscription:
+        lossless: bool = False,
+        snapshot: bool = True,
+        on_error: OnError | None = None,
+    ) -> Watch[WatchUpdate] | Subscription | Awaitable[Watch[WatchUpdate] | Subscription]:
         """Watch a key or a range, as :meth:`gocore_etcd.Kv.watch`. Not a coroutine; iterate with ``async for``.
 
         >>> async def main():
@@ -173,8 +209,19 @@ class Kv(KvBase):
 
         A handler runs in the running loop. If it is ``async def``, it is awaited before the next update. The
         subscription ends with the loop.
+
+        With ``snapshot=False`` the start takes a request, so await the result, or enter it with ``async with``.
         """
-        return iterate_or_subscribe(self._watch(key, start_revision, (prev_kv, no_put, no_delete)), handler)
+        flags = (prev_kv, no_put, no_delete, lossless)
+        if check_bool("snapshot", snapshot):
+            return iterate_or_subscribe(self._watch(key, start_revision, flags), handler, on_error)
+
+        async def start() -> Any:
+            if start_revision:
+                return iterate_or_subscribe(self._watch(key, start_revision, flags), handler, on_error)
+            return iterate_or_subscribe(await run_async(self._watch_from_now(key, flags)), handler, on_error)
+
+        return Pending("kv.watch(snapshot=False)", start()) if handler is None else start()
 
 
 class WithKv(ClientBase):

@@ -10,7 +10,7 @@ from gocore_etcd._internal.shared.call_async import run_async
 from gocore_etcd._internal.shared.events import NO_EVENT
 from gocore_etcd._internal.shared.handlers import Subscription
 from gocore_etcd._internal.shared.handlers_async import EVENT_LOOP_RUNNER
-from gocore_etcd._internal.watch import WatchBase
+from gocore_etcd._internal.watch import WatchBase, check_no_on_error
 from gocore_etcd._time import DEFAULT, NANOS_PER_SECOND, Timeout, wait_timeout_ns
 
 if TYPE_CHECKING:
@@ -18,6 +18,7 @@ if TYPE_CHECKING:
     from types import TracebackType
 
     from gocore_etcd._internal.shared.events import Events
+    from gocore_etcd._internal.shared.handlers import OnError
 
 E = TypeVar("E")
 
@@ -68,16 +69,20 @@ class Watch(WatchBase[E]):
             await asyncio.sleep(0)
         # Nothing is awaited between taking an update and returning it, so a cancellation loses none.
         while (event := self._events.pop()) is NO_EVENT:
-            # Buffer only one event, so that no event is held for a busy task while another task waits for one.
-            if not self._events.fill(1):
+            if not self._events.fill():
                 left = None if deadline is None else deadline - asyncio.get_running_loop().time()
                 await run_async(self._events.ready(left))
         return event
 
 
-def iterate_or_subscribe(events: Events[E], handler: Callable[[E], object] | None) -> Watch[E] | Subscription:
+def iterate_or_subscribe(
+    events: Events[E], handler: Callable[[E], object] | None, on_error: OnError | None = None
+) -> Watch[E] | Subscription:
     """Return an iterator over the events, or call the handler with each."""
-    return Watch(events) if handler is None else subscribe(events, handler)
+    if handler is not None:
+        return Subscription(events, handler, EVENT_LOOP_RUNNER, on_error).begin()
+    check_no_on_error(on_error)
+    return Watch(events)
 
 
 def subscribe(events: Events[E], handler: Callable[[E], object]) -> Subscription:

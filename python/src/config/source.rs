@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::SystemTime;
 
-use gocore_etcd_core::bridge::{ForkGuarded, Runtime, Timeout, new_error};
+use gocore_etcd_core::bridge::{ForkGuarded, Runtime, Timeout, new_error, stream_until_end};
 use gocore_etcd_core::config::engine::CustomSource;
 use gocore_etcd_core::config::{ConfigVersion, HistoryOptions};
 use gocore_etcd_core::{
@@ -16,7 +16,7 @@ use pyo3::prelude::*;
 use crate::client::Client;
 use crate::config::document::Document;
 use crate::shared::call::{Call, catch_errors, timeout_from_ns};
-use crate::shared::event_stream::{EventStream, stream_until_closed};
+use crate::shared::event_stream::EventStream;
 use crate::shared::operation::Operation;
 
 /// A source that stores one document.
@@ -239,7 +239,7 @@ pub(crate) fn config_watch(py: Python<'_>, source: &ConfigSource) -> PyResult<Ev
     catch_errors(py, op, || {
         let Inner { location, runtime } = source.0.get(op)?;
         let watch = location.source().watch()?;
-        Ok(EventStream::new(runtime, op, stream_until_closed!(watch), change_to_py))
+        Ok(EventStream::new(runtime, op, stream_until_end!(watch), change_to_py))
     })
 }
 

@@ -4,7 +4,7 @@ use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use gocore_etcd_core::bridge::{ForkGuarded, service_key};
+use gocore_etcd_core::bridge::{ForkGuarded, service_key, stream_until_end};
 use gocore_etcd_core::{Descriptor, PickOptions, ServiceView as CoreView, ViewOptions};
 use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
@@ -14,7 +14,7 @@ use crate::closable::ClosableView;
 use crate::discovery::descriptors_to_py;
 use crate::registry::descriptor::descriptor_to_py;
 use crate::shared::call::{Call, catch_errors};
-use crate::shared::event_stream::{EventStream, stream_until_closed};
+use crate::shared::event_stream::EventStream;
 use crate::shared::operation::Operation;
 
 const OP: &str = "discovery.view";
@@ -150,9 +150,5 @@ pub(crate) fn view_wait_synced(
 /// The current list, then each new one.
 #[pyfunction]
 pub(crate) fn view_changes(py: Python<'_>, view: &ServiceView) -> PyResult<EventStream> {
-    view.0.events(
-        py,
-        |view| stream_until_closed!(view.changes()),
-        |py, list| descriptors_to_py(py, list)?.into_py_any(py),
-    )
+    view.0.events(py, |view| stream_until_end!(view.changes()), |py, list| descriptors_to_py(py, list)?.into_py_any(py))
 }

@@ -1,6 +1,7 @@
 //! A local copy of a range of keys.
 
 use gocore_etcd_core::KvView as CoreView;
+use gocore_etcd_core::bridge::stream_until_end;
 use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
 
@@ -9,7 +10,7 @@ use crate::closable::ClosableView;
 use crate::kv::values::KeyValue;
 use crate::kv::{RangeArgument, listing_tuple};
 use crate::shared::call::{Call, catch_errors};
-use crate::shared::event_stream::{EventStream, stream_until_closed};
+use crate::shared::event_stream::EventStream;
 use crate::shared::operation::Operation;
 
 const OP: &str = "kv.view";
@@ -52,7 +53,7 @@ impl KvView {
 
     /// The revision after the first read, and after each change.
     fn changes(&self, py: Python<'_>) -> PyResult<EventStream> {
-        self.0.events(py, |view| stream_until_closed!(view.changes()), |py, revision| revision.into_py_any(py))
+        self.0.events(py, |view| stream_until_end!(view.changes()), |py, revision| revision.into_py_any(py))
     }
 
     fn close(&self) {

@@ -20,7 +20,11 @@ pub(crate) fn to_py_exception(py: Python<'_>, error: &Error) -> PyResult<Py<PyAn
     });
     let attributes =
         (error.kind() as i32, error.to_string(), error.op(), error.key(), error.is_retryable(), error.maybe_applied());
-    make?.call1(py, attributes)
+    let exception = make?.call1(py, attributes)?;
+    if let Some(revision) = error.compact_revision() {
+        exception.setattr(py, "compact_revision", revision)?;
+    }
+    Ok(exception)
 }
 
 /// The error for a variant of an enum of the core that has no counterpart in Python. The enum may grow, but this module

@@ -18,20 +18,6 @@ use crate::shared::error::ErrorEvent;
 use crate::shared::interpreter_gate::without_gil;
 use crate::shared::operation::Operation;
 
-/// Turns a source with a `next` method into a stream. It continues after errors, except Closed, which ends it.
-macro_rules! stream_until_closed {
-    ($source:expr) => {
-        futures_util::stream::unfold(Some($source), |source| async move {
-            let mut source = source?;
-            let event = source.next().await;
-            let is_over = event.as_ref().is_err_and(|error| error.kind() == gocore_etcd_core::ErrorKind::Closed);
-            Some((event, (!is_over).then_some(source)))
-        })
-    };
-}
-
-pub(crate) use stream_until_closed;
-
 /// Events for one consumer. The source ends when the stream is closed, or when its last reference is dropped.
 #[pyclass(frozen, module = "gocore_etcd._native")]
 pub(crate) struct EventStream(ForkGuarded<Inner>);

@@ -3,6 +3,7 @@
 import gc
 import queue
 import threading
+import time
 
 import gocore_etcd
 from gocore_etcd import Changes, Client, Connected, Snapshot
@@ -83,6 +84,7 @@ def test_a_slow_handler_delays_no_other_and_catches_up(client, watched_range, un
         last_revision[0] = client.kv.put(client.key("w", "end"), b"")
         while getattr(quick.get(timeout=WAIT_TIMEOUT), "revision", 0) < last_revision[0]:
             pass
+        time.sleep(1)  # then a handler counts as slow
         release.set()
         assert caught_up.wait(WAIT_TIMEOUT)
     local_copy.assert_matches_etcd(client, client.key("w"))

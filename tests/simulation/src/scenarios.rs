@@ -16,6 +16,7 @@ mod kv;
 mod late;
 mod lock;
 mod loss;
+mod lossless;
 mod member;
 mod pages;
 mod progress;
@@ -51,6 +52,7 @@ pub const ALL: &[Scenario] = &[
     Scenario { name: "late", run: |options, settings| run(options, settings, late::run) },
     Scenario { name: "kv", run: |options, settings| run(options, settings, kv::run) },
     Scenario { name: "watch", run: |options, settings| run(options, settings, watch::run) },
+    Scenario { name: "lossless", run: |options, settings| run(options, settings, lossless::run) },
     Scenario { name: "election", run: |options, settings| run(options, settings, election::run) },
     Scenario { name: "services", run: |options, settings| run(options, settings, services::run) },
     Scenario {

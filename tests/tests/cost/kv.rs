@@ -5,7 +5,7 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
-use gocore_etcd_core::{Cmp, Compare, Op, Range, Result, Txn};
+use gocore_etcd_core::{Cmp, Compare, Op, Range, Result, Txn, WatchOptions};
 use gocore_etcd_tests::Server;
 use gocore_etcd_tests::fixtures::client_of;
 use tokio::task::JoinSet;
@@ -133,4 +133,13 @@ async fn concurrent_gets_are_batched_32_per_request_with_no_proposal() {
         }
     });
     assert_eq!(requests_and_proposals.await, (3, 0), "the first get is sent at once, not in a batch");
+}
+
+#[tokio::test]
+async fn a_watch_from_now_costs_one_read() {
+    let server = Server::plain().await;
+    let client = crate::warm_client(&server).await;
+    let options = WatchOptions::new();
+    let cost = min_cost(&server, async || drop(client.kv().watch_from_now("k", options).await.expect("watch")));
+    assert_eq!(cost.await, (1, 0));
 }

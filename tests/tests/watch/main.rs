@@ -3,6 +3,7 @@
 //! faults.
 
 mod filters;
+mod lossless;
 mod options;
 mod restored;
 mod silent;
@@ -19,6 +20,8 @@ use gocore_etcd_tests::{Proxy, Server, eventually};
 use tokio::time::timeout;
 
 const WAIT_TIMEOUT: Duration = Duration::from_secs(20);
+/// A consumer that takes nothing for this long counts as slow.
+const BREAK: Duration = Duration::from_secs(1);
 
 async fn next(watch: &mut KvWatch) -> WatchUpdate {
     loop {
@@ -189,6 +192,7 @@ async fn a_consumer_that_sleeps_gets_the_newest_state_and_delays_nobody() {
     kv.put("/w/end", "").await.expect("put");
     quick_replica.apply_until_key_exists(&mut quick, "/w/end").await;
     quick_replica.assert_matches_etcd(&client, "/w/").await;
+    tokio::time::sleep(BREAK).await;
     slow_replica.apply_until_key_exists(&mut slow, "/w/end").await;
     slow_replica.assert_matches_etcd(&client, "/w/").await;
     assert!(slow_replica.coalesced && slow_replica.snapshots == 1);

@@ -10,6 +10,14 @@ use crate::watch::Staleness;
 const QUEUE_MAX_CHANGES: usize = 10;
 const QUEUE_MAX_BYTES: usize = 1_000_000;
 
+impl Queue {
+    /// Pushes for a slow consumer, with these limits.
+    fn push_within(&mut self, changes: Vec<Change>, max_changes: usize, max_bytes: usize) -> bool {
+        self.push(changes);
+        self.exceeds(max_changes, max_bytes) && self.shrink(max_changes, max_bytes)
+    }
+}
+
 fn change(key: u8, revision: i64) -> Change {
     Change::delete(vec![key], revision)
 }
@@ -17,7 +25,7 @@ fn change(key: u8, revision: i64) -> Change {
 #[test]
 fn changes_come_out_a_revision_at_a_time() {
     let mut queue = Queue::default();
-    queue.push(vec![change(1, 5), change(2, 5), change(1, 6)], QUEUE_MAX_CHANGES, 10_000);
+    queue.push_within(vec![change(1, 5), change(2, 5), change(1, 6)], QUEUE_MAX_CHANGES, 10_000);
     let first = BufferItem::Events {
         revision: 5,
         changes: vec![change(1, 5), change(2, 5)],
@@ -37,7 +45,7 @@ fn changes_come_out_a_revision_at_a_time() {
 fn a_slow_consumer_gets_the_newest_state_of_each_key_marked_as_coalesced() {
     let mut queue = Queue::default();
     for revision in 1..=11 {
-        queue.push(vec![change(revision as u8 % 2, revision)], QUEUE_MAX_CHANGES, QUEUE_MAX_BYTES);
+        queue.push_within(vec![change(revision as u8 % 2, revision)], QUEUE_MAX_CHANGES, QUEUE_MAX_BYTES);
     }
     assert_eq!(
         queue.take(),
@@ -47,7 +55,7 @@ fn a_slow_consumer_gets_the_newest_state_of_each_key_marked_as_coalesced() {
         queue.take(),
         Some(BufferItem::Events { revision: 11, changes: vec![change(1, 11)], coalesced: true, is_consistent: true })
     );
-    queue.push(vec![change(1, 12)], QUEUE_MAX_CHANGES, QUEUE_MAX_BYTES);
+    queue.push_within(vec![change(1, 12)], QUEUE_MAX_CHANGES, QUEUE_MAX_BYTES);
     assert_eq!(
         queue.take(),
         Some(BufferItem::Events { revision: 12, changes: vec![change(1, 12)], coalesced: false, is_consistent: true })
@@ -58,7 +66,7 @@ fn a_slow_consumer_gets_the_newest_state_of_each_key_marked_as_coalesced() {
 fn an_overflow_requires_a_snapshot_and_frees_the_buffer() {
     let mut queue = Queue::default();
     for revision in 1..=100 {
-        queue.push(vec![change(revision as u8, revision)], QUEUE_MAX_CHANGES, QUEUE_MAX_BYTES);
+        queue.push_within(vec![change(revision as u8, revision)], QUEUE_MAX_CHANGES, QUEUE_MAX_BYTES);
     }
     assert_eq!(queue.take(), Some(BufferItem::Invalidated(ResyncCause::SlowConsumer)));
     assert_eq!((queue.bytes, queue.changes.len()), (0, 0));
@@ -70,7 +78,7 @@ fn a_slow_consumer_is_reported_once_until_it_has_caught_up() {
     // Pushes these revisions, and returns those at which the consumer is reported as slow.
     let slow_reports = |queue: &mut Queue, revisions: std::ops::RangeInclusive<i64>| {
         revisions
-            .filter(|revision| queue.push(vec![change(0, *revision)], QUEUE_MAX_CHANGES, QUEUE_MAX_BYTES))
+            .filter(|revision| queue.push_within(vec![change(0, *revision)], QUEUE_MAX_CHANGES, QUEUE_MAX_BYTES))
             .collect::<Vec<_>>()
     };
     assert_eq!(slow_reports(&mut queue, 1..=10), [0i64; 0]);
@@ -81,7 +89,8 @@ fn a_slow_consumer_is_reported_once_until_it_has_caught_up() {
 
 #[test]
 fn only_a_change_of_the_connection_state_is_reported() {
-    let target = Target::new(Range::key("k"), false, Staleness::new(false), WatchMetrics::default());
+    let target =
+        Target::new(Range::key("k"), false, Delivery::NewestState, Staleness::new(false), WatchMetrics::default());
     let last_reported_connected = Some(false);
     let buffer = Buffer::new(last_reported_connected, Arc::new(target));
     buffer.set_connected(false);
@@ -103,7 +112,7 @@ proptest! {
         for (revision, (key, takes)) in (1..).zip(keys) {
             newest.insert(vec![key], revision);
             history.push(newest.clone());
-            queue.push(vec![change(key, revision)], 8, QUEUE_MAX_BYTES);
+            queue.push_within(vec![change(key, revision)], 8, QUEUE_MAX_BYTES);
             prop_assert!(queue.changes.len() <= 8);
             while takes && !invalidated {
                 match queue.take() {

@@ -1,6 +1,7 @@
 use proptest::prelude::*;
 
 use super::*;
+use crate::kv_client::KeyValue;
 
 fn change_at(key: &str, revision: i64) -> Change {
     Change::delete(key.into(), revision)
@@ -34,7 +35,8 @@ fn a_response_without_cluster_id_and_term_does_not_count_as_another_cluster() {
 fn a_snapshot_of_another_cluster_is_read_again() {
     let message = |cluster| Message { cluster, created: true, revision: 9, ..Message::default() };
     for (snapshot_cluster, watch_cluster, same) in [(1, 1, true), (1, 0, true), (0, 1, true), (1, 2, false)] {
-        let step = Cursor::after(StoreRevision { revision: 5, cluster: snapshot_cluster }).step(message(watch_cluster));
+        let step = Cursor::after(StoreRevision { revision: 5, cluster: snapshot_cluster, term: 0 })
+            .step(message(watch_cluster));
         assert_eq!(step, if same { Step::Deliver(vec![]) } else { Step::Invalidated(ResyncCause::OtherCluster) });
     }
 }
@@ -42,7 +44,7 @@ fn a_snapshot_of_another_cluster_is_read_again() {
 #[test]
 fn a_member_may_lag_only_right_after_the_snapshot() {
     let behind = || Message { cluster: 1, created: true, revision: 2, ..Message::default() };
-    let mut cursor = Cursor::after(StoreRevision { revision: 5, cluster: 1 });
+    let mut cursor = Cursor::after(StoreRevision { revision: 5, cluster: 1, term: 0 });
     assert_eq!(cursor.clone().step(behind()), Step::Deliver(vec![]));
     cursor.expect_no_lag();
     assert_eq!(cursor.step(behind()), Step::Invalidated(ResyncCause::StoreBehind));
@@ -144,6 +146,34 @@ fn a_start_that_the_store_has_yet_to_reach_is_waited_for_also_after_a_lost_conne
     }
     assert_eq!(cursor.step(events(&[100])), Step::Deliver(vec![change_at("a", 100)]));
     assert_eq!(cursor.step(started_at(99)), Step::Invalidated(ResyncCause::StoreBehind), "behind what was seen");
+}
+
+#[test]
+fn a_store_that_repeats_the_last_revision_differently_was_restored() {
+    let put = |value: &str, revision| {
+        let (key, value) = (b"a".to_vec(), value.into());
+        Change::put(KeyValue { key, value, create_revision: 2, mod_revision: revision, version: 1, lease: 0 })
+    };
+    let message = |events| Message { cluster: 1, revision: 20, events, ..Message::default() };
+    let mut cursor = Cursor::new(5);
+    cursor.step(message(vec![put("seen", 9)]));
+    cursor.step(Message { created: true, ..message(vec![]) });
+    let restored = Step::Invalidated(ResyncCause::OtherHistory);
+    assert_eq!(cursor.clone().step(message(vec![put("other", 9)])), restored);
+    assert_eq!(cursor.clone().step(message(vec![put("seen", 10)])), restored);
+    assert_eq!(cursor.clone().step(message(vec![])), restored, "progress without that change");
+    assert_eq!(cursor.step(Message { revision: 8, ..message(vec![]) }), Step::Deliver(vec![]), "the member lags");
+    assert_eq!(cursor.step(message(vec![put("seen", 9)])), Step::Deliver(vec![]));
+    assert_eq!(cursor.step(message(vec![put("new", 10)])), Step::Deliver(vec![put("new", 10)]));
+}
+
+#[test]
+fn a_read_tells_a_lagging_member_from_a_restored_store() {
+    let mut cursor = Cursor::new(5);
+    cursor.step(Message { term: 3, ..events(&[9]) });
+    let continues = |revision, cluster, term| cursor.clone().confirm(StoreRevision { revision, cluster, term });
+    assert!(continues(9, 1, 3) && continues(20, 1, 4));
+    assert!(!continues(8, 1, 3) && !continues(20, 2, 3) && !continues(20, 1, 2));
 }
 
 #[test]

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from functools import partial
 from typing import TYPE_CHECKING, TypeAlias
 
 from gocore_etcd import _native
 from gocore_etcd._errors import invalid
 from gocore_etcd._internal.shared import lazy_imports
-from gocore_etcd._internal.shared.arguments import check_str, check_str_map
+from gocore_etcd._internal.shared.arguments import check_bool, check_str, check_str_map
 from gocore_etcd._internal.shared.call import Call, discard_result, unchanged_result
 from gocore_etcd._internal.shared.events import Events
 from gocore_etcd._internal.shared.handlers import check_predicate_result
@@ -41,11 +42,12 @@ def services(client: ClientBase, timeout: Timeout) -> Call[list[str]]:
     return Call(op, lambda: _native.discovery_services(native, nanos), unchanged_result)
 
 
-def watch(client: ClientBase, name: str) -> Events[ServiceEvent]:
+def watch(client: ClientBase, name: str, lossless: bool) -> Events[ServiceEvent]:
     """Start watching a service."""
     op = "discovery.watch"
     native, service = client._native_client(op), check_str(op, "name", name)  # noqa: SLF001
-    return Events(client, op, lambda: _native.discovery_watch(native, service), lazy_imports.discovery.convert_event)
+    start = partial(_native.discovery_watch, native, service, check_bool("lossless", lossless))
+    return Events(client, op, start, lazy_imports.discovery.convert_event)
 
 
 def _checked_predicate(where: Callable[[Descriptor], object]) -> Callable[[Descriptor], object]:

@@ -6,7 +6,7 @@ from functools import partial
 from typing import TYPE_CHECKING, TypeVar
 
 from gocore_etcd import _native
-from gocore_etcd._internal.shared.arguments import Key, Value, key_bytes, lease_id, value_bytes
+from gocore_etcd._internal.shared.arguments import Key, Value, check_bool, key_bytes, lease_id, value_bytes
 from gocore_etcd._internal.shared.call import Call, unchanged_result
 from gocore_etcd._internal.shared.events import Events
 from gocore_etcd._internal.shared.lock_like import LockLikeBase
@@ -51,8 +51,7 @@ class KvBase:
             check_revision(op, "revision", revision),
             request_timeout_ns(op, timeout),
         )
-        if not isinstance(serializable, bool):
-            raise TypeError(f"serializable must be bool, not {type(serializable).__name__}")
+        check_bool("serializable", serializable)
 
         def start() -> _native.Operation:
             return _native.kv_get(native, nanos, wanted, at_revision, serializable)
@@ -130,10 +129,20 @@ class KvBase:
         guards = [] if guard is None else [guard if isinstance(guard, _native.Guard) else guard.guard()]
         return Call("kv.commit", lambda: _native.kv_txn(native, nanos, txn, guards), convert_txn_result)
 
-    def _watch(self, key: Key | Range, start_revision: int, flags: tuple[bool, bool, bool]) -> Events[WatchUpdate]:
+    def _watch(self, key: Key | Range, start_revision: int, flags: tuple[bool, ...]) -> Events[WatchUpdate]:
+        """Start a watch. ``flags`` is ``(prev_kv, no_put, no_delete, lossless)``."""
         op, native = "kv.watch", self._native
         wanted, start = as_range(op, key), check_revision(op, "start_revision", start_revision)
-        for name, flag in zip(("prev_kv", "no_put", "no_delete"), flags, strict=True):
-            if not isinstance(flag, bool):
-                raise TypeError(f"{name} must be bool, not {type(flag).__name__}")
+        _check_watch_flags(flags)
         return Events(self._client, op, lambda: _native.kv_watch(native, wanted, start, flags), unchanged_result)
+
+    def _watch_from_now(self, key: Key | Range, flags: tuple[bool, ...]) -> Call[Events[WatchUpdate]]:
+        op, client = "kv.watch", self._client
+        _check_watch_flags(flags)
+        start = partial(_native.kv_watch_from_now, self._native, as_range(op, key), flags)
+        return Call(op, start, lambda stream: Events(client, op, lambda: stream, unchanged_result))
+
+
+def _check_watch_flags(flags: tuple[bool, ...]) -> None:
+    for name, flag in zip(("prev_kv", "no_put", "no_delete", "lossless"), flags, strict=True):
+        check_bool(name, flag)

@@ -42,6 +42,13 @@ def value_bytes(argument: str, value: Value) -> bytes:
     return bytes(value)
 
 
+def check_bool(argument: str, value: bool) -> bool:
+    """Return the value, or raise TypeError if it is not a bool."""
+    if not isinstance(value, bool):
+        raise TypeError(f"{argument} must be bool, not {type(value).__name__}")
+    return value
+
+
 def check_str(op: str, argument: str, value: str) -> str:
     """Check that a name is a string and can be encoded as UTF-8."""
     if not isinstance(value, str):

@@ -1,7 +1,8 @@
 """The events of watches, observations and subscriptions: each event goes to one consumer, in order.
 
 The events stay in the Rust core, which bounds and coalesces them, until a consumer has time for them. The consumer
-takes a batch into a buffer. When there is no event, it waits for the next in a ``Call``, as for any other result.
+takes one at a time: so the core sees that it makes progress, and no event is held for a busy thread while another one
+waits. When there is no event, it waits for the next in a ``Call``, as for any other result.
 """
 
 from __future__ import annotations
@@ -23,9 +24,6 @@ if TYPE_CHECKING:
     from gocore_etcd._native import Answer, EventStream
 
 E = TypeVar("E")
-
-BATCH_SIZE: Final = 256
-"""How many events a consumer takes at once."""
 
 
 class NoEvent(Enum):
@@ -49,8 +47,8 @@ class EventSource(ABC, Generic[E]):
         """Return the next event that :meth:`fill` has buffered, or raise the error in its place."""
 
     @abstractmethod
-    def fill(self, most: int = BATCH_SIZE) -> bool:
-        """Take the available events. Return whether there are any; raise if none can follow. Never waits."""
+    def fill(self) -> bool:
+        """Take the next event. Return whether there is one; raise if none can follow. Never waits."""
 
     @abstractmethod
     def ready(self) -> Call[Any]:
@@ -140,12 +138,12 @@ class Events(EventSource[E]):
                 del event, taken, last
         return event  # type: ignore[no-any-return]
 
-    def fill(self, most: int = BATCH_SIZE) -> bool:
-        """Take the available events. Return whether there are any. Never waits."""
+    def fill(self) -> bool:
+        """Take the next event. Return whether there is one. Never waits."""
         self._check_usable()
         with self._lock:
             # `take` adds events to the buffer, and returns whether the stream has ended.
-            if not self._buffer and self._stream.take(self._buffer, most) and not self._buffer:
+            if not self._buffer and self._stream.take(self._buffer, 1) and not self._buffer:
                 raise self._end_error()
         return bool(self._buffer)
 

@@ -11,12 +11,12 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable, Coroutine
 from functools import partial
 from types import AsyncGeneratorType, GeneratorType
-from typing import TYPE_CHECKING, Any, Final, Self, TypeVar
+from typing import TYPE_CHECKING, Any, Final, Self, TypeAlias, TypeVar
 
 from gocore_etcd._errors import ClosedError, EtcdError, WrongContextError
 from gocore_etcd._internal.shared import dispatch, pool
 from gocore_etcd._internal.shared.call import convert_answer
-from gocore_etcd._internal.shared.events import BATCH_SIZE, NO_EVENT, EventSource
+from gocore_etcd._internal.shared.events import NO_EVENT, EventSource
 from gocore_etcd._internal.shared.log import emit
 
 if TYPE_CHECKING:
@@ -27,6 +27,9 @@ if TYPE_CHECKING:
 
 E = TypeVar("E")
 T = TypeVar("T")
+
+OnError: TypeAlias = Callable[[EtcdError], object]
+"""Receives the errors of a subscription's source."""
 
 
 class SingleEvent(EventSource[E]):
@@ -48,7 +51,7 @@ class SingleEvent(EventSource[E]):
             raise self._closed_error()
         return convert_answer(self._convert_result, answer)
 
-    def fill(self, most: int = BATCH_SIZE) -> bool:  # noqa: ARG002
+    def fill(self) -> bool:
         """Return False: there are no further events to fetch."""
         return False
 
@@ -114,8 +117,18 @@ class HandlerRunner(ABC):
 class Subscription:
     """A handler that is called for each event. It continues when nothing refers to it; :meth:`cancel` ends it."""
 
-    def __init__(self, source: EventSource[E], handler: Callable[[E], object], runner: HandlerRunner) -> None:
+    def __init__(
+        self,
+        source: EventSource[E],
+        handler: Callable[[E], object],
+        runner: HandlerRunner,
+        on_error: OnError | None = None,
+    ) -> None:
         runner.check(handler)
+        if on_error is not None:
+            runner.check(on_error)
+            handler = partial(_call_either, handler, on_error)
+        self._handles_errors = on_error is not None
         self._source: EventSource[Any] = source
         self._handler: Callable[[Any], object] = handler
         self._handler_runner = runner
@@ -174,6 +187,8 @@ class Subscription:
                 # The source has ended, or belongs to the parent of this forked child.
                 break
             except EtcdError as error:
+                if self._handles_errors:
+                    return error
                 emit(logging.WARNING, "the source reported an error: %s", error)
                 continue
             except Exception:  # noqa: BLE001
@@ -195,6 +210,10 @@ class Subscription:
         if self._cancelled:
             # Another thread has cancelled the subscription, and may have missed the call that just started.
             self.cancel()
+
+
+def _call_either(handler: Callable[[E], object], on_error: OnError, event: E | EtcdError) -> object:
+    return on_error(event) if isinstance(event, EtcdError) else handler(event)
 
 
 class _InThread(HandlerRunner):

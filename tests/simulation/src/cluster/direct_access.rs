@@ -15,6 +15,10 @@ impl Cluster {
         }
     }
 
+    pub(crate) fn compacted_revision(&self) -> i64 {
+        self.read_store(Store::compact_revision)
+    }
+
     pub(crate) fn delete(&self, key: &str) {
         self.commit(|store, _| store.delete(&PbDeleteRequest { key: key.into(), ..Default::default() }));
     }

@@ -56,6 +56,13 @@ pub const ALL: &[Mutation] = &[
         new: "change.revision() >= self.next || MUTATED",
     },
     Mutation {
+        name: "changes-dropped-at-a-pause",
+        scenario: "lossless",
+        file: "watch/buffer.rs",
+        old: "queue.interruption = Some(Box::new(interruption));",
+        new: "queue.interruption = Some(Box::new(interruption)); queue.changes.retain(|_| !MUTATED);",
+    },
+    Mutation {
         name: "closed-without-cleanup",
         scenario: "healthy",
         file: "tasks.rs",
@@ -155,6 +162,13 @@ pub const ALL: &[Mutation] = &[
         file: "publisher/task/write.rs",
         old: "Precondition::ModRevision(revision) => {",
         new: "Precondition::ModRevision(_) if MUTATED => put.otherwise(Op::get(key)), Precondition::ModRevision(revision) => {",
+    },
+    Mutation {
+        name: "lagging-member-ends-a-watch",
+        scenario: "lossless",
+        file: "watch/consumer.rs",
+        old: "match cursor.confirm(read) {",
+        new: "match cursor.confirm(read) && !MUTATED {",
     },
     Mutation {
         name: "lease-counted-from-the-answer",

@@ -12,10 +12,17 @@ use crate::checks::staleness::{MAX_UNNOTICED_DELAY, Staleness};
 use crate::world::World;
 use crate::{faults, random, trace};
 
-const PREFIX: &str = "watched/";
+pub(super) const PREFIX: &str = "watched/";
+
+pub(super) async fn run(world: World) {
+    with_watchers(world, observe).await;
+}
 
 /// Watchers, and writers that are not affected by the faults of the watchers' network.
-pub(super) async fn run(world: World) {
+pub(super) async fn with_watchers<F: Future<Output = ()> + Send + 'static>(
+    world: World,
+    observe: fn(World, String, String, History, Instant) -> F,
+) {
     let history = History::new(&world);
     let clients: Vec<_> = (0..random::number(1..4)).map(|number| format!("client{number}")).collect();
     let fault_duration = random::millis(5_000..60_000);

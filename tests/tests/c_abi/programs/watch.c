@@ -180,6 +180,8 @@ static void test_slow_callback(gocore_etcd_client *client, int key_count)
         usleep(1000);
     EXPECT(OK, gocore_etcd_subscription_cancel_wait(quick, 0, &err));
     gocore_etcd_subscription_free(quick);
+    /* A callback counts as slow after a second. */
+    sleep(1);
     __atomic_store_n(&unblocked, 1, __ATOMIC_SEQ_CST);
     while (record.calls[record.called - 1].number < revision)
         usleep(1000);

@@ -97,6 +97,34 @@ static void test_start_revision(etcd::Client &client)
     CHECK(!update.prev_kv(1));
 }
 
+static void test_lossless_and_from_now(etcd::Client &client)
+{
+    auto kv = client.kv();
+    const auto first = kv.put("/pp/now", "before");
+    etcd::WatchOptions options;
+    options.lossless = true;
+    options.snapshot = false;
+    Replica replica;
+    const auto from_now = kv.watch("/pp/now", options, [&](const etcd::WatchUpdate &update) { replica(update); });
+    const auto after = kv.put("/pp/now", "after");
+    const auto update = replica.wait_for_updates(1).front();
+    CHECK(update.kind() == etcd::UpdateKind::changes && update.revision() == after);
+
+    client.cluster().compact(after);
+    options.start_revision = first;
+    Recorder<etcd::Error> problems;
+    const auto compacted = kv.watch("/pp/now", options, [&](const etcd::WatchUpdate &update) {
+        if (update.kind() != etcd::UpdateKind::connected)
+            problems.add(update.problem());
+    });
+    CHECK(problems.nth(0).status() == GOCORE_ETCD_STATUS_COMPACTED && problems.nth(0).compact_revision() == after);
+
+    Recorder<etcd::ServiceEvent> events;
+    const auto instance = client.register_service({"lossless", "one", "10.0.0.5:80"});
+    const auto service = client.watch_service_lossless("lossless", [&](const auto &event) { events.add(event); });
+    CHECK(events.nth(0).info == instance.info());
+}
+
 /// Starts subscriptions whose handlers cancel them. `start(handler)` subscribes, `change()` causes another call. A
 /// second subscription of the same kind shows when the change has arrived.
 template <typename Start, typename Change> void check_self_cancel(Start start, Change change)
@@ -150,6 +178,7 @@ int main(int, char **argv)
     test_copies(collect_updates(argv));
     auto client = etcd::Client::connect(config_of(argv));
     test_start_revision(client);
+    test_lossless_and_from_now(client);
     handlers_end_their_subscriptions(client);
     client.close();
     return 0;

@@ -1,0 +1,50 @@
+//! Lossless watches with slow consumers. They report every change, and end only if etcd has compacted the next ones.
+
+use std::time::Duration;
+
+use gocore_etcd_core::{ErrorKind, Range, WatchOptions, WatchUpdate};
+use tokio::time::{Instant, sleep, timeout_at};
+
+use super::watch::{PREFIX, with_watchers};
+use crate::checks::history::{History, WatchCheck};
+use crate::world::{World, report_violation};
+use crate::{random, trace};
+
+/// How long before the end consumers stop taking breaks, so that they can read everything.
+const CATCH_UP_TIME: Duration = Duration::from_secs(50);
+
+pub(super) async fn run(world: World) {
+    with_watchers(world, consume).await;
+}
+
+async fn consume(world: World, client: String, name: String, history: History, end: Instant) {
+    let client = world.client(&client).await;
+    let start = || client.kv().watch_with(Range::prefix(PREFIX), WatchOptions::new().lossless(true));
+    let mut watch = start().expect("the client is open");
+    let mut watch_check = WatchCheck::new(&name, PREFIX, &history);
+    let mut may_be_snapshot = true;
+    while let Ok(update) = timeout_at(end, watch.next()).await {
+        match update {
+            Ok(WatchUpdate::Snapshot { .. }) if !std::mem::take(&mut may_be_snapshot) => {
+                report_violation(format!("{name} got a snapshot in place of changes"));
+            }
+            Ok(WatchUpdate::Changes { coalesced: true, .. }) => {
+                report_violation(format!("{name} got coalesced changes"))
+            }
+            Ok(update) => watch_check.update(update),
+            Err(error) if error.kind() == ErrorKind::Compacted => {
+                let possible = watch_check.reported_revision() + 1..=world.cluster.compacted_revision();
+                if !error.compact_revision().is_some_and(|revision| possible.contains(&revision)) {
+                    report_violation(format!("{name} has ended although etcd has its next changes: {error}"));
+                }
+                (watch, may_be_snapshot) = (start().expect("the client is open"), true);
+            }
+            Err(error) => trace!("{name}: {error}"),
+        }
+        if random::happens(0.2) && Instant::now() + CATCH_UP_TIME < end {
+            sleep(random::millis(1..15_000)).await;
+        }
+    }
+    watch_check.assert_all_reported();
+    client.close().await.ok();
+}
