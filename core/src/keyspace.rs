@@ -58,11 +58,22 @@ impl Keyspace {
         self.key(["config", name]) + "/"
     }
 
+    /// The prefix of the reports about a configuration. It is not below `.gocore/`, which every user of locks may read.
+    /// A `/` in the name is escaped, so that a permission for one configuration includes no other.
+    pub(crate) fn reports_prefix(&self, name: &str) -> String {
+        self.key([".gocore-status", &escaped(name)]) + "/"
+    }
+
     /// A key that is never written. It is below the client's prefix, so that the user may read it. Reading it tests the
     /// connection.
     pub(crate) fn probe_key(&self) -> String {
         self.key([".gocore", "probe"])
     }
+}
+
+/// A name as one part of a key.
+pub(crate) fn escaped(name: &str) -> String {
+    name.replace('%', "%25").replace('/', "%2F")
 }
 
 /// Checks a name that the user gave. Surrounding slashes are trimmed, inner ones are kept.

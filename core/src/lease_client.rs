@@ -20,6 +20,7 @@ use tokio::sync::futures::Notified;
 use tokio_util::sync::CancellationToken;
 
 pub(crate) use self::grants::{LeaseClient, revoke_if_exists};
+pub(crate) use self::random_id::random_id;
 use crate::error::{Error, Result};
 use crate::loss_reason::LossReason;
 use crate::monitoring::StatusSource;

@@ -1,5 +1,5 @@
-//! Keeps a key in etcd while its owner lives, and restores it when it disappears. Registered instances and published
-//! keys are both built on this.
+//! Keeps a key in etcd while its owner lives, and restores it when it disappears. Registered instances, published
+//! keys and the reports of configuration managers are built on this.
 //!
 //! - `status`: the desired and the actual state
 //! - `ownership`: whether the key in etcd is ours
@@ -160,6 +160,13 @@ impl Publisher {
             Err(error.with_detail(format!("etcd is unavailable: the lease expires {ttl} s after its last renewal")))
         };
         self.removed.get_or_init(result).clone()
+    }
+
+    /// Waits for at most `timeout` until the key is written. Then ends, and leaves the key until its lease expires.
+    pub(crate) async fn leave(self, timeout: Duration) {
+        self.shared.change(|status| status.is_left_to_expire = true);
+        // The task has logged a failure.
+        drop(until_stored(&self.shared, self.shared.key_kind.op(), 1, Deadline::after(timeout)).await);
     }
 
     fn end(&self) {

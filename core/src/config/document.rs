@@ -10,6 +10,7 @@ use super::flatten::{Leaves, flatten, leaves_unchecked};
 use super::letter_case::Matching;
 use super::path::Path;
 use super::raw_value::{RawMap, RawValue};
+use super::report::Stamp;
 use super::value::{Map, Value};
 use super::{de, json, ser, yaml};
 use crate::error::{Error, ErrorKind, Result};
@@ -43,6 +44,8 @@ pub struct Document {
     /// For how long this document may have been out of date when it was read from a cache. None if it is not from one.
     age: Option<Duration>,
     warnings: Vec<String>,
+    /// Set if it was read from etcd.
+    stamp: Option<Box<Stamp>>,
 }
 
 impl PartialEq for Document {
@@ -228,6 +231,15 @@ impl Document {
 
     pub(super) fn age(&self) -> Option<Duration> {
         self.age
+    }
+
+    pub(super) fn with_stamp(mut self, stamp: Stamp) -> Self {
+        self.stamp = Some(Box::new(stamp));
+        self
+    }
+
+    pub(super) fn stamp(&self) -> Option<&Stamp> {
+        self.stamp.as_deref()
     }
 
     /// The values, and how they were written.

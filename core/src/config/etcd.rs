@@ -7,7 +7,8 @@
 //! `leaves.rs` converts between keys and documents, `map_keys_comment.rs` handles the YAML comment that lists a value's
 //! map keys if its etcd key does not show them, `plan.rs` builds the transaction of a save, and `tracker.rs` decides
 //! what a watch reports. None of them does any I/O. `known.rs` remembers what is stored, and passes it to the cache on
-//! disk. `history.rs` records versions, and `edits.rs` changes single values for the command line.
+//! disk. `history.rs` records versions, and `edits.rs` changes single values for the command line. `reporter.rs`
+//! writes the report of a manager, and `reports.rs` reads those of all.
 
 use std::fmt;
 use std::sync::Arc;
@@ -19,8 +20,10 @@ use futures_util::future::{BoxFuture, FutureExt};
 use self::history::HistoryRecorder;
 use self::known::KnownState;
 use self::leaves::StoredState;
+use self::reporter::EtcdReporter;
 use super::document::Document;
 use super::patch::Patch;
+use super::report::Reporter;
 use super::source::{Source, SourceWatch, name_or_default};
 use crate::cache::{CacheFallback, Cached, ResponseOrCached};
 use crate::client::Client;
@@ -36,6 +39,8 @@ mod known;
 mod leaves;
 mod map_keys_comment;
 mod plan;
+mod reporter;
+mod reports;
 mod save;
 mod tracker;
 
@@ -45,6 +50,7 @@ pub use self::edits::{Editor, NestedKeys, NestedPolicy, PreviousValue};
 pub(crate) use self::history::fuzz as fuzz_history_copy;
 pub use self::history::{ConfigVersion, HistoryOptions, RecordResult, Saved};
 pub use self::leaves::may_be_nested_key;
+pub use self::reports::{ReportWatch, Reports};
 
 /// How often reading starts again because etcd compacted the revision between two pages.
 const MAX_READS: usize = 5;
@@ -68,6 +74,7 @@ pub struct EtcdSource {
     timeout: Option<Duration>,
     known: Arc<KnownState>,
     recorder: HistoryRecorder,
+    reports: Arc<EtcdReporter>,
 }
 
 impl Client {
@@ -111,7 +118,8 @@ impl Client {
         let prefix: Arc<str> = prefix.into();
         let known = KnownState::new(Arc::clone(&prefix), self.cache().range(&prefix), false);
         let recorder = HistoryRecorder::new(self.keyspace(), name);
-        Ok(EtcdSource { client: self.clone(), prefix, timeout: None, known, recorder })
+        let reports = EtcdReporter::new(self, &self.keyspace().reports_prefix(name));
+        Ok(EtcdSource { client: self.clone(), prefix, timeout: None, known, recorder, reports })
     }
 }
 
@@ -157,7 +165,7 @@ impl EtcdSource {
         };
         let (stored, age) = match answer.inspect_err(|error| self.known.cache.clear_if_denied(error))? {
             ResponseOrCached::Current(stored) => {
-                self.known.record(&stored, requested_at);
+                self.record_read(&stored, requested_at);
                 (stored, None)
             }
             ResponseOrCached::Cached(Cached { snapshot, age }) => {
@@ -193,6 +201,13 @@ impl EtcdSource {
             }
             known.is_reading.store(false, Ordering::Relaxed);
         });
+    }
+
+    fn record_read(&self, stored: &StoredState, requested_at: SuspendAwareInstant) {
+        self.known.record(stored, requested_at);
+        if self.known.is_for_config_manager {
+            self.reports.on_stored(|| self.known.get());
+        }
     }
 
     async fn is_stored(&self, op: &'static str) -> Result<bool> {
@@ -249,7 +264,12 @@ impl Source for EtcdSource {
     /// This source for a configuration manager, which caches only the documents that the program has accepted.
     fn managed(&self) -> Option<Arc<dyn Source>> {
         let known = KnownState::new(Arc::clone(&self.prefix), self.known.cache.managed(), true);
-        Some(Arc::new(Self { known, ..self.clone() }))
+        let reports = EtcdReporter::new(&self.client, self.reports.prefix());
+        Some(Arc::new(Self { known, reports, ..self.clone() }))
+    }
+
+    fn reporter(&self) -> Option<&dyn Reporter> {
+        Some(&*self.reports)
     }
 
     fn approve(&self, revision: i64) {

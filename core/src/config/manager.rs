@@ -10,6 +10,7 @@
 //! - `setup`: the settings
 //! - `upper_values`: keeps secrets and former values of the layers above the base source out of a write
 //! - `shared_state`: all that the following files share
+//! - `reporting`: tells the sources whether their documents were applied
 //! - `assignment`, `inference`: what `set` and `unset`, and what `write` and `update` change in the base
 //! - `storage`: loads the sources, and saves; `last_accepted`: the configuration accepted before a restart
 //! - `candidate`: a merged configuration, which the program accepts or refuses
@@ -31,6 +32,7 @@ mod last_accepted;
 mod layers;
 mod merge;
 mod problems;
+mod reporting;
 mod setup;
 mod shared_state;
 mod source_state;
@@ -63,6 +65,7 @@ pub use self::changes::{Change, Changes};
 pub use self::engine::{Engine, Snapshot};
 pub use self::fields::{Conversion, Field, Kind};
 pub use self::flags::{Arguments, Flag, FlagOptions};
+pub use self::reporting::ReportGuard;
 pub use self::setup::{Class, SavedDefaults, Setup};
 pub use self::sources_watch::Watch;
 pub use self::steps::Step;
@@ -207,6 +210,33 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
     /// The client need not be lazy. A later read reports that the configuration in etcd is refused.
     pub fn start_with_last_accepted(self, enabled: bool) -> Self {
         self.set_up(|setup| setup.start_with_last_accepted = enabled)
+    }
+
+    /// Sets whether the manager reports what became of each change, for `gocore-etcd config status` and `--wait`.
+    /// Default: false.
+    ///
+    /// While it [watches](Self::start_watch), it keeps one key in etcd for each of its sources there: the host, the
+    /// program, the process id, the digest of the document, and a state. That is `applied` when the change handlers
+    /// have returned, `failed` if one has panicked, or `refused`. All sources have the same state, because they are
+    /// validated together.
+    ///
+    /// A report has no values. It names the paths that a higher layer hides, and those that were refused: the paths
+    /// with which the reason starts, as in `server.port: must not be 0`, or else all that differ from the active
+    /// configuration. If the base is deleted, the report stays that of the last document.
+    ///
+    /// Each report has a lease, and costs one Raft proposal for each change of its document or state. It is written in
+    /// the background, so it never delays a configuration. The user needs `readwrite` on the prefix
+    /// `{prefix}/.gocore-status/{name}/`; without it, one warning is logged. The report is removed when the watch ends
+    /// or the client is closed. If `start_watch` fails because of a refusal, it waits for up to a second to write a
+    /// report, which stays for 15 s.
+    pub fn report(self, report: bool) -> Self {
+        self.set_up(|setup| setup.report = report)
+    }
+
+    /// Sets whether [reports](Self::report) also have the text of the refusal, or of the handler's failure. Default:
+    /// false, because such a text may contain a secret. Setting it also enables reports.
+    pub fn report_reasons(self, enabled: bool) -> Self {
+        self.set_up(|setup| setup.report_reasons = enabled)
     }
 
     /// Sets a function that refuses a configuration by returning the reason. It must return quickly, because it is

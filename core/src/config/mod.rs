@@ -48,6 +48,7 @@ mod manager;
 mod patch;
 mod path;
 mod raw_value;
+mod report;
 mod ser;
 mod source;
 mod value;
@@ -65,16 +66,19 @@ pub use value::{Map, Value};
 pub mod engine {
     pub use super::custom::{CustomSource, CustomSourceOptions, SourceNotifier, SourceRequest};
     pub use super::duration::{format_duration, parse_duration};
-    pub use super::etcd::{Editor, NestedKeys, NestedPolicy, PreviousValue, RecordResult, Saved, may_be_nested_key};
+    pub use super::etcd::{
+        Editor, NestedKeys, NestedPolicy, PreviousValue, RecordResult, ReportWatch, Reports, Saved, may_be_nested_key,
+    };
     pub use super::file::link_target;
     pub use super::letter_case::normalize_name;
     pub use super::lookup::{typed_at, value_at};
     pub use super::manager::{
-        Assignment, Candidate, Change, Changes, Class, Conversion, Engine, Field, Flag, Kind, SavedDefaults, Setup,
-        Snapshot, Step, Watch,
+        Assignment, Candidate, Change, Changes, Class, Conversion, Engine, Field, Flag, Kind, ReportGuard,
+        SavedDefaults, Setup, Snapshot, Step, Watch,
     };
     pub use super::patch::Patch;
     pub use super::raw_value::{RawMap, RawValue, Variant};
+    pub use super::report::{Outcome, Report, ReportState, Reporter, Rollout, Target};
     pub use super::source::PendingLoad;
     pub use crate::secrets::{contains_password, is_secret_name};
     pub use crate::watch::Staleness;

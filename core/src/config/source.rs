@@ -7,6 +7,7 @@ use futures_util::future::{BoxFuture, FutureExt};
 
 use super::document::Document;
 use super::patch::Patch;
+use super::report::Reporter;
 use super::value::Map;
 use crate::error::{Error, ErrorKind, Result};
 use crate::sync::locked;
@@ -114,6 +115,12 @@ pub trait Source: Send + Sync {
     fn last_accepted(&self, even_if_store_answered: bool) -> BoxFuture<'_, Option<Document>> {
         let _ = even_if_store_answered;
         async { None }.boxed()
+    }
+
+    /// What keeps the manager's report in the store. None if this source takes no reports.
+    #[doc(hidden)]
+    fn reporter(&self) -> Option<&dyn Reporter> {
+        None
     }
 
     /// Watches the document. Dropping the watch ends it.

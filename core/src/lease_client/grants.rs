@@ -163,13 +163,18 @@ impl LeaseClient {
     pub(crate) async fn end(&self, lease: &Lease, why: &'static str) {
         // After an outage, many leases may be lost at once, and no caller waits for them.
         let awaited = lease.loss_description().is_none();
+        self.abandon(lease, why);
+        if lease.loss_description() != Some(LEASE_NOT_FOUND) {
+            self.revoke(lease.id(), lease.ttl(), awaited).await;
+        }
+    }
+
+    /// Marks a lease as lost and stops renewing it. Its keys stay until it expires.
+    pub(crate) fn abandon(&self, lease: &Lease, why: &'static str) {
         lease.mark_lost(why);
         for stream in locked(&self.0.streams).iter() {
             // If the task has ended, there is nothing to remove.
             stream.commands.send(Command::Forget(lease.id())).unwrap_or_default();
-        }
-        if lease.loss_description() != Some(LEASE_NOT_FOUND) {
-            self.revoke(lease.id(), lease.ttl(), awaited).await;
         }
     }
 

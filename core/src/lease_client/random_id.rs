@@ -3,7 +3,7 @@
 use crate::error::{Error, ErrorKind, Result};
 
 /// A positive random number from the operating system. With 63 bits, it is unique in practice.
-pub(super) fn random_id(op: &'static str) -> Result<i64> {
+pub(crate) fn random_id(op: &'static str) -> Result<i64> {
     let random = getrandom::u64().map_err(|error| {
         let failure = Error::new(ErrorKind::Internal, op).with_detail("the system provides no random numbers");
         failure.with_source(error.to_string())

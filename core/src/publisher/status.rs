@@ -30,18 +30,24 @@ pub(crate) struct PublishSpec {
     pub(crate) has_health_check: bool,
 }
 
-/// The kind of a published key. Only errors and the log differ.
+/// The kind of a published key. Only errors, the log and the pauses after a denial differ.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum KeyKind {
     /// An instance of a service.
     Instance,
     /// A key in a user-defined layout.
     Key,
+    /// The report of a configuration manager.
+    Report,
 }
 
 impl KeyKind {
-    pub(crate) fn op(self) -> &'static str {
-        self.instance_or_key("registry.register", "kv.publish")
+    pub(crate) const fn op(self) -> &'static str {
+        match self {
+            Self::Instance => "registry.register",
+            Self::Key => "kv.publish",
+            Self::Report => "config.report",
+        }
     }
 
     pub(super) fn instance_or_key<T>(self, instance: T, key: T) -> T {
@@ -108,6 +114,7 @@ impl PublisherState {
             is_healthy: (!spec.has_health_check).then_some(true),
             generation: 1,
             is_ended_by_owner: false,
+            is_left_to_expire: false,
             awaited_generation: u64::from(!spec.background),
             lease: None,
             exists: false,
@@ -214,6 +221,8 @@ pub(super) struct Status {
     awaited_generation: u64,
     /// Whether the owner has ended the registration.
     pub(super) is_ended_by_owner: bool,
+    /// Whether the key stays after the end, until its lease expires.
+    pub(super) is_left_to_expire: bool,
 
     /// The current lease, or the last one.
     pub(super) lease: Option<Lease>,

@@ -24,6 +24,9 @@ mod write;
 /// that all requests share, see [`Tasks::request_limit`].
 const MIN_PAUSE: Duration = Duration::from_millis(50);
 const MAX_PAUSE: Duration = Duration::from_secs(5);
+/// The same for a report, which a program can do without. Each refused attempt is a Raft proposal.
+const MIN_REPORT_PAUSE: Duration = Duration::from_secs(1);
+const MAX_REPORT_PAUSE: Duration = Duration::from_secs(60);
 
 pub(super) struct Task {
     leases: LeaseClient,
@@ -44,7 +47,8 @@ pub(super) struct Task {
     earlier_leases: Vec<Lease>,
     /// Watches the instance's key, once it was written.
     watch: Option<Watch>,
-    _status_guard: StatusGuard,
+    /// None for a report, which is not among the client's instances.
+    _status_guard: Option<StatusGuard>,
 }
 
 impl Task {
@@ -59,11 +63,9 @@ impl Task {
             leases,
             watches,
             tasks,
-            _status_guard: shared
-                .kv_client
-                .transport()
-                .monitor()
-                .add_status_entry(StatusEntryKind::Instance, shared.clone()),
+            _status_guard: (spec.key_kind != KeyKind::Report).then(|| {
+                shared.kv_client.transport().monitor().add_status_entry(StatusEntryKind::Instance, shared.clone())
+            }),
             shared,
             ttl: spec.ttl,
             exclusive: spec.exclusive,
@@ -114,7 +116,10 @@ impl Task {
         }
         self.shared.until(|status| (!status.awaits_health_check()).then_some(())).await;
         let tasks = self.tasks.clone();
-        let mut backoff = Backoff::new(MIN_PAUSE, MAX_PAUSE);
+        let mut backoff = match self.shared.key_kind {
+            KeyKind::Report => Backoff::new(MIN_REPORT_PAUSE, MAX_REPORT_PAUSE),
+            _ => Backoff::new(MIN_PAUSE, MAX_PAUSE),
+        };
         loop {
             let caller_waits = self.shared.status().take_caller_waits();
             match tasks.background_concurrency_limit(caller_waits).run(Box::pin(self.attempt())).await {
@@ -138,10 +143,13 @@ impl Task {
             let is_new_error = self.shared.status().last_error().is_none_or(|last| last.kind() != error.kind());
             let key = self.shared.printable_key();
             if is_new_error && !error.is_retryable() {
-                let what = self
-                    .shared
-                    .key_kind
-                    .instance_or_key("an instance cannot be registered", "a key cannot be published");
+                let what = match (self.shared.key_kind, error.kind(), key.rsplit_once('/')) {
+                    (KeyKind::Report, ErrorKind::PermissionDenied, Some((prefix, _))) => &format!(
+                        "the configuration cannot be reported: the user needs readwrite on the prefix {prefix}/"
+                    ),
+                    (KeyKind::Report, ..) => "the configuration cannot be reported",
+                    (kind, ..) => kind.instance_or_key("an instance cannot be registered", "a key cannot be published"),
+                };
                 tracing::warn!(target: LOG, %error, key, "{what}; trying again");
             } else {
                 tracing::debug!(target: LOG, %error, key, "registering failed, will be tried again");
@@ -155,9 +163,13 @@ impl Task {
         self.watch = None;
         self.shared.change(|status| status.set_not_registered(RegistrationState::Deregistered));
         let leases: Vec<Lease> = self.earlier_leases.drain(..).chain(self.lease.take()).collect();
+        let is_left_to_expire = self.shared.status().is_left_to_expire;
         let ending = async {
             for lease in &leases {
-                self.leases.end(lease, why).await;
+                match is_left_to_expire {
+                    true => self.leases.abandon(lease, why),
+                    false => self.leases.end(lease, why).await,
+                }
             }
         };
         let removed = Box::pin(self.tasks.run_cleanup(ending)).await.is_some();

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use etcd_client::{Permission, RoleRevokePermissionOptions};
-use gocore_etcd_core::config::HistoryOptions;
+use gocore_etcd_core::config::engine::{Report, Reports};
+use gocore_etcd_core::config::{HistoryOptions, Manager};
 use gocore_etcd_core::{Client, ClientConfig, Descriptor, Document, ErrorKind, Result};
 use gocore_etcd_tests::{Auth, Server, ServerOptions, documents, eventually};
 
@@ -76,12 +77,24 @@ async fn perform_task(role: &str, client: &Client) -> Result<()> {
             source.load().await?;
             source.watch()?.next().await.map(drop)
         }
+        "billing-reporters" => {
+            // A manager only logs that it cannot report, so a key of the same kind shows whether it may.
+            client.kv().publish(format!("{PREFIX}/.gocore-status/api/probe"), "", TTL).await?.unpublish().await?;
+            let source = client.config_source("api")?;
+            let manager = Manager::new("api", serde_json::json!({})).source(source.clone()).report(true);
+            manager.start_watch().await?;
+            let is_own = |report: &Report| report.pid == std::process::id();
+            let reported = async || Reports(&source).list().await.ok()?.iter().any(is_own).then_some(());
+            eventually(WAIT_TIMEOUT, "it reports", reported).await;
+            Ok(())
+        }
         "billing-editors" => {
             let document = Document::from_serialize(&BTreeMap::from([("port", 8080)]))?;
             client.config_source("api")?.save(&document).await.map(drop)
         }
         "billing-operators" => {
             let source = client.config_source("api")?.with_history(HistoryOptions::default())?;
+            Reports(&source).list().await?;
             source.forget_history().await?;
             source.save(&Document::from_yaml("port: 1")?).await?;
             source.rollback(1).await.map(drop)
@@ -97,7 +110,7 @@ async fn each_documented_role_is_sufficient_and_minimal() {
     let mut auth = operator.auth_client();
     operator.kv_client().put("/apps/billing/config/api/port", "8080", None).await.expect("a configuration");
     let roles = roles();
-    assert_eq!(roles.len(), 8);
+    assert_eq!(roles.len(), 9);
     for (role, grants) in roles {
         auth.role_add(role.as_str()).await.expect("added");
         for grant in &grants {

@@ -12,5 +12,6 @@ mod lists;
 mod manager;
 mod overlays;
 mod process;
+mod reports;
 mod set;
 mod untyped;

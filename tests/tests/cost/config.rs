@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use gocore_etcd_core::Range;
+use gocore_etcd_core::config::engine::Reports;
 use gocore_etcd_core::config::{Document, HistoryOptions, Manager, Map, Value};
 use gocore_etcd_tests::{Server, eventually};
 
@@ -147,4 +148,35 @@ async fn setting_one_value_is_a_load_and_a_transaction() {
     let (manager, mut values) = (Manager::new("app", Map::new()).source(source), 1..);
     let cost = min_cost(&server, async || drop(manager.set("leaf00000", values.next()).await.expect("set")));
     assert_eq!(cost.await, (2, 1));
+}
+
+#[tokio::test]
+async fn a_report_is_one_proposal_for_each_change_and_none_otherwise() {
+    let server = Server::plain().await;
+    let client = warm_client(&server).await;
+    let source = client.config_source("app").expect("source");
+    source.save(&leaves(5, 0)).await.expect("save");
+    let manager = Manager::new("app", serde_json::json!({})).source(source.clone()).report(true);
+    let manager = manager.validate(|it: &serde_json::Value| if it["leaf00000"] == 2 { Err("no") } else { Ok(()) });
+    manager.on_change(|_, _| {});
+    manager.start_watch().await.expect("start_watch");
+    let mut reports = Reports(&source).watch().expect("watch");
+    while reports.next().await.expect("reports").is_empty() {}
+
+    let mut values = 1..;
+    let cost = min_cost(&server, async || {
+        let revision = source.save(&leaves(5, values.next().expect("endless"))).await.expect("save");
+        while reports.next().await.expect("reports")[0].revision < revision {}
+    });
+    assert_eq!(cost.await, (2, 2), "the save and the report");
+    let cost = min_cost(&server, async || {
+        client.kv().put("/unrelated", "").await.expect("put");
+        manager.read().await.expect("read");
+        manager.start_watch().await.expect("start_watch");
+    });
+    assert_eq!(cost.await.1, 1, "the put");
+    let revision = source.save(&leaves(5, 9)).await.expect("save");
+    while reports.next().await.expect("reports")[0].revision < revision {}
+    let stored = client.kv().list(Range::prefix("/go-core/.gocore-status/app/")).await.expect("list");
+    assert_eq!(stored.kvs[0].version, 5, "the start and four saves");
 }

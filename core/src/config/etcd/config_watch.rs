@@ -129,7 +129,7 @@ impl ConfigWatch {
                         Update::Resync(_) | Update::Events { .. } => self.fallback.cancel(),
                     }
                     if let Some(stored) = self.tracker.update(update) {
-                        self.source.known.record(stored, self.watch.snapshot_requested_at());
+                        self.source.record_read(stored, self.watch.snapshot_requested_at());
                     }
                 }
                 cached = self.fallback.cached_when_overdue() => {

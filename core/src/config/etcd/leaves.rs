@@ -8,6 +8,7 @@ use crate::config::document::Document;
 use crate::config::flatten::unflatten;
 use crate::config::letter_case::lower;
 use crate::config::raw_value::RawValue;
+use crate::config::report::{Stamp, digest};
 use crate::config::yaml::{self, YamlError};
 use crate::error::{Error, ErrorKind, Result, printable};
 use crate::kv_client::{KeyValue, Snapshot};
@@ -113,13 +114,29 @@ impl StoredState {
             }
         }
         let root = unflatten(flat.into_iter().map(|(path, (_, map_keys, value))| (path, map_keys, value)));
-        Document::from_raw(root).with_revision(self.revision).with_warnings(warnings)
+        Document::from_raw(root).with_revision(self.revision).with_warnings(warnings).with_stamp(self.stamp())
+    }
+
+    pub(super) fn stamp(&self) -> Stamp {
+        let changed_at = self.leaves.values().map(|leaf| leaf.mod_revision).max().unwrap_or_default();
+        Stamp { digest: digest(&encode(&self.leaves)), revision: self.revision, changed_at }
     }
 
     /// An empty key marks an empty document; its value has no meaning.
     fn values(&self) -> impl Iterator<Item = (&Vec<u8>, &Leaf)> {
         self.leaves.iter().filter(|(key, _)| !key.is_empty())
     }
+}
+
+/// The keys and values in one string of bytes, of which the digest is made. The history keeps it as its copy.
+pub(super) fn encode(leaves: &Leaves) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    for (key, Leaf { text, .. }) in leaves {
+        for part in [format!("{} {} ", key.len(), text.len()).as_bytes(), key, b" ", text, b"\n"] {
+            bytes.extend_from_slice(part);
+        }
+    }
+    bytes
 }
 
 /// The lower-case dotted path of a key.

@@ -156,6 +156,7 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
         warn_of_mistakes(&shared, &merged, &document);
         shared.activate(ActiveConfig { generation, document, merged, base, value, with_texts: Default::default() });
         drop(saving);
+        shared.report();
         if let Some((error, age)) = fallback_cause {
             tracing::warn!(%error, ?age, "starting with the last accepted configuration");
             if shared.active().generation == generation {
@@ -221,7 +222,8 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
             None => (READ, ErrorKind::Malformed),
         };
         let why = why.into();
-        let blamed = self.shared.layers().origins_named_in(&why.to_string());
+        let reason = why.to_string();
+        let blamed = self.shared.layers().origins_named_in(&reason);
         let mut kind = if blamed.is_some() { ErrorKind::InvalidArgument } else { kind };
         let cause = blamed.map(|blamed| format!(", because of {blamed}")).unwrap_or_default();
         let missing = self.describe_missing();
@@ -242,7 +244,10 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
         if layers.reset_count() == self.generation.reset_count && self.patch.is_none() {
             *self.shared.refused_base() = Some(self.base);
             layers.on_refusal(error.clone());
+            layers.record_refused(self.generation, self.document.raw(), reason);
         }
+        drop(layers);
+        self.shared.report();
         error
     }
 }

@@ -4,15 +4,18 @@ use std::sync::Arc;
 
 use tokio::sync::watch;
 
+use super::reporting::ReportGuard;
 use super::shared_state::{ActiveConfig, SharedState};
 
 /// A change of the active configuration.
-#[derive(Clone, Debug)]
+#[derive(Debug)]
 pub struct Change<V> {
     /// The previous configuration that this listener has received.
     pub old: V,
     /// The active configuration.
     pub new: V,
+    /// Drop this when the handlers have returned. Until then, the configuration is not reported as applied.
+    pub handling: ReportGuard,
 }
 
 /// A listener for changes. A slow listener receives several changes as one.
@@ -21,11 +24,15 @@ pub struct Changes<V> {
     updates: watch::Receiver<()>,
     last: Arc<ActiveConfig<V>>,
     compares_spellings: bool,
+    /// Holds back the reports of the configurations after `last`.
+    unhandled: ReportGuard,
 }
 
 impl<V: Clone + Send + Sync + 'static> Changes<V> {
     pub(super) fn new(shared: &Arc<SharedState<V>>) -> Self {
-        Self { shared: Arc::clone(shared), updates: shared.updates(), last: shared.active(), compares_spellings: false }
+        let (updates, last) = (shared.updates(), shared.active());
+        let unhandled = shared.hold_reports_after(last.generation);
+        Self { shared: Arc::clone(shared), updates, last, compares_spellings: false, unhandled }
     }
 
     /// Also reports a change of how a value is written, such as from `1.1` to `1.10`. For a program that can read any
@@ -57,10 +64,11 @@ impl<V: Clone + Send + Sync + 'static> Changes<V> {
         if now.generation.reset_count != self.last.generation.reset_count || now.generation == self.last.generation {
             return None;
         }
+        let handling = std::mem::replace(&mut self.unhandled, self.shared.hold_reports_after(now.generation));
         let old = std::mem::replace(&mut self.last, now);
         let has_changed = old.document != self.last.document
             || (self.compares_spellings && old.merged.comparison_form() != self.last.merged.comparison_form());
-        has_changed.then(|| Change { old: old.value.clone(), new: self.last.value.clone() })
+        has_changed.then(|| Change { old: old.value.clone(), new: self.last.value.clone(), handling })
     }
 
     pub(super) fn has_changes(&self) -> bool {

@@ -189,6 +189,12 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
         }
     }
 
+    /// Call this if no watch is started because [`Engine::read_to_watch`] or its candidate has failed. If that was a
+    /// refusal, its report stays in etcd for one TTL, also after the program has exited. Returns within a second.
+    pub async fn report_failed_start(&self) {
+        self.0.report_failed_start().await;
+    }
+
     /// The active configuration, for [`Engine::write`].
     pub fn snapshot(&self) -> Snapshot<V> {
         Snapshot(self.0.active(), None)

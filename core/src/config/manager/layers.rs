@@ -40,6 +40,8 @@ pub(super) struct Layers {
     /// None unless the program has asked for command-line flags.
     flags: Option<Environment>,
     problems: Problems,
+    /// The newest candidate that was refused: its generation, its document, and the reason.
+    refusal: Option<(Generation, Arc<RawMap>, String)>,
     /// While a source has a document that is not active: since when, and how old the configuration was then.
     outdated: Option<(SuspendAwareInstant, Duration)>,
     /// Whether the last accepted configuration from before a restart is active.
@@ -153,6 +155,18 @@ impl Layers {
         self.problems.add(Problem::ConfigRefused, error);
     }
 
+    /// Keeps a refusal for the reports, unless a newer candidate was refused.
+    pub(super) fn record_refused(&mut self, generation: Generation, merged: Arc<RawMap>, why: String) {
+        if self.refusal.as_ref().is_none_or(|(newest, ..)| newest.number < generation.number) {
+            self.refusal = Some((generation, merged, why));
+        }
+    }
+
+    /// Why this merged document was refused, if it was.
+    pub(super) fn refusal_of(&self, merged: &RawMap) -> Option<&str> {
+        self.refusal.as_ref().filter(|(_, refused, _)| **refused == *merged).map(|(.., why)| why.as_str())
+    }
+
     /// Records that the last accepted configuration is active, because of this refusal.
     pub(super) fn on_fallback(&mut self, refusal: Error, age: Duration) {
         (self.outdated, self.is_last_accepted) = (Some((SuspendAwareInstant::now(), age)), true);
@@ -177,11 +191,16 @@ impl Layers {
     /// Records that the document that was refused last does not matter any more.
     pub(super) fn clear_config_refused_problem(&mut self) {
         self.problems.remove(Problem::ConfigRefused);
+        self.refusal = None;
         self.mark_applied();
     }
 
     pub(super) fn handler_failed(&mut self, error: Error) {
         self.problems.add(Problem::Handler, error);
+    }
+
+    pub(super) fn handler_failure(&self) -> Option<Error> {
+        self.problems.get(Problem::Handler)
     }
 
     /// Records that another configuration is active, for which the handlers run again.
@@ -255,9 +274,9 @@ impl Layers {
         merge([defaults, base].into_iter().chain(self.overlays()).chain(self.above_sources(overrides)))
     }
 
-    /// The merged layers above the base, with keys spelled as in `known`.
-    pub(super) fn merged_above_base(&self, known: &RawMap, overrides: &RawMap) -> RawMap {
-        merge_as(known, self.overlays().chain(self.above_sources(overrides)))
+    /// The merged layers above a source, with keys spelled as in `known`.
+    pub(super) fn merged_above(&self, source: usize, known: &RawMap, overrides: &RawMap) -> RawMap {
+        merge_as(known, self.sources_above(source).chain(self.above_sources(overrides)))
     }
 
     /// The merged layers above the defaults, with keys spelled as in `known`.
@@ -272,7 +291,11 @@ impl Layers {
     }
 
     fn overlays(&self) -> impl Iterator<Item = &RawMap> {
-        self.sources.iter().skip(1).filter_map(SourceState::document).map(Arc::as_ref)
+        self.sources_above(0)
+    }
+
+    fn sources_above(&self, source: usize) -> impl Iterator<Item = &RawMap> {
+        self.sources.iter().skip(source + 1).filter_map(SourceState::document).map(Arc::as_ref)
     }
 
     fn above_sources<'a>(&'a self, overrides: &'a RawMap) -> impl Iterator<Item = &'a RawMap> {

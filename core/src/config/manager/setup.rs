@@ -59,6 +59,10 @@ pub struct Setup {
     pub strict: bool,
     /// Whether the first read falls back to the last accepted configuration if the one in etcd is refused.
     pub start_with_last_accepted: bool,
+    /// Whether a watching manager reports to its sources in etcd what became of their documents.
+    pub report: bool,
+    /// Whether reports have the text of the validator or handler. Setting it also enables them.
+    pub report_reasons: bool,
 }
 
 /// A type that supplies and derives values, such as a Python class. It gets only the values that are set.
@@ -104,6 +108,8 @@ pub(super) struct Settings {
     pub(super) is_typed: bool,
     pub(super) strict: bool,
     pub(super) start_with_last_accepted: bool,
+    pub(super) report: bool,
+    pub(super) report_reasons: bool,
     pub(super) untagged: Vec<Vec<String>>,
     /// What the names of environment variables start with. None if they are not used.
     pub(super) environment_prefix: Option<String>,
@@ -141,6 +147,8 @@ impl Settings {
             is_typed: setup.is_typed,
             strict: setup.strict && !setup.is_typed,
             start_with_last_accepted: setup.start_with_last_accepted,
+            report: setup.report || setup.report_reasons,
+            report_reasons: setup.report_reasons,
             untagged: setup.untagged,
             environment_prefix: setup.environment_prefix.or_else(|| setup.environment.then(|| name.to_owned())),
         })

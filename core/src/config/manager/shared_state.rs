@@ -23,6 +23,8 @@ pub(super) const WRITE: &str = "config.write";
 pub(super) struct SharedState<V> {
     settings: Settings,
     default_value: V,
+    /// Locked before the layers.
+    reporting: Mutex<Reporting>,
     layers: Mutex<Layers>,
     active: ArcSwap<ActiveConfig<V>>,
     /// Values that came from an overlay before it changed. A configuration that the program got earlier still has them.
@@ -33,6 +35,14 @@ pub(super) struct SharedState<V> {
     updates: watch::Sender<()>,
     /// Locked while a document is saved, so that the last saved document is also the active one.
     saving: tokio::sync::Mutex<()>,
+}
+
+/// What the reports depend on, apart from the layers.
+#[derive(Default)]
+pub(super) struct Reporting {
+    pub(super) watches: usize,
+    /// For each listener and each change that is being handled: the last configuration whose handling has ended.
+    pub(super) handled: Vec<Generation>,
 }
 
 /// A configuration that was accepted.
@@ -64,6 +74,7 @@ impl<V: Clone> SharedState<V> {
         Arc::new(Self {
             settings,
             default_value: defaults,
+            reporting: Mutex::default(),
             layers: Mutex::new(layers),
             active: ArcSwap::from_pointee(active),
             former_values: Mutex::default(),
@@ -75,6 +86,10 @@ impl<V: Clone> SharedState<V> {
 
     pub(super) fn settings(&self) -> &Settings {
         &self.settings
+    }
+
+    pub(super) fn reporting(&self) -> MutexGuard<'_, Reporting> {
+        locked(&self.reporting)
     }
 
     pub(super) fn layers(&self) -> MutexGuard<'_, Layers> {

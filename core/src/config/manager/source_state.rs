@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use crate::config::document::Document;
 use crate::config::raw_value::RawMap;
+use crate::config::report::Stamp;
 use crate::config::source::{ConfigChange, PendingLoad, SourceWatch};
 use crate::time::SuspendAwareInstant;
 use crate::watch::Staleness;
@@ -17,6 +18,10 @@ const MAX_NORMAL_LOAD_TIME: Duration = Duration::from_secs(1);
 pub(super) struct SourceState {
     document: Option<Arc<RawMap>>,
     revision: i64,
+    /// Identifies the document in reports. None if we have saved it, until the watch reports that save.
+    stamp: Option<Stamp>,
+    /// Whether the watch has returned a document. Each further one is a change.
+    has_watch_started: bool,
     /// The revision that the watch has reported last.
     watched_revision: i64,
     /// Incremented with each new document.
@@ -42,12 +47,17 @@ impl SourceState {
         self.revision
     }
 
+    pub(super) fn stamp(&self) -> Option<&Stamp> {
+        self.stamp.as_ref()
+    }
+
     pub(super) fn version(&self) -> u64 {
         self.version
     }
 
     pub(super) fn set_watch(&mut self, alive: &Arc<()>, watch: &dyn SourceWatch) {
         self.watch = Arc::downgrade(alive);
+        self.has_watch_started = false;
         self.staleness = watch.staleness();
         self.pending_load = watch.pending_load();
     }
@@ -105,16 +115,30 @@ impl SourceState {
         let is_superseded =
             change.revision < self.revision && change.revision >= self.watched_revision && self.cached_age.is_none();
         self.watched_revision = change.revision;
-        if is_superseded {
-            return;
-        }
         match change.document {
+            _ if is_superseded => {}
             None if keep_if_deleted => self.revision = change.revision,
-            document => self.set(document.as_ref(), change.revision),
+            ref document => self.set(document.as_ref(), change.revision),
+        }
+        // A change may restore the document that was seen last. Its report must show that the change has arrived.
+        let is_change = std::mem::replace(&mut self.has_watch_started, true);
+        let is_kept = change.document.is_none() && self.document.is_some();
+        if let Some(stamp) = self.stamp.as_mut().filter(|_| is_change && !is_kept) {
+            stamp.revision = stamp.revision.max(change.revision);
         }
     }
 
     fn set(&mut self, document: Option<&Document>, revision: i64) {
+        let earlier = self.stamp.take();
+        self.stamp = match document.map(|document| (document, document.stamp())) {
+            None => Some(Stamp::of_nothing(revision).or_unchanged(earlier)),
+            Some((_, Some(stamp))) => Some(stamp.clone().or_unchanged(earlier)),
+            // Our own save has changed nothing, or the watch has reported it already.
+            Some((saved, None)) => earlier.filter(|_| {
+                revision == self.revision
+                    || self.document.as_ref().is_some_and(|known| known.has_same_value_and_text(&saved.raw()))
+            }),
+        };
         self.last_set_at = Some(SuspendAwareInstant::now());
         self.cached_age = document.and_then(Document::age);
         self.document = document.map(Document::raw);

@@ -9,6 +9,7 @@ use tokio::sync::watch;
 
 use super::candidate::Candidate;
 use super::layers::Generation;
+use super::reporting::ReportGuard;
 use super::shared_state::SharedState;
 use super::source_state::SourceState;
 use super::storage::MissingBase;
@@ -34,6 +35,7 @@ pub struct Watch<V> {
     /// The merged document that `next` last offered as a candidate, and the generation of the configuration that was
     /// active then. The same document is not offered twice.
     offered: Option<(Generation, RawMap)>,
+    _reports: ReportGuard,
 }
 
 impl<V: Clone + Send + Sync + 'static> Watch<V> {
@@ -60,7 +62,16 @@ impl<V: Clone + Send + Sync + 'static> Watch<V> {
         let (initial_reset_count, updates) = (layers.reset_count(), shared.updates());
         let versions = layers.sources().iter().map(SourceState::version).collect();
         drop(layers);
-        Ok(Self { shared: Arc::clone(shared), initial_reset_count, updates, sources, versions, alive, offered: None })
+        Ok(Self {
+            shared: Arc::clone(shared),
+            initial_reset_count,
+            updates,
+            sources,
+            versions,
+            alive,
+            offered: None,
+            _reports: shared.report_while_watching(),
+        })
     }
 
     /// Waits for the next configuration that differs from the active one, without a timeout.
@@ -86,6 +97,7 @@ impl<V: Clone + Send + Sync + 'static> Watch<V> {
             if let Some(candidate) = self.next_candidate() {
                 return candidate;
             }
+            self.shared.report();
             let next = select_all(self.sources.iter_mut().map(|(_, watch)| watch.next()));
             let (change, watch_index) = tokio::select! {
                 (change, watch_index, _) = next => (change, watch_index),

@@ -159,7 +159,7 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
 
     /// The merged layers above the base, with keys spelled as in `known`.
     fn upper_layers(&self, known: &RawMap) -> RawMap {
-        self.0.layers().merged_above_base(known, &self.settings().overrides.raw())
+        self.0.layers().merged_above(0, known, &self.settings().overrides.raw())
     }
 }
 

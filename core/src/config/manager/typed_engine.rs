@@ -171,6 +171,7 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> TypedEngine<T> {
             Err(error) => Err(error),
         };
         if read.as_ref().is_err_and(|error| !error.is_retryable()) {
+            self.engine.report_failed_start().await;
             return read;
         }
         let watch = self.engine.watch()?;

@@ -10,7 +10,7 @@ use crate::error::{ErrorKind, Result};
 use crate::kv_client::{Cmp, Compare, KeyValue, KvClient, Op, OpResult, Txn, WRITE_RESPONSE_TIMEOUT};
 use crate::lease_client::{LEASE_NOT_FOUND, Lease, LeasePurpose};
 use crate::publisher::ownership::{KeyState, Precondition};
-use crate::publisher::status::{LOG, RegistrationState};
+use crate::publisher::status::{KeyKind, LOG, RegistrationState};
 use crate::time::Deadline;
 use crate::transport::CallKind;
 use crate::watch::Watch;
@@ -143,6 +143,8 @@ impl Task {
 
     /// Logs whose instance the first write of a registration replaces.
     fn warn_of_replaced(&self, found: Option<&KeyValue>) {
+        // Only its own manager writes the key of a report.
+        let found = found.filter(|_| self.shared.key_kind != KeyKind::Report);
         if let Some(found) = found.filter(|found| !self.ownership.was_stored() && !self.ownership.is_ours(found)) {
             let key_kind = self.shared.key_kind;
             let (key, address) = (self.shared.printable_key(), address_of(key_kind, &found.value));

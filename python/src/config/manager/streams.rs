@@ -48,8 +48,9 @@ pub(crate) fn config_changes(py: Python<'_>, manager: &ConfigManager) -> PyResul
             let change = changes.next().await?;
             Some((Ok(change), changes))
         });
-        let change =
-            |py: Python<'_>, Change { old, new }: Change<Value>| (old.clone_ref(py), new.clone_ref(py)).into_py_any(py);
+        let change = |py: Python<'_>, Change { old, new, .. }: Change<Value>| {
+            (old.clone_ref(py), new.clone_ref(py)).into_py_any(py)
+        };
         Ok(EventStream::new(&shared.runtime, op, changes, change))
     })
 }

@@ -4,20 +4,9 @@
 //! Each key is a line `{length of the key} {length of the value} {key} {value}`. Nothing is escaped, so any bytes fit,
 //! and a copy is hardly larger than its content.
 
-use siphasher::sip128::SipHasher13;
-
+pub(super) use crate::config::etcd::leaves::encode;
 use crate::config::etcd::leaves::{Leaf, Leaves};
-
-/// A leaf is the stored value of one key.
-pub(super) fn encode(leaves: &Leaves) -> Vec<u8> {
-    let mut bytes = Vec::new();
-    for (key, Leaf { text, .. }) in leaves {
-        for part in [format!("{} {} ", key.len(), text.len()).as_bytes(), key, b" ", text, b"\n"] {
-            bytes.extend_from_slice(part);
-        }
-    }
-    bytes
-}
+pub(super) use crate::config::report::digest;
 
 /// None if the bytes are not a copy.
 pub(super) fn decode(mut bytes: &[u8]) -> Option<Leaves> {
@@ -32,11 +21,6 @@ pub(super) fn decode(mut bytes: &[u8]) -> Option<Leaves> {
         bytes = rest.strip_prefix(b"\n")?;
     }
     Some(leaves)
-}
-
-/// Detects changes and damage. It is no protection against somebody who may write the history.
-pub(super) fn digest(bytes: &[u8]) -> String {
-    SipHasher13::new().hash(bytes).as_bytes().map(|byte| format!("{byte:02x}")).concat()
 }
 
 /// The fuzz target: a copy that was read is the same after it was written again, and any keys make a document.

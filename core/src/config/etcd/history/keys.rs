@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use crate::keyspace::Keyspace;
+use crate::keyspace::{Keyspace, escaped};
 
 /// The prefix of one history, with the last slash. Numbers have a fixed width, so that keys sort by version.
 #[derive(Clone, Debug)]
@@ -16,8 +16,7 @@ impl HistoryKeys {
     /// The keys are not below `.gocore/`, which every user of locks may read. A `/` in the name is escaped, so that a
     /// permission for one history includes no other.
     pub(crate) fn new(keyspace: &Keyspace, name: &str) -> Self {
-        let name = name.replace('%', "%25").replace('/', "%2F");
-        Self((keyspace.key([".gocore-history", &name]) + "/").into())
+        Self((keyspace.key([".gocore-history", &escaped(name)]) + "/").into())
     }
 
     /// The prefix of all its keys.

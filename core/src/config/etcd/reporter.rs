@@ -1,0 +1,118 @@
+//! Keeps the report of a manager in etcd, with a publisher.
+
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use futures_util::future::{BoxFuture, FutureExt};
+
+use super::leaves::{StoredState, path_of};
+use crate::client::Client;
+use crate::config::report::{Report, ReportState, Reporter, Stamp};
+use crate::error::Result;
+use crate::lease_client::{Ttl, random_id};
+use crate::lock_session::Process;
+use crate::publisher::{KeyKind, PublishSpec, Publisher};
+use crate::sync::locked;
+
+const OP: &str = KeyKind::Report.op();
+const TTL: Duration = Duration::from_secs(15);
+/// How long a manager that cannot start waits for its report to be written.
+const LEAVE_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// The report of one manager about one configuration.
+pub(super) struct EtcdReporter {
+    client: Client,
+    /// What the keys of all reports about this configuration start with, including the last slash.
+    prefix: Arc<str>,
+    state: Mutex<State>,
+}
+
+#[derive(Default)]
+struct State {
+    /// Whether the manager reports now.
+    is_active: bool,
+    /// The key and the process, from the first report on.
+    sender: Option<(String, Process)>,
+    /// While stored values are not valid YAML: the document and their paths. It never reaches the manager.
+    unreadable: Option<(Stamp, Vec<String>)>,
+    publisher: Option<Publisher>,
+}
+
+impl EtcdReporter {
+    pub(super) fn new(client: &Client, prefix: &str) -> Arc<Self> {
+        Arc::new(Self { client: client.clone(), prefix: prefix.into(), state: Mutex::default() })
+    }
+
+    pub(super) fn prefix(&self) -> &str {
+        &self.prefix
+    }
+
+    /// Takes the newest stored values, and reports them as refused if one cannot be read.
+    pub(super) fn on_stored(&self, newest: impl FnOnce() -> Option<StoredState>) {
+        let mut state = locked(&self.state);
+        let Some(stored) = newest() else { return };
+        let paths: Vec<_> = stored.malformed_leaves().map(|(key, _)| path_of(key)).collect();
+        let earlier = state.unreadable.take().map(|(stamp, _)| stamp);
+        state.unreadable = (!paths.is_empty()).then(|| (stored.stamp().or_unchanged(earlier), paths));
+        if state.is_active {
+            self.publish(&mut state, None, false);
+        }
+    }
+
+    fn publish(&self, state: &mut State, report: Option<Report>, stopped: bool) {
+        let refusal =
+            |(stamp, paths): &(Stamp, Vec<_>)| Report { refused: paths.clone(), ..stamp.report(ReportState::Refused) };
+        let Some(report) = state.unreadable.as_ref().map(refusal).or(report) else { return };
+        if let Err(error) = self.start_or_update(state, &Report { stopped, ..report }) {
+            tracing::debug!(%error, prefix = self.prefix(), "the configuration is not reported");
+        }
+    }
+
+    fn start_or_update(&self, state: &mut State, report: &Report) -> Result<()> {
+        self.client.check_open(OP)?;
+        let (key, process) = match &mut state.sender {
+            Some(sender) => sender,
+            none => none.insert((format!("{}{:016x}", self.prefix, random_id(OP)?), Process::current())),
+        };
+        let value = report.to_value(process);
+        if let Some(publisher) = &state.publisher {
+            // The publisher writes in the background, and only if the value differs.
+            return publisher.update(OP, |_| Ok(value)).map(drop);
+        }
+        state.publisher = Some(self.client.publishers().start(PublishSpec {
+            key_kind: KeyKind::Report,
+            key: key.clone().into(),
+            value,
+            ttl: Ttl::new(OP, TTL, TTL)?,
+            exclusive: false,
+            background: true,
+            has_health_check: false,
+        }));
+        Ok(())
+    }
+}
+
+impl Reporter for EtcdReporter {
+    fn send(&self, report: Option<Report>) {
+        let mut state = locked(&self.state);
+        state.is_active = true;
+        self.publish(&mut state, report, false);
+    }
+
+    fn remove(&self) {
+        let mut state = locked(&self.state);
+        (state.is_active, state.publisher) = (false, None);
+    }
+
+    fn leave(&self, report: Option<Report>) -> BoxFuture<'static, ()> {
+        let mut state = locked(&self.state);
+        self.publish(&mut state, report, true);
+        let publisher = state.publisher.take();
+        async move {
+            if let Some(publisher) = publisher {
+                publisher.leave(LEAVE_TIMEOUT).await;
+            }
+        }
+        .boxed()
+    }
+}

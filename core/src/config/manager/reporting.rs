@@ -1,0 +1,186 @@
+//! Tells the sources what became of their documents, while the manager watches them.
+//!
+//! A report is derived from the present state whenever that may have changed. None is sent while the program has yet to
+//! decide on the known documents, or while change handlers run.
+
+use std::fmt;
+use std::sync::Arc;
+
+use futures_util::future::join_all;
+
+use super::layers::{Generation, Layers};
+use super::shared_state::{Reporting, SharedState};
+use crate::config::letter_case::Matching;
+use crate::config::path::Path;
+use crate::config::raw_value::{RawMap, RawValue};
+use crate::config::report::{Report, ReportState, Reporter};
+use crate::secrets::is_secret_name;
+
+/// Runs a function of the manager when it is dropped. Does nothing for a manager that does not report.
+#[derive(Default)]
+pub struct ReportGuard(Option<Box<dyn FnOnce() + Send + Sync>>);
+
+impl Drop for ReportGuard {
+    fn drop(&mut self) {
+        if let Some(release) = self.0.take() {
+            release();
+        }
+    }
+}
+
+impl fmt::Debug for ReportGuard {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("ReportGuard").finish_non_exhaustive()
+    }
+}
+
+impl<V: Clone + Send + Sync + 'static> SharedState<V> {
+    /// The manager reports until the last of these guards is dropped.
+    pub(super) fn report_while_watching(self: &Arc<Self>) -> ReportGuard {
+        if !self.settings().report {
+            return ReportGuard::default();
+        }
+        self.reporting().watches += 1;
+        self.report();
+        let shared = Arc::clone(self);
+        ReportGuard(Some(Box::new(move || {
+            let mut reporting = shared.reporting();
+            reporting.watches -= 1;
+            if reporting.watches == 0 {
+                shared.reporters().for_each(|(_, reporter)| reporter.remove());
+            }
+        })))
+    }
+
+    /// No configuration after `handled` is reported as applied until the guard is dropped.
+    pub(super) fn hold_reports_after(self: &Arc<Self>, handled: Generation) -> ReportGuard {
+        if !self.settings().report {
+            return ReportGuard::default();
+        }
+        self.reporting().handled.push(handled);
+        let shared = Arc::clone(self);
+        ReportGuard(Some(Box::new(move || {
+            let mut reporting = shared.reporting();
+            if let Some(at) = reporting.handled.iter().position(|other| *other == handled) {
+                reporting.handled.swap_remove(at);
+            }
+            drop(reporting);
+            shared.report();
+        })))
+    }
+
+    /// Sends the reports that have changed. Never waits. The layers must not be locked.
+    pub(super) fn report(&self) {
+        let reporting = self.reporting();
+        if reporting.watches > 0 {
+            self.reports(&reporting).into_iter().for_each(|(reporter, report)| reporter.send(report));
+        }
+    }
+
+    /// See [`Engine::report_failed_start`](super::engine::Engine::report_failed_start).
+    pub(super) async fn report_failed_start(&self) {
+        let leaving = {
+            let reporting = self.reporting();
+            if !self.settings().report || reporting.watches > 0 {
+                return;
+            }
+            let is_refusal = |report: &Report| report.state == ReportState::Refused;
+            let reports = self.reports(&reporting).into_iter();
+            join_all(reports.map(|(reporter, report)| reporter.leave(report.filter(is_refusal))))
+        };
+        leaving.await;
+    }
+
+    fn reporters(&self) -> impl Iterator<Item = (usize, &dyn Reporter)> {
+        self.settings().sources.iter().enumerate().filter_map(|(at, source)| Some((at, source.reporter()?)))
+    }
+
+    fn reports(&self, reporting: &Reporting) -> Vec<(&dyn Reporter, Option<Report>)> {
+        let layers = self.layers();
+        let decision = self.decision(reporting, &layers);
+        let report = |source: usize| {
+            let ((state, refused, reason), known) = (decision.clone()?, &layers.sources()[source]);
+            let reason = if self.settings().report_reasons { reason } else { String::new() };
+            let hidden = known.document().map(|document| {
+                let upper = layers.merged_above(source, document, &self.settings().overrides.raw());
+                paths_where(document, &upper, &hides)
+            });
+            Some(Report { refused, reason, hidden: hidden.unwrap_or_default(), ..known.stamp()?.report(state) })
+        };
+        self.reporters().map(|(source, reporter)| (reporter, report(source))).collect()
+    }
+
+    /// What became of the known documents, with the refused paths and the reason. None if that is still open.
+    fn decision(&self, reporting: &Reporting, layers: &Layers) -> Option<(ReportState, Vec<String>, String)> {
+        let (merged, active) = (self.merged(layers, &layers.base()), self.active());
+        if let Some(why) = layers.refusal_of(&merged) {
+            let mut paths = self.paths_named_in(why, &merged);
+            if paths.is_empty() {
+                let differs =
+                    |value: &RawValue, other: Option<&RawValue>| other.map(RawValue::value) != Some(value.value());
+                paths = paths_where(&merged, &active.merged, &differs);
+            }
+            return Some((ReportState::Refused, paths, why.to_owned()));
+        }
+        let Generation { reset_count, number } = active.generation;
+        let is_handling = reporting.handled.iter().any(|it| it.reset_count == reset_count && it.number < number);
+        if merged != *active.merged || is_handling {
+            return None;
+        }
+        let failure = layers.handler_failure().map(|error| (ReportState::Failed, Vec::new(), error.to_string()));
+        Some(failure.unwrap_or((ReportState::Applied, Vec::new(), String::new())))
+    }
+
+    /// The paths with which the parts of a reason start, and those of missing required values. Only keys of the document
+    /// or of fields are returned, because the reason may start with a secret.
+    fn paths_named_in(&self, why: &str, merged: &RawMap) -> Vec<String> {
+        let named = why.split("; ").filter_map(|part| part.split_once(": "));
+        let named = named.map(|(path, _)| Path::parse(path).follow(&merged.entries, Matching::Loose).0);
+        let required = self.settings().fields.iter().filter(|field| field.is_required).map(|field| field.path.clone());
+        let missing = required.filter(|path| Path::of(path).find(&merged.entries, Matching::Loose).is_none());
+        let mut paths: Vec<_> =
+            named.chain(missing).filter(|keys| !keys.is_empty()).map(|keys| path_text(&keys)).collect();
+        paths.sort_unstable();
+        paths.dedup();
+        paths
+    }
+}
+
+/// Whether a higher layer with `upper` replaces `value`. An empty map or a key without a value leaves a map as it is.
+fn hides(value: &RawValue, upper: Option<&RawValue>) -> bool {
+    match (value, upper) {
+        (_, None) => false,
+        (RawValue::Map(_), Some(RawValue::Map(upper))) => upper.is_overridden_by_null,
+        (RawValue::Map(_), Some(RawValue::Scalar { text, .. })) => text.as_deref() != Some(""),
+        _ => true,
+    }
+}
+
+type Selects<'a> = &'a dyn Fn(&RawValue, Option<&RawValue>) -> bool;
+
+/// The paths of the values of `map` that `selects`, given the value of `other` there. Enters maps that both have.
+fn paths_where(map: &RawMap, other: &RawMap, selects: Selects<'_>) -> Vec<String> {
+    fn add(keys: &mut Vec<String>, map: &RawMap, other: &RawMap, selects: Selects<'_>, paths: &mut Vec<String>) {
+        for (key, value) in &map.entries {
+            keys.push(key.clone());
+            match (value, other.entries.get(key)) {
+                (RawValue::Map(map), Some(RawValue::Map(other))) if !other.is_overridden_by_null => {
+                    add(keys, map, other, selects, paths);
+                }
+                (_, other) if selects(value, other) => paths.push(path_text(keys)),
+                _ => {}
+            }
+            keys.pop();
+        }
+    }
+    let mut paths = Vec::new();
+    add(&mut Vec::new(), map, other, selects, &mut paths);
+    paths.dedup();
+    paths
+}
+
+/// A path ends at the name of a secret, because the keys of a map of secrets may be secrets too.
+fn path_text(keys: &[String]) -> String {
+    let shown = keys.iter().position(|key| is_secret_name(key)).map_or(keys.len(), |at| at + 1);
+    Path::of(&keys[..shown]).to_string()
+}

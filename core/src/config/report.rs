@@ -1,0 +1,195 @@
+//! What a watching manager reports about the document of one source. No I/O. docs/storage-format.md has the format.
+
+use std::time::SystemTime;
+
+use futures_util::future::BoxFuture;
+use serde::{Deserialize, Serialize};
+use siphasher::sip128::SipHasher13;
+
+use crate::kv_client::KeyValue;
+use crate::lock_session::Process;
+
+mod rollout;
+
+pub use self::rollout::{Outcome, Rollout, Target};
+
+/// How many paths a list has at most.
+const MAX_PATHS: usize = 32;
+/// How many characters a path or a name has at most, and how many a reason has.
+const MAX_NAME: usize = 200;
+const MAX_REASON: usize = 1000;
+/// A longer value is not parsed. Ours are shorter, even if each character takes four bytes.
+const MAX_SIZE: usize = 64 << 10;
+
+/// What one running manager has done with a configuration. The texts are short and have no control characters.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Report {
+    /// Differs for each manager and source, and stays the same if the report is restored after a lost lease.
+    pub id: String,
+    /// The host name.
+    pub host: String,
+    /// The file name of the program.
+    pub program: String,
+    /// The process id.
+    pub pid: u32,
+    /// When the manager began to report, by the clock of its host.
+    pub since: Option<SystemTime>,
+    /// The digest of the document that `state` is about, as in the history.
+    pub digest: String,
+    /// A revision at which the manager has seen that document. 0 if none is known.
+    pub revision: i64,
+    /// What became of the document.
+    pub state: ReportState,
+    /// The paths that were refused. If the reason names none, those that differ from the active configuration.
+    pub refused: Vec<String>,
+    /// The paths of the document at which a higher layer sets the value.
+    pub hidden: Vec<String>,
+    /// The text of the validator or the handler, if the program sends it.
+    pub reason: String,
+    /// Whether the manager has refused at its start, and so does not watch.
+    pub stopped: bool,
+}
+
+/// What a manager has done with a document.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum ReportState {
+    /// It is active, and the change handlers have returned.
+    Applied,
+    /// It was refused, so an earlier one is active.
+    Refused,
+    /// It is active, but a change handler has failed.
+    Failed,
+    /// The report cannot be read, or has a state of a later version.
+    #[default]
+    Unknown,
+}
+
+impl ReportState {
+    /// The name in lower case, as it is stored.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Applied => "applied",
+            Self::Refused => "refused",
+            Self::Failed => "failed",
+            Self::Unknown => "unknown",
+        }
+    }
+}
+
+/// The value of a report's key.
+#[derive(Default, Deserialize, Serialize)]
+#[serde(default)]
+struct Record {
+    #[serde(flatten)]
+    process: Process,
+    digest: String,
+    revision: i64,
+    state: String,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    refused: Vec<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    hidden: Vec<String>,
+    #[serde(skip_serializing_if = "String::is_empty")]
+    reason: String,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    stopped: bool,
+}
+
+impl Report {
+    /// Reads any key. `id` is its last part.
+    pub(super) fn read(id: String, kv: &KeyValue) -> Self {
+        let record = (kv.value.len() <= MAX_SIZE).then(|| serde_json::from_slice(&kv.value).ok());
+        let Record { process, digest, revision, state, refused, hidden, reason, stopped } =
+            record.flatten().unwrap_or_default();
+        let known = [ReportState::Applied, ReportState::Refused, ReportState::Failed];
+        Self {
+            id,
+            host: shortened(&process.host, MAX_NAME),
+            program: shortened(&process.program, MAX_NAME),
+            pid: process.pid,
+            since: process.since(),
+            digest: shortened(&digest, MAX_NAME),
+            // A revision after the report's own is from before the cluster was restored from a backup.
+            revision: if (0..kv.mod_revision).contains(&revision) { revision } else { 0 },
+            state: known.into_iter().find(|known| known.as_str() == state).unwrap_or_default(),
+            refused: shortened_paths(&refused),
+            hidden: shortened_paths(&hidden),
+            reason: shortened(&reason, MAX_REASON),
+            stopped,
+        }
+    }
+
+    /// The value of the key, with `process` as the sender.
+    pub(super) fn to_value(&self, process: &Process) -> Vec<u8> {
+        let record = Record {
+            process: process.clone(),
+            digest: self.digest.clone(),
+            revision: self.revision,
+            state: self.state.as_str().to_owned(),
+            refused: shortened_paths(&self.refused),
+            hidden: shortened_paths(&self.hidden),
+            reason: shortened(&self.reason, MAX_REASON),
+            stopped: self.stopped,
+        };
+        serde_json::to_vec(&record).unwrap_or_default()
+    }
+}
+
+fn shortened(text: &str, max: usize) -> String {
+    text.chars().take(max).map(|c| if c.is_control() { ' ' } else { c }).collect()
+}
+
+fn shortened_paths(paths: &[String]) -> Vec<String> {
+    paths.iter().take(MAX_PATHS).map(|path| shortened(path, MAX_NAME)).collect()
+}
+
+/// The digest of a stored document. Detects changes and damage, but is no protection against somebody who may write.
+pub(super) fn digest(bytes: &[u8]) -> String {
+    SipHasher13::new().hash(bytes).as_bytes().map(|byte| format!("{byte:02x}")).concat()
+}
+
+/// Identifies a document in etcd. Its revision does not: each write to any other key increases that.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Stamp {
+    pub(super) digest: String,
+    /// The revision at which it was read.
+    pub(super) revision: i64,
+    /// The last revision that is known to have changed one of its keys. A read does not show deletions.
+    pub(super) changed_at: i64,
+}
+
+impl Stamp {
+    /// The stamp of a configuration that has no keys.
+    pub(super) fn of_nothing(revision: i64) -> Self {
+        Self { digest: digest(&[]), revision, changed_at: 0 }
+    }
+
+    /// `self`, or `earlier` if the same document was only read again.
+    pub(super) fn or_unchanged(self, earlier: Option<Self>) -> Self {
+        // A revision below the earlier one is that of a restored cluster, or unknown if it is 0.
+        let is_unchanged = |earlier: &Self| {
+            let is_restored = (1..earlier.revision).contains(&self.revision);
+            earlier.digest == self.digest && self.changed_at <= earlier.revision && !is_restored
+        };
+        earlier.filter(is_unchanged).unwrap_or(self)
+    }
+
+    pub(super) fn report(&self, state: ReportState) -> Report {
+        Report { digest: self.digest.clone(), revision: self.revision, state, ..Report::default() }
+    }
+}
+
+/// A source that keeps the report of its manager. No call waits. The source adds who sends the report.
+pub trait Reporter: Send + Sync {
+    /// Keeps this report in the store. None if the manager has not decided yet: then the last report stays.
+    fn send(&self, report: Option<Report>);
+
+    /// Removes the report.
+    fn remove(&self);
+
+    /// Writes the report of a manager that could not start, and leaves it to expire. The future ends within a second.
+    fn leave(&self, report: Option<Report>) -> BoxFuture<'static, ()>;
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,100 @@
+use super::Outcome::{Applied, Ended, Pending, Refused, Superseded};
+use super::*;
+
+fn read(value: impl Into<Vec<u8>>) -> Report {
+    let kv =
+        KeyValue { key: Vec::new(), value: value.into(), create_revision: 1, mod_revision: 50, version: 1, lease: 1 };
+    Report::read("a".to_owned(), &kv)
+}
+
+fn report(id: &str, digest: &str, revision: i64, state: ReportState) -> Report {
+    Report { id: id.to_owned(), digest: digest.to_owned(), revision, state, ..Report::default() }
+}
+
+fn applied(id: &str, digest: &str, revision: i64) -> Report {
+    report(id, digest, revision, ReportState::Applied)
+}
+
+fn target() -> Target {
+    Target { digest: "new".to_owned(), revision: 10 }
+}
+
+fn outcomes(rollout: &Rollout) -> Vec<Outcome> {
+    rollout.instances().map(|(_, outcome)| outcome).collect()
+}
+
+#[test]
+fn the_released_format_is_read_and_written() {
+    let stored = r#"{"host":"web-1","pid":7,"program":"api","since":1798346000,"digest":"d","revision":42,"state":"refused","refused":["server.port"],"hidden":["limit"],"reason":"why","stopped":true}"#;
+    let report = read(stored);
+    assert_eq!((&*report.host, report.pid, report.revision, report.state), ("web-1", 7, 42, ReportState::Refused));
+    let process = serde_json::from_str(stored).expect("a process");
+    assert_eq!(String::from_utf8_lossy(&report.to_value(&process)), stored);
+    assert_eq!(read(stored.replace("\"pid\"", "\"later\":{\"x\":[1]},\"pid\"")), report);
+}
+
+#[test]
+fn what_cannot_be_read_is_never_a_decision() {
+    let padded = format!(r#"{{"digest":"new","revision":10,"state":"applied","x":"{}"}}"#, "x".repeat(MAX_SIZE));
+    let deep = format!(r#"{{"x":{}}}"#, "[".repeat(50_000));
+    let later_state = r#"{"digest":"new","revision":11,"state":"draining"}"#;
+    let before_restore = r#"{"digest":"new","revision":900,"state":"applied"}"#;
+    for value in ["", "null", "[]", r#"{"pid":-1}"#, r#"{"since":1e99}"#, later_state, before_restore, &padded, &deep] {
+        assert_eq!(target().outcome(&read(value)), Pending, "{value:.80}");
+    }
+    assert_eq!(read([0xff, 0]).state, ReportState::Unknown);
+}
+
+#[test]
+fn texts_are_short_and_cannot_control_a_terminal() {
+    let value = serde_json::json!({"host": "a\u{1b}[2J\n", "reason": "é".repeat(5000), "hidden": vec!["p"; 1000]});
+    let report = read(value.to_string());
+    assert_eq!((&*report.host, report.reason.chars().count(), report.hidden.len()), ("a [2J ", MAX_REASON, MAX_PATHS));
+
+    let (long, many) = ("𝄞".repeat(5000), vec!["𝄞".repeat(5000); 100]);
+    let largest = Report { reason: long, hidden: many.clone(), refused: many, ..applied("a", "new", 10) };
+    assert_eq!(read(largest.to_value(&Process::current())).state, ReportState::Applied);
+}
+
+#[test]
+fn a_report_counts_if_it_has_the_digest_and_has_seen_the_save() {
+    let outcome = |digest, revision| target().outcome(&applied("a", digest, revision));
+    assert_eq!([outcome("new", 10), outcome("new", 12)], [Applied; 2]);
+    // The second is from before a bad save, which the target rolls back.
+    assert_eq!([outcome("old", 9), outcome("new", 9)], [Pending; 2]);
+    assert_eq!(outcome("other", 11), Superseded);
+}
+
+#[test]
+fn an_instance_that_ends_is_not_waited_for_unless_it_comes_back() {
+    let mut rollout = Rollout::new(target(), vec![applied("a", "old", 5), applied("b", "old", 5)]);
+    assert!(!rollout.is_settled());
+    rollout.update(Vec::new());
+    assert!(rollout.is_settled() && !rollout.is_applied());
+    rollout.update(vec![applied("a", "new", 10)]);
+    assert_eq!((outcomes(&rollout), rollout.is_applied()), (vec![Applied, Ended], true));
+    rollout.update(vec![applied("b", "old", 5)]);
+    assert_eq!((outcomes(&rollout), rollout.is_applied()), (vec![Applied, Pending], false));
+}
+
+#[test]
+fn a_decision_stays_and_that_of_a_new_instance_counts() {
+    let mut rollout = Rollout::new(target(), vec![applied("a", "old", 5)]);
+    rollout.update(vec![applied("a", "new", 10), report("b", "new", 11, ReportState::Refused), applied("c", "old", 5)]);
+    rollout.update(vec![applied("a", "other", 12)]);
+    assert_eq!((outcomes(&rollout), rollout.is_applied()), (vec![Applied, Refused], false));
+}
+
+#[test]
+fn an_instance_that_could_not_start_before_the_save_is_not_waited_for() {
+    let stopped = Report { stopped: true, ..report("a", "old", 5, ReportState::Refused) };
+    assert_eq!(outcomes(&Rollout::new(target(), vec![stopped])), [Ended]);
+}
+
+#[test]
+fn a_stamp_advances_only_if_keys_have_changed() {
+    let stamp = |digest: &str, revision, changed_at| Stamp { digest: digest.to_owned(), revision, changed_at };
+    let after_first = |next: Stamp| next.or_unchanged(Some(stamp("a", 19, 7))).revision;
+    assert_eq!([stamp("a", 20, 7), stamp("a", 0, 0)].map(after_first), [19, 19]);
+    assert_eq!([stamp("b", 20, 7), stamp("a", 22, 22), stamp("a", 8, 7)].map(after_first), [20, 22, 8]);
+}
