@@ -42,15 +42,17 @@ mod plan;
 mod reporter;
 mod reports;
 mod save;
+mod saved;
 mod tracker;
 
 pub use self::config_watch::ConfigWatch;
 pub use self::edits::{Editor, NestedKeys, NestedPolicy, PreviousValue};
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) use self::history::fuzz as fuzz_history_copy;
-pub use self::history::{ConfigVersion, HistoryOptions, RecordResult, Saved};
+pub use self::history::{ConfigVersion, HistoryOptions};
 pub use self::leaves::may_be_nested_key;
 pub use self::reports::{ReportWatch, Reports};
+pub use self::saved::{RecordResult, Saved};
 
 /// How often reading starts again because etcd compacted the revision between two pages.
 const MAX_READS: usize = 5;

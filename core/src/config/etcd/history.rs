@@ -1,7 +1,7 @@
 //! The recorded versions of a configuration, and rolling back to one.
 //!
 //! `copy.rs` converts the stored keys to one value, and `log.rs` decides what a save adds and prunes; neither does I/O.
-//! `record.rs` saves, `saved.rs` has the result of a save and the condition on a version, and `previous.rs` finds the
+//! `record.rs` saves, `conditions.rs` has the saves that depend on a version, and `previous.rs` finds the
 //! state before the last change. docs/storage-format.md has the format.
 //!
 //! Each version has an entry in the log, with its metadata, and a copy of the keys and values that were stored.
@@ -10,6 +10,7 @@ use std::sync::Arc;
 
 use super::EtcdSource;
 use super::leaves::{Leaves, StoredState};
+use super::saved::Saved;
 use crate::config::document::Document;
 use crate::error::{Error, ErrorKind, Result, printable};
 use crate::kv_client::{KvClient, Range};
@@ -19,14 +20,13 @@ pub(crate) use self::copy::fuzz;
 use self::log::Log;
 pub use self::log::{ConfigVersion, HistoryOptions};
 pub(super) use self::record::HistoryRecorder;
-pub use self::saved::{RecordResult, Saved};
 
+mod conditions;
 mod copy;
 mod keys;
 mod log;
 mod previous;
 mod record;
-mod saved;
 
 /// What a rollback stores.
 struct RollbackTarget {

@@ -11,10 +11,10 @@ use super::keys::HistoryKeys;
 use futures_util::future::join;
 
 use super::log::{Addition, HistoryOptions, Log, Record};
-use super::saved::{RecordResult, Saved};
 use crate::config::etcd::leaves::{Leaves, StoredState};
 use crate::config::etcd::plan::SavePlan;
 use crate::config::etcd::save::is_too_large;
+use crate::config::etcd::saved::{RecordResult, Saved};
 use crate::config::etcd::{EtcdSource, read};
 use crate::error::{Error, ErrorKind, Result};
 use crate::keyspace::Keyspace;

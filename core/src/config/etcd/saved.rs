@@ -1,0 +1,49 @@
+//! What a save has changed and recorded.
+
+use super::leaves::{StoredState, encode};
+
+/// What a save has recorded in the version history.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum RecordResult {
+    /// No version has the saved document, as with a source without a history.
+    Nothing,
+    /// A version has the saved document. If nothing has changed, an earlier save may have recorded it.
+    Version {
+        /// Its number.
+        version: i64,
+        /// Whether nothing was recorded before.
+        is_first: bool,
+    },
+    /// Nothing, because the user lacks a permission. The message names it.
+    Denied(String),
+}
+
+/// A save that has succeeded. Has no `Debug`, because the values may be secrets.
+#[derive(Clone)]
+pub struct Saved {
+    /// None if the user may not read the configuration.
+    pub(super) before: Option<StoredState>,
+    pub(super) after: StoredState,
+    /// What it has recorded.
+    pub recorded: RecordResult,
+}
+
+impl Saved {
+    /// The revision of the save.
+    pub fn revision(&self) -> i64 {
+        self.after.revision
+    }
+
+    /// The version that has the saved document.
+    pub fn version(&self) -> Option<i64> {
+        match self.recorded {
+            RecordResult::Version { version, .. } => Some(version),
+            RecordResult::Nothing | RecordResult::Denied(_) => None,
+        }
+    }
+
+    /// False if the same bytes were stored before.
+    pub fn has_changed(&self) -> bool {
+        self.before.as_ref().is_none_or(|before| encode(&before.leaves) != encode(&self.after.leaves))
+    }
+}
