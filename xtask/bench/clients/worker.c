@@ -7,48 +7,30 @@
  *                        average time of each 1,000 picks
  *   watch K              starts to watch /bench/events/K/; answers when the first snapshot has arrived
  *   events N             waits for N changes; answers the processor time that all threads of this process used for
- *                        them. (The elapsed time would depend on the writer.) */
-#include <gocore_etcd.h>
+ *                        them. (The elapsed time would depend on the writer.)
+ *
+ * With `worker ENDPOINT PREFIX`, it does the work of tests/interop/go/bench.go instead: the number of `get`, `gets` and
+ * `lock` is a count of calls, `watch` watches the service "events", and `events` answers the elapsed time. */
+#include "common.h"
 
+#include <limits.h>
 #include <pthread.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #define CONCURRENT_GETS 32
 #define MAX_SAMPLES 1000000
 #define PICKS_PER_BATCH 1000
 
-static const char KEY[] = "/bench/key";
+static char key[64];
+static int is_beside_go;
 
 static gocore_etcd_client *client;
-
-static long long read_clock(clockid_t clock)
-{
-    struct timespec time;
-    clock_gettime(clock, &time);
-    return time.tv_sec * 1000000000LL + time.tv_nsec;
-}
-
-static long long now(void)
-{
-    return read_clock(CLOCK_MONOTONIC);
-}
-
-static void check(gocore_etcd_error *err)
-{
-    if (err == NULL)
-        return;
-    fprintf(stderr, "%s\n", gocore_etcd_error_message(err));
-    exit(1);
-}
 
 static void get(void)
 {
     gocore_etcd_kv_entry *entry;
     gocore_etcd_error *err;
-    gocore_etcd_kv_get(client, KEY, sizeof KEY - 1, NULL, 0, &entry, &err);
+    gocore_etcd_kv_get(client, key, strlen(key), NULL, 0, &entry, &err);
     check(err);
     gocore_etcd_kv_entry_free(entry);
 }
@@ -89,16 +71,28 @@ static void open_view(void)
 struct samples {
     void (*work)(void);
     long long until;
+    size_t max_len;
     long long *durations;
     size_t len;
 };
+
+/* The limits of one of `threads` threads, for the number in a command. */
+static struct samples samples_for(void (*work)(void), long long number, size_t threads)
+{
+    struct samples samples = {work, now() + number * 1000000, MAX_SAMPLES, NULL, 0};
+    if (is_beside_go) {
+        samples.until = LLONG_MAX;
+        samples.max_len = (size_t)number / threads;
+    }
+    return samples;
+}
 
 static void *repeat(void *data)
 {
     struct samples *samples = data;
     long long start = now();
-    samples->durations = malloc(MAX_SAMPLES * sizeof *samples->durations);
-    while (start < samples->until && samples->durations != NULL && samples->len < MAX_SAMPLES) {
+    samples->durations = malloc(samples->max_len * sizeof *samples->durations);
+    while (start < samples->until && samples->durations != NULL && samples->len < samples->max_len) {
         long long ended;
         samples->work();
         ended = now();
@@ -123,15 +117,13 @@ static void print_times(struct samples *samples_by_thread, size_t len)
     fflush(stdout);
 }
 
-static void repeat_concurrently(void (*work)(void), long long until)
+static void repeat_concurrently(struct samples limits)
 {
     struct samples samples_by_thread[CONCURRENT_GETS];
     pthread_t threads[CONCURRENT_GETS];
     size_t i;
-    memset(samples_by_thread, 0, sizeof samples_by_thread);
     for (i = 0; i < CONCURRENT_GETS; i++) {
-        samples_by_thread[i].work = work;
-        samples_by_thread[i].until = until;
+        samples_by_thread[i] = limits;
         if (pthread_create(&threads[i], NULL, repeat, &samples_by_thread[i]) != 0)
             exit(1);
     }
@@ -146,18 +138,28 @@ static pthread_cond_t events_cond = PTHREAD_COND_INITIALIZER;
 static int has_snapshot;
 static size_t changes, wanted_changes;
 
-static void on_update(void *user_data, const gocore_etcd_kv_update *update)
+static void record(int is_snapshot, size_t len)
 {
-    (void)user_data;
     pthread_mutex_lock(&events_mutex);
-    if (gocore_etcd_kv_update_kind(update) == GOCORE_ETCD_UPDATE_CHANGES)
-        changes += gocore_etcd_kv_update_len(update);
-    else if (gocore_etcd_kv_update_kind(update) == GOCORE_ETCD_UPDATE_SNAPSHOT)
-        has_snapshot = 1;
+    has_snapshot |= is_snapshot;
+    changes += is_snapshot ? 0 : len;
     /* Wake the waiting thread only once, at the end, because wake-ups are not to be measured. */
     if (changes >= wanted_changes)
         pthread_cond_signal(&events_cond);
     pthread_mutex_unlock(&events_mutex);
+}
+
+static void on_update(void *user_data, const gocore_etcd_kv_update *update)
+{
+    (void)user_data;
+    record(gocore_etcd_kv_update_kind(update) == GOCORE_ETCD_UPDATE_SNAPSHOT, gocore_etcd_kv_update_len(update));
+}
+
+static void on_service_event(void *user_data, const gocore_etcd_service_event *event)
+{
+    (void)user_data, (void)event;
+    /* The first event is the existing instance. Only this callback writes `has_snapshot`. */
+    record(!has_snapshot, 1);
 }
 
 static void watch(long long number)
@@ -168,7 +170,10 @@ static void watch(long long number)
     gocore_etcd_error *err;
     options.scope = GOCORE_ETCD_SCOPE_PREFIX;
     snprintf(prefix, sizeof prefix, "/bench/events/%lld/", number);
-    gocore_etcd_kv_watch(client, prefix, strlen(prefix), &options, on_update, NULL, NULL, &subscription, &err);
+    if (is_beside_go)
+        gocore_etcd_discovery_watch(client, "events", on_service_event, NULL, NULL, &subscription, &err);
+    else
+        gocore_etcd_kv_watch(client, prefix, strlen(prefix), &options, on_update, NULL, NULL, &subscription, &err);
     check(err);
     pthread_mutex_lock(&events_mutex);
     while (!has_snapshot)
@@ -181,14 +186,15 @@ static void watch(long long number)
 
 static void events(size_t number)
 {
-    long long start = read_clock(CLOCK_PROCESS_CPUTIME_ID);
+    const clockid_t clock = is_beside_go ? CLOCK_MONOTONIC : CLOCK_PROCESS_CPUTIME_ID;
+    long long start = read_clock(clock);
     pthread_mutex_lock(&events_mutex);
     wanted_changes = number;
     while (changes < wanted_changes)
         pthread_cond_wait(&events_cond, &events_mutex);
     changes = 0;
     pthread_mutex_unlock(&events_mutex);
-    printf("[%lld]\n", read_clock(CLOCK_PROCESS_CPUTIME_ID) - start);
+    printf("[%lld]\n", read_clock(clock) - start);
     fflush(stdout);
 }
 
@@ -198,8 +204,11 @@ int main(int argc, char **argv)
     gocore_etcd_error *err;
     char line[64], what[16];
     long long number;
-    if (argc != 2)
+    if (argc != 2 && argc != 3)
         return 2;
+    is_beside_go = argc == 3;
+    config.prefix = argv[2];
+    snprintf(key, sizeof key, "%s/key", is_beside_go ? argv[2] : "/bench");
     config.endpoints = (const char *const *)&argv[1];
     config.endpoints_len = 1;
     gocore_etcd_client_connect(&config, &client, &err);
@@ -213,14 +222,13 @@ int main(int argc, char **argv)
         } else if (strcmp(what, "events") == 0) {
             events((size_t)number);
         } else if (strcmp(what, "gets") == 0) {
-            repeat_concurrently(get, now() + number * 1000000);
+            repeat_concurrently(samples_for(get, number, CONCURRENT_GETS));
         } else {
-            struct samples samples = {NULL, 0, NULL, 0};
+            struct samples samples;
             size_t n;
             if (what[0] == 'p')
                 open_view();
-            samples.work = what[0] == 'l' ? lock : what[0] == 'p' ? pick_batch : get;
-            samples.until = now() + number * 1000000;
+            samples = samples_for(what[0] == 'l' ? lock : what[0] == 'p' ? pick_batch : get, number, 1);
             repeat(&samples);
             for (n = 0; what[0] == 'p' && n < samples.len; n++)
                 samples.durations[n] /= PICKS_PER_BATCH;

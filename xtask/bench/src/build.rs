@@ -2,10 +2,10 @@
 //! packages for etcd, each in its own environment. The other packages come from PyPI; only the benchmark uses them.
 
 use std::fs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use anyhow::Result;
+use anyhow::{Context, Result};
 use gocore_etcd_release::library;
 use gocore_etcd_release::python::{Python, wheel};
 use gocore_etcd_tests::c::Library;
@@ -28,12 +28,16 @@ fn worker_source(name: &str) -> PathBuf {
     workspace().join("xtask/bench/clients").join(name)
 }
 
-/// The benchmark process in C, linked with the optimised library.
-pub(crate) fn c() -> Result<Command> {
-    let library = Library::linked(&library::build("release")?.shared, &directory().join("lib"))?;
-    let program = directory().join("worker");
-    library.compile(&worker_source("worker.c"), &program, &["-O2"])?;
-    Ok(Command::new(program))
+/// The benchmark process in C with this name. It is linked with `shared`, or else with the optimised library.
+pub(crate) fn c(name: &str, shared: Option<&Path>) -> Result<PathBuf> {
+    let shared = match shared {
+        Some(path) => path.canonicalize().with_context(|| path.display().to_string())?,
+        None => library::build("release")?.shared,
+    };
+    let program = directory().join(name);
+    let library = Library::linked(&shared, &directory().join("lib"))?;
+    library.compile(&worker_source(&format!("{name}.c")), &program, &["-O2"])?;
+    Ok(program)
 }
 
 /// A Python environment with the optimised package.

@@ -1,7 +1,8 @@
 //! `cargo xtask bench --go`: compares this library with the Go package `go-core/etcd`, in turns, on one server.
 //!
 //! - [`rows`]: the measured operations, how often each runs, and our targets
-//! - [`ours`]: the process that uses this library; `tests/interop/go/bench.go` is the one that uses the Go package
+//! - [`ours`]: the process that uses this library; `tests/interop/go/bench.go` is the one that uses the Go package,
+//!   and `clients/worker.c` the one that uses the C library
 //! - [`process`]: the processor time and memory of the two processes
 //! - [`table`]: formats the results for a terminal and for `docs/performance.md`
 
@@ -11,7 +12,7 @@ pub(crate) mod rows;
 mod table;
 
 use std::env;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
@@ -20,11 +21,16 @@ use etcd_client::{Client as PlainClient, Txn, TxnOp};
 use gocore_etcd_tests::{Etcd, Server, ServerOptions, go};
 use tokio::task::JoinSet;
 
+use super::build;
 use super::options::GoOptions;
 use super::work::VALUE;
 use super::worker::Worker;
 use rows::{Kind, ROWS, Row, registration_rounds};
 use table::{Line, Table};
+
+/// The prefixes of our side and of Go's. The rows in C have their own, so that no other watch gets their events.
+const PREFIXES: [&str; 2] = ["/ours", "/go"];
+const PREFIXES_IN_C: [&str; 2] = ["/c", "/go-c"];
 
 const REGISTRATIONS: usize = 10_000;
 /// How long to wait after the registrations before measuring. A renewal is due at a third of the TTL of 15 s; the Go
@@ -35,7 +41,7 @@ const MEASURE_TIME: Duration = Duration::from_secs(10);
 
 impl GoOptions {
     fn selects(&self, row: &Row) -> bool {
-        self.rows.is_empty() || self.rows.iter().any(|name| name == row.operation)
+        self.rows.is_empty() || self.rows.iter().any(|name| name == row.name)
     }
 }
 
@@ -44,33 +50,39 @@ pub(crate) async fn run_worker(prefix: &str, endpoint: &str) -> Result<()> {
     ours::run(prefix, endpoint).await
 }
 
-pub(crate) async fn run(options: &GoOptions) -> Result<()> {
+/// `library` replaces the C library that this would build.
+pub(crate) async fn run(options: &GoOptions, library: Option<&Path>) -> Result<()> {
     if let Some(why) = go::missing_requirement() {
         bail!(why);
     }
     let etcd = Etcd::locate()?;
     let go_program = go::agent()?;
+    let rows: Vec<_> = ROWS.iter().filter(|row| options.selects(row)).collect();
+    let c = rows.iter().any(|row| row.is_in_c()).then(|| build::c("worker", library)).transpose()?;
     // With fsync and etcd's default timing, as users run it.
     let server = Server::start(ServerOptions::new().default_etcd_timing().flag("--unsafe-no-fsync=false")).await;
     let endpoint = server.endpoint();
     let plain = PlainClient::connect([endpoint.as_str()], None).await?;
 
-    for prefix in ["/ours", "/go"] {
-        prepare(&plain, prefix).await?;
+    for (prefixes, instances) in [(PREFIXES, 10_000), (PREFIXES_IN_C, 0)] {
+        for prefix in prefixes {
+            prepare(&plain, prefix, instances).await?;
+        }
     }
-    let programs = Programs { ours: env::current_exe()?, go: go_program, endpoint };
+    let programs = Programs { ours: env::current_exe()?, c, go: go_program, endpoint };
     let table = Table::new(etcd, options.rounds, options.markdown);
     // Each row is printed when it is ready, so that a failure loses no other row.
     print!("{}", table.head());
     let mut workers = programs.start()?;
     let mut failed = Vec::new();
-    for row in ROWS.iter().filter(|row| options.selects(row)) {
-        eprintln!("{} ...", row.operation);
-        match measure(row, options.rounds, &programs, &mut workers, &plain).await {
+    for row in rows {
+        eprintln!("{} ...", row.name);
+        let mut in_c = programs.c.as_deref().filter(|_| row.is_in_c()).map(|c| programs.start_in_c(c)).transpose()?;
+        match measure(row, options.rounds, &programs, in_c.as_mut().unwrap_or(&mut workers), &plain).await {
             Ok((lines, remarks)) => print!("{}", table.row(&lines, &remarks)),
             Err(why) => {
                 print!("{}", table.failed(row, &format!("{why:#}")));
-                failed.push(row.operation);
+                failed.push(row.name);
                 // The process that has failed may have exited.
                 workers = programs.start()?;
             }
@@ -82,6 +94,8 @@ pub(crate) async fn run(options: &GoOptions) -> Result<()> {
 /// The programs that are compared.
 struct Programs {
     ours: PathBuf,
+    /// None if no row in C is selected.
+    c: Option<PathBuf>,
     go: PathBuf,
     endpoint: String,
 }
@@ -89,10 +103,20 @@ struct Programs {
 impl Programs {
     fn start(&self) -> Result<[Worker; 2]> {
         let mut ours = Command::new(&self.ours);
-        ours.args(["--worker", "/ours", &self.endpoint]);
+        ours.args(["--worker", PREFIXES[0], &self.endpoint]);
+        Ok([Worker::start("ours", ours)?, self.start_go(PREFIXES[1])?])
+    }
+
+    fn start_in_c(&self, program: &Path) -> Result<[Worker; 2]> {
+        let mut c = Command::new(program);
+        c.args([&self.endpoint, PREFIXES_IN_C[0]]);
+        Ok([Worker::start("C", c)?, self.start_go(PREFIXES_IN_C[1])?])
+    }
+
+    fn start_go(&self, prefix: &str) -> Result<Worker> {
         let mut go = Command::new(&self.go);
-        go.args(["bench", "/go", &self.endpoint]);
-        Ok([Worker::start("ours", ours)?, Worker::start("the Go package", go)?])
+        go.args(["bench", prefix, &self.endpoint]);
+        Worker::start("the Go package", go)
     }
 }
 
@@ -144,13 +168,14 @@ async fn measure_in_turn(
         measured[side] = match row.kind {
             Kind::Events => {
                 let cpu = process::cpu_time(worker.id())?;
-                worker.send(row.operation, row.count)?;
-                write_events(plain, ["/ours", "/go"][side], row.count, round).await?;
+                worker.send(row.operation(), row.count)?;
+                let prefixes = if row.is_in_c() { PREFIXES_IN_C } else { PREFIXES };
+                write_events(plain, prefixes[side], row.count, round).await?;
                 let took = worker.read_response()?[0];
                 let per_event = |time: Duration| vec![time.as_secs_f64() / row.count as f64];
                 vec![per_event(took), per_event(process::cpu_time(worker.id())? - cpu)]
             }
-            _ => vec![worker.request(row.operation, row.count)?.iter().map(Duration::as_secs_f64).collect()],
+            _ => vec![worker.request(row.operation(), row.count)?.iter().map(Duration::as_secs_f64).collect()],
         };
     }
     Ok(measured)
@@ -185,16 +210,16 @@ async fn registrations(mut workers: [Worker; 2], round: usize, remarks: &mut Vec
     Ok(measured)
 }
 
-/// Writes what the workers need: a key, a held lock, a service with 10,000 instances, and another one with one
+/// Writes what the workers need: a key, a held lock, a service with many `instances`, and another one with one
 /// instance.
-async fn prepare(plain: &PlainClient, prefix: &str) -> Result<()> {
+async fn prepare(plain: &PlainClient, prefix: &str, instances: usize) -> Result<()> {
     let put = |key: &str, value: String| TxnOp::put(format!("{prefix}/{key}"), value, None);
     let mut puts = vec![
         put("key", VALUE.to_owned()),
         put("locks/held/1", String::new()),
         put("services/events/first", instance("events", "first", 0)),
     ];
-    puts.extend((0..10_000).map(|n| put(&format!("services/many/{n}"), instance("many", &n.to_string(), n))));
+    puts.extend((0..instances).map(|n| put(&format!("services/many/{n}"), instance("many", &n.to_string(), n))));
     for puts in puts.chunks(100) {
         plain.kv_client().txn(Txn::new().and_then(puts)).await?;
     }

@@ -55,7 +55,7 @@ fn run(options: &Options) -> Result<()> {
         return runtime.block_on(go::run_worker(prefix, endpoint));
     }
     if options.compares_with_go {
-        return runtime()?.block_on(go::run(&options.go));
+        return runtime()?.block_on(go::run(&options.go, options.library.as_deref()));
     }
     let etcd = Etcd::locate()?;
     let report = runtime()?.block_on(measure_all(etcd, options))?;
@@ -86,7 +86,7 @@ async fn measure_all(etcd: &Etcd, options: &Options) -> Result<Report> {
     };
     let surfaces = match options.core_only {
         true => Vec::new(),
-        false => surfaces::measure(&endpoint, &ours, &plain, time).await?,
+        false => surfaces::measure(&endpoint, &ours, &plain, options).await?,
     };
     // Last, because it leaves many keys in etcd.
     let scalings = match options.surfaces_only {

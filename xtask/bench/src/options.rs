@@ -20,6 +20,12 @@ pub(crate) struct Options {
     /// Run only the measurements through other languages
     #[arg(long = "surfaces", conflicts_with = "core_only")]
     pub(crate) surfaces_only: bool,
+    /// With --surfaces: only these tables
+    #[arg(long, value_delimiter = ',', requires = "surfaces_only", value_parser = ["get", "gets", "lock", "pick", "event", "snapshot"])]
+    pub(crate) tables: Vec<String>,
+    /// Measure C with this libgocore_etcd.so, instead of building one
+    #[arg(long, value_name = "FILE")]
+    pub(crate) library: Option<PathBuf>,
     /// Run only the comparison with the Go package, in turns on one server
     #[arg(long = "go", id = "go", conflicts_with_all = ["seconds", "json", "core_only", "surfaces_only"])]
     pub(crate) compares_with_go: bool,
@@ -37,7 +43,7 @@ pub(crate) struct GoOptions {
     #[arg(long, default_value_t = 9, value_parser = clap::builder::RangedU64ValueParser::<usize>::new().range(1..=1000))]
     pub(crate) rounds: usize,
     /// With --go: only these rows
-    #[arg(long, value_delimiter = ',', value_parser = clap::builder::PossibleValuesParser::new(ROWS.iter().map(|row| row.operation)))]
+    #[arg(long, value_delimiter = ',', value_parser = clap::builder::PossibleValuesParser::new(ROWS.iter().map(|row| row.name)))]
     pub(crate) rows: Vec<String>,
     /// With --go: print the table of docs/performance.md
     #[arg(long)]

@@ -1,7 +1,9 @@
 //! Measures the same operations through each of our languages and through other Python packages, in one run.
 
 use std::fmt;
+use std::path::Path;
 use std::pin::Pin;
+use std::process::Command;
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, anyhow};
@@ -12,6 +14,7 @@ use tokio::runtime::Runtime;
 
 use super::build::{self, OTHER_PYTHON_CLIENTS};
 use super::measure::{RoundDurations, Samples, Work, alternate_all};
+use super::options::Options;
 use super::report::millis;
 use super::work;
 use super::worker::Worker;
@@ -77,8 +80,8 @@ struct Workers {
 }
 
 impl Workers {
-    fn start(endpoint: &str) -> Result<Workers> {
-        let start = |name, mut command: std::process::Command, more: &[&str]| {
+    fn start(endpoint: &str, library: Option<&Path>) -> Result<Workers> {
+        let start = |name, mut command: Command, more: &[&str]| {
             command.arg(endpoint).args(more);
             Worker::start(name, command)
         };
@@ -87,7 +90,7 @@ impl Workers {
             start(name, build::python_worker(&build::other_client_venv(name, requirements)?, "peer.py"), &[name])
         };
         Ok(Workers {
-            c: start("C", build::c()?, &[])?,
+            c: start("C", Command::new(build::c("worker", library)?), &[])?,
             python: start("Python", build::python_worker(&python, "worker.py"), &[])?,
             asyncio: start("asyncio", build::python_worker(&python, "worker_async.py"), &[])?,
             other_packages: OTHER_PYTHON_CLIENTS.iter().map(start_other).collect::<Result<_, _>>()?,
@@ -106,11 +109,25 @@ const OPERATIONS: [(&str, &[&str]); 3] =
     [("get", &["etcetra", "etcd-client-py", "etcd3"]), ("gets", &["etcetra", "aetcd"]), ("lock", &[])];
 
 /// `ours` is this library's client, `plain` that of the crate etcd-client.
-pub(crate) async fn measure(endpoint: &str, ours: &Client, plain: &PlainClient, time: Duration) -> Result<Vec<Table>> {
-    let mut workers = Workers::start(endpoint)?;
-    let multi_thread = MultiThreadClient::connect(endpoint)?;
+pub(crate) async fn measure(
+    endpoint: &str,
+    ours: &Client,
+    plain: &PlainClient,
+    options: &Options,
+) -> Result<Vec<Table>> {
+    let (time, library) = (Duration::from_secs(options.seconds), options.library.as_deref());
+    let selects = |name: &str| options.tables.is_empty() || options.tables.iter().any(|table| table == name);
     let mut tables = Vec::new();
-    for (what, packages) in OPERATIONS {
+    if selects("snapshot") {
+        tables.push(snapshots(library, time).await?);
+    }
+    // The other tables need the Python packages, which take long to build.
+    if options.tables == ["snapshot"] {
+        return Ok(tables);
+    }
+    let mut workers = Workers::start(endpoint, library)?;
+    let multi_thread = MultiThreadClient::connect(endpoint)?;
+    for (what, packages) in OPERATIONS.into_iter().filter(|(what, _)| selects(what)) {
         let mut sides = vec![("Rust", rust_work(what, ours))];
         if what == "get" {
             sides.push((TOKIO_MAIN, Box::new(&multi_thread)));
@@ -120,19 +137,38 @@ pub(crate) async fn measure(endpoint: &str, ours: &Client, plain: &PlainClient, 
         }
         tables.push(Table::of(what, time, sides).await?);
     }
-    // A view is a local copy of a service's instances, and a pick chooses one of them.
-    let view = work::view(ours).await?;
-    let mut sides: Vec<Side<'_>> = vec![("Rust", Box::new(work::pick(&view)))];
-    for worker in [&mut workers.c, &mut workers.python] {
-        sides.push((worker.name(), Box::new(worker.work("pick"))));
+    if selects("pick") {
+        // A view is a local copy of a service's instances, and a pick chooses one of them.
+        let view = work::view(ours).await?;
+        let mut sides: Vec<Side<'_>> = vec![("Rust", Box::new(work::pick(&view)))];
+        for worker in [&mut workers.c, &mut workers.python] {
+            sides.push((worker.name(), Box::new(worker.work("pick"))));
+        }
+        tables.push(Table::of("pick", time, sides).await?);
     }
-    tables.push(Table::of("pick", time, sides).await?);
-    let mut sides: Vec<Side<'_>> = Vec::new();
-    for worker in workers.all(&["etcd3"]) {
-        sides.push((worker.name(), Box::new(worker.events(plain)?)));
+    if selects("event") {
+        let mut sides: Vec<Side<'_>> = Vec::new();
+        for worker in workers.all(&["etcd3"]) {
+            sides.push((worker.name(), Box::new(worker.events(plain)?)));
+        }
+        tables.push(Table::of("event", time, sides).await?);
     }
-    tables.push(Table::of("event", time, sides).await?);
     Ok(tables)
+}
+
+/// The sides of the table of snapshots: a name, and the number of values in the configuration.
+const SNAPSHOT_SIZES: [(&str, &str); 2] = [("C, 10 values", "10"), ("C, 1,000 values", "1000")];
+
+async fn snapshots(library: Option<&Path>, time: Duration) -> Result<Table> {
+    let program = build::c("snapshot", library)?;
+    let mut workers = Vec::new();
+    for (name, values) in SNAPSHOT_SIZES {
+        let mut command = Command::new(&program);
+        command.arg(values);
+        workers.push(Worker::start(name, command)?);
+    }
+    let sides = workers.iter_mut().map(|worker| -> Side<'_> { (worker.name(), Box::new(worker.work("snapshot"))) });
+    Table::of("snapshot", time, sides.collect()).await
 }
 
 /// The name of [`MultiThreadClient`] in the table.
@@ -192,6 +228,10 @@ impl Table {
                 };
                 vec![within("Rust", 200.0), within("Python", 1000.0)]
             }
+            "snapshot" => {
+                let [few, many] = SNAPSHOT_SIZES.map(|(name, _)| median(name));
+                vec![target("1,000 values take at most 1.2 times as long as 10", 1.2, many / few)]
+            }
             "event" => {
                 let times = median("etcd3") / median("Python");
                 vec![Target {
@@ -228,15 +268,17 @@ impl Table {
             "get" => "get",
             "gets" => "32 concurrent gets (threads; tasks in Rust and asyncio)",
             "lock" => "lock + unlock",
+            "snapshot" => "snapshot of a manager",
             "pick" => "pick of a view with 1,000 instances",
             _ => "a watch event: processor time of the receiving process, and events per processor second",
         }
     }
 
-    /// The operations per second during its rounds. For events and picks, how many per second one processor can handle.
+    /// The operations per second during its rounds. For events, picks and snapshots, how many per second one processor
+    /// can handle.
     fn rate(&self, samples: &Samples) -> f64 {
         match self.work {
-            "event" | "pick" => 1.0 / samples.median().as_secs_f64().max(1e-9),
+            "event" | "pick" | "snapshot" => 1.0 / samples.median().as_secs_f64().max(1e-9),
             _ => samples.per_second(),
         }
     }

@@ -2,14 +2,25 @@
 
 /// An operation, with its lines in the table.
 pub(crate) struct Row {
-    /// The command for the worker processes that run the benchmark, and the name for `--rows`.
-    pub(crate) operation: &'static str,
+    /// The name for `--rows`: the operation, after `c_` if our side is the C library.
+    pub(crate) name: &'static str,
     /// A command for the workers that runs once before the measurement.
     pub(crate) setup_command: Option<&'static str>,
     /// How many times the operation runs in each round.
     pub(crate) count: usize,
     pub(crate) kind: Kind,
     pub(crate) lines: &'static [Metric],
+}
+
+impl Row {
+    /// The command for the worker processes that run the benchmark.
+    pub(crate) fn operation(&self) -> &'static str {
+        self.name.trim_start_matches("c_")
+    }
+
+    pub(crate) fn is_in_c(&self) -> bool {
+        self.name != self.operation()
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -53,13 +64,26 @@ pub(crate) const ROWS: &[Row] = &[
     timed_row("register", 100, &[with_target("register + deregister", 0.8)]),
     timed_row("discover", 5, &[with_target("discover 10,000", 0.4)]),
     Row {
-        operation: "events",
+        name: "events",
         setup_command: Some("watch"),
         count: 2000,
         kind: Kind::Events,
         lines: &[
             Metric { name: "watch, time per event", unit: Unit::Microseconds, targets: [None, None] },
             Metric { name: "watch, CPU per event", unit: Unit::Microseconds, targets: [Some(0.5), None] },
+        ],
+    },
+    timed_row("c_get", 600, &[without_target("C: get")]),
+    timed_row("c_gets", 3200, &[with_target("C: get, 32 threads", 0.5)]),
+    timed_row("c_lock", 100, &[without_target("C: lock + unlock")]),
+    Row {
+        name: "c_events",
+        setup_command: Some("watch"),
+        count: 2000,
+        kind: Kind::Events,
+        lines: &[
+            Metric { name: "C: watch, time per event", unit: Unit::Microseconds, targets: [None, None] },
+            Metric { name: "C: watch, CPU per event", unit: Unit::Microseconds, targets: [None, None] },
         ],
     },
     timed_row("save_100", 100, &[with_target("save 100 values", 0.6)]),
@@ -69,7 +93,7 @@ pub(crate) const ROWS: &[Row] = &[
     Row { setup_command: Some("save_100"), ..timed_row("load_100", 150, &[with_target("load 100 values", 0.6)]) },
     Row { setup_command: Some("save_10"), ..timed_row("load_10", 300, &[with_target("load 10 values", 0.85)]) },
     Row {
-        operation: "registrations",
+        name: "registrations",
         setup_command: None,
         count: 1,
         kind: Kind::Registrations,
@@ -87,8 +111,8 @@ pub(crate) fn registration_rounds(rounds: usize) -> usize {
     rounds.div_ceil(6) * 2
 }
 
-const fn timed_row(operation: &'static str, count: usize, lines: &'static [Metric]) -> Row {
-    Row { operation, setup_command: None, count, kind: Kind::Times, lines }
+const fn timed_row(name: &'static str, count: usize, lines: &'static [Metric]) -> Row {
+    Row { name, setup_command: None, count, kind: Kind::Times, lines }
 }
 
 const fn with_target(name: &'static str, median_ratio: f64) -> Metric {

@@ -112,7 +112,7 @@ impl Table {
 
     /// Formats the line of an operation that could not be measured.
     pub(super) fn failed(&self, row: &Row, why: &str) -> String {
-        let name = row.lines.first().map_or(row.operation, |line| line.name);
+        let name = row.lines.first().map_or(row.name, |line| line.name);
         self.remark(&format!("{name}: not measured: {why}"))
     }
 
