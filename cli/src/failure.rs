@@ -10,6 +10,8 @@ use gocore_etcd_core::{Error, ErrorKind};
 use crate::escape::escape;
 use crate::stderr::Stderr;
 
+/// A running program has not applied a configuration.
+pub(crate) const NOT_APPLIED: u8 = 1;
 /// Wrong usage: an unknown command, or an invalid argument or variable.
 pub(crate) const USAGE: u8 = 64;
 /// Data in etcd or in a file cannot be read.

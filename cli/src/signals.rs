@@ -37,7 +37,9 @@ pub(crate) struct Signals(Vec<(i32, Signal)>);
 impl Signals {
     /// Must be called once, within the runtime.
     pub(crate) fn listen() -> CliResult<Self> {
-        if !is_ignored(libc::SIGINT) {
+        // A second time, this would replace tokio's handler.
+        static IS_INSTALLED: AtomicBool = AtomicBool::new(false);
+        if !is_ignored(libc::SIGINT) && !IS_INSTALLED.swap(true, Ordering::Relaxed) {
             // tokio's handler chains to this one. `next` would see SIGINT too late if the command exits first.
             // SAFETY: the handler only sets an atomic flag.
             unsafe { libc::signal(libc::SIGINT, note_interrupt as extern "C" fn(i32) as libc::sighandler_t) };

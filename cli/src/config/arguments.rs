@@ -2,7 +2,7 @@
 
 use clap::{Args, Subcommand};
 
-use super::write::WriteFlags;
+use super::write::{WaitFlags, WriteFlags};
 
 /// Read, change and follow configurations
 #[derive(Args)]
@@ -68,6 +68,8 @@ pub(super) enum Command {
         text: bool,
         #[command(flatten)]
         flags: WriteFlags,
+        #[command(flatten)]
+        wait: WaitFlags,
     },
     /// Remove one value
     #[command(after_help = "Example: gocore-etcd config unset billing server.port")]
@@ -78,6 +80,8 @@ pub(super) enum Command {
         path: String,
         #[command(flatten)]
         flags: WriteFlags,
+        #[command(flatten)]
+        wait: WaitFlags,
     },
     /// Delete a configuration
     ///
@@ -107,6 +111,8 @@ pub(super) enum Command {
         name: String,
         #[command(flatten)]
         flags: WriteFlags,
+        #[command(flatten)]
+        wait: WaitFlags,
     },
     /// Show what `import` or `rollback` would change; exit code 1 if there is a difference
     #[command(after_help = "Example: gocore-etcd config diff billing billing.yaml")]
@@ -158,6 +164,24 @@ pub(super) enum Command {
         dry_run: bool,
         #[command(flatten)]
         flags: WriteFlags,
+        #[command(flatten)]
+        wait: WaitFlags,
+    },
+    /// List the running instances with their version and state; exit code 1 if one has refused or failed
+    ///
+    /// Only managers with the option `report` are listed, so no Go programs. The state is `applied`, `refused`, or
+    /// `failed` if a change handler has failed, and `unknown` if the report cannot be read. The version is the one that
+    /// the state is about, so after a refusal an earlier one is active. It is missing if it is not recorded.
+    ///
+    /// The details name the refused paths, and those that a higher layer hides. `behind` means that another document is
+    /// stored by now; JSON has `current`. A program that was killed or did not start is listed for up to 15 s.
+    #[command(verbatim_doc_comment, after_help = "Example: gocore-etcd config status billing")]
+    Status {
+        /// The name of the configuration
+        name: String,
+        /// Print the instances, and each change, until Ctrl-C
+        #[arg(long)]
+        watch: bool,
     },
     /// List the recorded versions, without their values
     ///
@@ -180,6 +204,8 @@ pub(super) enum Command {
         dry_run: bool,
         #[command(flatten)]
         flags: WriteFlags,
+        #[command(flatten)]
+        wait: WaitFlags,
     },
     /// Delete all recorded versions, for example because they contain an old password
     #[command(after_help = "Example: gocore-etcd config forget billing")]

@@ -4,8 +4,11 @@ mod arguments;
 mod edit;
 mod file;
 mod history;
+mod instance;
 mod list;
+mod status;
 mod value;
+mod wait;
 mod write;
 
 use std::collections::BTreeSet;
@@ -17,12 +20,16 @@ use serde_json::json;
 
 pub(crate) use self::arguments::Arguments;
 use self::arguments::Command;
+use self::write::{WaitFlags, Write, WriteFlags};
 use crate::failure::{self, CliResult, Failure, print_message};
 use crate::output::{Output, print_json_text, print_text};
 
 pub(crate) async fn run(client: &Client, arguments: Arguments, output: Output) -> CliResult<ExitCode> {
     let options = ConfigSourceOptions { allow_nested_name: arguments.allow_nested_name };
     let open = |name: &str| client.config_source_with(name, options);
+    let write = async |name: &str, flags: WriteFlags, wait| {
+        CliResult::Ok(Write { client, name: name.to_owned(), source: flags.prepare(open(name)?).await?, wait, output })
+    };
     match arguments.command {
         // Elsewhere an empty name means `config`. Here it is more likely a shell variable that is not set.
         Command::Delete { name, .. } | Command::Forget { name } if name.trim_matches('/').is_empty() => {
@@ -30,14 +37,12 @@ pub(crate) async fn run(client: &Client, arguments: Arguments, output: Output) -
         }
         Command::List => list::run(client, output).await?,
         Command::Get { name, path, version } => get(&load(&open(&name)?, version).await?, &name, path, output)?,
-        Command::Set { name, path, value, text, flags, .. } => {
+        Command::Set { name, path, value, text, flags, wait, .. } => {
             let value = value.map_or_else(file::read_value, Ok)?;
-            flags
-                .run(open(&name)?, &name, output, async |source| set(source, &name, &path, &value, text).await)
-                .await?;
+            write(&name, flags, wait).await?.run(async |source| set(source, &name, &path, &value, text).await).await?;
         }
-        Command::Unset { name, path, flags } => {
-            flags.run(open(&name)?, &name, output, async |source| Ok(Editor(source).unset(&path).await?)).await?;
+        Command::Unset { name, path, flags, wait } => {
+            write(&name, flags, wait).await?.run(async |source| Ok(Editor(source).unset(&path).await?)).await?;
         }
         Command::Delete { name, recursive, keep_nested, flags } => {
             let nested = match (recursive, keep_nested) {
@@ -45,10 +50,13 @@ pub(crate) async fn run(client: &Client, arguments: Arguments, output: Output) -
                 (_, true) => NestedPolicy::Keep,
                 _ => NestedPolicy::Refuse,
             };
-            flags.run(open(&name)?, &name, output, async |source| delete(source, &name, nested).await).await?;
+            write(&name, flags, WaitFlags::default())
+                .await?
+                .run(async |source| delete(source, &name, nested).await)
+                .await?;
         }
-        Command::Edit { name, flags } => {
-            flags.run(open(&name)?, &name, output, async |source| edit::run(source, &name).await).await?;
+        Command::Edit { name, flags, wait } => {
+            write(&name, flags, wait).await?.run(async |source| edit::run(source, &name).await).await?;
         }
         Command::Diff { name, file, version, recursive } => {
             let differs = match file {
@@ -58,21 +66,24 @@ pub(crate) async fn run(client: &Client, arguments: Arguments, output: Output) -
             return Ok(ExitCode::from(u8::from(differs)));
         }
         Command::Export { name, file, version } => file::write(&load(&open(&name)?, version).await?, &file)?,
-        Command::Import { name, file, recursive, dry_run: true, flags } => {
+        Command::Import { name, file, recursive, dry_run: true, flags, .. } => {
             let (source, document) = (flags.prepare(open(&name)?).await?, file::read(&file)?);
             Editor(&source).check_import(&document, !recursive).await?;
             diff(&source, &name, &document, "", &file, recursive).await?;
         }
-        Command::Import { name, file, recursive, flags, .. } => {
-            flags.run(open(&name)?, &name, output, async |source| import(source, &file, recursive).await).await?;
+        Command::Import { name, file, recursive, flags, wait, .. } => {
+            write(&name, flags, wait).await?.run(async |source| import(source, &file, recursive).await).await?;
         }
+        Command::Status { name, watch: false } => return status::list(&open(&name)?, &name, output).await,
+        Command::Status { name, watch: true } => status::watch(&open(&name)?, output).await?,
         Command::History { name } => history::list(&open(&name)?, output).await?,
-        Command::Rollback { name, version, dry_run: true, flags } => {
+        Command::Rollback { name, version, dry_run: true, flags, .. } => {
             diff_version(&flags.prepare(open(&name)?).await?, &name, version).await?;
         }
-        Command::Rollback { name, version, flags, .. } => {
-            flags
-                .run(open(&name)?, &name, output, async |source| history::rollback(source, &name, version).await)
+        Command::Rollback { name, version, flags, wait, .. } => {
+            write(&name, flags, wait)
+                .await?
+                .run(async |source| history::rollback(source, &name, version).await)
                 .await?;
         }
         Command::Forget { name } => history::forget(open, &name).await?,

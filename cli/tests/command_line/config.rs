@@ -4,7 +4,11 @@
 //! A nested configuration is one whose name continues that of another, such as `app/eu` below `app`.
 
 mod history;
+mod instances;
+mod recipes;
+mod status;
 mod versions;
+mod wait;
 
 use std::fs;
 use std::os::unix::fs::{PermissionsExt, symlink};

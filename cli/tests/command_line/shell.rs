@@ -70,6 +70,11 @@ impl Shell {
         Self { server, variables, client }
     }
 
+    /// A new client with this shell's prefix.
+    pub(crate) async fn client_at(&self, endpoint: String) -> Client {
+        Client::connect(ClientConfig::new([endpoint]).prefix(self.client.key([]))).await.expect("connect")
+    }
+
     /// Sets an environment variable.
     pub(crate) fn with_env(mut self, name: &'static str, value: impl Into<String>) -> Self {
         self.variables.push((name, value.into()));
@@ -116,6 +121,11 @@ impl Shell {
 
     /// [`Shell::start`] through another program, such as `unshare`.
     pub(crate) fn start_with_wrapper(&self, wrapper: &[&str], arguments: &[&str]) -> Job {
+        Job::of(self.interruptible_command(wrapper, arguments).process_group(0).spawn().expect("it starts"))
+    }
+
+    /// A command that does not ignore SIGINT and SIGHUP.
+    pub(crate) fn interruptible_command(&self, wrapper: &[&str], arguments: &[&str]) -> Command {
         let mut command = self.wrapped_command(wrapper, arguments);
         // SAFETY: `signal` is async-signal-safe.
         unsafe {
@@ -126,7 +136,7 @@ impl Shell {
                 Ok(())
             });
         }
-        Job::of(command.process_group(0).spawn().expect("it starts"))
+        command
     }
 }
 

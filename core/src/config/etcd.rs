@@ -49,7 +49,7 @@ pub use self::config_watch::ConfigWatch;
 pub use self::edits::{Editor, NestedKeys, NestedPolicy, PreviousValue};
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) use self::history::fuzz as fuzz_history_copy;
-pub use self::history::{ConfigVersion, HistoryOptions};
+pub use self::history::{ConfigVersion, HistoryOptions, version_with_digest};
 pub use self::leaves::may_be_nested_key;
 pub use self::reports::{ReportWatch, Reports};
 pub use self::saved::{RecordResult, Saved};

@@ -68,6 +68,7 @@ pub mod engine {
     pub use super::duration::{format_duration, parse_duration};
     pub use super::etcd::{
         Editor, NestedKeys, NestedPolicy, PreviousValue, RecordResult, ReportWatch, Reports, Saved, may_be_nested_key,
+        version_with_digest,
     };
     pub use super::file::link_target;
     pub use super::letter_case::normalize_name;

@@ -18,7 +18,7 @@ use crate::kv_client::{KvClient, Range};
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) use self::copy::fuzz;
 use self::log::Log;
-pub use self::log::{ConfigVersion, HistoryOptions};
+pub use self::log::{ConfigVersion, HistoryOptions, version_with_digest};
 pub(super) use self::record::HistoryRecorder;
 
 mod conditions;

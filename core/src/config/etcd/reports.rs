@@ -90,6 +90,10 @@ impl ReportWatch {
     /// Safe.
     pub async fn next(&mut self) -> Result<Vec<Report>> {
         loop {
+            // First, because a caller may cancel each call before the interval has passed.
+            if self.drop_ended() {
+                return Ok(self.reports());
+            }
             let is_any_absent = self.known.values().any(|known| known.ends.is_some());
             let has_changed = tokio::select! {
                 biased;
@@ -100,10 +104,14 @@ impl ReportWatch {
                 }
                 () = tokio::time::sleep(CHECK_INTERVAL), if is_any_absent => false,
             };
-            if self.drop_ended() || has_changed {
-                return Ok(self.known.values().map(|known| known.report.clone()).collect());
+            if has_changed {
+                return Ok(self.reports());
             }
         }
+    }
+
+    fn reports(&self) -> Vec<Report> {
+        self.known.values().map(|known| known.report.clone()).collect()
     }
 
     fn read_view(&mut self) {

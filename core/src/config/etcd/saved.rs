@@ -1,6 +1,7 @@
 //! What a save has changed and recorded.
 
 use super::leaves::{StoredState, encode};
+use crate::config::report::Target;
 
 /// What a save has recorded in the version history.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -40,6 +41,12 @@ impl Saved {
             RecordResult::Version { version, .. } => Some(version),
             RecordResult::Nothing | RecordResult::Denied(_) => None,
         }
+    }
+
+    /// What programs are expected to apply. None if nothing has changed: then `Reports::target` finds the last change.
+    pub fn target(&self) -> Option<Target> {
+        (self.before.is_some() && self.has_changed())
+            .then(|| Target { digest: self.after.stamp().digest, revision: self.revision() })
     }
 
     /// False if the same bytes were stored before.

@@ -70,6 +70,7 @@ impl Target {
 pub struct Rollout {
     target: Target,
     instances: BTreeMap<String, (Report, Outcome)>,
+    has_had_outage: bool,
 }
 
 impl Rollout {
@@ -79,13 +80,21 @@ impl Rollout {
             let outcome = target.outcome(&report);
             (report.id.clone(), (report, outcome))
         };
-        Self { instances: at_save.into_iter().map(instance).collect(), target }
+        Self { instances: at_save.into_iter().map(instance).collect(), target, has_had_outage: false }
+    }
+
+    /// Notes that etcd could not be reached. An outage lets the leases of running programs expire too, so from now on an
+    /// instance whose report is missing stays pending.
+    pub fn note_outage(&mut self) {
+        self.has_had_outage = true;
     }
 
     /// Takes all reports that exist now.
     pub fn update(&mut self, reports: Vec<Report>) {
-        for (_, outcome) in self.instances.values_mut().filter(|(_, outcome)| *outcome == Outcome::Pending) {
-            *outcome = Outcome::Ended;
+        if !self.has_had_outage {
+            for (_, outcome) in self.instances.values_mut().filter(|(_, outcome)| *outcome == Outcome::Pending) {
+                *outcome = Outcome::Ended;
+            }
         }
         for report in reports {
             let outcome = self.target.outcome(&report);

@@ -64,7 +64,14 @@ impl Task {
             let lease = self.held_lease().await?;
             let (Some(value), generation) = self.shared.status().desired() else { continue };
             let timeout = self.shared.kv_client.request_timeout();
-            let timeout = if self.ownership.is_uncertain() { timeout } else { timeout.min(WRITE_RESPONSE_TIMEOUT) };
+            // All programs change their reports at the same moment. Asking again would only add to etcd's load.
+            let is_changed_report = self.shared.key_kind == KeyKind::Report
+                && matches!(self.ownership.precondition(), Precondition::ModRevision(_));
+            let timeout = if self.ownership.is_uncertain() || is_changed_report {
+                timeout
+            } else {
+                timeout.min(WRITE_RESPONSE_TIMEOUT)
+            };
             let kv_client = self.kv_client(timeout);
             let txn = self.write_txn(&value, lease.id());
             let written = kv_client.commit_tracking_sent(txn, CallKind::Write, &self.shared.was_sent).await;

@@ -86,6 +86,13 @@ pub struct ConfigVersion {
     pub by_others: bool,
     /// The size of this version's stored content in bytes. 0 for a deletion.
     pub size: u64,
+    digest: String,
+}
+
+/// The version whose content has this digest. If several have, as after a rollback, the last one up to `revision`.
+pub fn version_with_digest(versions: &[ConfigVersion], digest: &str, revision: i64) -> Option<i64> {
+    let equal = || versions.iter().filter(|version| version.digest == digest && !digest.is_empty());
+    equal().rfind(|version| version.revision <= revision).or(equal().next()).map(|version| version.version)
 }
 
 /// The value of an entry.
@@ -158,11 +165,22 @@ impl Log {
     pub(super) fn versions(&self) -> Vec<ConfigVersion> {
         let version = |entry: &Entry| {
             let damaged = || Record { action: "damaged".to_owned(), ..Record::default() };
-            let Record { time, action, user, host, message, size, others_revision, .. } =
+            let Record { time, action, user, host, message, size, digest, others_revision, .. } =
                 entry.record.as_deref().cloned().unwrap_or_else(damaged);
             let (revision, by_others) = (others_revision.unwrap_or(entry.revision), others_revision.is_some());
             let time = SystemTime::UNIX_EPOCH + Duration::from_secs(time);
-            ConfigVersion { version: entry.version, revision, time, user, host, action, message, by_others, size }
+            ConfigVersion {
+                version: entry.version,
+                revision,
+                time,
+                user,
+                host,
+                action,
+                message,
+                by_others,
+                size,
+                digest,
+            }
         };
         self.entries.iter().map(version).collect()
     }

@@ -1,0 +1,113 @@
+//! `gocore-etcd config status`
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::process::ExitCode;
+
+use gocore_etcd_core::config::ConfigVersion;
+use gocore_etcd_core::config::engine::{Report, ReportState, Reports, Target, version_with_digest};
+use gocore_etcd_core::{ErrorKind, EtcdSource};
+use serde::Serialize;
+
+use super::instance::Instance;
+use crate::failure::{CliResult, print_message};
+use crate::output::Output;
+
+#[derive(Serialize)]
+struct Row {
+    /// Only with --watch: `added`, `modified` or `removed`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    event: Option<&'static str>,
+    #[serde(flatten)]
+    instance: Instance,
+    /// The version that the state is about. None if it is not recorded.
+    version: Option<i64>,
+    /// Whether that is the stored document. None if the user may not read it.
+    current: Option<bool>,
+}
+
+impl Row {
+    fn cells(&self) -> [String; 6] {
+        let Instance { host, program, pid, state, .. } = &self.instance;
+        let behind = (self.current == Some(false)).then(|| "behind".to_owned());
+        let details = behind.into_iter().chain(self.instance.details()).collect::<Vec<_>>().join("; ");
+        let version = self.version.map(|version| version.to_string()).unwrap_or_default();
+        [host.clone(), program.clone(), pid.to_string(), version, (*state).to_owned(), details]
+    }
+}
+
+/// What tells which document a report is about.
+#[derive(Default)]
+struct Documents {
+    versions: Vec<ConfigVersion>,
+    stored: Option<Target>,
+    /// The warnings that were printed.
+    warned: BTreeSet<String>,
+}
+
+impl Documents {
+    /// Reads what the user may read.
+    async fn read(&mut self, source: &EtcdSource) -> CliResult<()> {
+        let reports = Reports(source);
+        let (versions, stored) = tokio::join!(source.history(), reports.target(0));
+        self.versions = self.unless_denied(versions)?.unwrap_or_default();
+        self.stored = self.unless_denied(stored)?;
+        Ok(())
+    }
+
+    fn unless_denied<T>(&mut self, read: gocore_etcd_core::Result<T>) -> CliResult<Option<T>> {
+        match read {
+            Err(error) if error.kind() == ErrorKind::PermissionDenied => {
+                if self.warned.insert(error.to_string()) {
+                    print_message(&format!("warning: {error}"));
+                }
+                Ok(None)
+            }
+            read => Ok(Some(read?)),
+        }
+    }
+
+    fn row(&self, report: &Report, event: Option<&'static str>) -> Row {
+        let version = version_with_digest(&self.versions, &report.digest, report.revision);
+        let current = self.stored.as_ref().map(|stored| stored.digest == report.digest);
+        Row { event, instance: Instance::new(report), version, current }
+    }
+}
+
+pub(super) async fn list(source: &EtcdSource, name: &str, output: Output) -> CliResult<ExitCode> {
+    let (mut reports, mut documents) = (Reports(source).list().await?, Documents::default());
+    documents.read(source).await?;
+    reports.sort_by(|a, b| (&a.host, &a.program, a.pid).cmp(&(&b.host, &b.program, b.pid)));
+    let rows: Vec<_> = reports.iter().map(|report| documents.row(report, None)).collect();
+    output.print_list(&rows, ["HOST", "PROGRAM", "PID", "VERSION", "STATE", "DETAILS"], Row::cells)?;
+    if rows.is_empty() {
+        print_message(&format!("no instance reports on {name}; programs need the option `report`"));
+    }
+    let has_problem = |report: &Report| matches!(report.state, ReportState::Refused | ReportState::Failed);
+    Ok(ExitCode::from(u8::from(reports.iter().any(has_problem))))
+}
+
+pub(super) async fn watch(source: &EtcdSource, output: Output) -> CliResult<()> {
+    let (mut watch, mut documents) = (Reports(source).watch()?, Documents::default());
+    let mut known = BTreeMap::<String, Report>::new();
+    loop {
+        let reports = watch.next().await?.into_iter().map(|report| (report.id.clone(), report));
+        let before = std::mem::replace(&mut known, reports.collect());
+        if let Err(failure) = documents.read(source).await {
+            documents.stored = None;
+            print_message(&format!("warning: {}", failure.why));
+        }
+        let removed = before.values().filter(|report| !known.contains_key(&report.id)).map(|it| (it, "removed"));
+        let changed = known.values().filter_map(|report| match before.get(&report.id) {
+            None => Some((report, "added")),
+            Some(before) => (before != report).then_some((report, "modified")),
+        });
+        for (report, event) in removed.chain(changed) {
+            output.print_event(&documents.row(report, Some(event)), |row| {
+                let [host, program, pid, version, state, details] = row.cells();
+                let version = if version.is_empty() { "-" } else { &version };
+                let line = format!("{event:<8}  {host}  {program}  {pid}  version {version}  {state}  {details}");
+                line.trim_end().to_owned()
+            })?;
+        }
+    }
+}

@@ -1,0 +1,254 @@
+//! `--wait`, `--wait-timeout` and `--rollback-if-refused`
+
+use std::fs::{self, File};
+use std::io::Read;
+use std::os::fd::FromRawFd;
+use std::os::unix::process::ExitStatusExt;
+use std::ptr::{null, null_mut};
+use std::sync::Arc;
+
+use gocore_etcd_core::Listing;
+use gocore_etcd_core::config::Manager;
+use gocore_etcd_core::etcd_client::Permission;
+use gocore_etcd_tests::fixtures::WAIT_TIMEOUT;
+use gocore_etcd_tests::{Proxy, Server, eventually};
+use serde_json::json;
+use tokio::time::timeout;
+
+use super::instances::{Settings, instance, states};
+use crate::shell::{Job, Shell};
+
+async fn shell_with_limit_5() -> Shell {
+    let shell = Shell::open().await;
+    shell.config(&["set", "app", "limit", "5"], 0).await;
+    shell
+}
+
+/// An instance that refuses a limit above 10, and that has reported and then gets nothing from etcd.
+async fn cut_off_instance(shell: &Shell, reports: u64) -> (Manager<Settings>, Proxy) {
+    let proxy = Proxy::start(shell.server.address());
+    let manager = instance(&shell.client_at(proxy.endpoint()).await, &["app"], 10).await;
+    shell.until_reports("app", reports).await;
+    proxy.reset_and_refuse_connections();
+    (manager, proxy)
+}
+
+/// Starts `config set app limit 50`, and returns when it has saved.
+async fn start_set(shell: &Shell, flags: &[&str]) -> Job {
+    let mut set = shell.start(&[&["config", "set", "app", "limit", "50"], flags].concat());
+    assert!(set.line().await.starts_with("app: version 2"));
+    set
+}
+
+/// Ends the lease of the report that was created last, as its expiry does.
+async fn expire_last_report(shell: &Shell, reports: &Listing) {
+    let lease = reports.kvs.iter().max_by_key(|kv| kv.create_revision).unwrap().lease;
+    // On a busy machine, it may have expired already.
+    drop(shell.server.client().await.lease_revoke(lease).await);
+}
+
+async fn assert_exit(job: &mut Job, code: i32, message: &str) {
+    let status = timeout(4 * WAIT_TIMEOUT, job.child.wait()).await.expect("it exits").unwrap();
+    let mut messages = String::new();
+    while let line = job.stderr_line().await
+        && !line.is_empty()
+    {
+        messages += &line;
+    }
+    assert!(status.code() == Some(code) && messages.contains(message), "{status}: {messages}");
+}
+
+#[tokio::test]
+async fn each_write_waits_and_a_refused_one_is_undone() {
+    let shell = shell_with_limit_5().await.with_env("VISUAL", "").with_env("EDITOR", "sed -i s/5/50/");
+    let file = tempfile::NamedTempFile::new().unwrap();
+    fs::write(&file, "limit: 50").unwrap();
+    // Its handler fails for the default, which `unset` restores.
+    let picky = instance(&shell.client, &["app"], 100).await;
+    picky.on_change(|_, new| assert_ne!(new.limit, 1));
+    let managers = [instance(&shell.client, &["app"], 10).await, picky];
+    shell.until_reports("app", 2).await;
+    for (write, state) in [
+        (&["set", "app", "limit", "50"][..], "refused"),
+        (&["import", "app", file.path().to_str().unwrap()], "refused"),
+        (&["edit", "app"], "refused"),
+        (&["rollback", "app", "2"], "refused"),
+        (&["unset", "app", "limit"], "failed"),
+        (&["set", "app", "limit", "50", "--no-history"], "refused"),
+    ] {
+        let undone = shell.config(&[write, &["--wait", "--rollback-if-refused", "--json"]].concat(), 1).await;
+        assert!(undone.err.contains(&format!("{state}: command_line")), "{undone:?}");
+        let result = undone.json();
+        assert_eq!(states(&result["instances"]), ["applied", state]);
+        assert_eq!((&result["applied"], &result["rollback"]["applied"]), (&json!(false), &json!(true)), "{undone:?}");
+        assert_eq!(managers.each_ref().map(|manager| manager.get().limit), [5, 5]);
+        assert_eq!(shell.config(&["get", "app"], 0).await.out, "limit: 5\n");
+    }
+    assert!(shell.config(&["history", "app"], 0).await.out.contains("rollback to version 1  version 2 was refused"));
+    for _changed in [true, false] {
+        let applied = shell.config(&["set", "app", "limit", "7", "--wait"], 0).await;
+        assert!(applied.out.ends_with("app: applied by 2 of 2 instances\n") && applied.err.is_empty(), "{applied:?}");
+        assert_eq!(managers.each_ref().map(|manager| manager.get().limit), [7, 7]);
+    }
+    shell.config(&["set", "app", "limit", "50", "--wait"], 1).await;
+    let unchanged = shell.config(&["set", "app", "limit", "50", "--rollback-if-refused"], 1).await;
+    assert!(unchanged.err.contains("nothing was rolled back"), "{unchanged:?}");
+    assert_eq!(shell.config(&["get", "app"], 0).await.out, "limit: 50\n");
+}
+
+#[tokio::test]
+async fn it_is_no_success_if_nobody_reports() {
+    let set = Shell::open().await.config(&["set", "app", "limit", "5", "--wait", "--json"], 66).await;
+    assert_eq!((&set.json()["version"], &set.json()["applied"]), (&json!(1), &json!(false)));
+}
+
+#[tokio::test]
+async fn a_silent_instance_is_named_and_causes_no_rollback() {
+    let shell = shell_with_limit_5().await;
+    let _silent = cut_off_instance(&shell, 1).await;
+    let set = shell.config(&["set", "app", "limit", "6", "--wait-timeout", "1s", "--rollback-if-refused"], 1).await;
+    assert!(
+        set.err.contains("silent: command_line") && set.err.contains(&format!("pid {}", std::process::id())),
+        "{set:?}"
+    );
+    assert_eq!(shell.config(&["get", "app"], 0).await.out, "limit: 6\n");
+}
+
+#[tokio::test]
+async fn a_silent_instance_does_not_delay_a_rollback() {
+    let shell = shell_with_limit_5().await;
+    let _refusing = instance(&shell.client, &["app"], 10).await;
+    let _silent = cut_off_instance(&shell, 2).await;
+    let mut set = start_set(&shell, &["--rollback-if-refused", "--wait-timeout", "1h"]).await;
+    assert!(set.stderr_line().await.contains("refused: "));
+    assert!(set.stderr_line().await.contains("pending: "));
+    assert!(set.stderr_line().await.contains("rolling app back"));
+}
+
+#[tokio::test]
+async fn an_instance_that_ends_is_not_waited_for() {
+    for (others, code, message) in [(1, 0, "ended: command_line"), (0, 66, "all instances have ended")] {
+        let shell = shell_with_limit_5().await;
+        let _other = if others == 1 { Some(instance(&shell.client, &["app"], 100).await) } else { None };
+        shell.until_reports("app", others).await;
+        let _ending = cut_off_instance(&shell, others + 1).await;
+        let reports = shell.client.kv().list(shell.reports("app")).await.unwrap();
+        let mut set = start_set(&shell, &["--wait-timeout", "1h"]).await;
+        expire_last_report(&shell, &reports).await;
+        assert_exit(&mut set, code, message).await;
+    }
+}
+
+#[tokio::test]
+async fn a_restart_of_etcd_with_expired_reports_gives_no_false_success() {
+    // The instance that would refuse comes back or not, and another one applies the change or has vanished too.
+    async fn scenario(has_other: bool, comes_back: bool) {
+        let mut shell = Shell::with_own_server().await;
+        shell.config(&["set", "app", "limit", "5"], 0).await;
+        let _other = if has_other { Some(instance(&shell.client, &["app"], 100).await) } else { None };
+        shell.until_reports("app", has_other.into()).await;
+        let (_refusing, proxy) = cut_off_instance(&shell, u64::from(has_other) + 1).await;
+        let reports = shell.client.kv().list(shell.reports("app")).await.unwrap();
+        let mut set = start_set(&shell, &["--wait-timeout", if comes_back { "1h" } else { "20s" }]).await;
+        let server = Arc::get_mut(&mut shell.server).unwrap();
+        server.kill();
+        assert!(set.stderr_line().await.contains("the watch is behind"));
+        server.restart().await;
+        expire_last_report(&shell, &reports).await;
+        if comes_back {
+            // Nothing happens, although the report is gone for longer than an instance needs to restore it.
+            tokio::time::sleep(std::time::Duration::from_secs(5)).await;
+            proxy.end_fault();
+        }
+        assert_exit(&mut set, 1, if comes_back { "refused: command_line" } else { "silent: command_line" }).await;
+    }
+    tokio::join!(scenario(true, true), scenario(true, false), scenario(false, false));
+}
+
+#[tokio::test]
+async fn it_is_no_success_if_etcd_stays_away() {
+    let (shell, proxy) = shell_with_limit_5().await.behind_proxy();
+    let _silent = cut_off_instance(&shell, 1).await;
+    let mut set = start_set(&shell, &["--wait-timeout", "3s"]).await;
+    proxy.reset_and_refuse_connections();
+    assert_exit(&mut set, 69, "etcd cannot be reached").await;
+}
+
+#[tokio::test]
+async fn nothing_is_rolled_back_if_somebody_else_has_saved_since() {
+    let shell = shell_with_limit_5().await;
+    let (_refusing, proxy) = cut_off_instance(&shell, 1).await;
+    let mut set = start_set(&shell, &["--rollback-if-refused"]).await;
+    // The command is stopped until the instance has refused and the other save is done.
+    Job::signal(set.pid(), libc::SIGSTOP);
+    proxy.end_fault();
+    let has_refused = async || (shell.run(&["config", "status", "app"]).await.code == 1).then_some(());
+    eventually(WAIT_TIMEOUT, "the refusal", has_refused).await;
+    // Otherwise its next report would replace the refusal.
+    proxy.reset_and_refuse_connections();
+    shell.config(&["set", "app", "other", "1"], 0).await;
+    Job::signal(set.pid(), libc::SIGCONT);
+    assert_exit(&mut set, 1, "somebody else has saved since").await;
+    assert_eq!(shell.config(&["get", "app"], 0).await.out, "limit: 50\nother: 1\n");
+}
+
+#[tokio::test]
+async fn a_user_who_may_not_read_the_reports_saves_nothing() {
+    let server = Server::with_restricted_user().await;
+    server.grant_permission(Permission::read_write("/go-core/config/").with_prefix()).await;
+    let auth = server.auth().unwrap();
+    let shell =
+        Shell::open().await.with_env("ETCDCTL_ENDPOINTS", server.endpoint()).with_env("GOCORE_ETCD_PREFIX", "/go-core");
+    let shell = shell.with_env("ETCDCTL_USER", &auth.user).with_env("ETCDCTL_PASSWORD", &auth.password);
+    for command in [&["set", "app", "limit", "5", "--wait"][..], &["status", "app"]] {
+        let denied = shell.config(command, 77).await;
+        assert!(denied.err.contains("read on the prefix /go-core/.gocore-status/app/"), "{denied:?}");
+    }
+    shell.config(&["get", "app"], 66).await;
+}
+
+#[tokio::test]
+async fn a_terminal_shows_the_progress_and_ctrl_c_ends_the_wait_after_an_editor() {
+    let shell = shell_with_limit_5().await.with_env("VISUAL", "").with_env("EDITOR", "sed -i s/5/6/");
+    let _applying = instance(&shell.client, &["app"], 10).await;
+    let _silent = cut_off_instance(&shell, 2).await;
+    let (mut screen, mut terminal) = (0, 0);
+    // SAFETY: the pointers are valid or null, and each new descriptor gets one owner.
+    let (screen, terminal) = unsafe {
+        assert_eq!(libc::openpty(&mut screen, &mut terminal, null_mut(), null(), null()), 0);
+        (File::from_raw_fd(screen), File::from_raw_fd(terminal))
+    };
+    let mut edit =
+        shell.interruptible_command(&[], &["config", "edit", "app", "--wait"]).stderr(terminal).spawn().unwrap();
+    let has_progress = move || {
+        let (mut shown, mut screen, mut byte) = (Vec::new(), screen, [0]);
+        while !shown.ends_with(b"applied by 1, waiting for 1\r") {
+            screen.read_exact(&mut byte).unwrap_or_else(|_| panic!("{}", shown.escape_ascii()));
+            shown.extend(byte);
+        }
+        screen
+    };
+    let _screen = tokio::task::spawn_blocking(has_progress).await.unwrap();
+    Job::signal(edit.id().unwrap() as i32, libc::SIGINT);
+    assert_eq!(edit.wait().await.unwrap().signal(), Some(libc::SIGINT));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_change_costs_each_manager_one_proposal() {
+    let count = if gocore_etcd_tests::skip::skips_long_test("`--wait` for 1,000 managers") { 30 } else { 1000 };
+    let shell = Shell::with_own_server().await;
+    shell.config(&["set", "app", "limit", "5"], 0).await;
+    let mut managers = Vec::new();
+    for _ in 0..10 {
+        let client = shell.client_at(shell.server.endpoint()).await;
+        for _ in 0..count / 10 {
+            managers.push(instance(&client, &["app"], 10).await);
+        }
+    }
+    shell.until_reports("app", count).await;
+    let before = shell.server.metrics().await.proposals();
+    let set = shell.command(&["config", "set", "app", "limit", "6", "--wait-timeout", "2m"]).output().await.unwrap();
+    assert!(String::from_utf8_lossy(&set.stdout).contains(&format!("applied by {count} of {count}")), "{set:?}");
+    assert!(managers.iter().all(|manager| manager.get().limit == 6));
+    assert_eq!(shell.server.metrics().await.proposals() - before, count + 1);
+}
