@@ -5563,11 +5563,20 @@ typedef struct gocore_etcd_config_manager_settings {
        last. That needs a client with a `cache_dir`. The log, the last error and the age say that it is old. 0: the
        read fails. */
     int32_t start_with_last_accepted;
+    /* 1: while the manager watches, it keeps a report in etcd for each of its sources there, for `gocore-etcd config
+       status` and `--wait`. A change is "applied" when the callbacks of gocore_etcd_config_manager_on_change have
+       returned, "failed" after gocore_etcd_config_manager_fail_current_change, or "refused". A report names refused and
+       hidden paths, but no values. It costs one write for each change, in the background. The user needs readwrite on
+       the prefix {prefix}/.gocore-status/{name}/. A refusal at the start of the watch stays for 15 s. Since 0.4. */
+    int32_t report;
+    /* 1: as `report`, and the reports also have the text of the validator or the callback, which may contain a secret.
+       Since 0.4. */
+    int32_t report_reasons;
 } gocore_etcd_config_manager_settings;
 
 /* Every field of gocore_etcd_config_manager_settings at its default. */
 #define GOCORE_ETCD_CONFIG_MANAGER_SETTINGS_INIT \
-    { sizeof(gocore_etcd_config_manager_settings), NULL, NULL, NULL, NULL, 0, NULL, NULL, 0, 0, NULL, 0, 0, 0, 0 }
+    { sizeof(gocore_etcd_config_manager_settings), NULL, NULL, NULL, NULL, 0, NULL, NULL, 0, 0, NULL, 0, 0, 0, 0, 0, 0 }
 
 /* Decides whether a configuration may be applied. To refuse one, it returns false and writes the reason to `why`: a
  * string that ends with NUL, at most `why_len` bytes in total. `json` is borrowed for the call.

@@ -29,6 +29,7 @@ try {
     settings.overlays = {&overlay}; // sources whose values override those of the file
     settings.defaults = R"({"host": "localhost", "port": 8080, "end": false})";
     settings.strict = true; // refuses values of another type than their default
+    settings.report = true; // for `gocore-etcd config status billing`
     // A program with a JSON library would parse `json` here.
     settings.validate = [](std::string_view json) {
         return json.find("\"port\":0") == std::string_view::npos ? "" : "port: must not be 0";

@@ -35,7 +35,8 @@ async def main() -> None:
         print(f"nothing changes: {problem}", flush=True)
 
     async with Client(sys.argv[1:] or ["127.0.0.1:2379"], lazy=True) as client:
-        settings = config.Manager("billing", Settings(), overlays=[client.config_source("billing")])
+        # With report, `gocore-etcd config status billing` shows whether this program has applied a change.
+        settings = config.Manager("billing", Settings(), overlays=[client.config_source("billing")], report=True)
         settings.on_change(on_change)
         settings.on_error(on_error)
         await settings.start_watch()

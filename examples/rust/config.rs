@@ -26,6 +26,7 @@ async fn main() -> Result<()> {
     let client = Client::connect(ClientConfig::new(endpoints).lazy(true)).await?;
     let settings = Manager::new("billing", Settings { host: "localhost".to_owned(), port: 8080, end: false })
         .overlay(client.config_source("billing")?)
+        .report(true) // for `gocore-etcd config status billing`
         .validate(|settings: &Settings| if settings.port == 0 { Err("port: must not be 0") } else { Ok(()) });
 
     let (exit_sender, mut exit_requested) = mpsc::unbounded_channel();

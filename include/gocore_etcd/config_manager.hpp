@@ -54,6 +54,11 @@ struct GOCORE_ETCD_ABI_TAG ConfigManagerSettings {
     /// The start of the names of environment variables instead of `name`, for example if Kubernetes has a service with
     /// the name of the configuration. Empty: the name.
     std::string environment_prefix = {};
+    /// Whether a watching manager reports in etcd if it has applied or refused each change, or if a handler has thrown.
+    /// `gocore-etcd config status` and `--wait` read that. See gocore_etcd_config_manager_settings.
+    bool report = false;
+    /// As `report`, and the reports also have the text of the validator or the exception, which may contain a secret.
+    bool report_reasons = false;
 };
 
 namespace detail {
@@ -89,6 +94,8 @@ public:
         c_value_.save_defaults = settings.save_defaults ? 0 : -1;
         c_value_.strict = settings.strict ? 1 : 0;
         c_value_.start_with_last_accepted = settings.start_with_last_accepted ? 1 : 0;
+        c_value_.report = settings.report ? 1 : 0;
+        c_value_.report_reasons = settings.report_reasons ? 1 : 0;
     }
     CSettings(const CSettings &) = delete;
     CSettings &operator=(const CSettings &) = delete;

@@ -17,6 +17,7 @@ __all__ = [
     "Client",
     "ConfigCandidate",
     "ConfigFlag",
+    "ConfigHandling",
     "ConfigManager",
     "ConfigNotifier",
     "ConfigRequest",
@@ -68,6 +69,7 @@ __all__ = [
     "config_parse_duration",
     "config_problems",
     "config_read",
+    "config_report_failed_start",
     "config_save",
     "config_source",
     "config_update",
@@ -487,6 +489,11 @@ class ConfigSnapshot:
     @property
     def value(self) -> Any: ...
 
+# Keeps a change from being reported as applied, until it is ended or deleted.
+@final
+class ConfigHandling:
+    def end(self) -> None: ...
+
 # A configuration that Python may accept or refuse.
 @final
 class ConfigCandidate:
@@ -673,6 +680,7 @@ def config_watch(source: ConfigSource) -> EventStream: ...
 
 # `watches`: a watch starts afterwards. `waits`: it tries again after a retryable error.
 def config_read(manager: ConfigManager, timeout_ns: _Timeout, watches: bool, waits: bool) -> Operation: ...
+def config_report_failed_start(manager: ConfigManager) -> Operation: ...
 def config_update(manager: ConfigManager, timeout_ns: _Timeout) -> Operation: ...
 
 # Sets the only value of `document`, or removes the value if there is none.

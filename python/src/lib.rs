@@ -50,10 +50,11 @@ mod _native {
     };
     #[pymodule_export]
     use crate::config::manager::candidate::{
-        ConfigCandidate, config_accept, config_assign, config_read, config_update, config_write,
+        ConfigCandidate, config_accept, config_assign, config_read, config_report_failed_start, config_update,
+        config_write,
     };
     #[pymodule_export]
-    use crate::config::manager::streams::{config_changes, config_problems, config_watch_candidates};
+    use crate::config::manager::streams::{ConfigHandling, config_changes, config_problems, config_watch_candidates};
     #[pymodule_export]
     use crate::config::manager::{ConfigFlag, ConfigManager, ConfigSnapshot};
     #[pymodule_export]

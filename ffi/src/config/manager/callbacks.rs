@@ -8,7 +8,7 @@ use std::ptr;
 use std::sync::{Arc, Weak};
 
 use futures_util::{Stream, stream};
-use gocore_etcd_core::bridge::{CancelToken, ForkGuarded, Timeout, invalid};
+use gocore_etcd_core::bridge::{BlockedSignals, CancelToken, ForkGuarded, Timeout, invalid};
 use gocore_etcd_core::config::engine::Change;
 use gocore_etcd_core::{Error, Result};
 use tokio::sync::broadcast;
@@ -65,6 +65,9 @@ pub extern "C" fn gocore_etcd_config_manager_on_change(
                 let outer = CURRENT_MANAGER.replace(Some(ForkGuarded::new(inner.clone())));
                 callback(user_data, change.old.as_ptr(), change.new.as_ptr());
                 CURRENT_MANAGER.set(outer);
+                // This takes locks that the runtime needs.
+                let _blocked = BlockedSignals::new();
+                drop(change.handling);
             }
             // Only after a bug in the library. The subscription ends, and `user_free` runs.
             Err(error) => tracing::error!(%error, "changes of a configuration are no longer reported"),

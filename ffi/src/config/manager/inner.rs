@@ -8,7 +8,7 @@ use std::ptr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
-use futures_util::{Stream, StreamExt, stream};
+use futures_util::{FutureExt, Stream, StreamExt, stream};
 use gocore_etcd_core::bridge::{BlockedSignals, ForkGeneration, Timeout, allow_signals};
 use gocore_etcd_core::config::engine::{Assignment, Candidate, Engine, Step};
 use gocore_etcd_core::{Document, Error, Result};
@@ -112,18 +112,29 @@ impl ManagerShared {
 
     /// Reads the configuration and watches the sources. They are watched even if the base source cannot be reached yet.
     pub(crate) fn start_watch(&self, op: &'static str, timeout: Timeout) -> Result<()> {
-        self.watch_after_read(op, self.inner.read_before_watch(op, timeout))
+        let read = self.inner.read_before_watch(op, timeout);
+        // The validator may have forked.
+        if prevents_watch(&read) && self.inner.created_in.is_current() {
+            let engine = self.inner.engine.clone();
+            let report = async move { engine.report_failed_start().map(Ok).await };
+            // The caller needs the error of the read.
+            drop(self.inner.background.wait(op, Timeout::Never, report));
+        }
+        self.watch_after_read(op, read)
     }
 
     /// As [`ManagerShared::start_watch`], without blocking.
     pub(crate) async fn start_watch_async(self: Arc<Self>, op: &'static str, timeout: Timeout) -> Result<()> {
         let read = self.inner.clone().read_before_watch_async(timeout == Timeout::Never).await;
+        if prevents_watch(&read) {
+            self.inner.engine.report_failed_start().await;
+        }
         self.watch_after_read(op, read)
     }
 
-    /// Starts to watch unless `read` failed with an error that is not retryable. Returns `read`.
+    /// Starts to watch unless `read` prevents that. Returns `read`.
     fn watch_after_read(&self, op: &'static str, read: Result<()>) -> Result<()> {
-        if read.as_ref().err().is_none_or(Error::is_retryable) {
+        if !prevents_watch(&read) {
             self.watch(op)?;
         }
         read
@@ -347,6 +358,11 @@ impl ManagerInner {
         let source = source.take_until(Box::pin(async move { closing.cancelled().await }));
         subscribe(op, &self.background, source, user, call, on_subscribed)
     }
+}
+
+/// Whether the read before a watch has failed with an error that is not retryable.
+fn prevents_watch(read: &Result<()>) -> bool {
+    read.as_ref().is_err_and(|error| !error.is_retryable())
 }
 
 /// The remainder of a timeout that started at `started`.

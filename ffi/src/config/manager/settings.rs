@@ -47,6 +47,8 @@ pub(super) fn read(
         is_typed: false,
         strict: flag(op, "settings.strict", given.strict)?,
         start_with_last_accepted: flag(op, "settings.start_with_last_accepted", given.start_with_last_accepted)?,
+        report: flag(op, "settings.report", given.report)?,
+        report_reasons: flag(op, "settings.report_reasons", given.report_reasons)?,
         saved_defaults: match given.save_defaults {
             0 => SavedDefaults::All,
             -1 => SavedDefaults::None,

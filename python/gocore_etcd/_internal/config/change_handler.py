@@ -13,15 +13,18 @@ if TYPE_CHECKING:
     import weakref
     from collections.abc import Awaitable, Callable, Generator
 
-    from gocore_etcd._native import ConfigManager
+    from gocore_etcd._native import ConfigHandling, ConfigManager
 
 T = TypeVar("T")
 
 
 def call_and_report_errors(
-    handler: Callable[[T, T], object], manager: weakref.ref[ConfigManager], old: T, new: T
+    handler: Callable[[T, T], object], manager: weakref.ref[ConfigManager], old: T, new: T, handling: ConfigHandling
 ) -> object:
-    """Call a change handler. An exception, SystemExit included, is reported to the manager and raised again."""
+    """Call a change handler. An exception, SystemExit included, is reported to the manager and raised again.
+
+    ``handling`` ends when the handler has returned or raised. Only then does the manager report the change in etcd.
+    """
 
     @contextmanager
     def report_errors() -> Generator[None, None, None]:
@@ -30,15 +33,20 @@ def call_and_report_errors(
         except BaseException as error:
             if not _is_cancellation(error) and (native := manager()) is not None:
                 native.handler_failed(describe_error(error))
+            handling.end()
             raise
 
     async def await_and_report(result: Awaitable[object]) -> None:
         with report_errors():
             await result
+        handling.end()
 
     with report_errors():
         result = handler(old, new)
-    return await_and_report(result) if inspect.isawaitable(result) else result
+    if inspect.isawaitable(result):
+        return await_and_report(result)
+    handling.end()
+    return result
 
 
 def _is_cancellation(error: BaseException) -> bool:

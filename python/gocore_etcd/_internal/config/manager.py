@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import weakref
+from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final, TypeVar
@@ -18,7 +19,7 @@ from gocore_etcd._internal.config.lowest_layer import LowestLayer, UnionVariant
 from gocore_etcd._internal.config.settings import SettingsConverter
 from gocore_etcd._internal.shared import lifetime
 from gocore_etcd._internal.shared.arguments import check_str
-from gocore_etcd._internal.shared.call import unchanged_result
+from gocore_etcd._internal.shared.call import Call, unchanged_result
 from gocore_etcd._internal.shared.events import Events
 from gocore_etcd._internal.shared.handlers import Subscription, is_async
 from gocore_etcd._internal.shared.threads import RLock
@@ -58,6 +59,8 @@ class _Setup:
     is_typed: bool
     strict: bool
     start_with_last_accepted: bool
+    report: bool
+    report_reasons: bool
     public_defaults: Document
     """The defaults without secrets and without the values from this process's environment."""
     save_defaults: bool
@@ -93,6 +96,8 @@ class ManagerBase(ManagerCalls[T]):
         save_defaults: bool = True,
         strict: bool = False,
         start_with_last_accepted: bool = False,
+        report: bool = False,
+        report_reasons: bool = False,
         validate: Callable[[T], object] | None = None,
     ) -> None:
         if validate is not None and (not callable(validate) or is_async(validate)):
@@ -103,6 +108,7 @@ class ManagerBase(ManagerCalls[T]):
         self._sources = [source, *overlays]
         self._name = check_str(_OP, "name", name)
         self._validate = validate
+        self._reports = report or report_reasons
         self._source_runners: list[SourceRunner] = []
         self._converter: SettingsConverter[T] = SettingsConverter(
             _OP, defaults, class_environment=class_environment, save_defaults=save_defaults
@@ -121,6 +127,8 @@ class ManagerBase(ManagerCalls[T]):
             is_typed=self._converter.is_typed,
             strict=strict,
             start_with_last_accepted=start_with_last_accepted,
+            report=report,
+            report_reasons=report_reasons,
             public_defaults=self._converter.public_defaults,
             save_defaults=save_defaults,
             lowest_layer=layer,
@@ -230,6 +238,7 @@ class ManagerBase(ManagerCalls[T]):
             yield from self._read(time_left, watches=True, retries=timeout is None)
         except EtcdError as error:
             if not error.retryable:
+                yield from self._report_failed_start()
                 raise
             problem = error
             if "start_watch" not in str(error):
@@ -246,6 +255,12 @@ class ManagerBase(ManagerCalls[T]):
             finally:
                 # Its traceback refers to this frame, see `call.convert_answer`.
                 del problem
+
+    def _report_failed_start(self) -> CallGenerator[None]:
+        if self._reports:
+            # The caller needs the error of the read.
+            with suppress(EtcdError):
+                yield Call("config.report", partial(_native.config_report_failed_start, self._native), unchanged_result)
 
     def _replace_watch(self, watching: Subscription | None) -> None:
         """Replace the current watch, if there is one."""
@@ -268,9 +283,11 @@ class ManagerBase(ManagerCalls[T]):
         return Subscription(events, lambda arguments: handler(*arguments), runner).begin()
 
 
-def _old_and_new_settings(change: tuple[ActiveSettings[T], ActiveSettings[T]]) -> tuple[T, T]:
-    old, new = change
-    return (old if old.is_complete else new).settings, new.settings
+def _old_and_new_settings(
+    change: tuple[ActiveSettings[T], ActiveSettings[T], _native.ConfigHandling],
+) -> tuple[T, T, _native.ConfigHandling]:
+    old, new, handling = change
+    return (old if old.is_complete else new).settings, new.settings, handling
 
 
 def _exception(problem: tuple[_native.ErrorEvent]) -> tuple[BaseException]:

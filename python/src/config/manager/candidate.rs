@@ -120,6 +120,17 @@ pub(crate) fn config_read(
     catch_errors(py, op, || Ok(prepare_step(manager.0.get(op)?, Call::read(op, timeout_ns), read)))
 }
 
+/// Starts to report that the configuration was refused at the start of a watch.
+#[pyfunction]
+pub(crate) fn config_report_failed_start(py: Python<'_>, manager: &ConfigManager) -> PyResult<Operation> {
+    let op = "config.report";
+    let report = |engine: Engine<Value>| async move {
+        engine.report_failed_start().await;
+        Ok(Step::Done)
+    };
+    catch_errors(py, op, || Ok(prepare_step(manager.0.get(op)?, Call::read(op, None), report)))
+}
+
 /// Starts an update.
 #[pyfunction]
 pub(crate) fn config_update(py: Python<'_>, manager: &ConfigManager, timeout_ns: Option<i64>) -> PyResult<Operation> {

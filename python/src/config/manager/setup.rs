@@ -23,6 +23,8 @@ pub(crate) struct SetupArgument<'py> {
     is_typed: bool,
     strict: bool,
     start_with_last_accepted: bool,
+    report: bool,
+    report_reasons: bool,
     /// The defaults without the values that are never stored: secrets, and values from the environment.
     public_defaults: Bound<'py, Document>,
     save_defaults: bool,
@@ -101,6 +103,8 @@ impl SetupArgument<'_> {
             is_typed: self.is_typed,
             strict: self.strict,
             start_with_last_accepted: self.start_with_last_accepted,
+            report: self.report,
+            report_reasons: self.report_reasons,
             saved_defaults: if self.save_defaults {
                 SavedDefaults::Only(public)
             } else {

@@ -1,9 +1,12 @@
 //! The event streams of a configuration manager: candidates (merged configurations that Python has yet to accept),
 //! changes and problems.
 
+use std::sync::{Mutex, PoisonError};
+
 use futures_util::stream;
 use gocore_etcd_core::ErrorKind;
-use gocore_etcd_core::config::engine::Change;
+use gocore_etcd_core::bridge::ForkGuarded;
+use gocore_etcd_core::config::engine::{Change, ReportGuard};
 use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
 use tokio::sync::broadcast::error::RecvError;
@@ -38,7 +41,21 @@ pub(crate) fn config_watch_candidates(py: Python<'_>, manager: &ConfigManager) -
     })
 }
 
-/// The changes of the active configuration. It yields (old, new) and ends when the manager is reset.
+/// Keeps a change from being reported as applied, until it is ended or deleted.
+#[pyclass(frozen, module = "gocore_etcd._native")]
+pub(crate) struct ConfigHandling(ForkGuarded<Mutex<ReportGuard>>);
+
+#[pymethods]
+impl ConfigHandling {
+    /// Says that the handler has returned.
+    fn end(&self) {
+        if let Ok(guard) = self.0.get("config.on_change") {
+            drop(std::mem::take(&mut *guard.lock().unwrap_or_else(PoisonError::into_inner)));
+        }
+    }
+}
+
+/// The changes of the active configuration. It yields (old, new, `ConfigHandling`) and ends when the manager is reset.
 #[pyfunction]
 pub(crate) fn config_changes(py: Python<'_>, manager: &ConfigManager) -> PyResult<EventStream> {
     let op = "config.on_change";
@@ -48,8 +65,9 @@ pub(crate) fn config_changes(py: Python<'_>, manager: &ConfigManager) -> PyResul
             let change = changes.next().await?;
             Some((Ok(change), changes))
         });
-        let change = |py: Python<'_>, Change { old, new, .. }: Change<Value>| {
-            (old.clone_ref(py), new.clone_ref(py)).into_py_any(py)
+        let change = |py: Python<'_>, Change { old, new, handling }: Change<Value>| {
+            let handling = ConfigHandling(ForkGuarded::new(Mutex::new(handling)));
+            (old.clone_ref(py), new.clone_ref(py), handling).into_py_any(py)
         };
         Ok(EventStream::new(&shared.runtime, op, changes, change))
     })

@@ -126,6 +126,55 @@ static void test_start_with_last_accepted(char **argv)
     }
 }
 
+/// Waits until the only report about "reported" contains `text`, and returns it.
+static std::string report_with(const etcd::Client &client, std::string_view text)
+{
+    const std::string prefix = std::string(client.prefix()) + "/.gocore-status/reported/";
+    for (const auto end = std::chrono::steady_clock::now() + 20s;; std::this_thread::sleep_for(10ms)) {
+        const auto reports = client.kv().list(etcd::Range::prefix(prefix)).entries;
+        if (reports.size() == 1 && reports[0].value.find(text) != std::string_view::npos)
+            return std::string(reports[0].value);
+        CHECK(std::chrono::steady_clock::now() < end);
+    }
+}
+
+static void test_reports(const etcd::Client &client)
+{
+    const Directory directory;
+    const auto source = client.config_source("reported");
+    auto settings = settings_of(directory);
+    settings.source = &source;
+    settings.report = true;
+    source.save(R"({"port": 0})");
+    const auto manager = etcd::ConfigManager::create(settings);
+    CHECK(thrown_by([&] { manager.start_watch(); }) == GOCORE_ETCD_STATUS_MALFORMED);
+    report_with(client, R"("state":"refused","refused":["port"],"stopped":true)");
+
+    source.save(R"({"port": 81})");
+    manager.start_watch();
+    const std::string applied = report_with(client, R"("state":"applied"})");
+    std::promise<void> started, proceed;
+    const auto changes = manager.on_change([&](std::string_view, std::string_view) {
+        started.set_value();
+        proceed.get_future().wait();
+        throw std::runtime_error("cannot listen");
+    });
+    source.save(R"({"port": 82})");
+    started.get_future().wait();
+    source.load();
+    CHECK(report_with(client, "") == applied);
+    proceed.set_value();
+    report_with(client, R"("state":"failed"})");
+    manager.reset();
+
+    settings.report = false;
+    settings.report_reasons = true;
+    const auto telling = etcd::ConfigManager::create(settings);
+    telling.start_watch();
+    source.save(R"({"port": 1})");
+    report_with(client, R"("reason":"port 1 is taken")");
+}
+
 static void test_update()
 {
     const Directory directory;
@@ -318,6 +367,7 @@ int main(int argc, char **argv)
     destroyed_before_it_validates(argv);
     auto client = etcd::Client::connect(config_of(argv));
     test_watch(client);
+    test_reports(client);
     client.close();
     return 0;
 }

@@ -1,0 +1,126 @@
+"""What a watching manager reports in etcd. The core's tests have the cases that do not depend on Python."""
+
+import asyncio
+import dataclasses
+import json
+import os
+import queue
+import subprocess
+import sys
+import threading
+
+import pytest
+
+from gocore_etcd import MalformedError, Range, aio
+from support.app_settings import Settings
+from support.async_adapter import each_api
+
+
+def stored_reports(client):
+    listing = client.kv.list(Range.prefix(f"{client.prefix}/.gocore-status/app/"))
+    return [json.loads(entry.value) for entry in listing.kvs]
+
+
+@pytest.fixture
+def report_at(other_client, until):
+    """Wait for the report of the manager that has seen a revision."""
+    return lambda revision: until(lambda: [it for it in stored_reports(other_client) if it["revision"] >= revision])[0]
+
+
+def refuse_port_0(settings):
+    if settings.server.port == 0:
+        raise ValueError("server.port: hunter2 is not allowed here")
+
+
+def fail_for_port_13(_, new):
+    if new.server.port == 13:
+        raise OSError("hunter2 is in use")
+
+
+@each_api
+@pytest.mark.parametrize("option", ["report", "report_reasons"])
+def test_each_state_is_reported_and_a_reason_only_on_request(make_manager, client, other_client, report_at, option):
+    source = other_client.config_source("app")
+    revision = source.save({"ratio": 2})
+    options = {"validate": refuse_port_0, "overrides": {"ratio": 3}, option: True}
+    settings = make_manager(source=client.config_source("app"), **options)
+    settings.on_change(fail_for_port_13)
+    settings.start_watch()
+    report = report_at(revision)
+    assert (report["state"], report["hidden"], report["pid"]) == ("applied", ["ratio"], os.getpid())
+    for port, state, refused, has_reason in [
+        (0, "refused", ["server.port"], True),
+        (13, "failed", None, True),
+        ("eighty", "refused", ["server.port"], False),
+        (80, "applied", None, False),
+    ]:
+        report = report_at(source.save({"server": {"port": port}}))
+        assert (report["state"], report.get("refused")) == (state, refused)
+        assert ("hunter2" in json.dumps(report)) == (has_reason and option == "report_reasons")
+
+
+@each_api
+def test_a_change_is_reported_when_the_last_handler_has_returned(make_manager, client, other_client, report_at, until):
+    source, started, proceed = other_client.config_source("app"), queue.Queue(), threading.Event()
+    revision = source.save({"ratio": 2})
+    settings = make_manager(source=client.config_source("app"), report=True)
+    settings.start_watch()
+    before = report_at(revision)
+    settings.on_change(lambda *_: started.put("quick"))
+    settings.on_change(lambda *_: (started.put("slow"), proceed.wait(20)))
+    settings.on_change(print).cancel()
+    revision = source.save({"ratio": 3})
+    assert {started.get(timeout=20), started.get(timeout=20)} == {"quick", "slow"}
+    client.kv.put(f"{client.prefix}/later", "than a report would be")
+    assert stored_reports(other_client) == [before]
+    proceed.set()
+    assert report_at(revision)["state"] == "applied"
+    settings.stop_watch()
+    until(lambda: not stored_reports(other_client))
+
+
+def test_a_coroutine_that_raises_after_an_await_has_failed(run_with_aio_client, other_client, report_at):
+    async def handler(_old, _new):
+        await asyncio.sleep(0.05)
+        raise OSError
+
+    async def main(client):
+        settings = aio.config.Manager("app", Settings(), source=client.config_source("app"), report=True)
+        await settings.start_watch()
+        settings.on_change(handler)
+        revision = await client.config_source("app").save({"ratio": 3})
+        assert (await asyncio.to_thread(report_at, revision))["state"] == "failed"
+
+    other_client.config_source("app").save({"ratio": 2})
+    run_with_aio_client(main)
+    assert stored_reports(other_client) == []
+
+
+@each_api
+def test_a_missing_value_is_named_at_the_start(make_manager, client, other_client, report_at):
+    @dataclasses.dataclass
+    class Required:
+        url: str
+        port: int = 80
+
+    other_client.config_source("app").save({"port": 81})
+    with pytest.raises(MalformedError):
+        make_manager(Required, source=client.config_source("app"), report=True).start_watch()
+    report = report_at(0)
+    assert (report["state"], report["refused"], report["stopped"]) == ("refused", ["url"], True)
+
+
+@pytest.mark.parametrize(("port", "code", "states"), [(80, 0, []), (0, 1, ["refused"])])
+def test_a_program_that_exits_leaves_a_report_only_if_it_could_not_start(endpoint, other_client, port, code, states):
+    other_client.config_source("app").save({"port": port})
+    program = f"""
+from gocore_etcd import Client, Range, config
+client = Client({endpoint!r}, prefix={other_client.prefix!r})
+source, is_valid = client.config_source("app"), lambda settings: settings["port"] > 0
+settings = config.Manager("app", {{"port": 1}}, source=source, validate=is_valid, report=True)
+settings.start_watch()
+while not client.kv.list(Range.prefix(client.prefix + "/.gocore-status/")).count:
+    pass
+"""
+    done = subprocess.run([sys.executable, "-c", program], capture_output=True, timeout=60, check=False)
+    assert (done.returncode, [each["state"] for each in stored_reports(other_client)]) == (code, states), done.stderr
