@@ -102,6 +102,7 @@ __all__ = [
     "kv_view",
     "kv_wait_for",
     "kv_watch",
+    "kv_watch_from_now",
     "leadership_leader",
     "leadership_observe",
     "leadership_proclaim",
