@@ -5,6 +5,7 @@
 
 mod history;
 mod instances;
+mod languages;
 mod recipes;
 mod status;
 mod versions;

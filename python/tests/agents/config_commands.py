@@ -17,8 +17,8 @@ class Settings:
         return f"greeting {self.greeting}, port {self.port}"
 
 
-def validate(settings):
-    if not 0 < settings.port < 65536:
+def validate(settings, refused_port):
+    if not 0 < settings.port < 65536 or settings.port == refused_port:
         raise ValueError("port: must be from 1 to 65535")
 
 
@@ -28,10 +28,15 @@ class Configuration:
     settings = None
     config_module = config  # The module with ``Manager``. ``agent_async.py`` sets its own.
 
-    def do_configure(self, name="", path=""):
+    def do_configure(self, name="", path="", report=0, refused_port=0):
         overlay = self.client.config_source(name)
         settings = self.config_module.Manager(
-            name, defaults=Settings(), path=path, overlays=[overlay], validate=validate
+            name,
+            defaults=Settings(),
+            path=path,
+            overlays=[overlay],
+            validate=lambda settings: validate(settings, refused_port),
+            report=bool(report),
         )
         settings.on_change(lambda old, new: emit("changed", old=str(old), new=str(new), at_ns=boottime_ns()))
         settings.on_error(lambda error: emit("refused", message=str(error), at_ns=boottime_ns()))

@@ -7,6 +7,7 @@
 static gocore_etcd_registration *registration;
 static gocore_etcd_subscription *registration_states, *service_events;
 static gocore_etcd_config_manager *manager;
+static long long refused_port;
 static gocore_etcd_subscription *manager_changes, *manager_errors;
 
 static inline void on_registration_state(void *user_data, int32_t state)
@@ -176,7 +177,7 @@ static inline bool is_valid(void *user_data, const char *json, char *why, size_t
 {
     const long long port = number_field(json, "port");
     (void)user_data;
-    if (port > 0 && port < 65536)
+    if (port > 0 && port < 65536 && port != refused_port)
         return true;
     snprintf(why, why_len, "port: must be from 1 to 65535");
     return false;
@@ -197,6 +198,8 @@ static inline void configure(const char *line, gocore_etcd_error **err)
     settings.path = path;
     settings.overlays = overlays;
     settings.overlays_len = 1;
+    settings.report = number_field(line, "report") != 0;
+    refused_port = number_field(line, "refused_port");
     settings.defaults = "{\"greeting\":\"hello\",\"port\":80}";
     gocore_etcd_config_manager_new(&settings, is_valid, NULL, NULL, &manager, err);
     gocore_etcd_config_source_free(overlay);
