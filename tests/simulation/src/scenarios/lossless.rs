@@ -14,11 +14,12 @@ use crate::{random, trace};
 const CATCH_UP_TIME: Duration = Duration::from_secs(50);
 
 pub(super) async fn run(world: World) {
+    world.cluster.lag(random::number(0..world.cluster.member_count()), random::millis(1..500));
     with_watchers(world, consume).await;
 }
 
-async fn consume(world: World, client: String, name: String, history: History, end: Instant) {
-    let client = world.client(&client).await;
+async fn consume(world: World, process: String, name: String, history: History, end: Instant) {
+    let client = world.client(&process).await;
     let start = || client.kv().watch_with(Range::prefix(PREFIX), WatchOptions::new().lossless(true));
     let mut watch = start().expect("the client is open");
     let mut watch_check = WatchCheck::new(&name, PREFIX, &history);
@@ -41,8 +42,14 @@ async fn consume(world: World, client: String, name: String, history: History, e
             }
             Err(error) => trace!("{name}: {error}"),
         }
-        if random::happens(0.2) && Instant::now() + CATCH_UP_TIME < end {
-            sleep(random::millis(1..15_000)).await;
+        match random::number(0..10) {
+            _ if Instant::now() + CATCH_UP_TIME > end => {}
+            0 => sleep(random::millis(1..15_000)).await,
+            // The watch may resume at a member that does not have this update yet.
+            1 | 2 => {
+                (0..world.cluster.member_count()).for_each(|member| world.cluster.reset_connections(&process, member))
+            }
+            _ => {}
         }
     }
     watch_check.assert_all_reported();
