@@ -5,7 +5,7 @@
 //! prefix.)
 //!
 //! # Costs
-//! Each call is one request. Gets that are started at the same time, for example with `join_all` or by several tasks,
+//! Each call is one request. Gets that are started at the same time, for example with `join_all` or by tasks or threads,
 //! are combined: the first is sent at once, and up to 32 more gets share one request. A read (`get`, `list`, a
 //! transaction that only reads) uses the leader's read index and needs no proposal. `put`, `delete` and a transaction
 //! with a write in either branch are one raft proposal each, even if the conditions of the transaction do not hold. So
@@ -62,7 +62,8 @@ impl Kv {
     }
 
     /// Reads one key. None if it does not exist. If other gets are in flight, this one first yields to the scheduler
-    /// once and is then sent together with those that have been started by then.
+    /// once and is then sent together with those that have been started by then. If more than four are in flight, it may
+    /// wait for about a millisecond, so that the gets of threads share requests too.
     ///
     /// # Errors
     /// InvalidArgument for an empty key. Otherwise as described in the [module documentation](crate::kv).

@@ -5,6 +5,9 @@
 //! are sent as one read-only transaction. The result is as fresh as that of a separate get, because the transaction is
 //! sent after each of its gets was started.
 //!
+//! Tasks start their gets together, but threads start them one by one. So while many gets and several requests are in
+//! flight, a get also waits for one of these requests to end, for about a millisecond at most.
+//!
 //! The server may refuse such a transaction because of a single key, for example one that the user may not read. Then
 //! each get is sent separately, and the next transactions combine fewer gets.
 
@@ -15,7 +18,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::task::Poll;
 use std::time::Duration;
 
-use tokio::sync::oneshot;
+use tokio::sync::{Notify, oneshot};
 
 use super::{KeyValue, KvClient, Op, OpResult, Txn, TxnResult, check_key};
 use crate::error::{Error, ErrorKind, Result};
@@ -27,6 +30,13 @@ use crate::transport::CallKind;
 /// The maximum number of gets in one request. All of them wait for the largest value, and etcd accepts 128 operations
 /// by default.
 const MAX_GETS: usize = 32;
+/// A get waits for others only if more gets than this are in flight. With fewer, there is too little to combine.
+const MAX_GETS_WITHOUT_WAITING: usize = 4;
+/// It waits while this many requests are in flight. With two, etcd works on one while we handle the other's response.
+const MAX_REQUESTS: usize = 2;
+/// Limits that wait, so that a distant etcd or a frozen member does not make gets queue. Tokio rounds it up to its next
+/// millisecond; a timer of one millisecond would take up to two.
+const MAX_WAIT: Duration = Duration::from_micros(1);
 /// If the values of one response are larger than this in total, the next requests combine fewer gets.
 const LARGE_RESPONSE_BYTES: usize = 1 << 20;
 /// After this many gets, the batch size is reset to its maximum.
@@ -36,11 +46,20 @@ const MIN_RETRY_TIME: Duration = Duration::from_millis(10);
 
 /// The gets of one client. Clones share them.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct GetBatcher(Arc<Mutex<State>>);
+pub(crate) struct GetBatcher(Arc<Shared>);
+
+#[derive(Debug, Default)]
+struct Shared {
+    state: Mutex<State>,
+    /// Wakes the gets that wait when another request may be sent.
+    may_send: Notify,
+}
 
 #[derive(Debug)]
 struct State {
+    /// The number of gets in flight, and of their requests.
     in_flight: usize,
+    requests: usize,
     /// The gets that have yielded, ordered by number.
     waiting: VecDeque<Get>,
     last_number: u64,
@@ -52,7 +71,16 @@ struct State {
 
 impl Default for State {
     fn default() -> Self {
-        Self { in_flight: 0, waiting: VecDeque::new(), last_number: 0, max_gets: MAX_GETS, gets_until_reset: 0 }
+        let waiting = VecDeque::new();
+        Self { in_flight: 0, requests: 0, waiting, last_number: 0, max_gets: MAX_GETS, gets_until_reset: 0 }
+    }
+}
+
+impl State {
+    /// Whether the gets that have yielded should wait for more.
+    fn should_wait(&self) -> bool {
+        let has_room = (1..self.max_gets).contains(&self.waiting.len());
+        has_room && self.requests >= MAX_REQUESTS && self.in_flight > MAX_GETS_WITHOUT_WAITING
     }
 }
 
@@ -85,13 +113,22 @@ impl GetBatcher {
         };
         match response {
             GetOutcome::Result(result) => result,
-            GetOutcome::SendSeparately(key) => kv_client.get(key).await,
+            GetOutcome::SendSeparately(key) => {
+                let _request = Request::begin(self);
+                kv_client.get(key).await
+            }
         }
     }
 
     async fn get_with_others(&self, kv_client: &KvClient, tasks: &Tasks, key: Vec<u8>) -> GetOutcome {
         let (waiting_get, response) = self.enqueue(key, kv_client.deadline());
         yield_once().await;
+        // Created before the check, so that a request that ends in between is noticed.
+        let may_send = self.0.may_send.notified();
+        if waiting_get.should_wait() {
+            // After the timeout, the get is sent all the same.
+            tokio::time::timeout(MAX_WAIT, may_send).await.unwrap_or_default();
+        }
         // The first get that continues takes all waiting gets.
         let mut batch = waiting_get.take();
         if batch.len() == 1
@@ -100,7 +137,7 @@ impl GetBatcher {
             return GetOutcome::SendSeparately(get.key);
         }
         if !batch.is_empty() {
-            tasks.spawn(self.clone().send_batch(kv_client.clone(), batch));
+            tasks.spawn(self.clone().send_batch(Request::begin(self), kv_client.clone(), batch));
         }
         // The channel fails only if the task that sent the request was stopped because the client closed.
         response.await.unwrap_or_else(|_| GetOutcome::Result(Err(Error::closed(kv_client.op()))))
@@ -116,7 +153,7 @@ impl GetBatcher {
     }
 
     /// Sends all gets in one request, with the earliest of their deadlines.
-    async fn send_batch(self, kv_client: KvClient, batch: Vec<Get>) {
+    async fn send_batch(self, _request: Request, kv_client: KvClient, batch: Vec<Get>) {
         let deadline = batch.iter().fold(Deadline::NEVER, |earliest, get| earliest.min(get.deadline));
         let keys = batch.iter().map(|get| get.key.clone());
         let txn = keys.fold(Txn::new(), |txn, key| txn.then(Op::get(key)));
@@ -163,7 +200,7 @@ impl GetBatcher {
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
-        locked(&self.0)
+        locked(&self.0.state)
     }
 }
 
@@ -231,6 +268,28 @@ impl Drop for InFlight<'_> {
     }
 }
 
+/// Counts a request as in flight until it is dropped.
+struct Request(GetBatcher);
+
+impl Request {
+    fn begin(get_batcher: &GetBatcher) -> Self {
+        get_batcher.state().requests += 1;
+        Self(get_batcher.clone())
+    }
+}
+
+impl Drop for Request {
+    fn drop(&mut self) {
+        let mut state = self.0.state();
+        state.requests -= 1;
+        let may_send = !state.waiting.is_empty() && !state.should_wait();
+        drop(state);
+        if may_send {
+            self.0.0.may_send.notify_waiters();
+        }
+    }
+}
+
 /// The position of a get in the queue of waiting gets. Dropping it removes the get.
 struct WaitingGet<'a> {
     get_batcher: &'a GetBatcher,
@@ -238,12 +297,18 @@ struct WaitingGet<'a> {
 }
 
 impl WaitingGet<'_> {
-    /// Removes and returns this get and those behind it. Empty if another get has taken this one.
+    fn should_wait(&self) -> bool {
+        let state = self.get_batcher.state();
+        state.should_wait() && self.position(&state).is_some()
+    }
+
+    /// Removes and returns this get and its neighbours, the oldest first. Empty if another get has taken this one.
     fn take(self) -> Vec<Get> {
         let mut state = self.get_batcher.state();
         let Some(at) = self.position(&state) else { return Vec::new() };
-        let end = state.waiting.len().min(at + state.max_gets);
-        state.waiting.drain(at..end).collect()
+        let start = (at + 1).saturating_sub(state.max_gets);
+        let end = state.waiting.len().min(start + state.max_gets);
+        state.waiting.drain(start..end).collect()
     }
 
     fn position(&self, state: &State) -> Option<usize> {

@@ -9,6 +9,7 @@ mod addresses;
 mod config;
 mod discovery;
 mod election;
+mod gets;
 mod healthy;
 mod history;
 mod job;
@@ -51,6 +52,7 @@ pub const ALL: &[Scenario] = &[
     Scenario { name: "loss", run: |options, settings| run(options, settings, loss::run) },
     Scenario { name: "late", run: |options, settings| run(options, settings, late::run) },
     Scenario { name: "kv", run: |options, settings| run(options, settings, kv::run) },
+    Scenario { name: "gets", run: |options, settings| run(options, settings, gets::run) },
     Scenario { name: "watch", run: |options, settings| run(options, settings, watch::run) },
     Scenario { name: "lossless", run: |options, settings| run(options, settings, lossless::run) },
     Scenario { name: "election", run: |options, settings| run(options, settings, election::run) },

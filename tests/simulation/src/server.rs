@@ -191,7 +191,7 @@ impl Member {
             let unused_read_revision = 0;
             return self.change_unless_full(request.ranges(), |store| store.txn(request, unused_read_revision)).await;
         }
-        let revision = self.read_revision(false).await?;
+        let revision = self.read_revision(Store::is_serializable(request)).await?;
         self.cluster.check_permission(self.caller().await?, &request.ranges())?;
         // This transaction only reads, so it needs no proposal.
         Ok((revision, self.cluster.read_txn(request, revision)?))

@@ -5,7 +5,8 @@ use std::task::{Context, Waker};
 use std::time::Duration;
 
 use gocore_etcd_core::{Client, Error, ErrorKind, KeyValue, Kv};
-use gocore_etcd_tests::{Server, ServerOptions};
+use gocore_etcd_tests::fixtures::client;
+use gocore_etcd_tests::{Proxy, Server, ServerOptions, eventually};
 use tokio::task::JoinSet;
 
 use crate::fixtures::{client_of, server_and_client};
@@ -49,6 +50,33 @@ async fn concurrent_gets_share_a_request_and_each_has_its_own_result() {
     let delta = &server.metrics().await - &before;
     // tests/cost checks the exact numbers. Here, a request without a response for a second may be sent again.
     assert!(delta.requests_of("Range") < 10 && delta.requests_of("Txn") >= 3, "{:?}", delta.requests());
+}
+
+/// The clock stands still while the gets begin, so the test does not depend on the machine's speed.
+#[tokio::test]
+async fn gets_that_begin_one_by_one_share_a_request_which_does_not_wait_for_earlier_responses() {
+    const GET_COUNT: usize = 24;
+    let (server, direct) = server_and_client().await;
+    put_numbered_keys(&direct, GET_COUNT).await;
+    let proxy = Proxy::start(server.address());
+    let kv = client([proxy.endpoint()]).await.kv().with_timeout(Duration::from_secs(60));
+    kv.get("/k0").await.expect("get");
+    let before = server.metrics().await;
+    proxy.hold_responses();
+    tokio::time::pause();
+    let mut gets = JoinSet::new();
+    for number in 0..GET_COUNT {
+        let kv = kv.clone();
+        gets.spawn(async move { (number, kv.get(format!("/k{number}")).await) });
+        for _ in 0..5 {
+            tokio::task::yield_now().await;
+        }
+    }
+    tokio::time::resume();
+    let combined = async || ((&server.metrics().await - &before).requests_of("Txn") > 0).then_some(());
+    eventually(Duration::from_secs(20), "etcd gets a combined request", combined).await;
+    proxy.end_fault();
+    assert_all_succeed(gets).await;
 }
 
 #[tokio::test]

@@ -70,6 +70,13 @@ pub const ALL: &[Mutation] = &[
         new: "self.0.tracker.close(); if MUTATED { self.0.terminated.cancel(); }",
     },
     Mutation {
+        name: "combined-gets-not-linearizable",
+        scenario: "gets",
+        file: "kv_client/get_batch.rs",
+        old: "txn.then(Op::get(key))",
+        new: "txn.then(if MUTATED { Op::Get(super::Range::key(key).serializable()) } else { Op::get(key) })",
+    },
+    Mutation {
         name: "current-while-disconnected",
         scenario: "status",
         file: "watch/staleness.rs",
@@ -136,8 +143,8 @@ pub const ALL: &[Mutation] = &[
         name: "history-recorded-over-a-newer-one",
         scenario: "history",
         file: "config/etcd/history/record.rs",
-        old: "(log.unchanged_conditions(keys),",
-        new: "(if MUTATED { Vec::new() } else { log.unchanged_conditions(keys) },",
+        old: "= (log.unchanged_conditions(keys),",
+        new: "= (if MUTATED { Vec::new() } else { log.unchanged_conditions(keys) },",
     },
     Mutation {
         name: "idle-client-not-probed",

@@ -14,6 +14,12 @@ use crate::rpc_error::{self, RpcError};
 const MAX_OPERATIONS: usize = 128;
 
 impl Store {
+    /// Whether all operations of both branches are serializable reads.
+    pub(crate) fn is_serializable(txn: &PbTxnRequest) -> bool {
+        let mut ops = txn.success.iter().chain(&txn.failure);
+        ops.all(|op| matches!(&op.request, Some(PbTxnOpRequest::RequestRange(range)) if range.serializable))
+    }
+
     /// Whether a transaction could write. If not, it is a read.
     pub(crate) fn may_write(request: &PbTxnRequest) -> bool {
         request.success.iter().chain(&request.failure).any(|operation| match &operation.request {
