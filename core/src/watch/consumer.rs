@@ -12,7 +12,7 @@ use super::recovery::{self, Attempt, Interruption, Retries};
 use super::staleness::Staleness;
 use super::subscription::Subscription;
 use super::target::Target;
-use super::{ResyncCause, Update, Watches, stream};
+use super::{Delivery, ResyncCause, Update, Watches, stream};
 use crate::error::{Result, printable};
 use crate::kv_client::Snapshot;
 use crate::monitoring::{StatusEntryKind, StatusGuard};
@@ -73,7 +73,8 @@ impl Feed {
         let id = watches.0.last_id.fetch_add(1, Ordering::Relaxed) + 1;
         let buffer = Arc::new(Buffer::new(connected, target.clone()));
         let stream = watches.stream();
-        stream.add(Subscription::new(id, cursor, buffer.clone(), connected, watches));
+        let lossless = (target.delivery == Delivery::Lossless).then(|| watches.clone());
+        stream.add(Subscription::new(id, cursor, buffer.clone(), connected, lossless));
         Self { id, buffer, stream: stream.commands() }
     }
 }

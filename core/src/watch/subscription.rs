@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::buffer::Buffer;
 use super::cursor::{Cursor, Message, Step};
 use super::recovery::Interruption;
-use super::{Delivery, ResyncCause, Watches};
+use super::{ResyncCause, Watches};
 use crate::time::SuspendAwareInstant;
 use crate::wire::{WatchRequest, WatchResponse};
 
@@ -51,9 +51,8 @@ impl Subscription {
         cursor: Cursor,
         buffer: Arc<Buffer>,
         connected: Option<bool>,
-        watches: &Watches,
+        lossless: Option<Watches>,
     ) -> Self {
-        let lossless = (buffer.target.delivery == Delivery::Lossless).then(|| watches.clone());
         let began = SuspendAwareInstant::now();
         Self { id, cursor, began, buffer, connected, is_answered: false, warned: false, lossless }
     }

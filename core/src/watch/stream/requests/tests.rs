@@ -4,16 +4,22 @@ use std::time::Duration;
 use super::*;
 use crate::kv_client::Range;
 use crate::monitoring::WatchMetrics;
-use crate::watch::Staleness;
 use crate::watch::buffer::Buffer;
 use crate::watch::cursor::Cursor;
 use crate::watch::target::Target;
+use crate::watch::{Delivery, Staleness};
 use crate::wire::WatchResponse;
 
 fn subscription(id: i64) -> Subscription {
     let (prev_kv, needs_snapshot) = (false, false);
-    let target = Target::new(Range::key("k"), prev_kv, Staleness::new(needs_snapshot), WatchMetrics::default());
-    Subscription::new(id, Cursor::new(1), Arc::new(Buffer::new(None, Arc::new(target))), None)
+    let target = Target::new(
+        Range::key("k"),
+        prev_kv,
+        Delivery::NewestState,
+        Staleness::new(needs_snapshot),
+        WatchMetrics::default(),
+    );
+    Subscription::new(id, Cursor::new(1), Arc::new(Buffer::new(None, Arc::new(target))), None, None)
 }
 
 #[tokio::test(start_paused = true)]
