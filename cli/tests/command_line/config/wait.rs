@@ -218,8 +218,7 @@ async fn a_terminal_shows_the_progress_and_ctrl_c_ends_the_wait_after_an_editor(
         assert_eq!(libc::openpty(&mut screen, &mut terminal, null_mut(), null(), null()), 0);
         (File::from_raw_fd(screen), File::from_raw_fd(terminal))
     };
-    let mut edit =
-        shell.interruptible_command(&[], &["config", "edit", "app", "--wait"]).stderr(terminal).spawn().unwrap();
+    let edit = shell.interruptible_command(&[], &["config", "edit", "app", "--wait"]).stderr(terminal).spawn().unwrap();
     let has_progress = move || {
         let (mut shown, mut screen, mut byte) = (Vec::new(), screen, [0]);
         while !shown.ends_with(b"applied by 1, waiting for 1\r") {
@@ -230,7 +229,9 @@ async fn a_terminal_shows_the_progress_and_ctrl_c_ends_the_wait_after_an_editor(
     };
     let _screen = tokio::task::spawn_blocking(has_progress).await.unwrap();
     Job::signal(edit.id().unwrap() as i32, libc::SIGINT);
-    assert_eq!(edit.wait().await.unwrap().signal(), Some(libc::SIGINT));
+    let ended = edit.wait_with_output().await.unwrap();
+    assert_eq!(ended.status.signal(), Some(libc::SIGINT));
+    assert!(!String::from_utf8_lossy(&ended.stdout).contains("applied by"), "it has waited to the end");
 }
 
 #[tokio::test(flavor = "multi_thread")]
