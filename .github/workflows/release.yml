@@ -72,8 +72,9 @@ jobs:
         with:
           path: dist
           merge-multiple: true
+      # Not the wheel etcd3: that name on PyPI belongs to python-etcd3.
       - name: Select the files for PyPI
-        run: mkdir pypi && mv dist/*.whl "dist/gocore_etcd-${GITHUB_REF_NAME#v}.tar.gz" pypi/
+        run: mkdir pypi && mv dist/gocore_etcd*.whl "dist/gocore_etcd-${GITHUB_REF_NAME#v}.tar.gz" pypi/
       - uses: pypa/gh-action-pypi-publish@release/v1
         with:
           packages-dir: pypi

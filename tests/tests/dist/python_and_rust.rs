@@ -28,6 +28,42 @@ async fn pip_installs_the_wheel_without_an_index() {
     user.run_example(user.command("env/bin/python").args(["-c", &program])).await;
 }
 
+/// A program for python-etcd3, with each way to import its modules.
+const ETCD3_PROGRAM: &str = r#"
+import importlib.util, sys
+import etcd3, etcd3.etcdrpc, etcd3.exceptions, etcd3.locks, etcd3.transactions
+import etcd3.utils as utils
+from etcd3.client import Etcd3Client
+from etcd3.events import PutEvent
+
+assert not importlib.util.find_spec("grpc") and not importlib.util.find_spec("google")
+host, port = sys.argv[1].rsplit(":", 1)
+etcd: Etcd3Client = etcd3.client(host.removeprefix("http://"), int(port))
+with etcd.lock("k") as lock:
+    assert isinstance(lock, etcd3.locks.Lock)
+    revision: int = etcd.put("/k", utils.to_bytes("v")).header.revision
+assert isinstance(etcd.watch_once("/k", start_revision=revision), PutEvent)
+"#;
+
+#[tokio::test]
+async fn the_wheel_etcd3_replaces_the_original_and_satisfies_its_requirement() {
+    if skips_long_test_outside_ci("the wheel etcd3") {
+        return;
+    }
+    let user = UserMachine::new().await;
+    run_checked(user.command(Python::of_machine().path()).args(["-m", "venv", "env"]));
+    let install = ["-m", "pip", "install", "--disable-pip-version-check", "etcd3==0.12.0"];
+    run_checked(user.command("env/bin/python").args(install).arg("--no-deps"));
+    let ours = ["--upgrade", "--no-index", "--find-links"];
+    run_checked(user.command("env/bin/python").args(install).args(ours).arg(packages_dir()));
+    run_checked(user.command("env/bin/python").args(["-m", "pip", "check"]));
+    fs::write(user.path("program.py"), ETCD3_PROGRAM).expect("written");
+    run_checked(user.command("env/bin/python").args(["program.py", &user.server.endpoint()]));
+    let tools = Python::with_tools().expect("the tools");
+    let mypy = ["-m", "mypy", "--strict", "--python-executable=env/bin/python", "program.py"];
+    run_checked(user.command(tools.path()).args(mypy));
+}
+
 #[test]
 fn auditwheel_accepts_every_wheel_for_glibc() {
     if skips_long_test_outside_ci("the wheels with auditwheel") {

@@ -20,6 +20,8 @@ fn pytest(python: &Python) {
     let mut pytest = python.command();
     pytest.current_dir(dir.path()).args(["-m", "pytest", "--color=no", "-n", PROCESSES]).arg(tests);
     pytest.env("ETCD_BIN", &Etcd::find().path);
+    let original = Python::with_original_etcd3().unwrap_or_else(|why| panic!("{why:#}"));
+    pytest.env("GOCORE_ETCD_ORIGINAL_ETCD3", original.path());
     run_checked(pytest);
 }
 

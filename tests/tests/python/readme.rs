@@ -18,6 +18,8 @@ const WRITTEN: [&str; 4] = [
 #[tokio::test(flavor = "multi_thread")]
 async fn the_documents_programs_do_what_they_say() {
     let server = Server::plain().await;
+    let endpoint = server.endpoint();
+    let (_, port) = endpoint.rsplit_once(':').expect("a port");
     let dir = tempfile::tempdir().expect("a directory");
     let python = Python::with_package().unwrap_or_else(|why| panic!("{why:#}"));
     let blocks = documents::blocks("python");
@@ -27,8 +29,8 @@ async fn the_documents_programs_do_what_they_say() {
         // A traceback shows the name of the folder. Each program has its own folder for the files that it writes.
         let folder = dir.path().join(block.path_and_line.replace(['/', ':'], "_"));
         fs::create_dir(&folder).expect("a folder");
-        fs::write(folder.join("program.py"), block.code.replace("127.0.0.1:2379", &server.endpoint()))
-            .expect("written");
+        let code = block.code.replace("127.0.0.1:2379", &endpoint).replace("port=2379", &format!("port={port}"));
+        fs::write(folder.join("program.py"), code).expect("written");
         let mut run = python.command();
         run.current_dir(&folder);
         if block.runs {

@@ -40,7 +40,8 @@ def read(directory: Path) -> Reference:
             for each in classes:
                 _page(reference, f"aio.{each}.md", f"aio.{each}", [asynchronous[each]])
         else:
-            members = [each for each in public_members(module).values() if not each.name.startswith("pytest_")]
+            exported = public_members(module).values()
+            members = [each for each in exported if not each.name.startswith("pytest_") and not each.is_module]
             _page(reference, f"{name}.md", name, members, module)
         rows.append((f"[`{module.path}`]({name}.md)", _summary(module)))
 

@@ -44,7 +44,8 @@ pub fn make(platforms: &[Platform], profile: &str, out: &Path) -> Result<Vec<Pat
             python::portable_wheel(platform, profile, staged)?;
             program::wheel(&program, platform, staged)?;
         }
-        eprintln!("gocore_etcd: packing the sdist and the crate ...");
+        eprintln!("gocore_etcd: packing the wheel etcd3, the sdist and the crate ...");
+        python::etcd3_wheel(staged)?;
         python::sdist(staged)?;
         package_crate(staged)
     })

@@ -13,8 +13,10 @@ use anyhow::{Context, Result, anyhow};
 use crate::build_cache::build_if_changed;
 use crate::paths;
 
+mod etcd3;
 mod packages;
 
+pub use etcd3::etcd3_wheel;
 pub use packages::{create_wheels_dir, portable_wheel, sdist, wheel};
 
 /// The files that determine the content of the wheel.
@@ -32,6 +34,7 @@ const SOURCES: [&str; 10] = [
 ];
 
 const TOOLS: &str = include_str!("../../../python/tools.txt");
+const ORIGINAL_ETCD3: &str = include_str!("../../../python/tests/etcd3_api/original.txt");
 /// The compiler zig, which links for every Linux, and the wrapper with which cargo uses it.
 const ZIG: &str = "ziglang==0.17.1\ncargo-zigbuild==0.24.1\n";
 
@@ -110,6 +113,14 @@ impl Python {
     /// If a step fails; the error names it.
     pub fn with_zig() -> Result<Self> {
         Self::with_requirements("zig", ZIG)
+    }
+
+    /// The interpreter of an environment with python-etcd3. Installs it from PyPI if necessary.
+    ///
+    /// # Errors
+    /// If a step fails; the error names it.
+    pub fn with_original_etcd3() -> Result<Self> {
+        Self::with_requirements("original-etcd3", ORIGINAL_ETCD3)
     }
 
     /// The interpreter of the environment `name`, with exactly these packages: the text of a requirements file that
