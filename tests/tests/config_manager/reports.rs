@@ -355,3 +355,16 @@ async fn the_report_is_removed_with_the_watch_and_close_leaves_no_task() {
     drop((manager, source, client, reader));
     eventually(WAIT_TIMEOUT, "no task is left", async || (tasks() <= before).then_some(())).await;
 }
+
+#[tokio::test]
+async fn a_reader_lists_an_unreadable_report_and_keeps_one_that_vanishes_for_a_while() {
+    let (_server, client, source) = setup().await;
+    let key = format!("{PREFIX}damaged");
+    client.kv().put(&*key, "{").await.expect("put");
+    let mut watch = Reports(&source).watch().expect("watch");
+    let listed = next(&mut watch).await;
+    assert_eq!((&*listed[0].id, listed[0].state), ("damaged", ReportState::Unknown));
+    client.kv().delete(&*key).await.expect("delete");
+    assert_eq!(next(&mut watch).await, listed, "its program may only have lost its lease");
+    assert_eq!(next(&mut watch).await, []);
+}
