@@ -1,6 +1,7 @@
 //! What watching managers report about their configuration, and what a reader concludes from it.
 
 use std::sync::{Mutex, mpsc};
+use std::time::{Duration, Instant};
 
 use etcd_client::{DeleteOptions, GetOptions, Permission};
 use gocore_etcd_core::config::engine::ReportState::{Applied, Failed, Refused};
@@ -364,7 +365,9 @@ async fn a_reader_lists_an_unreadable_report_and_keeps_one_that_vanishes_for_a_w
     let mut watch = Reports(&source).watch().expect("watch");
     let listed = next(&mut watch).await;
     assert_eq!((&*listed[0].id, listed[0].state), ("damaged", ReportState::Unknown));
+    let deleted_at = Instant::now();
     client.kv().delete(&*key).await.expect("delete");
     assert_eq!(next(&mut watch).await, listed, "its program may only have lost its lease");
     assert_eq!(next(&mut watch).await, []);
+    assert!(deleted_at.elapsed() > Duration::from_millis(1900), "it is kept for 2 s");
 }
