@@ -7,6 +7,7 @@
 //! it runs the runtime or holds one of its locks: a signal handler that blocks or calls `exit` there would stop all
 //! renewals.
 
+use std::fmt;
 use std::future::Future;
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, Weak};
@@ -38,11 +39,22 @@ pub struct Runtime(Arc<Inner>);
 #[derive(Debug)]
 struct Inner {
     driver: Arc<RuntimeDriver>,
+    /// The work of waiting threads that has not started. If there is any, a task that starts it is scheduled.
+    not_started: NotStarted,
     _stop: DropGuard,
 }
 
 /// A boxed future without a result.
 pub type Work = Pin<Box<dyn Future<Output = ()> + Send>>;
+
+#[derive(Default)]
+struct NotStarted(Mutex<Vec<Work>>);
+
+impl fmt::Debug for NotStarted {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("NotStarted").finish_non_exhaustive()
+    }
+}
 
 /// The current runtime of this process.
 static CURRENT: PerProcess<Mutex<Weak<Inner>>> = PerProcess::new();
@@ -68,7 +80,11 @@ impl Runtime {
         let runtime =
             Builder::new_current_thread().enable_all().thread_name("gocore-etcd-io").build().map_err(failed)?;
         let (driver, stop) = (Arc::new(RuntimeDriver::new(runtime)), CancellationToken::new());
-        let inner = Arc::new(Inner { driver: driver.clone(), _stop: stop.clone().drop_guard() });
+        let inner = Arc::new(Inner {
+            driver: driver.clone(),
+            not_started: NotStarted::default(),
+            _stop: stop.clone().drop_guard(),
+        });
         spawn_thread_without_signals("gocore-etcd", move || {
             driver.run_driver_thread(&stop);
             if let Some(driver) = Arc::into_inner(driver) {
@@ -154,14 +170,30 @@ impl Runtime {
     /// is ready when `wait` is called. After the timeout the work continues in the background.
     pub fn wait_for<T>(&self, work: Work, timeout: Duration, wait: impl FnOnce(Duration) -> T) -> T {
         let deadline = Deadline::after(timeout);
-        let _blocked = BlockedSignals::new();
+        let blocked = BlockedSignals::new();
         let mut waiter = self.0.driver.begin_wait();
         let Some(work) = waiter.run(work, deadline) else {
             drop(waiter);
             return wait(Duration::ZERO);
         };
-        self.spawn_with_signals_blocked(work);
+        self.spawn_with_others(work);
+        drop(blocked);
         allow_signals(|| wait(deadline.remaining().unwrap_or(Duration::MAX)))
+    }
+
+    /// Tokio wakes the runtime with a system call for each task that another thread spawns. Threads that come while the
+    /// runtime is busy share one such task.
+    fn spawn_with_others(&self, work: Work) {
+        let mut not_started = locked(&self.0.not_started.0);
+        not_started.push(work);
+        if not_started.len() == 1 {
+            drop(not_started);
+            let runtime = self.clone();
+            self.spawn_with_signals_blocked(async move {
+                let all = std::mem::take(&mut *locked(&runtime.0.not_started.0));
+                all.into_iter().for_each(|work| runtime.spawn(work));
+            });
+        }
     }
 }
 

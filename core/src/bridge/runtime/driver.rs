@@ -12,6 +12,7 @@
 //! wait until the runtime changes threads.
 
 use std::future::poll_fn;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -40,6 +41,9 @@ const MIN_SOLO_WAITS: u32 = 8;
 pub(super) struct RuntimeDriver {
     runtime: Runtime,
     state: Mutex<State>,
+    /// The number of application threads that wait without running the runtime. It grows only while `state` is locked.
+    /// A thread that stops waiting takes no lock, so it need not block its signals again.
+    other_waiters: AtomicUsize,
     /// Wakes the driver thread while it is not running the runtime.
     changed: Condvar,
     /// Asks the driver thread to stop running the runtime, because an application thread wants to.
@@ -54,8 +58,6 @@ struct State {
     driver_thread_is_parked: bool,
     /// Whether an application thread runs the runtime, or is about to.
     app_thread_is_driver: bool,
-    /// The number of application threads that wait without running the runtime.
-    other_waiters: usize,
     /// The number of times that an application thread took over.
     app_thread_turns: u64,
     /// The number of waits in a row that found no other waiting thread.
@@ -73,7 +75,12 @@ pub(super) struct Waiter<'a> {
 impl RuntimeDriver {
     pub(super) fn new(runtime: Runtime) -> Self {
         let (handover_requested, turn_over) = (Notify::new(), Notify::new());
-        Self { runtime, state: Mutex::default(), changed: Condvar::new(), handover_requested, turn_over }
+        let (state, other_waiters) = Default::default();
+        Self { runtime, state, other_waiters, changed: Condvar::new(), handover_requested, turn_over }
+    }
+
+    fn has_other_waiters(&self) -> bool {
+        self.other_waiters.load(Ordering::Relaxed) > 0
     }
 
     pub(super) fn handle(&self) -> &Handle {
@@ -104,7 +111,7 @@ impl RuntimeDriver {
         let (mut seen_turns, mut checks) = (None, 0);
         loop {
             let is_same_turn = seen_turns == Some(state.app_thread_turns);
-            if !state.app_thread_is_driver && (is_same_turn || state.wake_requested || state.other_waiters > 0) {
+            if !state.app_thread_is_driver && (is_same_turn || state.wake_requested || self.has_other_waiters()) {
                 break;
             }
             seen_turns = Some(state.app_thread_turns);
@@ -122,7 +129,7 @@ impl RuntimeDriver {
     /// Registers a thread that is about to wait, and decides whether it runs the runtime.
     pub(super) fn begin_wait(&self) -> Waiter<'_> {
         let mut state = self.state();
-        let is_only_waiter = !state.app_thread_is_driver && state.other_waiters == 0;
+        let is_only_waiter = !state.app_thread_is_driver && !self.has_other_waiters();
         state.solo_waits = if is_only_waiter { state.solo_waits.saturating_add(1) } else { 0 };
         let driver_thread_is_parked = state.driver_thread_is_parked;
         if is_only_waiter
@@ -138,7 +145,7 @@ impl RuntimeDriver {
             }
             return Waiter { driver: self, is_driver: true };
         }
-        state.other_waiters += 1;
+        self.other_waiters.fetch_add(1, Ordering::Relaxed);
         if driver_thread_is_parked && !state.app_thread_is_driver {
             self.changed.notify_one();
         }
@@ -194,20 +201,20 @@ impl Waiter<'_> {
         self.is_driver = false;
         let mut state = self.driver.state();
         state.app_thread_is_driver = false;
-        state.other_waiters += 1;
+        self.driver.other_waiters.fetch_add(1, Ordering::Relaxed);
         Some(work)
     }
 }
 
 impl Drop for Waiter<'_> {
     fn drop(&mut self) {
-        let mut state = self.driver.state();
         if !self.is_driver {
-            state.other_waiters -= 1;
+            self.driver.other_waiters.fetch_sub(1, Ordering::Relaxed);
             return;
         }
+        let mut state = self.driver.state();
         state.app_thread_is_driver = false;
-        if state.other_waiters > 0 {
+        if self.driver.has_other_waiters() {
             drop(state);
             self.driver.changed.notify_one();
         }
