@@ -142,7 +142,7 @@ pub(crate) fn get(
     Ok(request(op, client, parse_timeout(op, timeout_ms)?, |kv| async move {
         let found = match range_with_options {
             None => kv.get(key).await?,
-            Some(range) => kv.list(range).await?.kvs.pop(),
+            Some(range) => Box::pin(kv.list(range)).await?.kvs.pop(),
         };
         Ok(found.map(Into::into))
     }))

@@ -224,7 +224,7 @@ pub(crate) fn kv_get(
                     return kv.get(owned_key).await;
                 }
                 let range = Range::key(owned_key).at_revision(revision);
-                let listing = kv.list(if serializable { range.serializable() } else { range }).await;
+                let listing = Box::pin(kv.list(if serializable { range.serializable() } else { range })).await;
                 Ok(listing.map_err(|error| with_op_name(error, op))?.kvs.pop())
             },
             |py, found| found.map(|kv| values::KeyValue::from_core(py, kv)).transpose()?.into_py_any(py),

@@ -115,7 +115,8 @@ impl GetBatcher {
             GetOutcome::Result(result) => result,
             GetOutcome::SendSeparately(key) => {
                 let _request = Request::begin(self);
-                kv_client.get(key).await
+                // Boxed, or each combined get would allocate and copy the large future of a request too.
+                Box::pin(kv_client.get(key)).await
             }
         }
     }
