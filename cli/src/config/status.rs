@@ -9,7 +9,7 @@ use gocore_etcd_core::{ErrorKind, EtcdSource};
 use serde::Serialize;
 
 use super::instance::Instance;
-use crate::failure::{CliResult, print_message};
+use crate::failure::{CliResult, Failure, NOT_FOUND, print_message};
 use crate::output::Output;
 
 #[derive(Serialize)]
@@ -80,10 +80,21 @@ pub(super) async fn list(source: &EtcdSource, name: &str, output: Output) -> Cli
     let rows: Vec<_> = reports.iter().map(|report| documents.row(report, None)).collect();
     output.print_list(&rows, ["HOST", "PROGRAM", "PID", "VERSION", "STATE", "DETAILS"], Row::cells)?;
     if rows.is_empty() {
+        // A mistyped name must not look like a healthy configuration.
+        if documents.stored.as_ref().is_some_and(|stored| stored.revision == 0) {
+            return Err(Failure::new(
+                NOT_FOUND,
+                format!("there is no configuration {name}, and no instance reports on it"),
+            ));
+        }
         print_message(&format!("no instance reports on {name}; programs need the option `report`"));
     }
-    let has_problem = |report: &Report| matches!(report.state, ReportState::Refused | ReportState::Failed);
-    Ok(ExitCode::from(u8::from(reports.iter().any(has_problem))))
+    let has_problem = |(report, row): (&Report, &Row)| {
+        // A program that did not start with an earlier document says nothing about this one.
+        let is_outdated = report.stopped && row.current == Some(false);
+        matches!(report.state, ReportState::Refused | ReportState::Failed) && !is_outdated
+    };
+    Ok(ExitCode::from(u8::from(reports.iter().zip(&rows).any(has_problem))))
 }
 
 pub(super) async fn watch(source: &EtcdSource, output: Output) -> CliResult<()> {

@@ -59,6 +59,8 @@ pub enum ReportState {
     Refused,
     /// It is active, but a change handler has failed.
     Failed,
+    /// The manager watches, but has not decided on any document yet.
+    Starting,
     /// The report cannot be read, or has a state of a later version.
     #[default]
     Unknown,
@@ -71,6 +73,7 @@ impl ReportState {
             Self::Applied => "applied",
             Self::Refused => "refused",
             Self::Failed => "failed",
+            Self::Starting => "starting",
             Self::Unknown => "unknown",
         }
     }
@@ -101,7 +104,7 @@ impl Report {
         let record = (kv.value.len() <= MAX_SIZE).then(|| serde_json::from_slice(&kv.value).ok());
         let Record { process, digest, revision, state, refused, hidden, reason, stopped } =
             record.flatten().unwrap_or_default();
-        let known = [ReportState::Applied, ReportState::Refused, ReportState::Failed];
+        let known = [ReportState::Applied, ReportState::Refused, ReportState::Failed, ReportState::Starting];
         Self {
             id,
             host: shortened(&process.host, MAX_NAME),

@@ -31,8 +31,11 @@ impl Shell {
     }
 
     pub(super) async fn until_reports(&self, name: &str, count: u64) {
-        let found =
-            async || self.client.kv().list(self.reports(name).count_only()).await.ok().filter(|it| it.count == count);
+        let found = async || {
+            let reports = self.client.kv().list(self.reports(name)).await.ok()?;
+            let is_any_starting = reports.kvs.iter().any(|kv| String::from_utf8_lossy(&kv.value).contains("starting"));
+            (reports.count == count && !is_any_starting).then_some(())
+        };
         eventually(4 * WAIT_TIMEOUT, "the reports", found).await;
     }
 }

@@ -11,6 +11,7 @@ async fn the_status_shows_the_version_and_state_of_each_instance() {
     let shell = Shell::open().await;
     shell.config(&["set", "app", "limit", "5"], 0).await;
     assert!(shell.config(&["status", "app"], 0).await.err.contains("no instance reports"));
+    shell.config(&["status", "mistyped"], 66).await;
     let proxy = Proxy::start(shell.server.address());
     let _instances = [
         instance(&shell.client, &["app"], 10).await,
@@ -41,6 +42,7 @@ async fn a_watch_of_the_status_prints_each_change() {
     let shell = Shell::open().await;
     shell.config(&["set", "app", "limit", "5"], 0).await;
     let manager = instance(&shell.client, &["app"], 10).await;
+    shell.until_reports("app", 1).await;
     let mut watch = shell.start(&["config", "status", "app", "--watch", "--json"]);
     let mut next = async || {
         let event: Value = serde_json::from_str(&watch.line().await).unwrap();

@@ -1,6 +1,6 @@
 //! Keeps the report of a manager in etcd, with a publisher.
 
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;
 
 use futures_util::future::{BoxFuture, FutureExt};
@@ -18,6 +18,8 @@ const OP: &str = KeyKind::Report.op();
 const TTL: Duration = Duration::from_secs(15);
 /// How long a manager that cannot start waits for its report to be written.
 const LEAVE_TIMEOUT: Duration = Duration::from_secs(1);
+/// How long a manager may take for its first decision before it reports that it starts. Most then need only one write.
+const STARTING_DELAY: Duration = Duration::from_millis(250);
 
 /// The report of one manager about one configuration.
 pub(super) struct EtcdReporter {
@@ -25,6 +27,7 @@ pub(super) struct EtcdReporter {
     /// What the keys of all reports about this configuration start with, including the last slash.
     prefix: Arc<str>,
     state: Mutex<State>,
+    this: Weak<Self>,
 }
 
 #[derive(Default)]
@@ -40,7 +43,8 @@ struct State {
 
 impl EtcdReporter {
     pub(super) fn new(client: &Client, prefix: &str) -> Arc<Self> {
-        Arc::new(Self { client: client.clone(), prefix: prefix.into(), state: Mutex::default() })
+        let (client, prefix) = (client.clone(), prefix.into());
+        Arc::new_cyclic(|this| Self { client, prefix, state: Mutex::default(), this: this.clone() })
     }
 
     pub(super) fn prefix(&self) -> &str {
@@ -57,6 +61,19 @@ impl EtcdReporter {
         if state.is_active {
             self.publish(&mut state, None, false);
         }
+    }
+
+    /// Without a report, an operator would not wait for a manager whose first handlers still run.
+    fn report_a_slow_start(&self) {
+        let this = self.this.clone();
+        self.client.tasks().spawn(async move {
+            tokio::time::sleep(STARTING_DELAY).await;
+            let Some(this) = this.upgrade() else { return };
+            let mut state = locked(&this.state);
+            if state.is_active && state.publisher.is_none() {
+                this.publish(&mut state, Some(Report { state: ReportState::Starting, ..Report::default() }), false);
+            }
+        });
     }
 
     fn publish(&self, state: &mut State, report: Option<Report>, stopped: bool) {
@@ -95,7 +112,9 @@ impl EtcdReporter {
 impl Reporter for EtcdReporter {
     fn send(&self, report: Option<Report>) {
         let mut state = locked(&self.state);
-        state.is_active = true;
+        if !std::mem::replace(&mut state.is_active, true) && report.is_none() {
+            self.report_a_slow_start();
+        }
         self.publish(&mut state, report, false);
     }
 

@@ -100,6 +100,13 @@ impl<V: Clone + Send + Sync + 'static> SharedState<V> {
         let decision = self.decision(reporting, &layers);
         let report = |source: usize| {
             let ((state, refused, reason), known) = (decision.clone()?, &layers.sources()[source]);
+            if let Some(deletion) = known.deletion() {
+                // The manager keeps the last document of a base that was deleted.
+                let (without, active) = (self.merged(&layers, &RawMap::default()), self.active());
+                let refused = paths_where(&active.merged, &without, &differs);
+                let state = if refused.is_empty() { ReportState::Applied } else { ReportState::Refused };
+                return Some(Report { refused, ..deletion.report(state) });
+            }
             let reason = if self.settings().report_reasons { reason } else { String::new() };
             let hidden = known.document().map(|document| {
                 let upper = layers.merged_above(source, document, &self.settings().overrides.raw());
@@ -116,8 +123,6 @@ impl<V: Clone + Send + Sync + 'static> SharedState<V> {
         if let Some(why) = layers.refusal_of(&merged) {
             let mut paths = self.paths_named_in(why, &merged);
             if paths.is_empty() {
-                let differs =
-                    |value: &RawValue, other: Option<&RawValue>| other.map(RawValue::value) != Some(value.value());
                 paths = paths_where(&merged, &active.merged, &differs);
             }
             return Some((ReportState::Refused, paths, why.to_owned()));
@@ -144,6 +149,10 @@ impl<V: Clone + Send + Sync + 'static> SharedState<V> {
         paths.dedup();
         paths
     }
+}
+
+fn differs(value: &RawValue, other: Option<&RawValue>) -> bool {
+    other.map(RawValue::value) != Some(value.value())
 }
 
 /// Whether a higher layer with `upper` replaces `value`. An empty map or a key without a value leaves a map as it is.

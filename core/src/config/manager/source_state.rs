@@ -20,6 +20,8 @@ pub(super) struct SourceState {
     revision: i64,
     /// Identifies the document in reports. None if we have saved it, until the watch reports that save.
     stamp: Option<Stamp>,
+    /// While the source has no document any more, but its last one is kept: what identifies that deletion.
+    deletion: Option<Stamp>,
     /// Whether the watch has returned a document. Each further one is a change.
     has_watch_started: bool,
     /// The revision that the watch has reported last.
@@ -49,6 +51,10 @@ impl SourceState {
 
     pub(super) fn stamp(&self) -> Option<&Stamp> {
         self.stamp.as_ref()
+    }
+
+    pub(super) fn deletion(&self) -> Option<&Stamp> {
+        self.deletion.as_ref()
     }
 
     pub(super) fn version(&self) -> u64 {
@@ -117,7 +123,10 @@ impl SourceState {
         self.watched_revision = change.revision;
         match change.document {
             _ if is_superseded => {}
-            None if keep_if_deleted => self.revision = change.revision,
+            None if keep_if_deleted => {
+                self.revision = change.revision;
+                self.deletion = self.document.as_ref().map(|_| Stamp::of_nothing(change.revision));
+            }
             ref document => self.set(document.as_ref(), change.revision),
         }
         // A change may restore the document that was seen last. Its report must show that the change has arrived.
@@ -143,6 +152,7 @@ impl SourceState {
         self.cached_age = document.and_then(Document::age);
         self.document = document.map(Document::raw);
         self.revision = revision;
+        self.deletion = None;
         self.version += 1;
     }
 }

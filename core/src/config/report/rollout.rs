@@ -58,7 +58,7 @@ impl Target {
             (ReportState::Refused, true) => Outcome::Refused,
             (ReportState::Failed, true) => Outcome::Failed,
             _ if report.stopped => Outcome::Ended,
-            (ReportState::Unknown, _) => Outcome::Pending,
+            (ReportState::Starting | ReportState::Unknown, _) => Outcome::Pending,
             _ if report.revision > self.revision => Outcome::Superseded,
             _ => Outcome::Pending,
         }
