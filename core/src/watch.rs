@@ -36,6 +36,7 @@ use crate::tasks::Tasks;
 mod buffer;
 mod consumer;
 mod cursor;
+mod fragments;
 mod recovery;
 mod staleness;
 mod stream;
@@ -142,7 +143,7 @@ impl Watches {
 
     /// Watches `range` from `start` on. A snapshot comes first only if the changes since then are not available.
     /// Without `start`, a snapshot always comes first. With `prev_kv`, each change contains the previous key-value
-    /// pair. Sends no request, except that a lossless watch with `start` subscribes at once.
+    /// pair. Sends no request, except that a lossless watch starts at once.
     pub(crate) fn watch_from(&self, range: Range, start: Option<i64>, prev_kv: bool, delivery: Delivery) -> Watch {
         let watch = self.watch(range, start.map(Cursor::at_user_revision), prev_kv, delivery).listed_in_status();
         if delivery == Delivery::Lossless { watch.started() } else { watch }

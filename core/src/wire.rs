@@ -13,7 +13,9 @@ mod cluster;
 mod streams;
 
 pub(crate) use self::cluster::{CompactionRequest, LeaseLeasesRequest, RawMessage};
-pub(crate) use self::streams::{EventKv, LeaseKeepAliveRequest, LeaseKeepAliveResponse, WatchRequest, WatchResponse};
+pub(crate) use self::streams::{
+    Event, EventKv, LeaseKeepAliveRequest, LeaseKeepAliveResponse, WatchRequest, WatchResponse,
+};
 
 /// The request message of a unary gRPC method.
 pub(crate) trait Request: Message {

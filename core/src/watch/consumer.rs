@@ -5,6 +5,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use tokio::sync::mpsc;
+use tokio::task::JoinHandle;
 
 use super::buffer::{Buffer, BufferItem};
 use super::cursor::Cursor;
@@ -107,8 +108,12 @@ impl Watch {
         self
     }
 
-    /// Subscribes now instead of at the first call of [`Watch::next`], unless the watch starts with a snapshot.
+    /// Subscribes, or reads the first snapshot, now instead of at the first call of [`Watch::next`].
     pub(super) fn started(mut self) -> Self {
+        if self.start.is_none() {
+            let read = read_snapshot(&self.watches, &self.target, Some(None), Duration::ZERO, true);
+            self.reading = PendingRead::running(read);
+        }
         self.start();
         self
     }
@@ -231,20 +236,8 @@ impl Watch {
     /// may poll for the result much later. Retries until etcd answers.
     async fn snapshot(&mut self) -> Result<SnapshotRead> {
         let connected = self.feed.is_none().then_some(self.connected);
-        let spawn = |pause: Duration| {
-            let (watches, target) = (self.watches.clone(), self.target.clone());
-            let is_initial = self.resync_cause.is_none() && pause.is_zero();
-            recovery::spawn_read(&self.watches, pause, is_initial, async move |kv_client| {
-                let (mut kvs, requested_at) = (Vec::new(), SuspendAwareInstant::now());
-                let read = kv_client.for_each_page(target.range(), |page| kvs.extend(page)).await?;
-                let feed = connected.map(|connected| {
-                    // Set before subscribing, because the new stream may report a lost connection at once.
-                    target.staleness.connected();
-                    Feed::new(&watches, &target, Cursor::after(read), connected)
-                });
-                Ok((Snapshot { revision: read.revision, kvs }, requested_at, feed))
-            })
-        };
+        let is_first = self.resync_cause.is_none();
+        let spawn = |pause| read_snapshot(&self.watches, &self.target, connected, pause, is_first);
         self.retries.read(&mut self.reading, spawn).await
     }
 
@@ -272,6 +265,27 @@ impl Watch {
         }
         Ok(())
     }
+}
+
+/// Reads a snapshot after `pause`. With `connected`, the state that the consumer received last, it also subscribes.
+fn read_snapshot(
+    watches: &Watches,
+    target: &Arc<Target>,
+    connected: Option<Option<bool>>,
+    pause: Duration,
+    is_first: bool,
+) -> JoinHandle<Option<Result<SnapshotRead>>> {
+    let (subscriber, target) = (watches.clone(), target.clone());
+    recovery::spawn_read(watches, pause, is_first && pause.is_zero(), async move |kv_client| {
+        let (mut kvs, requested_at) = (Vec::new(), SuspendAwareInstant::now());
+        let read = kv_client.for_each_page(target.range(), |page| kvs.extend(page)).await?;
+        let feed = connected.map(|connected| {
+            // Set before subscribing, because the new stream may report a lost connection at once.
+            target.staleness.connected();
+            Feed::new(&subscriber, &target, Cursor::after(read), connected)
+        });
+        Ok((Snapshot { revision: read.revision, kvs }, requested_at, feed))
+    })
 }
 
 /// Marks the state as stale, because other threads may still read the staleness after the watch has ended.

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use super::buffer::Buffer;
 use super::cursor::{Cursor, Message, Step};
+use super::fragments::Fragments;
 use super::recovery::Interruption;
 use super::{ResyncCause, Watches};
 use crate::time::SuspendAwareInstant;
@@ -31,6 +32,7 @@ pub(super) struct Subscription {
     id: i64,
     /// The watch's position in etcd's history of revisions.
     cursor: Cursor,
+    fragments: Fragments,
     began: SuspendAwareInstant,
     /// The queue from which the consumer reads.
     buffer: Arc<Buffer>,
@@ -53,8 +55,8 @@ impl Subscription {
         connected: Option<bool>,
         lossless: Option<Watches>,
     ) -> Self {
-        let began = SuspendAwareInstant::now();
-        Self { id, cursor, began, buffer, connected, is_answered: false, warned: false, lossless }
+        let (began, fragments) = (SuspendAwareInstant::now(), Fragments::default());
+        Self { id, cursor, fragments, began, buffer, connected, is_answered: false, warned: false, lossless }
     }
 
     pub(super) fn id(&self) -> i64 {
@@ -69,11 +71,13 @@ impl Subscription {
     /// The watch is created again, on another stream.
     pub(super) fn reset_for_new_stream(&mut self) {
         self.is_answered = false;
+        self.fragments = Fragments::default();
     }
 
     /// Passes a response to the consumer. Returns whether the watch continues.
     pub(super) fn handle_response(&mut self, response: WatchResponse) -> Progress {
         self.is_answered = true;
+        let Some(response) = self.fragments.join(response) else { return Progress::Continues };
         if response.created && self.began.elapsed() > MAX_LAG {
             self.cursor.expect_no_lag();
         }

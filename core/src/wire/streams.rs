@@ -44,6 +44,8 @@ struct WatchCreateRequest {
     prev_kv: bool,
     #[prost(int64, tag = "7")]
     watch_id: i64,
+    #[prost(bool, tag = "8")]
+    fragment: bool,
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -64,6 +66,8 @@ impl WatchRequest {
             progress_notify: true,
             prev_kv,
             watch_id: id,
+            // Otherwise a watch that catches up gets 1,000 revisions in one message, however large they are.
+            fragment: true,
         };
         Self { create: Some(create), ..Self::default() }
     }
@@ -98,6 +102,9 @@ pub(crate) struct WatchResponse {
     pub(crate) compact_revision: i64,
     #[prost(string, tag = "6")]
     pub(crate) cancel_reason: String,
+    /// Whether the next response continues this one.
+    #[prost(bool, tag = "7")]
+    pub(crate) fragment: bool,
     #[prost(message, repeated, tag = "11")]
     pub(crate) events: Vec<Event>,
 }

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import enum
+import sys
 from dataclasses import dataclass, field
 from typing import Any, ClassVar
 
@@ -142,6 +143,10 @@ class WatchCreateRequest:
 
     NOPUT = FilterType.NOPUT
     NODELETE = FilterType.NODELETE
+
+
+# The original has its messages in these modules too.
+rpc_pb2 = kv_pb2 = sys.modules[f"{__name__}.rpc_pb2"] = sys.modules[f"{__name__}.kv_pb2"] = sys.modules[__name__]
 
 
 def __getattr__(name: str) -> Any:

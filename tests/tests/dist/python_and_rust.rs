@@ -37,6 +37,7 @@ from etcd3.client import Etcd3Client
 from etcd3.events import PutEvent
 
 assert not importlib.util.find_spec("grpc") and not importlib.util.find_spec("google")
+assert importlib.import_module("etcd3.etcdrpc.rpc_pb2").ResponseHeader is etcd3.etcdrpc.ResponseHeader
 host, port = sys.argv[1].rsplit(":", 1)
 etcd: Etcd3Client = etcd3.client(host.removeprefix("http://"), int(port))
 with etcd.lock("k") as lock:

@@ -46,7 +46,7 @@ async fn wait_for_watchers(server: &Server, watchers: u64) {
 async fn a_replay_has_every_change_also_if_a_response_exceeds_the_buffer() {
     let server = Server::plain().await;
     let client = client_of(&server).await;
-    // The first response has 5,000 changes. The second watch has 40 MB, so it pauses.
+    // The first response has 5,000 changes. The second has 40 MB, in fragments.
     for (revisions, value_size) in [(50, 1), (40, 10_000)] {
         let first = put(&client, "/other").await + 1;
         write(&client, revisions, value_size).await;
@@ -76,6 +76,33 @@ async fn a_lossless_watch_pauses_for_its_consumer_and_delays_no_other() {
     let next_write = put(&client, "/w/next").await;
     assert_eq!(count(&mut slow, next_write).await.0, 1);
     assert_eq!(client.status().watches[0].state, "current");
+}
+
+#[tokio::test]
+async fn a_lossless_watch_starts_before_its_first_update_is_taken() {
+    let server = Server::plain().await;
+    let client = client_of(&server).await;
+    let mut watch = client.kv().watch_with(Range::prefix("/w/"), WatchOptions::new().lossless(true)).expect("watch");
+    wait_for_watchers(&server, 1).await;
+    let last = write(&client, 3, 1).await;
+    assert!(matches!(next(&mut watch).await, WatchUpdate::Snapshot { kvs, .. } if kvs.is_empty()));
+    assert_eq!(count(&mut watch, last).await.0, 300);
+}
+
+/// Without fragments, the buffer would get all 10,000 changes at once. Fragments end within a revision.
+#[tokio::test]
+async fn a_watch_that_catches_up_holds_only_a_part_of_a_large_response() {
+    let server = Server::plain().await;
+    let client = client_of(&server).await;
+    let first = put(&client, "/other").await + 1;
+    let last = write(&client, 100, 1000).await;
+    let options = WatchOptions::new().start_revision(first).lossless(true);
+    let mut watch = client.kv().watch_with(Range::prefix("/w/"), options).expect("watch");
+    assert_eq!(count(&mut watch, first).await.0, 100);
+    wait_for_watchers(&server, 0).await;
+    client.cluster().compact(last).await.expect("compact");
+    let (buffered, error) = count(&mut watch, last).await;
+    assert!(error.is_some() && (4000..7000).contains(&buffered) && buffered % 100 == 0, "{buffered}, {error:?}");
 }
 
 #[tokio::test]
