@@ -2555,7 +2555,7 @@ void gocore_etcd_lease_info_free(gocore_etcd_lease_info *info);
  * because a lease with this id may be that of another program.
  */
 
-/* Grants a lease with the given `id`. The other parameters and the cost are those of gocore_etcd_leases_grant.
+/* Grants a lease with the given `id`. The cost and the other parameters are those of gocore_etcd_leases_grant.
  *
  * Ownership: the caller frees `*err`. Threads: any; blocks. Errors: ALREADY_EXISTS if the id was taken before this
  * call: that lease is unchanged; INVALID_ARGUMENT if `id` or `ttl_ms` is not above 0; UNAVAILABLE, DEADLINE_EXCEEDED
@@ -4516,8 +4516,8 @@ gocore_etcd_status gocore_etcd_discovery_watch(gocore_etcd_client *client,
  * callback is: the watch pauses instead. If etcd no longer has the next changes, after a compaction or a restore, the
  * last event is a GOCORE_ETCD_SERVICE_PROBLEM with the status COMPACTED.
  *
- * Ownership: as for gocore_etcd_discovery_watch. Threads: any; never waits. Errors: those of
- * gocore_etcd_discovery_watch. Since 0.4.
+ * Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is freed by `user_free`.
+ * Threads: any; never waits. Errors: those of gocore_etcd_discovery_watch. Since 0.4.
  */
 gocore_etcd_status gocore_etcd_discovery_watch_lossless(gocore_etcd_client *client,
                                                         const char *name,

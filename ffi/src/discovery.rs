@@ -219,8 +219,8 @@ pub extern "C" fn gocore_etcd_discovery_watch(
 /// callback is: the watch pauses instead. If etcd no longer has the next changes, after a compaction or a restore, the
 /// last event is a GOCORE_ETCD_SERVICE_PROBLEM with the status COMPACTED.
 ///
-/// Ownership: as for gocore_etcd_discovery_watch. Threads: any; never waits. Errors: those of
-/// gocore_etcd_discovery_watch. Since 0.4.
+/// Ownership: the caller frees `*subscription` (which ends it) and `*err`; `user_data` is freed by `user_free`.
+/// Threads: any; never waits. Errors: those of gocore_etcd_discovery_watch. Since 0.4.
 #[unsafe(no_mangle)]
 pub extern "C" fn gocore_etcd_discovery_watch_lossless(
     client: *mut gocore_etcd_client,

@@ -127,8 +127,8 @@ impl WatchOptions {
     /// write that follows the call closely may be part of it; [`Kv::watch_from_now`] avoids that.
     ///
     /// When more than 4,096 changes or 32 MiB wait, the watch pauses, and it resumes from its revision when the consumer
-    /// has taken them. It holds at most that much and one message of etcd: about 2 MB or one revision, and behind etcd's
-    /// gRPC proxy up to 1,000 revisions. Other watches go on meanwhile.
+    /// has taken them. It holds at most that much and one message of etcd, which has up to 1,000 revisions. After
+    /// a pause with large values, a message has only about 2 MB or one revision. Other watches go on meanwhile.
     ///
     /// If etcd no longer has the next changes, after a compaction or a restore, the watch first returns those that it
     /// has. Then it ends with Compacted, which has a [`compact_revision`](Error::compact_revision). That also happens

@@ -110,6 +110,12 @@ impl Buffer {
         }
     }
 
+    /// The memory of a waiting change, in bytes.
+    pub(super) fn average_size(&self) -> usize {
+        let queue = self.queue();
+        queue.bytes / queue.changes.len().max(1)
+    }
+
     pub(super) fn record_progress(&self) {
         self.queue().record_progress();
     }

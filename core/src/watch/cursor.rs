@@ -74,6 +74,8 @@ pub(super) struct Cursor {
     last_put: Option<u64>,
     /// Whether the watch has resumed, and etcd has yet to repeat that put.
     awaits_last_put: bool,
+    /// Whether to ask for fragments, see `fragments.rs`.
+    pub(super) wants_fragments: bool,
 }
 
 /// None for a delete, which old servers do not repeat if its revision is compacted.
@@ -98,6 +100,7 @@ impl Cursor {
             term: 0,
             last_put: None,
             awaits_last_put: false,
+            wants_fragments: false,
         }
     }
 

@@ -1,9 +1,15 @@
 //! etcd splits a large response into fragments, also within a revision. This joins such a revision again. No I/O.
+//!
+//! Without fragments, a watch that catches up gets 1,000 revisions in one message, however large they are. But etcd's
+//! time for a fragment grows with the square of its events: with 40,000 small ones, the stream is silent for many
+//! seconds. So only a watch that has paused with large changes asks for fragments, and only on that stream.
 
 use prost::Message;
 
 use crate::wire::{Event, WatchResponse};
 
+/// Changes of this average size are large.
+pub(super) const LARGE_CHANGE_BYTES: usize = 1024;
 /// A larger revision is refused, as a larger message is.
 const MAX_BYTES: usize = 1 << 30;
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::buffer::Buffer;
 use super::cursor::{Cursor, Message, Step};
-use super::fragments::Fragments;
+use super::fragments::{Fragments, LARGE_CHANGE_BYTES};
 use super::recovery::Interruption;
 use super::{ResyncCause, Watches};
 use crate::time::SuspendAwareInstant;
@@ -71,7 +71,7 @@ impl Subscription {
     /// The watch is created again, on another stream.
     pub(super) fn reset_for_new_stream(&mut self) {
         self.is_answered = false;
-        self.fragments = Fragments::default();
+        (self.fragments, self.cursor.wants_fragments) = (Fragments::default(), false);
     }
 
     /// Passes a response to the consumer. Returns whether the watch continues.
@@ -88,6 +88,7 @@ impl Subscription {
             Step::Deliver(changes) => {
                 self.set_connected(true);
                 if !changes.is_empty() && self.buffer.push(changes).is_break() {
+                    self.cursor.wants_fragments = self.buffer.average_size() >= LARGE_CHANGE_BYTES;
                     self.buffer.interrupt(Interruption::Paused(self.cursor.clone()));
                     return Progress::Ended;
                 }
@@ -160,6 +161,13 @@ impl Subscription {
 
     pub(super) fn request(&self) -> WatchRequest {
         let target = &self.buffer.target;
-        WatchRequest::create(self.id, &target.key, &target.end, self.start_revision(), target.prev_kv)
+        WatchRequest::create(
+            self.id,
+            &target.key,
+            &target.end,
+            self.start_revision(),
+            target.prev_kv,
+            self.cursor.wants_fragments,
+        )
     }
 }

@@ -56,7 +56,14 @@ struct WatchCancelRequest {
 
 impl WatchRequest {
     /// Watches from `start_revision` on; 0 means from the current revision on.
-    pub(crate) fn create(id: i64, key: &[u8], range_end: &[u8], start_revision: i64, prev_kv: bool) -> Self {
+    pub(crate) fn create(
+        id: i64,
+        key: &[u8],
+        range_end: &[u8],
+        start_revision: i64,
+        prev_kv: bool,
+        fragment: bool,
+    ) -> Self {
         let create = WatchCreateRequest {
             key: key.to_vec(),
             range_end: range_end.to_vec(),
@@ -66,8 +73,7 @@ impl WatchRequest {
             progress_notify: true,
             prev_kv,
             watch_id: id,
-            // Otherwise a watch that catches up gets 1,000 revisions in one message, however large they are.
-            fragment: true,
+            fragment,
         };
         Self { create: Some(create), ..Self::default() }
     }
@@ -84,7 +90,7 @@ impl WatchRequest {
     /// A create request that etcd refuses, because its range is empty. Because of the negative start revision, etcd 3.7
     /// refuses it even before it checks the auth token. The response shows that the stream still works.
     pub(crate) fn empty_watch() -> Self {
-        Self::create(0, b"0", b"0", -1, false)
+        Self::create(0, b"0", b"0", -1, false, false)
     }
 }
 

@@ -23,7 +23,7 @@ fn grant(op: &'static str, client: &ClientShared, id: i64, ttl_ms: i64, timeout_
     lease_request(op, client, timeout_ms, move |leases| async move { leases.grant_with_id(id, ttl).await })
 }
 
-/// Grants a lease with the given `id`. The other parameters and the cost are those of gocore_etcd_leases_grant.
+/// Grants a lease with the given `id`. The cost and the other parameters are those of gocore_etcd_leases_grant.
 ///
 /// Ownership: the caller frees `*err`. Threads: any; blocks. Errors: ALREADY_EXISTS if the id was taken before this
 /// call: that lease is unchanged; INVALID_ARGUMENT if `id` or `ttl_ms` is not above 0; UNAVAILABLE, DEADLINE_EXCEEDED

@@ -97,6 +97,18 @@ def test_a_coroutine_that_raises_after_an_await_has_failed(run_with_aio_client, 
 
 
 @each_api
+def test_a_manager_whose_first_handler_still_runs_has_a_report(make_manager, client, other_client, report_at):
+    revision, proceed = other_client.config_source("app").save({"ratio": 2}), threading.Event()
+    settings = make_manager(source=client.config_source("app"), report=True)
+    settings.on_change(lambda *_: proceed.wait(300))
+    settings.start_watch()
+    try:
+        assert report_at(0)["state"] == "starting"
+    finally:
+        proceed.set()
+    assert report_at(revision)["state"] == "applied"
+
+
 def test_a_missing_value_is_named_at_the_start(make_manager, client, other_client, report_at):
     @dataclasses.dataclass
     class Required:

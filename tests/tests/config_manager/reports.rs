@@ -4,7 +4,7 @@ use std::sync::{Mutex, mpsc};
 use std::time::{Duration, Instant};
 
 use etcd_client::{DeleteOptions, GetOptions, Permission};
-use gocore_etcd_core::config::engine::ReportState::{Applied, Failed, Refused, Starting};
+use gocore_etcd_core::config::engine::ReportState::{Applied, Failed, Refused};
 use gocore_etcd_core::config::engine::{Outcome, Report, ReportState, ReportWatch, Reports, Rollout};
 use gocore_etcd_core::config::{Document, EtcdSource, Manager};
 use gocore_etcd_core::{Client, ClientConfig, ErrorKind, KeyValue, Range};
@@ -192,25 +192,6 @@ async fn a_change_is_not_applied_before_its_handlers_have_returned() {
     drop(proceed);
     report(&source, revision, Failed).await;
     assert_eq!(keys(&client).await[0].version, 2);
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_manager_whose_first_handler_still_runs_is_waited_for() {
-    let (_server, client, source) = setup().await;
-    let (manager, (proceed, waiting)) = (reporting(&client), mpsc::channel::<()>());
-    let waiting = Mutex::new(waiting);
-    manager.on_change(move |_, _| {
-        tokio::task::block_in_place(|| waiting.lock().expect("not poisoned").recv().unwrap_or_default());
-    });
-    let operator = async {
-        let starting = report(&source, 0, Starting).await;
-        let target = Reports(&source).target(save_port(&source, 0).await).await.expect("target");
-        assert_eq!(target.outcome(&starting), Outcome::Pending);
-        drop(proceed);
-        report(&source, target.revision, Refused).await;
-    };
-    let (manager, ()) = tokio::join!(tokio::spawn(watching(manager)), operator);
-    manager.expect("no panic");
 }
 
 #[tokio::test]

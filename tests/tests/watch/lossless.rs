@@ -46,7 +46,7 @@ async fn wait_for_watchers(server: &Server, watchers: u64) {
 async fn a_replay_has_every_change_also_if_a_response_exceeds_the_buffer() {
     let server = Server::plain().await;
     let client = client_of(&server).await;
-    // The first response has 5,000 changes. The second has 40 MB, in fragments.
+    // The first response has 5,000 changes. The second has 40 MB, so the watch pauses.
     for (revisions, value_size) in [(50, 1), (40, 10_000)] {
         let first = put(&client, "/other").await + 1;
         write(&client, revisions, value_size).await;
@@ -94,15 +94,16 @@ async fn a_lossless_watch_starts_before_its_first_update_is_taken() {
 async fn a_watch_that_catches_up_holds_only_a_part_of_a_large_response() {
     let server = Server::plain().await;
     let client = client_of(&server).await;
-    let first = put(&client, "/other").await + 1;
+    let mut watch = lossless(&client).await;
+    wait_for_watchers(&server, 1).await;
+    let paused = write(&client, 41, 1000).await;
+    wait_for_watchers(&server, 0).await;
     let last = write(&client, 100, 1000).await;
-    let options = WatchOptions::new().start_revision(first).lossless(true);
-    let mut watch = client.kv().watch_with(Range::prefix("/w/"), options).expect("watch");
-    assert_eq!(count(&mut watch, first).await.0, 100);
+    assert_eq!(count(&mut watch, paused + 1).await.0, 4200);
     wait_for_watchers(&server, 0).await;
     client.cluster().compact(last).await.expect("compact");
     let (buffered, error) = count(&mut watch, last).await;
-    assert!(error.is_some() && (4000..7000).contains(&buffered) && buffered % 100 == 0, "{buffered}, {error:?}");
+    assert!(error.is_some() && (3000..7000).contains(&buffered) && buffered % 100 == 0, "{buffered}, {error:?}");
 }
 
 #[tokio::test]
