@@ -202,7 +202,7 @@ async fn the_deletion_of_a_base_is_refused_if_its_values_stay_active() {
     let _manager = watching(reporting(&client).save_defaults(false)).await;
     for (port, outcome) in [(0, Outcome::Applied), (80, Outcome::Refused)] {
         report(&source, save_port(&source, port).await, if port == 0 { Refused } else { Applied }).await;
-        assert_eq!(outcomes_of(&source, delete(&server, "/go-core/config/app/")).await, [outcome]);
+        assert_eq!(outcomes_of(&source, Box::pin(delete(&server, "/go-core/config/app/"))).await, [outcome]);
     }
 }
 
