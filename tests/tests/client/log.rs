@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use gocore_etcd_core::{Client, KvWatch, Op, Range, Txn, WatchUpdate};
-use gocore_etcd_tests::{Log, Proxy, Server};
+use gocore_etcd_tests::{Log, Proxy, Server, eventually};
 use tokio::time::timeout;
 
 use crate::fixtures::{WAIT_TIMEOUT, client, client_of};
@@ -86,9 +86,13 @@ async fn each_change_of_state_is_logged_once_and_no_event_or_value_is_logged() {
     assert_eq!(log.lines(&["INFO", "watches resumed"]).len(), resumed + 1);
     assert_eq!(log.lines(&["INFO", "a watch missed changes", "key=\"/w/\"", "why=Compacted"]).len(), 1);
 
-    // The consumer does not read while many keys change.
+    // The consumer does not read while many keys change. The first change after a second of that finds it slow.
     put_all(&other, "/w/", 6000).await;
-    log.until(WAIT_TIMEOUT, &["WARN", "slow consumer", "key=\"/w/\""]).await;
+    eventually(WAIT_TIMEOUT, "a warning", async || {
+        other.kv().put("/w/more", SECRET).await.expect("put");
+        log.lines(&["WARN", "slow consumer", "key=\"/w/\""]).pop()
+    })
+    .await;
     until_revision(&mut watch, other.kv().put("/w/end", SECRET).await.expect("put")).await;
     assert!(!log.lines(&["INFO", "a watch missed changes", "key=\"/w/\"", "why=SlowConsumer"]).is_empty());
 

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use gocore_etcd_core::{Cmp, Compare, Error, ErrorKind, Op, Range, Result, Txn};
+use gocore_etcd_core::{Client, Cmp, Compare, Error, ErrorKind, Op, Range, Result, Txn};
 use gocore_etcd_tests::fixtures::client;
 use gocore_etcd_tests::{Proxy, Server, eventually};
 use tokio::time::timeout;
@@ -78,10 +78,12 @@ async fn a_write_that_was_never_sent_is_sent_as_soon_as_etcd_is_available() {
 
 /// Runs a call, and breaks its connection when etcd has answered but the response has not arrived.
 async fn with_lost_response<T>(
-    (server, proxy): (&Server, &Proxy),
+    (server, proxy, client): (&Server, &Proxy, &Client),
     method: &str,
     call: impl Future<Output = Result<T>>,
 ) -> Result<T> {
+    // A new connection carries no request before its handshake is answered, so it must exist before responses are held.
+    client.kv().get("/connected").await.expect("get");
     let answers = async || server.metrics().await.messages_sent_on(method);
     let before = answers().await;
     proxy.hold_responses();
@@ -97,7 +99,8 @@ async fn with_lost_response<T>(
 async fn a_write_whose_response_was_lost_is_never_sent_again() {
     let server = Server::plain().await;
     let proxy = Proxy::start(server.address());
-    let (route, kv) = ((&server, &proxy), client([proxy.endpoint()]).await.kv());
+    let client = client([proxy.endpoint()]).await;
+    let (route, kv) = ((&server, &proxy, &client), client.kv());
     kv.put("/deleted", "v").await.expect("put");
     // Writes only because its condition does not hold.
     let txn = Txn::new().when(Compare::version("/none", Cmp::Greater, 0)).then(Op::get("/put"));
@@ -125,8 +128,8 @@ async fn a_grant_with_a_chosen_id_whose_response_was_lost_is_neither_sent_again_
     let server = Server::plain().await;
     let proxy = Proxy::start(server.address());
     let client = client([proxy.endpoint()]).await;
-    let leases = client.leases();
-    let granted = with_lost_response((&server, &proxy), "LeaseGrant", leases.grant_with_id(7, 10 * WAIT_TIMEOUT)).await;
+    let (route, leases) = ((&server, &proxy, &client), client.leases());
+    let granted = with_lost_response(route, "LeaseGrant", leases.grant_with_id(7, 10 * WAIT_TIMEOUT)).await;
     let error = granted.expect_err("its answer is lost");
     assert!(error.maybe_applied() && error.kind() != ErrorKind::AlreadyExists, "{error}");
     // Closing waits for revocations in the background.
@@ -141,7 +144,7 @@ async fn a_read_a_renewal_and_a_revocation_whose_responses_were_lost_are_sent_ag
     let server = Server::plain().await;
     let proxy = Proxy::start(server.address());
     let client = client([proxy.endpoint()]).await;
-    let (route, leases) = ((&server, &proxy), client.leases());
+    let (route, leases) = ((&server, &proxy, &client), client.leases());
     let lease = leases.grant(Duration::from_secs(60)).await.expect("grant");
     client.kv().put("/k", "v").await.expect("put");
     let got = with_lost_response(route, "Range", client.kv().get("/k")).await.expect("get");
