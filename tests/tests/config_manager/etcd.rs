@@ -1,14 +1,16 @@
 //! A configuration that is stored only in etcd.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use futures_util::future::{BoxFuture, FutureExt};
-use gocore_etcd_core::config::{Document, Manager, Source};
+use gocore_etcd_core::config::{Document, Manager, Source, SourceWatch};
 use gocore_etcd_core::{Client, ClientConfig, ErrorKind, Op, Range, Result, Txn};
 use gocore_etcd_tests::fixtures::client_of;
 use gocore_etcd_tests::{Proxy, Server};
+use tokio::sync::Notify;
 
 use crate::fixtures::{HandlerCalls, Settings, WAIT_TIMEOUT, manager, settings};
 
@@ -98,6 +100,50 @@ async fn a_write_keeps_the_values_of_concurrent_writes() {
     manager.write(settings("a", 2)).await.expect("no conflict");
     let now = stored_values(&client).await;
     assert_eq!(["other0", "other1", "server.port"].map(|path| now[path].as_str()), ["1", "1", "2"]);
+}
+
+/// A configuration whose saves are applied at once, but return only after a notification.
+struct LateSource<S>(S, Arc<Notify>);
+
+impl<S: Source> Source for LateSource<S> {
+    fn name(&self) -> &str {
+        self.0.name()
+    }
+
+    fn load(&self) -> BoxFuture<'_, Result<Document>> {
+        self.0.load()
+    }
+
+    fn save_if<'a>(&'a self, document: &'a Document, revision: i64) -> BoxFuture<'a, Result<i64>> {
+        async move { tokio::join!(self.0.save_if(document, revision), self.1.notified()).0 }.boxed()
+    }
+
+    fn watch(&self) -> Result<Box<dyn SourceWatch>> {
+        self.0.watch()
+    }
+}
+
+#[tokio::test]
+async fn a_write_that_returns_late_does_not_undo_a_later_one() {
+    let server = Server::plain().await;
+    let client = client_of(&server).await;
+    let other = etcd_manager(&client, settings("a", 1)).await;
+    other.read().await.expect("read");
+    let may_return = Arc::new(Notify::new());
+    let source = LateSource(client.config_source("app").expect("a source"), Arc::clone(&may_return));
+    let manager = manager(settings("a", 1)).source(source);
+    let reported = HandlerCalls::of(&manager);
+    manager.start_watch().await.expect("watch");
+    let (written, ()) = tokio::join!(manager.write(settings("a", 2)), async {
+        assert_eq!(reported.next().await, "1 -> 2");
+        other.set("server.port", 3).await.expect("set");
+        assert_eq!(reported.next().await, "2 -> 3");
+        may_return.notify_one();
+    });
+    written.expect("write");
+    assert_eq!(manager.get().server.port, 3);
+    other.set("server.port", 4).await.expect("set");
+    assert_eq!(reported.next().await, "3 -> 4");
 }
 
 #[tokio::test]

@@ -16,12 +16,16 @@ pub(super) struct Settings {
 
 /// A watching manager with these configurations as its base and overlays, which refuses a limit above `max`.
 pub(super) async fn instance(client: &Client, layers: &[&str], max: u32) -> Manager<Settings> {
+    let manager = unstarted_instance(client, layers, max);
+    manager.start_watch().await.unwrap();
+    manager
+}
+
+pub(super) fn unstarted_instance(client: &Client, layers: &[&str], max: u32) -> Manager<Settings> {
     let source = |name| client.config_source(name).unwrap();
     let manager = Manager::new("app", Settings { limit: 1 }).source(source(layers[0])).save_defaults(false);
     let manager = layers[1..].iter().fold(manager, |manager, name| manager.overlay(source(name))).report(true);
-    let manager = manager.validate(move |it: &Settings| if it.limit > max { Err("limit: too high") } else { Ok(()) });
-    manager.start_watch().await.unwrap();
-    manager
+    manager.validate(move |it: &Settings| if it.limit > max { Err("limit: too high") } else { Ok(()) })
 }
 
 impl Shell {

@@ -3,7 +3,7 @@
 use gocore_etcd_tests::Proxy;
 use serde_json::{Value, json};
 
-use super::instances::{instance, states};
+use super::instances::{instance, states, unstarted_instance};
 use crate::shell::Shell;
 
 #[tokio::test]
@@ -35,6 +35,17 @@ async fn the_status_shows_the_version_and_state_of_each_instance() {
     assert!(shell.config(&["status", "app"], 0).await.out.contains("3        applied  behind"));
     shell.config(&["rollback", "app"], 0).await;
     assert!(shell.config(&["status", "app", "--json"], 0).await.out.contains(r#""version":3"#));
+}
+
+#[tokio::test]
+async fn a_failed_start_is_a_problem_only_until_the_configuration_changes() {
+    let shell = Shell::open().await;
+    shell.config(&["set", "app", "limit", "50"], 0).await;
+    unstarted_instance(&shell.client, &["app"], 10).start_watch().await.expect_err("refused");
+    shell.until_reports("app", 1).await;
+    shell.config(&["status", "app"], 1).await;
+    shell.config(&["set", "app", "limit", "5"], 0).await;
+    assert_eq!(states(&shell.config(&["status", "app", "--json"], 0).await.json()), ["refused"]);
 }
 
 #[tokio::test]

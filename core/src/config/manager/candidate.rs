@@ -140,13 +140,14 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
                     return Err(Error::invalid(WRITE, "document", why));
                 }
                 let saving = shared.lock_for_saving().await;
+                let version = shared.layers().sources()[0].version();
                 let saved = shared.save(patch).await.map_err(|error| error.with_op(patch.op()))?;
                 let mut layers = shared.layers();
                 if layers.reset_count() != generation.reset_count {
                     // The manager was reset meanwhile.
                     return Ok(());
                 }
-                generation = layers.on_save(&saved);
+                generation = layers.on_save(version, &saved).unwrap_or(generation);
                 revisions[0] = saved.revision();
                 Some(saving)
             }

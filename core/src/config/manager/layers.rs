@@ -143,11 +143,13 @@ impl Layers {
         (self.outdated, self.is_last_accepted) = (None, false);
     }
 
-    /// Records a document that was saved to the base. Returns the generation of the configuration with it.
-    pub(super) fn on_save(&mut self, document: &Document) -> Generation {
-        self.sources[0].on_save(document);
-        self.problems.remove(Problem::Source(0));
-        self.next_generation()
+    /// Records a document that was saved to the base. Returns the generation of the configuration with it, or None if a
+    /// newer document has arrived since the base's state had `version`.
+    pub(super) fn on_save(&mut self, version: u64, document: &Document) -> Option<Generation> {
+        self.sources[0].on_save(version, document).then(|| {
+            self.problems.remove(Problem::Source(0));
+            self.next_generation()
+        })
     }
 
     pub(super) fn on_refusal(&mut self, error: Error) {

@@ -110,8 +110,14 @@ impl SourceState {
         true
     }
 
-    pub(super) fn on_save(&mut self, document: &Document) {
-        self.set(Some(document), document.revision());
+    /// Applies the result of a save that started at `version`. Returns false, and changes nothing, if a document with a
+    /// later revision arrived in the meantime: the watch would not report it again.
+    pub(super) fn on_save(&mut self, version: u64, document: &Document) -> bool {
+        let is_superseded = self.version != version && (1..self.revision).contains(&document.revision());
+        if !is_superseded {
+            self.set(Some(document), document.revision());
+        }
+        !is_superseded
     }
 
     /// Applies a change that the watch has reported.

@@ -33,7 +33,7 @@ fn a_load_does_not_replace_a_change_that_arrived_during_it() {
 fn a_late_change_does_not_undo_a_save_unless_the_store_was_restored() {
     let mut state = loaded_state("{a: 1}", 5);
     state.on_change(change("{a: 1}", 5), KEEP_IF_DELETED);
-    state.on_save(&document("{a: 3}", 7).unwrap());
+    assert!(state.on_save(state.version(), &document("{a: 3}", 7).unwrap()));
     state.on_change(change("{a: 2}", 6), KEEP_IF_DELETED);
     assert_eq!(state.document().map(|document| document.to_plain_map()), Some(map("{a: 3}")));
     state.on_change(change("{a: 3}", 7), KEEP_IF_DELETED);
