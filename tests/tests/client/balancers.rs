@@ -56,22 +56,21 @@ impl Holder {
 
 /// Changes a key through `member`, and waits for longer than the TTLs. The holders must have noticed nothing else.
 pub(crate) async fn assert_unharmed(holders: &mut [Holder], member: &Server, fault: &str) {
-    let written = member.client().await.put("/news", fault, None).await.expect("put");
+    let revision = until_written(member, "/news").await;
     // A fixed sleep, because the test expects that nothing happens.
     sleep(FAULT_DURATION).await;
     let mut problems = Vec::new();
     for holder in holders {
-        problems.extend(holder.problems(written.header().expect("a header").revision()).await);
+        problems.extend(holder.problems(revision).await);
     }
     assert_eq!(problems, [""; 0], "{fault}");
 }
 
-/// Waits until a member applies writes again. It knows the leader earlier, when the next fault would still cost the
-/// quorum.
-async fn until_caught_up(member: &Server) {
+/// Writes a key through a member as soon as that applies writes. Returns the revision.
+async fn until_written(member: &Server, key: &str) -> i64 {
     let etcd = member.client().await;
-    let writes = async || etcd.kv_client().put("/caught-up", "", None).await.ok();
-    eventually(2 * WAIT_TIMEOUT, "the member applies a write", writes).await;
+    let writes = async || Some(etcd.kv_client().put(key, "", None).await.ok()?.header()?.revision());
+    eventually(2 * WAIT_TIMEOUT, "the member applies a write", writes).await
 }
 
 #[tokio::test]
@@ -130,17 +129,21 @@ async fn behind_nginx_and_haproxy_locks_and_instances_survive_one_failed_member(
     }
     holders[6].client.kv().put("/large", vec![0; 1_200_000]).await.expect("nginx takes what etcd takes");
 
-    // A follower, because etcd extends all leases when it elects a leader.
+    // A follower, because etcd extends all leases when it elects a leader. A member knows the leader before it has
+    // caught up, when the next fault would still cost the quorum.
     let leader = cluster.leader().await;
     let (one, other) = ((leader + 1) % 3, (leader + 2) % 3);
     cluster.freeze(one);
     assert_unharmed(&mut holders, cluster.server(leader), "frozen").await;
     cluster.thaw(one);
-    until_caught_up(cluster.server(one)).await;
+    until_written(cluster.server(one), "/caught-up").await;
     cluster.isolate(other);
     assert_unharmed(&mut holders, cluster.server(leader), "cut off").await;
     cluster.heal(other);
-    until_caught_up(cluster.server(other)).await;
+    until_written(cluster.server(other), "/caught-up").await;
+    // On a busy machine, the member that has returned may have caused an election.
+    let leader = cluster.leader().await;
+    let one = (leader + 1) % 3;
     cluster.kill(one);
     assert_unharmed(&mut holders, cluster.server(leader), "killed").await;
     cluster.restart_as_own_cluster(one).await;
