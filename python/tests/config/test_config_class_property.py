@@ -20,7 +20,9 @@ import pydantic
 from pydantic_settings import BaseSettings
 
 FIRST_SEED = int(os.environ.get("GOCORE_ETCD_SEED", "0"))
-CLASSES = 300 if os.environ.get("GOCORE_ETCD_ALL") else 40
+CLASSES = 40
+# More classes are more tests, because each has the same time limit.
+ROUNDS = 8 if os.environ.get("GOCORE_ETCD_ALL") else 1
 
 
 @dataclasses.dataclass
@@ -154,11 +156,12 @@ def start(rng, generated, declared, directory, stored):
     return manager, values
 
 
+@pytest.mark.parametrize("first_seed", range(FIRST_SEED, FIRST_SEED + ROUNDS * CLASSES, CLASSES))
 @pytest.mark.parametrize("base", [None, pydantic.BaseModel, BaseSettings])
-def test_a_manager_agrees_with_the_class_at_each_start_and_after_a_write(base, tmp_path, monkeypatch):
+def test_a_manager_agrees_with_the_class_at_each_start_and_after_a_write(base, first_seed, tmp_path, monkeypatch):
     for name in ["host", "max_size", "maxsize", "mode", "tls", "db", "url"]:
         monkeypatch.delenv(name.upper(), raising=False)
-    for seed in range(FIRST_SEED, FIRST_SEED + CLASSES):
+    for seed in range(first_seed, first_seed + CLASSES):
         rng, directory, stored = random.Random(seed), tmp_path / str(seed), {}  # noqa: S311
         generated = Generated(rng, base)
         declared = generated.cls if generated.required or rng.random() < 0.5 else generated.cls()

@@ -200,9 +200,15 @@ def test_celery_does_a_task_later_while_another_worker_does_it(  # noqa: PLR0917
     start, etcd, etcd_client, require_package, tmp_path, until, pool
 ):
     require_package("celery")
-    # Messages are files. What is sent is received here.
     (tmp_path / "data_in").mkdir()
-    (tmp_path / "data_out").symlink_to("data_in")
+    (tmp_path / "data_out").mkdir()
+
+    def deliver():
+        # Messages are files. A worker fails if it finds one that is still empty.
+        for message in (tmp_path / "data_out").iterdir():
+            if message.stat().st_size:
+                message.rename(tmp_path / "data_in" / message.name)
+
     broker = {"CELERY_BROKER_URL": "filesystem://"}
     options = [
         f"--pool={pool}",
@@ -224,11 +230,12 @@ def test_celery_does_a_task_later_while_another_worker_does_it(  # noqa: PLR0917
     with etcd_client.lock("invoices/ann"):
         send = "import shop; shop.send_invoice.delay('ann'); shop.send_invoice.delay('bob')"
         subprocess.run([sys.executable, "-W", "ignore", "-c", send], cwd=tmp_path, env=os.environ | broker, check=True)
+        deliver()
         output = []
         while "Retry in 10s" not in "".join(output):
             output.append(worker.stdout.readline())
             assert output[-1], "".join(output)
-        until(lambda: etcd_client.kv.get(etcd_client.key("invoices", "bob")))
+        until(lambda: deliver() or etcd_client.kv.get(etcd_client.key("invoices", "bob")))
     assert etcd_client.kv.get(etcd_client.key("invoices", "ann")) is None
     etcd.stop()
     assert "Traceback" not in terminate(worker)
