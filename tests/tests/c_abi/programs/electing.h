@@ -11,7 +11,8 @@ static inline gocore_etcd_leadership *campaign(gocore_etcd_client *client, const
 {
     gocore_etcd_election_options options = GOCORE_ETCD_ELECTION_OPTIONS_INIT;
     gocore_etcd_leadership *leadership;
-    options.ttl_ms = 10000;
+    /* Under memcheck on a busy machine, the first renewal can take more than ten seconds. */
+    options.ttl_ms = 60000;
     EXPECT(OK, gocore_etcd_election_campaign(client, key, identity, &options, 20000, NULL, &leadership, &err));
     CHECK(gocore_etcd_leadership_is_leader(leadership) && gocore_etcd_leadership_token(leadership) > 0);
     return leadership;

@@ -52,7 +52,7 @@ static void test_campaign(etcd::Client &client)
     CHECK(one.is_leader() && one.token() > 0 && one.key() == "/go-core/elections/cpp/lead" && one.identity() == "one");
     CHECK(seen.nth(1)->token() == one.token() && seen.nth(1)->identity() == "one");
     etcd::ElectionOptions options;
-    options.ttl = 10s;
+    options.ttl = 60s;
     options.timeout = 100ms;
     CHECK(thrown_by([&] { return client.campaign("cpp/lead", "two", options); }) ==
           GOCORE_ETCD_STATUS_DEADLINE_EXCEEDED);

@@ -9,7 +9,8 @@ static gocore_etcd_lock *acquire(gocore_etcd_client *client, const char *key)
 {
     gocore_etcd_lock_options options = GOCORE_ETCD_LOCK_OPTIONS_INIT;
     gocore_etcd_lock *lock;
-    options.ttl_ms = 10000;
+    /* Under memcheck on a busy machine, the first renewal can take more than ten seconds. */
+    options.ttl_ms = 60000;
     EXPECT(OK, gocore_etcd_lock_acquire(client, key, &options, 20000, NULL, &lock, &err));
     CHECK(gocore_etcd_lock_is_held(lock) && gocore_etcd_lock_token(lock) > 0);
     return lock;

@@ -59,7 +59,7 @@ static void test_locks(etcd::Client &client)
         CHECK(client.metrics().find("gocore_etcd_held{kind=\"lock\"} 1\n") != std::string::npos);
     }
     etcd::LockOptions options;
-    options.ttl = 10s;
+    options.ttl = 60s;
     options.timeout = 100ms;
     {
         auto lock = client.lock("cpp");
