@@ -149,7 +149,7 @@ async fn a_read_a_renewal_and_a_revocation_whose_responses_were_lost_are_sent_ag
     client.kv().put("/k", "v").await.expect("put");
     let got = with_lost_response(route, "Range", client.kv().get("/k")).await.expect("get");
     assert_eq!(got.expect("there").value, b"v");
-    with_lost_response(route, "LeaseKeepAlive", leases.renew(lease)).await.expect("renew");
+    with_lost_response(route, "LeaseKeepAlive", Box::pin(leases.renew(lease))).await.expect("renew");
     with_lost_response(route, "LeaseRevoke", leases.revoke(lease)).await.expect("revoke");
     assert_eq!(leases.time_to_live(lease, false).await.expect("read"), None);
 }
