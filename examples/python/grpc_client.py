@@ -6,7 +6,8 @@ The program exits at SIGTERM.
 
 import signal
 import sys
-import threading
+import time
+from queue import SimpleQueue
 
 import grpc
 
@@ -53,13 +54,15 @@ class Greeter:
 
 def main() -> None:
     """Call the service until SIGTERM."""
-    ended = threading.Event()
-    signal.signal(signal.SIGTERM, lambda *_: ended.set())
+    # A signal handler may put into a SimpleQueue. Setting an Event there could deadlock.
+    signals: SimpleQueue[int] = SimpleQueue()
+    signal.signal(signal.SIGTERM, lambda number, _: signals.put(number))
     with Client(sys.argv[1:] or ["127.0.0.1:2379"]) as client, client.service_view("greeter") as view:
         print("waiting for an instance", flush=True)
         view.wait_synced(min_instances=1)
         greeter, answered, failed = Greeter(view), dict[str, int](), 0
-        while not ended.wait(0.005):
+        while signals.empty():
+            time.sleep(0.005)
             try:
                 _, address = greeter.greet(b"world")
                 answered[address] = answered.get(address, 0) + 1

@@ -6,8 +6,8 @@ it finishes the calls in progress, and exits.
 
 import signal
 import sys
-import threading
 from concurrent.futures import ThreadPoolExecutor
+from queue import SimpleQueue
 
 import grpc
 
@@ -21,8 +21,9 @@ def greet(request: bytes, _context: grpc.ServicerContext) -> bytes:
 
 def main() -> None:
     """Serve until SIGTERM."""
-    ended = threading.Event()
-    signal.signal(signal.SIGTERM, lambda *_: ended.set())
+    # A signal handler may put into a SimpleQueue. Setting an Event there could deadlock.
+    signals: SimpleQueue[int] = SimpleQueue()
+    signal.signal(signal.SIGTERM, lambda number, _: signals.put(number))
     server = grpc.server(ThreadPoolExecutor(max_workers=4))
     methods: dict[str, grpc.RpcMethodHandler[bytes, bytes]] = {"Greet": grpc.unary_unary_rpc_method_handler(greet)}
     server.add_generic_rpc_handlers([grpc.method_handlers_generic_handler("demo.Greeter", methods)])
@@ -32,7 +33,7 @@ def main() -> None:
     with Client(sys.argv[1:] or ["127.0.0.1:2379"]) as client:
         registration = client.register(Descriptor("greeter", address, address))
         print(f"serving at {address}", flush=True)
-        ended.wait()
+        signals.get()
         registration.pause()  # no new callers come, because the instance is no longer listed
         server.stop(grace=4).wait()
     print("ended", flush=True)
