@@ -22,6 +22,7 @@ use crate::client::gocore_etcd_client;
 use crate::common::args::{handle, parse_timeout, string};
 use crate::common::callback::completion::{AsyncCall, ffi_call_async};
 use crate::common::callback::stream::{ffi_subscribe, subscribe};
+use crate::common::callback::user_data::UserData;
 use crate::common::entry_point::{OK, ffi_call};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::out::Out;
@@ -246,8 +247,9 @@ fn watch_service(
     ffi_subscribe("discovery.watch", callback, user, subscription, err, |op, callback, user, out| {
         let client = handle(op, "client", client)?;
         let watch = start(&client.client, string(op, "name", name)?)?;
-        let call = move |user_data, event: Result<ServiceEvent>| {
-            callback(user_data, &event.map_or_else(Into::into, gocore_etcd_service_event::from));
+        let call = move |user: &UserData, event: Result<ServiceEvent>| {
+            let event = event.map_or_else(Into::into, gocore_etcd_service_event::from);
+            user.call(|data| callback(data, &event));
         };
         subscribe(op, &client, stream_until_end!(watch), user, call, |subscriber| out.give(subscriber.into()))
     })

@@ -13,7 +13,7 @@ use std::ffi::{CStr, c_char, c_void};
 use std::sync::Arc;
 use std::time::Duration;
 
-use gocore_etcd_core::bridge::{BlockedSignals, CancelToken, CheckRequest, Timeout, checked_register, health_check};
+use gocore_etcd_core::bridge::{CancelToken, CheckRequest, Timeout, checked_register, health_check};
 use gocore_etcd_core::{Descriptor, HealthCheck, RegisterOptions, Registration, Result};
 
 use crate::client::gocore_etcd_client;
@@ -134,11 +134,11 @@ impl Options {
         let work = checked_register(&client.client, descriptor, ttl, options, background, check)?;
         let mut check = None;
         if let Some((function, requests)) = callback {
-            let call = move |user_data, request: Result<CheckRequest>| {
+            let call = move |user: &UserData, request: Result<CheckRequest>| {
                 let Ok(request) = request else { return };
                 let mut why = [0_u8; REASON_BUFFER_SIZE];
                 // The last byte stays NUL.
-                let passes = function(user_data, why.as_mut_ptr().cast(), REASON_BUFFER_SIZE - 1);
+                let passes = user.call(|data| function(data, why.as_mut_ptr().cast(), REASON_BUFFER_SIZE - 1));
                 let why = CStr::from_bytes_until_nul(&why).unwrap_or_default().to_string_lossy();
                 let why = match why.len() {
                     0 => "it returned false".to_owned(),
@@ -149,7 +149,6 @@ impl Options {
                     },
                     _ => why.into_owned(),
                 };
-                let _blocked = BlockedSignals::new();
                 request.reply(if passes { Ok(()) } else { Err(why) });
             };
             let store_subscriber = |subscriber: Arc<Subscriber>| {

@@ -17,6 +17,7 @@ use gocore_etcd_core::{ErrorKind, KvWatch, Result};
 use crate::client::gocore_etcd_client;
 use crate::common::args::handle;
 use crate::common::callback::stream::{ffi_subscribe, subscribe};
+use crate::common::callback::user_data::UserData;
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::subscription::{gocore_etcd_subscription, gocore_etcd_user_free};
 use crate::kv::range::{self, RangeUsage, gocore_etcd_range_options};
@@ -80,8 +81,8 @@ pub extern "C" fn gocore_etcd_kv_watch(
             true => client.wait(op, Timeout::Default, async move { kv.watch_from_now(range, options).await })?,
             false => kv.watch_with(range, options)?,
         };
-        let call = move |user_data, update: Result<_>| match update {
-            Ok(update) => callback(user_data, &update),
+        let call = move |user: &UserData, update: Result<_>| match update {
+            Ok(update) => user.call(|data| callback(data, &update)),
             // Only after a bug in the library. The watch ends, and `user_free` runs.
             Err(error) => tracing::error!(%error, "a watch has ended"),
         };

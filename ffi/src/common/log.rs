@@ -159,7 +159,8 @@ impl Handler for LogHandler {
         if cancelled.is_cancelled() {
             return NextStep::End;
         }
-        (self.callback)(self.user.data(), &gocore_etcd_log_record::new(&record, dropped));
+        let record = gocore_etcd_log_record::new(&record, dropped);
+        self.user.call(|data| (self.callback)(data, &record));
         NextStep::More
     }
 }

@@ -26,8 +26,8 @@ pub(crate) fn on_state(
     out: Out<gocore_etcd_subscription>,
 ) -> Result<()> {
     let states = stream::unfold(changes, |mut changes| async { Some((Ok(changes.next().await?), changes)) });
-    let call = move |user_data, state: Result<_>| match state {
-        Ok(state) => callback(user_data, state as i32),
+    let call = move |user: &UserData, state: Result<_>| match state {
+        Ok(state) => user.call(|data| callback(data, state as i32)),
         // Only after a bug in the library. The subscription ends, and `user_free` runs.
         Err(error) => tracing::error!(%error, "the states of a registration are no longer reported"),
     };

@@ -110,13 +110,12 @@ pub extern "C" fn gocore_etcd_config_source_open_custom(
             poll_interval: milliseconds(op, "custom.poll_interval_ms", given.poll_interval_ms)?,
             trigger: None,
         });
-        let respond = move |user_data, request: Result<SourceRequest>| {
+        let respond = move |user: &UserData, request: Result<SourceRequest>| {
             let Some(request) = request.ok().filter(|request| !request.is_abandoned()) else { return };
             let result = match request.json().map(|json| CString::new(json).unwrap_or_default()).zip(save) {
-                Some((json, save)) => {
-                    run_callback(|why, len| save(user_data, json.as_ptr(), why, len)).map(|()| Document::default())
-                }
-                None => run_load(|draft, why, len| load(user_data, draft, why, len)),
+                Some((json, save)) => run_callback(|why, len| user.call(|data| save(data, json.as_ptr(), why, len)))
+                    .map(|()| Document::default()),
+                None => run_load(|draft, why, len| user.call(|data| load(data, draft, why, len))),
             };
             request.reply(result);
         };

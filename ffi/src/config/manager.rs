@@ -27,7 +27,7 @@ use std::ffi::{CStr, c_char, c_void};
 use std::ptr;
 use std::sync::Arc;
 
-use gocore_etcd_core::bridge::{ForkGuarded, Runtime, allow_signals, invalid};
+use gocore_etcd_core::bridge::{ForkGuarded, Runtime, invalid};
 use gocore_etcd_core::config::engine::Engine;
 use gocore_etcd_core::{Document, ErrorKind, Result};
 
@@ -264,9 +264,9 @@ pub extern "C" fn gocore_etcd_config_draft_set(draft: *mut gocore_etcd_config_dr
 type ChangeFunction = extern "C" fn(*mut c_void, *const c_char, *mut gocore_etcd_config_draft);
 
 /// Lets the application change a configuration. None if it has set nothing.
-fn run_update_callback(change: ChangeFunction, user_data: *mut c_void, json: &CStr) -> Option<Result<Document>> {
+fn run_update_callback(change: ChangeFunction, user: &UserData, json: &CStr) -> Option<Result<Document>> {
     let mut draft = gocore_etcd_config_draft { document: None, keeps_number_spelling: false };
-    allow_signals(|| change(user_data, json.as_ptr(), &mut draft));
+    user.call(|data| change(data, json.as_ptr(), &mut draft));
     draft.document
 }
 
@@ -297,7 +297,8 @@ pub extern "C" fn gocore_etcd_config_manager_update(
         let manager = handle(op, "manager", manager)?;
         let change = change.ok_or_else(|| invalid(op, "change", "must not be NULL"))?;
         let engine = manager.inner.engine.clone();
-        let change = |json: &CStr| run_update_callback(change, user_data, json);
+        let user = UserData::new(user_data, None);
+        let change = |json: &CStr| run_update_callback(change, &user, json);
         manager.inner.run(op, parse_timeout(op, timeout_ms)?, async move { engine.update().await }, change)?;
         Ok(OK)
     })

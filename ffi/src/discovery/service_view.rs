@@ -19,6 +19,7 @@ use crate::common::args::{
     versioned_struct,
 };
 use crate::common::callback::stream::{ffi_subscribe, subscribe};
+use crate::common::callback::user_data::UserData;
 use crate::common::cancel::{cancel_token, gocore_etcd_cancel_token};
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, ffi_call, wait};
@@ -240,9 +241,8 @@ pub extern "C" fn gocore_etcd_service_view_on_change(
             let shared = handle(op, "view", view)?;
             let changes =
                 stream::unfold(shared.view.changes(), |mut changes| async { Some((changes.next().await, changes)) });
-            let call = move |user_data, instances: Result<Vec<Descriptor>>| match instances {
-                Ok(instances) => callback(user_data, &instances.into(), ptr::null()),
-                Err(problem) => callback(user_data, ptr::null(), &problem.into()),
+            let call = move |user: &UserData, instances: Result<Vec<Descriptor>>| {
+                user.call_with_result(callback, instances.map(Into::into));
             };
             subscribe(op, &shared.client, changes, user, call, |subscriber| out.give(subscriber.into()))
         },

@@ -214,9 +214,9 @@ fn subscribe_to_leaders(
     user: UserData,
     out: Out<gocore_etcd_subscription>,
 ) -> Result<()> {
-    let call = move |user_data, leader: Result<Option<_>>| match leader {
-        Ok(leader) => callback(user_data, leader.as_ref().map_or(ptr::null(), ptr::from_ref), ptr::null()),
-        Err(problem) => callback(user_data, ptr::null(), &problem.into()),
+    let call = move |user: &UserData, leader: Result<Option<_>>| match leader.transpose() {
+        Some(leader) => user.call_with_result(callback, leader),
+        None => user.call(|data| callback(data, ptr::null(), ptr::null())),
     };
     let is_current = is_current_fn(&observation);
     let leaders = stream::unfold(observation, |mut observation| async {

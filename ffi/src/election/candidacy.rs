@@ -117,7 +117,7 @@ pub extern "C" fn gocore_etcd_election_candidacy(
         let key = CString::new(full_key.as_str()).unwrap_or_default();
         let states = candidacy_states(&started);
         let mut state = CandidacyState::Waiting { place: None };
-        let call = move |user_data, update: Result<CandidacyState>| {
+        let call = move |user: &UserData, update: Result<CandidacyState>| {
             let Some(callback) = callback else { return };
             let (problem, now) = match update {
                 Ok(now) => (None, now),
@@ -125,7 +125,7 @@ pub extern "C" fn gocore_etcd_election_candidacy(
             };
             state = now;
             let problem = problem.as_ref().map_or(ptr::null(), ptr::from_ref);
-            callback(user_data, state_code(state), place(state), token(state), problem);
+            user.call(|data| callback(data, state_code(state), place(state), token(state), problem));
         };
         subscribe(op, &client, states, user, call, |subscriber| {
             subscriber.prioritize_callbacks();

@@ -11,6 +11,7 @@ use gocore_etcd_core::{PutResult, Result};
 use crate::client::gocore_etcd_client;
 use crate::common::args::{handle, parse_timeout};
 use crate::common::callback::completion::{Callback, ffi_call_async};
+use crate::common::callback::user_data::UserData;
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, ffi_call};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
@@ -38,15 +39,10 @@ pub type gocore_etcd_kv_put_with_prev_callback = Option<
 impl Callback<PutResult>
     for extern "C" fn(*mut c_void, gocore_etcd_status, i64, *mut gocore_etcd_kv_entry, *mut gocore_etcd_error)
 {
-    fn call(
-        self,
-        user_data: *mut c_void,
-        status: gocore_etcd_status,
-        output: Option<PutResult>,
-        err: *mut gocore_etcd_error,
-    ) {
+    fn call(self, user: &UserData, status: gocore_etcd_status, output: Option<PutResult>, err: *mut gocore_etcd_error) {
         let (revision, prev_kv) = output.map_or((0, None), |output| (output.revision, output.prev_kv));
-        self(user_data, status, revision, prev_kv.map_or(ptr::null_mut(), |kv| out::into_raw(kv.into())), err);
+        let prev_kv = prev_kv.map_or(ptr::null_mut(), |kv| out::into_raw(kv.into()));
+        user.call(|data| self(data, status, revision, prev_kv, err));
     }
 }
 

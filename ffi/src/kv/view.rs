@@ -14,6 +14,7 @@ use gocore_etcd_core::{KvView, Result, WatchOptions};
 use crate::client::gocore_etcd_client;
 use crate::common::args::{Handle, bytes, handle, invalid_argument, parse_timeout, read_with_signals_blocked_or};
 use crate::common::callback::stream::{ffi_subscribe, subscribe};
+use crate::common::callback::user_data::UserData;
 use crate::common::cancel::{cancel_token, gocore_etcd_cancel_token};
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, ffi_call, wait};
@@ -202,9 +203,9 @@ pub extern "C" fn gocore_etcd_kv_view_on_change(
             let KvViewShared { view, client, .. } = &*handle(op, "view", view)?;
             let revisions =
                 stream::unfold(view.changes(), |mut changes| async { Some((changes.next().await, changes)) });
-            let call = move |user_data, revision: Result<i64>| match revision {
-                Ok(revision) => callback(user_data, revision, ptr::null()),
-                Err(problem) => callback(user_data, 0, &problem.into()),
+            let call = move |user: &UserData, revision: Result<i64>| match revision.map_err(gocore_etcd_error::from) {
+                Ok(revision) => user.call(|data| callback(data, revision, ptr::null())),
+                Err(problem) => user.call(|data| callback(data, 0, &problem)),
             };
             subscribe(op, client, revisions, user, call, |subscriber| out.give(subscriber.into()))
         },

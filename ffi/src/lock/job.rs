@@ -23,6 +23,7 @@ use crate::common::args::{
     string, versioned_struct,
 };
 use crate::common::callback::completion::{AsyncCall, Callback, ffi_call_async};
+use crate::common::callback::user_data::UserData;
 use crate::common::client_shared::ClientShared;
 use crate::common::entry_point::{OK, ffi_call, mark_timed_out_write};
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
@@ -148,13 +149,13 @@ struct OnceCallback(extern "C" fn(*mut c_void, gocore_etcd_status, *mut gocore_e
 impl Callback<Option<gocore_etcd_run>> for OnceCallback {
     fn call(
         self,
-        user_data: *mut c_void,
+        user: &UserData,
         status: gocore_etcd_status,
         output: Option<Option<gocore_etcd_run>>,
         err: *mut gocore_etcd_error,
     ) {
         let status = if matches!(output, Some(None)) { ErrorKind::NotAcquired.into() } else { status };
-        self.0(user_data, status, output.flatten().map_or(ptr::null_mut(), out::into_raw), err);
+        Callback::<gocore_etcd_run>::call(self.0, user, status, output.flatten(), err);
     }
 }
 

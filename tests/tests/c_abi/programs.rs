@@ -153,6 +153,12 @@ async fn signal_handlers_forks_edge_triggered_loops_and_bursts_lose_nothing() {
     run_cplusplus_program("process.cpp").await;
 }
 
+#[cfg(target_env = "gnu")]
+#[tokio::test]
+async fn a_thread_that_dispatches_allocates_and_frees_with_its_signals_blocked() {
+    run_program("signal_mask.c").await;
+}
+
 #[tokio::test]
 async fn cplusplus_reads_the_members_compacts_and_sends_raw_calls() {
     run_cplusplus_program("cluster.cpp").await;

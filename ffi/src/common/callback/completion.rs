@@ -5,9 +5,7 @@ use std::ptr;
 use std::sync::Arc;
 
 use gocore_etcd_core::Result;
-use gocore_etcd_core::bridge::{
-    CancelToken, Operation, Timeout, allow_signals, catch_panic, invalid, with_key_if_missing,
-};
+use gocore_etcd_core::bridge::{CancelToken, Operation, Timeout, catch_panic, invalid, with_key_if_missing};
 
 use super::user_data::UserData;
 use crate::common::background::{Background, PendingCallback};
@@ -18,12 +16,13 @@ use crate::common::subscription::gocore_etcd_user_free;
 
 /// Calls the C function. `output` is None exactly when `err` is not NULL.
 pub(crate) trait Callback<T>: Send + 'static {
-    fn call(self, user_data: *mut c_void, status: gocore_etcd_status, output: Option<T>, err: *mut gocore_etcd_error);
+    fn call(self, user: &UserData, status: gocore_etcd_status, output: Option<T>, err: *mut gocore_etcd_error);
 }
 
 impl<H: 'static> Callback<H> for extern "C" fn(*mut c_void, gocore_etcd_status, *mut H, *mut gocore_etcd_error) {
-    fn call(self, user_data: *mut c_void, status: gocore_etcd_status, output: Option<H>, err: *mut gocore_etcd_error) {
-        self(user_data, status, output.map_or(ptr::null_mut(), out::into_raw), err);
+    fn call(self, user: &UserData, status: gocore_etcd_status, output: Option<H>, err: *mut gocore_etcd_error) {
+        let handle = output.map_or(ptr::null_mut(), out::into_raw);
+        user.call(|data| self(data, status, handle, err));
     }
 }
 
@@ -31,28 +30,22 @@ impl<H: 'static> Callback<H> for extern "C" fn(*mut c_void, gocore_etcd_status, 
 impl<H: 'static> Callback<Option<H>>
     for extern "C" fn(*mut c_void, gocore_etcd_status, *mut H, *mut gocore_etcd_error)
 {
-    fn call(
-        self,
-        user_data: *mut c_void,
-        status: gocore_etcd_status,
-        output: Option<Option<H>>,
-        err: *mut gocore_etcd_error,
-    ) {
-        self(user_data, status, output.flatten().map_or(ptr::null_mut(), out::into_raw), err);
+    fn call(self, user: &UserData, status: gocore_etcd_status, output: Option<Option<H>>, err: *mut gocore_etcd_error) {
+        Callback::<H>::call(self, user, status, output.flatten(), err);
     }
 }
 
 /// For calls that return a number. It is 0 after an error.
 impl<N: Default + 'static> Callback<N> for extern "C" fn(*mut c_void, gocore_etcd_status, N, *mut gocore_etcd_error) {
-    fn call(self, user_data: *mut c_void, status: gocore_etcd_status, output: Option<N>, err: *mut gocore_etcd_error) {
-        self(user_data, status, output.unwrap_or_default(), err);
+    fn call(self, user: &UserData, status: gocore_etcd_status, output: Option<N>, err: *mut gocore_etcd_error) {
+        user.call(|data| self(data, status, output.unwrap_or_default(), err));
     }
 }
 
 /// For calls that return nothing but success.
 impl Callback<()> for extern "C" fn(*mut c_void, gocore_etcd_status, *mut gocore_etcd_error) {
-    fn call(self, user_data: *mut c_void, status: gocore_etcd_status, _: Option<()>, err: *mut gocore_etcd_error) {
-        self(user_data, status, err);
+    fn call(self, user: &UserData, status: gocore_etcd_status, _: Option<()>, err: *mut gocore_etcd_error) {
+        user.call(|data| self(data, status, err));
     }
 }
 
@@ -115,12 +108,10 @@ where
                     }
                 };
                 match output {
-                    Ok(output) => allow_signals(|| callback.call(user.data(), OK, Some(output), ptr::null_mut())),
+                    Ok(output) => callback.call(&user, OK, Some(output), ptr::null_mut()),
                     Err(failure) => {
                         let status = failure.kind().into();
-                        allow_signals(|| {
-                            callback.call(user.data(), status, None, out::into_raw(add_context(failure).into()))
-                        });
+                        callback.call(&user, status, None, out::into_raw(add_context(failure).into()));
                     }
                 }
                 drop(user);

@@ -3,7 +3,7 @@
 use std::ffi::c_void;
 
 use gocore_etcd_core::Result;
-use gocore_etcd_core::bridge::{CancelToken, Operation, Timeout, allow_signals};
+use gocore_etcd_core::bridge::{CancelToken, Operation, Timeout};
 
 use super::user_data::UserData;
 use crate::common::background::{Background, PendingCallback};
@@ -54,7 +54,7 @@ struct Loss {
 
 impl Handler for Loss {
     fn call(&mut self, _: &CancelToken) -> NextStep {
-        allow_signals(|| (self.callback)(self.user.data()));
+        self.user.call(|data| (self.callback)(data));
         NextStep::End
     }
 }

@@ -10,7 +10,7 @@ use std::future::ready;
 use std::sync::{Arc, Weak};
 
 use futures_util::{Stream, StreamExt};
-use gocore_etcd_core::bridge::{CancelToken, EventStream, Operation, Timeout, allow_signals, invalid};
+use gocore_etcd_core::bridge::{CancelToken, EventStream, Operation, Timeout, invalid};
 use gocore_etcd_core::{ErrorKind, Result};
 
 use super::user_data::UserData;
@@ -55,7 +55,7 @@ pub(crate) fn subscribe<E: Send + 'static>(
     background: &Background,
     source: impl Stream<Item = Result<E>> + Send + 'static,
     user: UserData,
-    call: impl FnMut(*mut c_void, Result<E>) + Send + 'static,
+    call: impl FnMut(&UserData, Result<E>) + Send + 'static,
     on_subscribed: impl FnOnce(Arc<Subscriber>),
 ) -> Result<()> {
     let pending = PendingCallback::begin(background, op)?;
@@ -97,7 +97,7 @@ struct EventHandler<E, F> {
     _pending: PendingCallback,
 }
 
-impl<E: Send, F: FnMut(*mut c_void, Result<E>) + Send> Handler for EventHandler<E, F> {
+impl<E: Send, F: FnMut(&UserData, Result<E>) + Send> Handler for EventHandler<E, F> {
     fn call(&mut self, cancelled: &CancelToken) -> NextStep {
         // One event at a time, so that cancelling and closing take effect between two callbacks.
         let Some(stream) = self.stream.upgrade() else { return NextStep::End };
@@ -109,7 +109,7 @@ impl<E: Send, F: FnMut(*mut c_void, Result<E>) + Send> Handler for EventHandler<
             Some(event) => {
                 // Dropped before the callback, so that cancelling during the callback ends the source.
                 drop(stream);
-                allow_signals(|| (self.call)(self.user.data(), event));
+                (self.call)(&self.user, event);
                 NextStep::More
             }
             None if taken.is_over => NextStep::End,

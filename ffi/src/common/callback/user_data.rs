@@ -1,9 +1,12 @@
 //! The pointer that C passes with a callback. It is freed exactly once.
 
 use std::ffi::c_void;
+use std::ptr;
 
+use gocore_etcd_core::Result;
 use gocore_etcd_core::bridge::{ForkGeneration, allow_signals};
 
+use crate::common::error::gocore_etcd_error;
 use crate::common::subscription::gocore_etcd_user_free;
 
 /// Dropping it runs `user_free`, except in a forked child.
@@ -29,16 +32,31 @@ impl UserData {
         self.data.is_null() && self.free.is_none()
     }
 
-    /// The pointer that the callback receives.
-    pub(crate) fn data(&self) -> *mut c_void {
-        self.data
+    /// Calls a function of the application with the pointer, and with the application's signal mask.
+    ///
+    /// `function` must do nothing else: create its arguments before, and drop them after. Even freeing memory can take
+    /// a lock that the runtime needs, and a signal handler must not run then.
+    pub(crate) fn call<T>(&self, function: impl FnOnce(*mut c_void) -> T) -> T {
+        allow_signals(|| function(self.data))
+    }
+
+    /// Calls a function that borrows either a value or an error, and receives NULL for the other.
+    pub(crate) fn call_with_result<T>(
+        &self,
+        function: extern "C" fn(*mut c_void, *const T, *const gocore_etcd_error),
+        result: Result<T>,
+    ) {
+        match &result.map_err(gocore_etcd_error::from) {
+            Ok(value) => self.call(|data| function(data, value, ptr::null())),
+            Err(error) => self.call(|data| function(data, ptr::null(), error)),
+        }
     }
 }
 
 impl Drop for UserData {
     fn drop(&mut self) {
         if let (Some(free), true) = (self.free, self.created_in.is_current()) {
-            allow_signals(|| free(self.data));
+            self.call(|data| free(data));
         }
     }
 }

@@ -8,7 +8,7 @@ use std::ptr;
 use std::sync::{Arc, Weak};
 
 use futures_util::{Stream, stream};
-use gocore_etcd_core::bridge::{BlockedSignals, CancelToken, ForkGuarded, Timeout, invalid};
+use gocore_etcd_core::bridge::{CancelToken, ForkGuarded, Timeout, invalid};
 use gocore_etcd_core::config::engine::Change;
 use gocore_etcd_core::{Error, Result};
 use tokio::sync::broadcast;
@@ -60,13 +60,11 @@ pub extern "C" fn gocore_etcd_config_manager_on_change(
             Some((Ok(changes.next().await?), changes))
         });
         let inner = Arc::downgrade(&manager.inner);
-        let call = move |user_data, change: Result<Change<Arc<CStr>>>| match change {
+        let call = move |user: &UserData, change: Result<Change<Arc<CStr>>>| match change {
             Ok(change) => {
                 let outer = CURRENT_MANAGER.replace(Some(ForkGuarded::new(inner.clone())));
-                callback(user_data, change.old.as_ptr(), change.new.as_ptr());
+                user.call(|data| callback(data, change.old.as_ptr(), change.new.as_ptr()));
                 CURRENT_MANAGER.set(outer);
-                // This takes locks that the runtime needs.
-                let _blocked = BlockedSignals::new();
                 drop(change.handling);
             }
             // Only after a bug in the library. The subscription ends, and `user_free` runs.
@@ -121,8 +119,9 @@ pub extern "C" fn gocore_etcd_config_manager_on_error(
 ) -> gocore_etcd_status {
     ffi_subscribe("config.on_error", callback, (user_data, user_free), subscription, err, |op, callback, user, out| {
         let manager = handle(op, "manager", manager)?;
-        let call = move |user_data, problem: Result<Error>| {
-            callback(user_data, &problem.unwrap_or_else(|error| error).into());
+        let call = move |user: &UserData, problem: Result<Error>| {
+            let problem = problem.unwrap_or_else(|error| error).into();
+            user.call(|data| callback(data, &problem));
         };
         let errors = errors(manager.inner.errors());
         manager.inner.subscribe(op, errors, user, call, |subscriber| out.give(subscriber.into()))

@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
 use futures_util::{FutureExt, Stream, StreamExt, stream};
-use gocore_etcd_core::bridge::{BlockedSignals, ForkGeneration, Timeout, allow_signals};
+use gocore_etcd_core::bridge::{ForkGeneration, Timeout};
 use gocore_etcd_core::config::engine::{Assignment, Candidate, Engine, Step};
 use gocore_etcd_core::{Document, Error, Result};
 use tokio::sync::{broadcast, oneshot};
@@ -57,9 +57,10 @@ impl Validator {
     /// Runs the validator on this thread. The error is its reason for refusing the configuration.
     fn check(&self, json: &CStr) -> Result<(), String> {
         let Some(validate) = self.validate else { return Ok(()) };
-        let user = self.user.as_ref().map_or(ptr::null_mut(), |(user, _)| user.data());
+        let no_user = UserData::new(ptr::null_mut(), None);
+        let user = self.user.as_ref().map_or(&no_user, |(user, _)| user);
         let mut why = [0u8; MAX_REASON_LEN];
-        if allow_signals(|| validate(user, json.as_ptr(), why.as_mut_ptr().cast(), MAX_REASON_LEN)) {
+        if user.call(|data| validate(data, json.as_ptr(), why.as_mut_ptr().cast(), MAX_REASON_LEN)) {
             return Ok(());
         }
         // Ends the string, whatever the validator has written.
@@ -334,8 +335,7 @@ impl ManagerInner {
         let candidates = stream::unfold(self.engine.watch()?, |mut watch| async { Some((watch.next().await, watch)) });
         let inner = self.clone();
         let user = UserData::new(ptr::null_mut(), None);
-        let call = move |_, candidate: Result<Candidate<Json>>| {
-            let _blocked = BlockedSignals::new();
+        let call = move |_: &UserData, candidate: Result<Candidate<Json>>| {
             if let Err(error) = candidate.and_then(|candidate| inner.validate_and_apply(op, Timeout::Never, candidate))
             {
                 inner.report_error(error);
@@ -351,7 +351,7 @@ impl ManagerInner {
         op: &'static str,
         source: impl Stream<Item = Result<E>> + Send + 'static,
         user: UserData,
-        call: impl FnMut(*mut c_void, Result<E>) + Send + 'static,
+        call: impl FnMut(&UserData, Result<E>) + Send + 'static,
         on_subscribed: impl FnOnce(Arc<Subscriber>),
     ) -> Result<()> {
         let closing = self.background.closing.clone();

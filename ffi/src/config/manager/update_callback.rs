@@ -33,7 +33,7 @@ impl UpdateCallback {
         let (change, user) = (self.change, self.user.clone());
         background.executor.push(Box::new(move || {
             if let (Some(user), false) = (user.upgrade(), sender.is_closed()) {
-                drop(sender.send(run_update_callback(change, user.data(), &json)));
+                drop(sender.send(run_update_callback(change, &user, &json)));
             }
             drop(pending);
         }));
@@ -48,7 +48,7 @@ pub(crate) struct CompletionCallback {
 }
 
 impl Callback<()> for CompletionCallback {
-    fn call(self, _: *mut c_void, status: gocore_etcd_status, output: Option<()>, err: *mut gocore_etcd_error) {
-        self.callback.call(self.user.data(), status, output, err);
+    fn call(self, _: &UserData, status: gocore_etcd_status, output: Option<()>, err: *mut gocore_etcd_error) {
+        self.callback.call(&self.user, status, output, err);
     }
 }

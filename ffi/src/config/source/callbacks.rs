@@ -12,6 +12,7 @@ use gocore_etcd_core::{Document, Result};
 use crate::common::args::{handle, parse_timeout};
 use crate::common::callback::completion::{AsyncCall, Callback, ffi_call_async};
 use crate::common::callback::stream::{ffi_subscribe, subscribe};
+use crate::common::callback::user_data::UserData;
 use crate::common::error::{gocore_etcd_error, gocore_etcd_status};
 use crate::common::subscription::{gocore_etcd_subscription, gocore_etcd_user_free};
 use crate::config::source::change::gocore_etcd_config_change;
@@ -58,12 +59,9 @@ pub extern "C" fn gocore_etcd_config_source_watch(
         });
         let background = source.background.clone();
         let custom_source = source.if_custom();
-        let call = move |user_data, change: Result<_>| {
+        let call = move |user: &UserData, change: Result<_>| {
             let _in_use = &custom_source;
-            match change {
-                Ok(change) => callback(user_data, &change, ptr::null()),
-                Err(problem) => callback(user_data, ptr::null(), &problem.into()),
-            }
+            user.call_with_result(callback, change);
         };
         subscribe(op, &background, changes, user, call, |subscriber| out.give(subscriber.into()))
     })
@@ -83,15 +81,10 @@ pub type gocore_etcd_config_load_callback = Option<
 >;
 
 impl Callback<Document> for extern "C" fn(*mut c_void, gocore_etcd_status, *mut c_char, i64, *mut gocore_etcd_error) {
-    fn call(
-        self,
-        user_data: *mut c_void,
-        status: gocore_etcd_status,
-        output: Option<Document>,
-        err: *mut gocore_etcd_error,
-    ) {
+    fn call(self, user: &UserData, status: gocore_etcd_status, output: Option<Document>, err: *mut gocore_etcd_error) {
         let revision = output.as_ref().map_or(0, Document::revision);
-        self(user_data, status, output.as_ref().map(json).map_or(ptr::null_mut(), CString::into_raw), revision, err);
+        let json = output.as_ref().map(json).map_or(ptr::null_mut(), CString::into_raw);
+        user.call(|data| self(data, status, json, revision, err));
     }
 }
 

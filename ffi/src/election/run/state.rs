@@ -95,7 +95,7 @@ impl RunState {
         state.stopping = true;
         let token = state.token;
         drop(state);
-        (self.stop)(user_data.data(), token);
+        user_data.call(|data| (self.stop)(data, token));
         if !self.created_in.is_current() {
             // `stop` forked, and this is the child: everything here belongs to the parent.
             return mem::forget(user_data);
@@ -187,7 +187,7 @@ pub(super) struct Work {
 impl Handler for Work {
     fn call(&mut self, _: &CancelToken) -> NextStep {
         let Some((mut leadership, returned)) = self.run.enter() else { return NextStep::Idle };
-        let result = (self.start)(self.user_data.data(), &mut leadership);
+        let result = self.user_data.call(|data| (self.start)(data, &mut leadership));
         if !self.run.created_in.is_current() {
             // The work forked, and this is the child: everything here belongs to the parent.
             mem::forget((leadership, returned));

@@ -128,7 +128,10 @@ static void the_library_goes_on_while_a_signal_handler_interrupts_short_calls(co
     gocore_etcd_kv_view *view = nullptr;
     CHECK(gocore_etcd_kv_view_new(client.get(), "/short", 6, nullptr, &view, nullptr) == GOCORE_ETCD_STATUS_OK);
     CHECK(gocore_etcd_kv_view_wait_synced(view, 0, 0, nullptr, nullptr) == GOCORE_ETCD_STATUS_OK);
-    const auto watch = client.kv().watch("/short", [](const auto &) {});
+    gocore_etcd_subscription *watch = nullptr;
+    const gocore_etcd_kv_watch_callback ignore = [](void *, const gocore_etcd_kv_update *) {};
+    CHECK(gocore_etcd_kv_watch(client.get(), "/short", 6, nullptr, ignore, nullptr, nullptr, &watch, nullptr) ==
+          GOCORE_ETCD_STATUS_OK);
     std::atomic<bool> is_over{false};
     auto interrupting = std::async(std::launch::async, [&, looping = pthread_self()] {
         for (int round = 1; round <= 100; ++round) {
@@ -153,6 +156,7 @@ static void the_library_goes_on_while_a_signal_handler_interrupts_short_calls(co
         gocore_etcd_client_dispatch(client.get(), 0, 0, nullptr, nullptr);
     }
     interrupting.get();
+    gocore_etcd_subscription_free(watch);
     gocore_etcd_kv_view_free(view);
 }
 

@@ -25,7 +25,7 @@ fn no_callback_begins_after_cancelling_has_returned() {
         Ok(event)
     });
     let (sender, events) = mpsc::channel();
-    let call = move |_, event| sender.send(event).expect("the receiver exists");
+    let call = move |_: &UserData, event| sender.send(event).expect("the receiver exists");
     let on_subscribed = |subscriber| assert!(subscription.set(subscriber).is_ok());
     subscribe("test", &background, source, UserData::new(ptr::null_mut(), None), call, on_subscribed)
         .expect("a thread");
@@ -48,7 +48,7 @@ fn no_callback_begins_once_closing_has_started() {
     let executor = CallbackExecutor::Dispatch(queue.clone());
     let background = Background::new(Runtime::shared("test").expect("a runtime"), executor);
     let (closing, (sender, events)) = (background.closing.clone(), mpsc::channel());
-    let call = move |_, event: Result<i32>| {
+    let call = move |_: &UserData, event: Result<i32>| {
         closing.cancel();
         sender.send(event.ok()).expect("the receiver exists");
     };
