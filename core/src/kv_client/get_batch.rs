@@ -170,7 +170,9 @@ impl GetBatcher {
             tracing::debug!(%error, "a request with several gets was refused, each is sent separately");
             self.shrink(error.kind(), batch.len());
         }
-        batch.into_iter().for_each(|get| get.fail(&error));
+        // In an outage, the error at the deadline is that of the last attempt.
+        let has_timed_out = deadline.has_passed() || error.kind() == ErrorKind::DeadlineExceeded;
+        batch.into_iter().for_each(|get| get.fail(&error, has_timed_out));
     }
 
     fn shrink_if_large(&self, results: &[OpResult]) {
@@ -216,9 +218,9 @@ impl Get {
         drop(self.response.send(response));
     }
 
-    fn fail(self, error: &Error) {
+    /// `has_timed_out` is about the request, whose deadline may be that of another get.
+    fn fail(self, error: &Error, has_timed_out: bool) {
         let has_time = self.deadline.remaining().is_none_or(|left| left > MIN_RETRY_TIME);
-        let has_timed_out = error.kind() == ErrorKind::DeadlineExceeded;
         let response = match concerns_all_gets(error) && !(has_timed_out && has_time) {
             true => GetOutcome::Result(Err(error.clone().with_key(&self.key))),
             false => GetOutcome::SendSeparately(self.key),

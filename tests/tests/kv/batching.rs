@@ -112,6 +112,20 @@ async fn a_get_that_times_out_fails_no_other() {
 }
 
 #[tokio::test]
+async fn a_get_that_gives_up_in_an_outage_fails_no_other() {
+    let (mut server, client) = server_and_client().await;
+    put_numbered_keys(&client, 8).await;
+    server.kill();
+    let impatient = client.kv().with_timeout(TIMEOUT / 2);
+    let mut patient = start_gets(&client.kv().with_timeout(Duration::from_secs(120)), 8);
+    let given_up = tokio::spawn(async move { impatient.get("/k1").await });
+    assert!(given_up.await.expect("no panic").expect_err("etcd is down").is_retryable());
+    assert!(patient.try_join_next().is_none(), "the others still wait");
+    server.restart().await;
+    assert_all_succeed(patient).await;
+}
+
+#[tokio::test]
 async fn after_large_values_gets_share_no_requests_for_a_while() {
     let (server, client) = server_and_client().await;
     put_numbered_keys(&client, 1 + MAX_GETS).await;
