@@ -7,7 +7,7 @@ use std::sync::Arc;
 use super::edit::{Edit, OP as WRITE};
 use super::flatten::{MAX_DEPTH, leaves_unchecked};
 use super::letter_case::{Matching, lower, resolve_key};
-use super::path::{Node, Path, index, value_at};
+use super::path::{Node, Path, Step, index, value_at};
 use super::raw_value::{Entries, RawMap, RawValue};
 use super::value::Value;
 use crate::error::{Error, ErrorKind, Result};
@@ -119,6 +119,16 @@ impl RawMap {
         if keys.is_empty() { Some(&self.entries) } else { value_at(&self.entries, keys)?.entries() }
     }
 
+    /// Refuses a new name such as `servers[last]` beside `servers`: it is a mistyped index.
+    pub(super) fn check_brackets(&self, path: &Path, matching: Matching) -> Result<(), String> {
+        let (keys, new) = self.place(path, matching);
+        let Some((Step { name, .. }, entries)) = new.0.first().zip(self.entries_at(&keys)) else { return Ok(()) };
+        match name.split_once('[').and_then(|(list, _)| resolve_key(list, entries)) {
+            Some((list, _)) => Err(format!("{name}: the brackets after {list} must contain an index from 0")),
+            None => Ok(()),
+        }
+    }
+
     /// Sets the value at a path, and creates the maps that lead to it. The index after the last item of a list adds
     /// one. Returns the value that was there.
     ///
@@ -130,6 +140,7 @@ impl RawMap {
         value: RawValue,
         matching: Matching,
     ) -> Result<Option<RawValue>, String> {
+        self.check_brackets(path, matching)?;
         let (keys, new) = self.place(path, matching);
         let existing = Path::of(&keys);
         let Some((first, below)) = new.0.split_first() else {
@@ -160,10 +171,6 @@ impl RawMap {
         let Some(RawMap { entries, .. }) = self.map_at_mut(&keys) else { return Ok(None) };
         if let Some((key, _)) = resolve_key(name, entries) {
             return Err(format!("{key} exists, and programs read {name} as the same name: set {key}"));
-        }
-        // `servers[-1]` is a mistyped index, not a new name.
-        if let Some((list, _)) = name.split_once('[').and_then(|(list, _)| resolve_key(list, entries)) {
-            return Err(format!("{name}: the brackets after {list} must contain an index from 0"));
         }
         Ok(entries.insert(name.clone(), value))
     }

@@ -36,6 +36,13 @@ def test_one_value_is_stored_and_removed(make_manager, config_dir):
         settings.set(1, 1)
 
 
+@pytest.mark.parametrize("path", ["hosts[-1]", "hosts[]", "Hosts[last]", 'labels["k8s.io/os"]'])
+def test_a_mistyped_index_of_a_default_is_no_new_name(make_manager, path):
+    settings = make_manager(Shop, save_defaults=False)
+    with pytest.raises(InvalidArgumentError, match="an index from 0"):
+        settings.set(path, "c")
+
+
 @each_api
 def test_a_hidden_value_is_validated_and_logged(make_manager, config_dir, caplog, until):
     settings = make_manager(Shop, overrides={"port": 1}, validate=is_valid)

@@ -78,7 +78,11 @@ impl Assignment {
         }
         let path = spelled_as_in(&after, &path);
         match &self.value {
-            Some(value) => drop(after.insert(&path, value.clone(), Matching::Loose).map_err(invalid)?),
+            Some(value) => {
+                // The base may lack the list, which the program has from another layer.
+                RawMap::from(active).check_brackets(&path, Matching::Loose).map_err(invalid)?;
+                after.insert(&path, value.clone(), Matching::Loose).map_err(invalid)?;
+            }
             None if after.remove(&path, Matching::Loose).is_some() => {}
             None if path.find(active, Matching::Loose).is_some() => after = (*before).clone(),
             None => return Err(Error::new(ErrorKind::NotFound, op).with_detail(format!("there is no setting {path}"))),

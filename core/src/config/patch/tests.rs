@@ -56,6 +56,7 @@ fn what_would_destroy_other_values_is_refused() {
         "flat.below",
         "flat[0]",
         "new[0]",
+        "new[-1]",
         "list[-1].a",
         "map[\"b.c\"]",
     ] {

@@ -6,7 +6,7 @@ use crate::config::Document;
 #[test]
 fn every_way_to_write_a_path_finds_its_value() {
     let yaml = r#"{servers: [{p: 1}], k8s.io/os: 2, levels: {org.web: 3, org: {db: 4}}, 'a[0]': 5, '^a\.b$': 6,
-        'q"\': [[7]], Ab: 8, ab: 9, x: {z: 10}, x.z: 11}"#;
+        'q"\': [[7]], Ab: 8, ab: 9, x: {z: 10}, x.z: 11, 'b[-1]': 12}"#;
     let document = Document::from_yaml(yaml).unwrap();
     for (paths, value) in [
         (&["servers.0.p", "servers[0].p", r#""Servers"[0].P"#][..], 1),
@@ -19,6 +19,7 @@ fn every_way_to_write_a_path_finds_its_value() {
         (&["Ab", "AB"], 8),
         (&["ab"], 9),
         (&["x.z"], 11),
+        (&["b[-1]", r#""b[-1]""#], 12),
     ] {
         paths.iter().for_each(|path| assert_eq!(document.get(path), Some(&value.into()), "{path}"));
     }
