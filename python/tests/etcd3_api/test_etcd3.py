@@ -5,6 +5,7 @@ import gc
 import pickle
 import queue
 import threading
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -61,7 +62,9 @@ def test_a_watch_has_every_change_across_a_restart_and_for_a_slow_consumer(etcd,
     etcd.restart()
     old.get("/k/0")  # A write could still be sent on the dead connection.
     old.delete("/k/0")
-    assert [int(next(events).value) for _ in range(5000)] == [number // 100 for number in range(5000)]
+    time.sleep(1)  # then a consumer counts as slow
+    for number in range(5000):
+        assert int(next(events).value) == number // 100
     assert isinstance(next(events), etcd3.events.DeleteEvent)
     cancel()
     assert list(events) == []

@@ -1,13 +1,14 @@
 """Watches that lose no change, and watches that start from now."""
 
 import asyncio
+import json
 import pickle
 import queue
 import time
 
 import pytest
 
-from gocore_etcd import Changes, Client, CompactedError, Descriptor, aio
+from gocore_etcd import Changes, Client, CompactedError, Op, aio
 from gocore_etcd.testing import Etcd
 from support.async_adapter import each_api
 from support.watches import WAIT_TIMEOUT, put_many
@@ -87,7 +88,17 @@ def test_in_asyncio_a_watch_from_now_is_awaited_or_entered(endpoint, other_clien
 
 @each_api
 def test_a_service_can_be_watched_without_loss(client):
-    with client.register(Descriptor("shop", "1", "h:1")), client.watch_service("shop", lossless=True) as events:
-        assert events.next(timeout=WAIT_TIMEOUT).info.id == "1"
+    def move_all_to(port):
+        records = ({"id": str(number), "name": "shop", "address": f"h:{port}"} for number in range(100))
+        client.kv.txn(then=[Op.put(client.key("services", "shop", each["id"]), json.dumps(each)) for each in records])
+
+    move_all_to(0)
+    with client.watch_service("shop", lossless=True) as events:
+        assert events.next(timeout=WAIT_TIMEOUT).info.address == "h:0"
+        for port in range(1, 61):
+            move_all_to(port)
+        time.sleep(1)  # then a consumer counts as slow
+        for number in range(1, 6100):
+            assert events.next(timeout=WAIT_TIMEOUT).info.address == f"h:{number // 100}"
     with pytest.raises(TypeError, match="lossless must be bool"):
         client.watch_service("shop", lossless="yes")
