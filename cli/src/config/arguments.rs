@@ -172,7 +172,8 @@ pub(super) enum Command {
     /// Only managers with the option `report` are listed, so no Go programs. The state is `applied`, `refused`, or
     /// `failed` if a handler has failed for the last change. It is `starting` until the first handlers have returned, and
     /// `unknown` if the report cannot be read. The version is the one that the state is about, so after a refusal an
-    /// earlier one is active. It is missing if it is not recorded. Without a configuration or a report, the code is 66.
+    /// earlier one is active. It is missing if it is not recorded. With neither a configuration nor a report,
+    /// the code is 66.
     ///
     /// The details name the refused paths, and those that a higher layer hides. `behind` means that another document is
     /// stored by now; JSON has `current`. A program that was killed or did not start is listed for up to 15 s.
