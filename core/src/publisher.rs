@@ -11,8 +11,8 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use self::by_key::PublishersByKey;
-use self::status::PublisherState;
 pub(crate) use self::status::{KeyKind, PublishSpec};
+use self::status::{LastValue, PublisherState};
 pub use self::status::{RegistrationChanges, RegistrationState};
 use self::task::Task;
 use crate::error::{Error, ErrorKind, Result};
@@ -49,6 +49,12 @@ impl Publishers {
         let task = Task::new(shared.clone(), services, self.by_key.clone(), &spec);
         self.tasks.spawn_self_terminating(Box::new(task).run());
         Publisher { shared, is_background: spec.background, removed: OnceLock::new() }
+    }
+
+    /// Lets all present keys end without [a last value](Publisher::set_last_value).
+    #[cfg(feature = "bridge")]
+    pub(crate) fn forget_last_values(&self) {
+        self.by_key.all().iter().for_each(|publisher| publisher.status().last_value = None);
     }
 }
 
@@ -124,6 +130,12 @@ impl Publisher {
     ) -> Result<WriteFuture> {
         let generation = self.shared.change(|status| change(status.value()).map(|value| status.replace(value)))?;
         Ok(self.write_future(op, generation))
+    }
+
+    /// Sets what is written just before the key is removed, also when the client closes. So a watch can tell that from
+    /// a lease that has expired, which is the same delete event.
+    pub(crate) fn set_last_value(&self, last_value: Option<LastValue>) {
+        self.shared.status().last_value = last_value;
     }
 
     /// Pauses or resumes. The desired state changes before this returns; the future waits until etcd has it.

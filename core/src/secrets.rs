@@ -65,6 +65,11 @@ pub(crate) fn may_lead_to_secret(path: &str) -> bool {
     may_precede_secret(path) || SUSPECT_PARTS.iter().any(|part| letters.contains(part))
 }
 
+/// Whether a value with this path and this text is hidden from people.
+pub fn may_be_secret(path: &str, text: &str) -> bool {
+    may_lead_to_secret(path) || may_contain_password(text)
+}
+
 /// Whether the string is a URL with user information, or a connection string with a password.
 pub fn contains_password(string: &str) -> bool {
     // A connection string may be an escaped part of a URL.

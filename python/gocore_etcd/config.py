@@ -93,12 +93,15 @@ class Manager(ManagerBase[T]):
             the defaults have no field for.
         start_with_last_accepted: whether the program starts with the settings that it has accepted last, if the first
             read refuses those in etcd. That needs a client with a ``cache_dir``. A warning, :attr:`last_error` and
-            :meth:`age` say that they are old.
+            :meth:`age` say that they are old. Settings count as accepted when their change handlers have returned.
         report: whether the manager keeps a report in etcd for each of its sources there while it watches, for
             ``gocore-etcd config status`` and ``--wait``. A change is ``applied`` when the change handlers have
-            returned, ``failed`` if one has raised, or ``refused``. A report names refused and hidden paths, but no
-            values. It costs one write for each change, in the background. The user needs ``readwrite`` on the prefix
-            ``{prefix}/.gocore-status/{name}/``. A refusal by :meth:`start_watch` stays for 15 s.
+            returned, ``failed`` if one has raised, or ``refused``. A report names refused, hidden and unknown paths,
+            but no values. It costs one write for each change, in the background. The user needs ``readwrite`` on the
+            prefix ``{prefix}/.gocore-status/{name}/``. A refusal by :meth:`start_watch` stays for 15 s. A program that
+            is killed counts as crashed, which fails a change that is being waited for. **Python ends at SIGTERM without
+            cleaning up**, so handle it: ``signal.signal(signal.SIGTERM, lambda *_: sys.exit())``. It is also a crash if
+            an ``Exception`` ends the program, or is being handled while the client is closed or the watch is stopped.
         report_reasons: as ``report``, and the reports also have the message of the validator's or handler's exception,
             which may contain a secret.
         validate: called with new settings. It refuses them by raising an exception, whose message is the reason. It

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use gocore_etcd_core::bridge::{ForkGuarded, Runtime, Timeout};
+use gocore_etcd_core::bridge::{self, ForkGuarded, Runtime, Timeout};
 use gocore_etcd_core::{Client as CoreClient, ClientConfig, Document as CoreDocument, Pem, Result, TlsConfig};
 use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
@@ -80,10 +80,23 @@ impl Client {
         })
     }
 
+    /// Says that the client will be closed because of an exception, which is no orderly end of its reports.
+    fn note_crash(&self) {
+        if let Ok(connection) = self.connection("client.close") {
+            bridge::note_crash(&connection.client);
+        }
+    }
+
     /// Joins `parts` to a key below the prefix.
     fn key(&self, parts: Vec<String>) -> String {
         self.0.get_ignoring_fork().client.key(parts.iter().map(String::as_str))
     }
+}
+
+/// Sets the name by which reports and the owners of locks list this program.
+#[pyfunction]
+pub(crate) fn set_program_name(name: String) {
+    bridge::set_program_name(name);
 }
 
 /// A PEM document, or the path of a file that contains it.

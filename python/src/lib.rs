@@ -38,7 +38,7 @@ mod watch;
 #[pymodule]
 mod _native {
     #[pymodule_export]
-    use crate::client::{Client, client_close, client_connect};
+    use crate::client::{Client, client_close, client_connect, set_program_name};
     #[pymodule_export]
     use crate::cluster::{client_raw_call, cluster_compact, cluster_members, cluster_revision, cluster_status};
     #[pymodule_export]

@@ -58,6 +58,18 @@ pub use runtime::{Runtime, Work};
 pub use signal_mask::{BlockedSignals, allow_signals, spawn_thread_without_signals, wait_for_threads};
 pub use thread_sanitizer::{happens_after, happens_before};
 
+/// Sets the name by which reports and the owners of locks list this program, in place of that of its interpreter. Only
+/// the first call has an effect.
+pub fn set_program_name(name: String) {
+    crate::lock_session::Process::set_program_name(name);
+}
+
+/// Call this before a client is closed because its program ends with an error. The reports of its configuration
+/// managers then vanish, as if it had been killed.
+pub fn note_crash(client: &crate::Client) {
+    client.publishers().forget_last_values();
+}
+
 /// The part of a range that starts at `key`.
 pub fn range_starting_at(mut range: crate::Range, key: &[u8]) -> crate::Range {
     range.key = key.to_vec();

@@ -24,7 +24,7 @@ use self::reporter::EtcdReporter;
 use super::document::Document;
 use super::patch::Patch;
 use super::report::Reporter;
-use super::source::{Source, SourceWatch, name_or_default};
+use super::source::{Approval, Source, SourceWatch, name_or_default};
 use crate::cache::{CacheFallback, Cached, ResponseOrCached};
 use crate::client::Client;
 use crate::error::{Error, ErrorKind, Result};
@@ -274,8 +274,8 @@ impl Source for EtcdSource {
         Some(&*self.reports)
     }
 
-    fn approve(&self, revision: i64) {
-        self.known.approve(revision);
+    fn approval(&self, revision: i64) -> Option<Approval> {
+        self.known.approval(revision)
     }
 
     fn last_accepted(&self, even_if_store_answered: bool) -> BoxFuture<'_, Option<Document>> {

@@ -207,7 +207,8 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
     /// [`Manager::start_watch`]. A warning in the log, [`last_error`](Self::last_error) and [`age`](Self::age) say that
     /// the configuration is old.
     ///
-    /// The client need not be lazy. A later read reports that the configuration in etcd is refused.
+    /// A configuration counts as accepted when its change handlers have returned. The client need not be lazy. A later
+    /// read reports that the configuration in etcd is refused.
     pub fn start_with_last_accepted(self, enabled: bool) -> Self {
         self.set_up(|setup| setup.start_with_last_accepted = enabled)
     }
@@ -220,12 +221,16 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
     /// have returned, `failed` if one has panicked, or `refused`. All sources have the same state, because they are
     /// validated together.
     ///
-    /// A report has no values. It names the paths that a higher layer hides, and those that were refused: the paths
-    /// with which the reason starts, as in `server.port: must not be 0`, or else all that differ from the active
-    /// configuration. If the base is deleted, the report stays that of the last document.
+    /// A report has no values. It names the paths that a higher layer hides, those for which `T` serializes no field
+    /// (with a generic map: the defaults have none), and those that were refused: the paths with which the reason
+    /// starts, as in `server.port: must not be 0`, or else all that differ from the active configuration. If the base
+    /// is deleted, the report stays that of the last document.
     ///
-    /// Each report has a lease, and costs one Raft proposal for each change of its document or state. It is written in
-    /// the background, so it never delays a configuration. The user needs `readwrite` on the prefix
+    /// [Close](crate::Client::close) the client before the program exits, also at SIGTERM. Otherwise, and if the
+    /// manager is dropped by a panic, the program counts as crashed, which fails a change that is being waited for.
+    ///
+    /// Each report has a lease, and costs one Raft proposal for each change of its document or state, and two at its
+    /// end. It is written in the background, so it never delays a configuration. The user needs `readwrite` on the prefix
     /// `{prefix}/.gocore-status/{name}/`; without it, one warning is logged. The report is removed when the watch ends
     /// or the client is closed. If `start_watch` fails because of a refusal, it waits for up to a second to write a
     /// report, which stays for 15 s.

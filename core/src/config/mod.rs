@@ -79,8 +79,8 @@ pub mod engine {
     };
     pub use super::patch::Patch;
     pub use super::raw_value::{RawMap, RawValue, Variant};
-    pub use super::report::{Outcome, Report, ReportState, Reporter, Rollout, Target};
+    pub use super::report::{Outcome, Renewals, Report, ReportState, Reporter, Rollout, Target};
     pub use super::source::PendingLoad;
-    pub use crate::secrets::{contains_password, is_secret_name};
+    pub use crate::secrets::{contains_password, is_secret_name, may_be_secret};
     pub use crate::watch::Staleness;
 }

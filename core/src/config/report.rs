@@ -9,8 +9,11 @@ use siphasher::sip128::SipHasher13;
 use crate::kv_client::KeyValue;
 use crate::lock_session::Process;
 
+mod renewals;
 mod rollout;
 
+pub(super) use self::renewals::LeaseState;
+pub use self::renewals::Renewals;
 pub use self::rollout::{Outcome, Rollout, Target};
 
 /// How many paths a list has at most.
@@ -44,10 +47,18 @@ pub struct Report {
     pub refused: Vec<String>,
     /// The paths of the document at which a higher layer sets the value.
     pub hidden: Vec<String>,
+    /// The paths of the document for which the program has no field. Empty if the document was refused.
+    pub unknown: Vec<String>,
     /// The text of the validator or the handler, if the program sends it.
     pub reason: String,
     /// Whether the manager has refused at its start, and so does not watch.
     pub stopped: bool,
+    /// Whether the manager sets `ended` before it removes its report. Those of version 0.4 do not.
+    pub announces_end: bool,
+    /// Whether the manager has ended in order. The report is removed next.
+    pub ended: bool,
+    /// The lease of the report's key.
+    pub lease: i64,
 }
 
 /// What a manager has done with a document.
@@ -67,6 +78,11 @@ pub enum ReportState {
 }
 
 impl ReportState {
+    /// Whether it is a refusal or a failure.
+    pub fn is_problem(self) -> bool {
+        matches!(self, Self::Refused | Self::Failed)
+    }
+
     /// The name in lower case, as it is stored.
     pub fn as_str(self) -> &'static str {
         match self {
@@ -92,17 +108,22 @@ struct Record {
     refused: Vec<String>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     hidden: Vec<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    unknown: Vec<String>,
     #[serde(skip_serializing_if = "String::is_empty")]
     reason: String,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     stopped: bool,
+    /// Absent in the reports of version 0.4, which never announce their end.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    ended: Option<bool>,
 }
 
 impl Report {
     /// Reads any key. `id` is its last part.
     pub(super) fn read(id: String, kv: &KeyValue) -> Self {
         let record = (kv.value.len() <= MAX_SIZE).then(|| serde_json::from_slice(&kv.value).ok());
-        let Record { process, digest, revision, state, refused, hidden, reason, stopped } =
+        let Record { process, digest, revision, state, refused, hidden, unknown, reason, stopped, ended } =
             record.flatten().unwrap_or_default();
         let known = [ReportState::Applied, ReportState::Refused, ReportState::Failed, ReportState::Starting];
         Self {
@@ -117,8 +138,12 @@ impl Report {
             state: known.into_iter().find(|known| known.as_str() == state).unwrap_or_default(),
             refused: shortened_paths(&refused),
             hidden: shortened_paths(&hidden),
+            unknown: shortened_paths(&unknown),
             reason: shortened(&reason, MAX_REASON),
             stopped,
+            announces_end: ended.is_some(),
+            ended: ended.unwrap_or_default(),
+            lease: kv.lease,
         }
     }
 
@@ -131,11 +156,20 @@ impl Report {
             state: self.state.as_str().to_owned(),
             refused: shortened_paths(&self.refused),
             hidden: shortened_paths(&self.hidden),
+            unknown: shortened_paths(&self.unknown),
             reason: shortened(&self.reason, MAX_REASON),
             stopped: self.stopped,
+            // The report of a manager that did not start is left to expire.
+            ended: (!self.stopped).then_some(false),
         };
         serde_json::to_vec(&record).unwrap_or_default()
     }
+}
+
+/// The last value of the report of a manager that ends in order.
+pub(super) fn marked_as_ended(value: &[u8]) -> Vec<u8> {
+    let record = Record { ended: Some(true), ..serde_json::from_slice(value).unwrap_or_default() };
+    serde_json::to_vec(&record).unwrap_or_default()
 }
 
 fn shortened(text: &str, max: usize) -> String {
@@ -187,8 +221,11 @@ pub trait Reporter: Send + Sync {
     /// Keeps this report in the store. None if the manager has not decided yet: then the last report stays.
     fn send(&self, report: Option<Report>);
 
-    /// Removes the report.
+    /// Marks the report as ended, and removes it.
     fn remove(&self);
+
+    /// The program ends because of an error, so the present report is not marked as ended when it is removed.
+    fn note_crash(&self);
 
     /// Writes the report of a manager that could not start, and leaves it to expire. The future ends within a second.
     fn leave(&self, report: Option<Report>) -> BoxFuture<'static, ()>;

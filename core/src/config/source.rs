@@ -14,6 +14,9 @@ use crate::sync::locked;
 use crate::time::SuspendAwareInstant;
 use crate::watch::Staleness;
 
+/// Caches a document for the next start of the program.
+pub(super) type Approval = Box<dyn FnOnce() + Send>;
+
 /// Stores one configuration document, for example in a file or in etcd.
 ///
 /// Only `name` and `load` must be implemented. By default a source is read-only and cannot be watched.
@@ -103,10 +106,11 @@ pub trait Source: Send + Sync {
         None
     }
 
-    /// Called when the program has accepted a configuration with the document of this revision.
+    /// What records that the program has accepted the document of this revision, even if a newer one arrives first.
     #[doc(hidden)]
-    fn approve(&self, revision: i64) {
+    fn approval(&self, revision: i64) -> Option<Approval> {
         let _ = revision;
+        None
     }
 
     /// The document that was approved last, also before a restart, with its age. None once the store (such as etcd) has

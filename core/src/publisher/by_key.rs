@@ -59,6 +59,11 @@ impl PublishersByKey {
         Writer::Foreign
     }
 
+    #[cfg(feature = "bridge")]
+    pub(super) fn all(&self) -> Vec<Arc<PublisherState>> {
+        locked(&self.0).values().flatten().cloned().collect()
+    }
+
     fn of_key(&self, key: &[u8]) -> Vec<Arc<PublisherState>> {
         locked(&self.0).get(key).cloned().unwrap_or_default()
     }

@@ -30,6 +30,9 @@ pub(crate) struct PublishSpec {
     pub(crate) has_health_check: bool,
 }
 
+/// Makes the last value of a key from its newest one.
+pub(crate) type LastValue = fn(&[u8]) -> Vec<u8>;
+
 /// The kind of a published key. Only errors, the log and the pauses after a denial differ.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum KeyKind {
@@ -115,6 +118,7 @@ impl PublisherState {
             generation: 1,
             is_ended_by_owner: false,
             is_left_to_expire: false,
+            last_value: None,
             awaited_generation: u64::from(!spec.background),
             lease: None,
             exists: false,
@@ -223,6 +227,8 @@ pub(super) struct Status {
     pub(super) is_ended_by_owner: bool,
     /// Whether the key stays after the end, until its lease expires.
     pub(super) is_left_to_expire: bool,
+    /// Makes the value that is written just before the key is removed.
+    pub(super) last_value: Option<LastValue>,
 
     /// The current lease, or the last one.
     pub(super) lease: Option<Lease>,

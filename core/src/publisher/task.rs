@@ -165,6 +165,9 @@ impl Task {
         let leases: Vec<Lease> = self.earlier_leases.drain(..).chain(self.lease.take()).collect();
         let is_left_to_expire = self.shared.status().is_left_to_expire;
         let ending = async {
+            if let Some(lease) = leases.last().filter(|_| !is_left_to_expire) {
+                self.write_last_value(lease).await;
+            }
             for lease in &leases {
                 match is_left_to_expire {
                     true => self.leases.abandon(lease, why),

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from gocore_etcd import _native
 from gocore_etcd._errors import ClosedError, WrongContextError
-from gocore_etcd._internal.shared import dispatch, lazy_imports, lifetime
+from gocore_etcd._internal.shared import dispatch, lazy_imports, lifetime, program
 from gocore_etcd._internal.shared.arguments import check_str
 from gocore_etcd._internal.shared.block_exit import OutageWaitTime
 from gocore_etcd._internal.shared.call import Call, unchanged_result
@@ -160,6 +160,8 @@ class ClientBase:
 
     def _close_call(self, timeout: Timeout) -> Call[None]:
         native, nanos = self._native_client("client.close"), wait_timeout_ns("client.close", timeout)
+        if program.is_crashing():
+            native.note_crash()
 
         def start() -> _native.Operation:
             operation = _native.client_close(native, nanos)
@@ -175,6 +177,9 @@ class ClientBase:
         lifetime.remove_client(self)
 
     def _begin_close(self) -> _native.Operation:
-        operation = _native.client_close(self._native_client("client.close"), USE_DEFAULT_TIMEOUT)
+        native = self._native_client("client.close")
+        if dispatch.is_exiting() and program.has_crashed():
+            native.note_crash()
+        operation = _native.client_close(native, USE_DEFAULT_TIMEOUT)
         self._closing = True
         return operation

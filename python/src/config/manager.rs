@@ -125,6 +125,13 @@ impl ConfigManager {
         }
     }
 
+    /// Says that the watch will be stopped because of an exception, which is no orderly end of its reports.
+    fn note_crash(&self) {
+        if let Ok(shared) = self.0.get("config.watch") {
+            shared.engine.note_crash();
+        }
+    }
+
     /// Activates the defaults again and ends watches and listeners.
     fn reset(&self, py: Python<'_>) -> PyResult<()> {
         let op = "config.reset";

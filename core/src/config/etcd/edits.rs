@@ -98,7 +98,7 @@ impl Editor<'_> {
     /// Stores again what a save has replaced, also without a history. If that was nothing, deletes the configuration.
     ///
     /// # Errors
-    /// Conflict if somebody has saved since.
+    /// Conflict if another document is stored by now.
     pub async fn undo(&self, saved: &Saved) -> Result<Saved> {
         self.if_version(None).undo(saved).await
     }

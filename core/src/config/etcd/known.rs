@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use super::leaves::StoredState;
 use crate::cache::{CachedRange, LazySnapshot, ResponseStamp};
+use crate::config::source::Approval;
 use crate::sync::locked;
 use crate::time::SuspendAwareInstant;
 
@@ -66,15 +67,14 @@ impl KnownState {
         }
     }
 
-    /// Caches the known values if they belong to the document at `revision`, which a manager has accepted.
-    pub(super) fn approve(&self, revision: i64) {
+    /// What caches the known values, if they belong to the document at `revision`.
+    pub(super) fn approval(self: &Arc<Self>, revision: i64) -> Option<Approval> {
         let is_approved = |(stored, _): &(StoredState, ResponseStamp)| {
             stored.revision >= revision && stored.leaves.values().all(|leaf| leaf.mod_revision <= revision)
         };
-        let newest = locked(&self.newest).clone();
-        if let Some((stored, stamp)) = newest.filter(is_approved) {
-            self.write_to_cache(&stored, stamp);
-        }
+        let (stored, stamp) = locked(&self.newest).clone().filter(is_approved)?;
+        let this = Arc::clone(self);
+        Some(Box::new(move || this.write_to_cache(&stored, stamp)))
     }
 
     /// Notes that the known values were still the newest `age` ago, unless the cache has older ones: those are kept in

@@ -7,7 +7,7 @@ use futures_util::future::{BoxFuture, FutureExt};
 
 use super::leaves::{StoredState, path_of};
 use crate::client::Client;
-use crate::config::report::{Report, ReportState, Reporter, Stamp};
+use crate::config::report::{Report, ReportState, Reporter, Stamp, marked_as_ended};
 use crate::error::Result;
 use crate::lease_client::{Ttl, random_id};
 use crate::lock_session::Process;
@@ -96,7 +96,7 @@ impl EtcdReporter {
             // The publisher writes in the background, and only if the value differs.
             return publisher.update(OP, |_| Ok(value)).map(drop);
         }
-        state.publisher = Some(self.client.publishers().start(PublishSpec {
+        let publisher = state.publisher.insert(self.client.publishers().start(PublishSpec {
             key_kind: KeyKind::Report,
             key: key.clone().into(),
             value,
@@ -105,6 +105,7 @@ impl EtcdReporter {
             background: true,
             has_health_check: false,
         }));
+        publisher.set_last_value(Some(marked_as_ended));
         Ok(())
     }
 }
@@ -120,7 +121,14 @@ impl Reporter for EtcdReporter {
 
     fn remove(&self) {
         let mut state = locked(&self.state);
-        (state.is_active, state.publisher) = (false, None);
+        // The next watch gets another key, which the last write of this one cannot replace.
+        (state.is_active, state.publisher, state.sender) = (false, None, None);
+    }
+
+    fn note_crash(&self) {
+        if let Some(publisher) = &locked(&self.state).publisher {
+            publisher.set_last_value(None);
+        }
     }
 
     fn leave(&self, report: Option<Report>) -> BoxFuture<'static, ()> {

@@ -1,34 +1,41 @@
 //! Reads the reports of the programs that watch a configuration. `reporter.rs` writes them.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
+use std::time::{Duration, Instant};
+
+use futures_util::{FutureExt, StreamExt, stream};
 
 use super::{EtcdSource, read};
-use crate::config::report::{Report, Target};
+use crate::config::report::{LeaseState, Renewals, Report, Target};
 use crate::error::{Error, ErrorKind, Result, printable};
-use crate::kv::{KvView, KvViewChanges};
+use crate::kv::{Change, KvWatch, WatchUpdate};
 use crate::kv_client::{KeyValue, Range};
 use crate::time::Deadline;
+use crate::transport::CallKind;
+use crate::wire::LeaseTimeToLiveRequest;
 
 const OP: &str = "config.reports";
 
-/// How long a report must be absent before its program counts as ended. One that has lost its lease restores it sooner.
+/// How long a report must be absent before its program counts as gone. One that has lost its lease restores it sooner.
 const RESTORE_TIME: Duration = Duration::from_secs(2);
-/// How often a watch looks at its connection while a report is absent.
+/// How often a watch looks at the clock while a report is absent.
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
+/// How many leases are asked about at a time.
+const MAX_REQUESTS: usize = 64;
 
 /// The reports about a configuration.
 pub struct Reports<'a>(pub &'a EtcdSource);
 
 impl Reports<'_> {
-    /// All reports, sorted by id. One request per 1,000.
+    /// All reports that have not ended, sorted by id. One request per 1,000.
     ///
     /// # Errors
     /// Those of a read. PermissionDenied names the permission.
     pub async fn list(&self) -> Result<Vec<Report>> {
         let prefix = self.0.reports.prefix();
         let listing = self.0.kv(OP).list_all(Range::prefix(prefix)).await;
-        Ok(listing.map_err(|error| with_permission(error, prefix))?.kvs.iter().map(|kv| report(prefix, kv)).collect())
+        let kvs = listing.map_err(|error| with_permission(error, prefix))?.kvs;
+        Ok(kvs.iter().map(|kv| report(prefix, kv)).filter(|report| !report.ended).collect())
     }
 
     /// Follows the reports. To follow a save, start before it.
@@ -37,8 +44,35 @@ impl Reports<'_> {
     /// Closed.
     pub fn watch(&self) -> Result<ReportWatch> {
         let prefix = self.0.reports.prefix().to_owned();
-        let view = self.0.client.kv().view(Range::prefix(&*prefix))?;
-        Ok(ReportWatch { changes: view.changes(), view, prefix, known: BTreeMap::new() })
+        let watch = self.0.client.kv().watch(Range::prefix(&*prefix))?;
+        Ok(ReportWatch { watch, prefix, known: BTreeMap::new(), is_connected: true, snapshots: 0 })
+    }
+
+    /// Asks etcd about those of the leases for which `renewals` has not seen a renewal yet. One request each, and no
+    /// proposal.
+    ///
+    /// # Errors
+    /// Those of a read.
+    ///
+    /// # Cancel safety
+    /// Safe: `renewals` keeps the answers so far.
+    pub async fn check_renewals(&self, leases: impl Iterator<Item = i64>, renewals: &mut Renewals) -> Result<()> {
+        let ask = async |id| {
+            let (request, asked) = (LeaseTimeToLiveRequest { id, keys: false }, Instant::now());
+            let response = self.0.kv(OP).call(&request, &[], CallKind::Read).await?;
+            // The TTL is -1 if the lease has ended, and longer than the granted one just after a change of the leader.
+            let ttl = u32::try_from(response.ttl).ok().filter(|_| response.ttl <= response.granted_ttl);
+            let raft_term = response.header.map_or(0, |header| header.raft_term);
+            Result::Ok((id, ttl.map(|ttl| LeaseState { asked, answered: Instant::now(), ttl, raft_term })))
+        };
+        let open: Vec<_> = leases.filter(|lease| !renewals.is_renewed(*lease)).collect();
+        let mut answers = stream::iter(open).map(ask).buffer_unordered(MAX_REQUESTS);
+        while let Some(answer) = answers.next().await {
+            if let (lease, Some(state)) = answer? {
+                renewals.record(lease, state);
+            }
+        }
+        Ok(())
     }
 
     /// What was stored at the revision of a save, which need not have changed anything. 0 means now.
@@ -62,15 +96,15 @@ impl Reports<'_> {
 /// Follows the reports about a configuration. It keeps its client alive.
 #[derive(Debug)]
 pub struct ReportWatch {
-    view: KvView,
-    changes: KvViewChanges,
+    watch: KvWatch,
     prefix: String,
     known: BTreeMap<Vec<u8>, Known>,
+    is_connected: bool,
+    snapshots: u64,
 }
 
 #[derive(Debug)]
 struct Known {
-    kv: KeyValue,
     report: Report,
     /// While the key is absent: when the report is dropped.
     ends: Option<Deadline>,
@@ -80,8 +114,8 @@ impl ReportWatch {
     /// Returns all reports: at the first call the current ones, and then after each change. Waits without a timeout,
     /// also while etcd is unavailable.
     ///
-    /// A report stays in the list until it has been absent for 2 s in which etcd could be reached, because its program
-    /// may only have lost its lease.
+    /// A report that has [ended](Report::ended) is in one list only. Any other stays in the list until it has been absent
+    /// for 2 s in which etcd could be reached, because its program may only have lost its lease.
     ///
     /// # Errors
     /// Closed. PermissionDenied, which names the permission, is returned once, and the watch keeps trying.
@@ -89,53 +123,80 @@ impl ReportWatch {
     /// # Cancel safety
     /// Safe.
     pub async fn next(&mut self) -> Result<Vec<Report>> {
+        let mut has_changed = false;
         loop {
-            // First, because a caller may cancel each call before the interval has passed.
-            if self.drop_ended() {
-                return Ok(self.reports());
+            // All programs report at the same moment, so one list has all updates that have arrived.
+            while let Some(update) = self.watch.next().now_or_never() {
+                has_changed |= self.apply(update)?;
+            }
+            if self.drop_absent() || has_changed {
+                let reports = self.known.values().map(|known| known.report.clone()).collect();
+                self.known.retain(|_, known| !known.report.ended);
+                return Ok(reports);
             }
             let is_any_absent = self.known.values().any(|known| known.ends.is_some());
-            let has_changed = tokio::select! {
-                biased;
-                changed = self.changes.next() => {
-                    changed.map_err(|error| with_permission(error, &self.prefix))?;
-                    self.read_view();
-                    true
-                }
-                () = tokio::time::sleep(CHECK_INTERVAL), if is_any_absent => false,
-            };
-            if has_changed {
-                return Ok(self.reports());
+            tokio::select! {
+                update = self.watch.next() => has_changed = self.apply(update)?,
+                () = tokio::time::sleep(CHECK_INTERVAL), if is_any_absent => {}
             }
         }
     }
 
-    fn reports(&self) -> Vec<Report> {
-        self.known.values().map(|known| known.report.clone()).collect()
+    /// How often all reports were read. After the first time, that means that changes were missed: a report that is
+    /// gone may have ended in order.
+    pub fn snapshots(&self) -> u64 {
+        self.snapshots
     }
 
-    fn read_view(&mut self) {
-        for known in self.known.values_mut() {
+    /// Returns whether a report has changed.
+    fn apply(&mut self, update: Result<WatchUpdate>) -> Result<bool> {
+        let absent = |known: &mut Known| {
             known.ends.get_or_insert_with(|| Deadline::after(RESTORE_TIME));
-        }
-        for kv in self.view.list().kvs {
-            match self.known.get_mut(&kv.key) {
-                Some(known) if known.kv == kv => known.ends = None,
-                _ => {
-                    drop(self.known.insert(kv.key.clone(), Known { report: report(&self.prefix, &kv), kv, ends: None }))
+        };
+        match update.map_err(|error| with_permission(error, &self.prefix))? {
+            WatchUpdate::Snapshot { kvs, .. } => {
+                self.snapshots += 1;
+                self.known.values_mut().for_each(absent);
+                kvs.into_iter().for_each(|kv| self.insert(kv));
+                Ok(true)
+            }
+            WatchUpdate::Changes { changes, .. } => {
+                let mut has_changed = false;
+                for change in changes {
+                    has_changed |= match change {
+                        Change::Put(kv) | Change::PutWithPrev { kv, .. } => {
+                            self.insert(kv);
+                            true
+                        }
+                        Change::Delete { key, .. } | Change::DeleteWithPrev { key, .. } => {
+                            self.known.get_mut(&key).map(absent).is_some()
+                        }
+                    };
                 }
+                Ok(has_changed)
+            }
+            WatchUpdate::Connected(is_connected) => {
+                self.is_connected = is_connected;
+                self.restart_absences();
+                Ok(false)
             }
         }
+    }
+
+    fn insert(&mut self, kv: KeyValue) {
+        let report = report(&self.prefix, &kv);
+        self.known.insert(kv.key, Known { report, ends: None });
+    }
+
+    fn restart_absences(&mut self) {
+        let absent = self.known.values_mut().filter_map(|known| known.ends.as_mut());
+        absent.for_each(|ends| *ends = Deadline::after(RESTORE_TIME));
     }
 
     /// Returns whether a report was dropped.
-    fn drop_ended(&mut self) -> bool {
-        if !self.view.age().is_zero() {
-            let absent = self.known.values_mut().filter_map(|known| known.ends.as_mut());
-            absent.for_each(|ends| *ends = Deadline::after(RESTORE_TIME));
-        }
+    fn drop_absent(&mut self) -> bool {
         let before = self.known.len();
-        self.known.retain(|_, known| !known.ends.is_some_and(Deadline::has_passed));
+        self.known.retain(|_, known| !(self.is_connected && known.ends.is_some_and(Deadline::has_passed)));
         self.known.len() < before
     }
 }

@@ -49,6 +49,11 @@ impl Saved {
             .then(|| Target { digest: self.after.stamp().digest, revision: self.revision() })
     }
 
+    /// Whether nothing was stored before.
+    pub fn has_created(&self) -> bool {
+        self.before.as_ref().is_some_and(|before| before.leaves.is_empty())
+    }
+
     /// False if the same bytes were stored before.
     pub fn has_changed(&self) -> bool {
         self.before.as_ref().is_none_or(|before| encode(&before.leaves) != encode(&self.after.leaves))

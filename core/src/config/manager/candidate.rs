@@ -157,6 +157,9 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
         warn_of_mistakes(&shared, &merged, &document);
         shared.activate(ActiveConfig { generation, document, merged, base, value, with_texts: Default::default() });
         drop(saving);
+        if fallback_cause.is_none() {
+            shared.approve(generation, revisions);
+        }
         shared.report();
         if let Some((error, age)) = fallback_cause {
             tracing::warn!(%error, ?age, "starting with the last accepted configuration");
@@ -166,8 +169,6 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
             return Ok(());
         }
         *shared.refused_base() = None;
-        // Tells each source which of its revisions was accepted, so that it may cache that document.
-        shared.settings().sources.iter().zip(revisions).for_each(|(source, revision)| source.approve(revision));
         Ok(())
     }
 

@@ -20,6 +20,7 @@ use super::sources_watch::Watch;
 use super::storage::MissingBase;
 use crate::config::document::Document;
 use crate::config::raw_value::RawMap;
+use crate::config::report::Reporter;
 use crate::error::{Error, ErrorKind, Result};
 use crate::time::Backoff;
 
@@ -53,6 +54,14 @@ impl<V> Snapshot<V> {
             raw.keep_source_text_of(&self.0.merged);
             Arc::new(Document::from_raw(raw))
         }))
+    }
+}
+
+impl<V> Engine<V> {
+    /// Call this before the watch ends if the program ends because of an error. Its reports then vanish, as if it had
+    /// been killed.
+    pub fn note_crash(&self) {
+        self.0.settings().sources.iter().filter_map(|source| source.reporter()).for_each(Reporter::note_crash);
     }
 }
 

@@ -8,15 +8,17 @@ use std::sync::Arc;
 
 use futures_util::future::join_all;
 
+use super::kinds::paths_without_field;
 use super::layers::{Generation, Layers};
+use super::merge::with_key_spelling_of;
 use super::shared_state::{Reporting, SharedState};
-use crate::config::letter_case::Matching;
+use crate::config::letter_case::{Matching, normalize_name};
 use crate::config::path::Path;
 use crate::config::raw_value::{RawMap, RawValue};
 use crate::config::report::{Report, ReportState, Reporter};
 use crate::secrets::is_secret_name;
 
-/// Runs a function of the manager when it is dropped. Does nothing for a manager that does not report.
+/// Runs a function of the manager when it is dropped. Does nothing if nothing depends on it.
 #[derive(Default)]
 pub struct ReportGuard(Option<Box<dyn FnOnce() + Send + Sync>>);
 
@@ -52,9 +54,9 @@ impl<V: Clone + Send + Sync + 'static> SharedState<V> {
         })))
     }
 
-    /// No configuration after `handled` is reported as applied until the guard is dropped.
+    /// No configuration after `handled` is reported as applied, or is the last accepted one, until the guard is dropped.
     pub(super) fn hold_reports_after(self: &Arc<Self>, handled: Generation) -> ReportGuard {
-        if !self.settings().report {
+        if !self.settings().report && !self.settings().start_with_last_accepted {
             return ReportGuard::default();
         }
         self.reporting().handled.push(handled);
@@ -71,7 +73,8 @@ impl<V: Clone + Send + Sync + 'static> SharedState<V> {
 
     /// Sends the reports that have changed. Never waits. The layers must not be locked.
     pub(super) fn report(&self) {
-        let reporting = self.reporting();
+        let mut reporting = self.reporting();
+        self.approve_if_handled(&mut reporting);
         if reporting.watches > 0 {
             self.reports(&reporting).into_iter().for_each(|(reporter, report)| reporter.send(report));
         }
@@ -112,7 +115,15 @@ impl<V: Clone + Send + Sync + 'static> SharedState<V> {
                 let upper = layers.merged_above(source, document, &self.settings().overrides.raw());
                 paths_where(document, &upper, &hides)
             });
-            Some(Report { refused, reason, hidden: hidden.unwrap_or_default(), ..known.stamp()?.report(state) })
+            let accepted = known.document().filter(|_| state != ReportState::Refused);
+            let unknown = accepted.map(|document| self.unknown_paths(document)).unwrap_or_default();
+            Some(Report {
+                refused,
+                reason,
+                hidden: hidden.unwrap_or_default(),
+                unknown,
+                ..known.stamp()?.report(state)
+            })
         };
         self.reporters().map(|(source, reporter)| (reporter, report(source))).collect()
     }
@@ -127,13 +138,29 @@ impl<V: Clone + Send + Sync + 'static> SharedState<V> {
             }
             return Some((ReportState::Refused, paths, why.to_owned()));
         }
-        let Generation { reset_count, number } = active.generation;
-        let is_handling = reporting.handled.iter().any(|it| it.reset_count == reset_count && it.number < number);
-        if merged != *active.merged || is_handling {
+        if merged != *active.merged || reporting.is_handling(active.generation) {
             return None;
         }
         let failure = layers.handler_failure().map(|error| (ReportState::Failed, Vec::new(), error.to_string()));
         Some(failure.unwrap_or((ReportState::Applied, Vec::new(), String::new())))
+    }
+
+    /// The paths of a document for which the active configuration has no field. Without a type, the defaults are the
+    /// fields.
+    fn unknown_paths(&self, document: &RawMap) -> Vec<String> {
+        let (settings, active) = (self.settings(), self.active());
+        let fields = if settings.is_typed { &active.document } else { settings.defaults.nested() };
+        let document = with_key_spelling_of(document, &fields.into());
+        // A type may read a field that it does not serialize.
+        let is_declared = |keys: &[String]| {
+            let names = || keys.iter().map(|key| normalize_name(key));
+            settings.fields.iter().any(|field| field.path.iter().map(|key| normalize_name(key)).eq(names()))
+        };
+        let paths = paths_without_field(&document, fields).into_iter();
+        let keys = paths.map(|path| Path::parse(&path).follow(&document.entries, Matching::Loose).0);
+        let mut paths: Vec<_> = keys.filter(|keys| !is_declared(keys)).map(|keys| path_text(&keys)).collect();
+        paths.dedup();
+        paths
     }
 
     /// The paths with which the parts of a reason start, and those of missing required values. Only keys of the document

@@ -13,6 +13,7 @@ use super::setup::Settings;
 use super::upper_values::FormerValues;
 use crate::config::document::Document;
 use crate::config::raw_value::RawMap;
+use crate::config::source::Approval;
 use crate::config::value::Map;
 use crate::sync::locked;
 
@@ -37,12 +38,21 @@ pub(super) struct SharedState<V> {
     saving: tokio::sync::Mutex<()>,
 }
 
-/// What the reports depend on, apart from the layers.
+/// What the reports and the last accepted configuration depend on, apart from the layers.
 #[derive(Default)]
 pub(super) struct Reporting {
     pub(super) watches: usize,
     /// For each listener and each change that is being handled: the last configuration whose handling has ended.
     pub(super) handled: Vec<Generation>,
+    /// The newest configuration that counts as accepted once its handlers have returned.
+    pub(super) unapproved: Option<(Generation, Vec<Approval>)>,
+}
+
+impl Reporting {
+    /// Whether handlers run for this configuration, or have yet to.
+    pub(super) fn is_handling(&self, Generation { reset_count, number }: Generation) -> bool {
+        self.handled.iter().any(|it| it.reset_count == reset_count && it.number < number)
+    }
 }
 
 /// A configuration that was accepted.
@@ -66,6 +76,12 @@ impl<V> ActiveConfig<V> {
     }
 }
 
+impl<V> SharedState<V> {
+    pub(super) fn settings(&self) -> &Settings {
+        &self.settings
+    }
+}
+
 impl<V: Clone> SharedState<V> {
     /// Nothing is read yet, and the defaults are active.
     pub(super) fn new(settings: Settings, defaults: V) -> Arc<Self> {
@@ -82,10 +98,6 @@ impl<V: Clone> SharedState<V> {
             updates: watch::Sender::new(()),
             saving: tokio::sync::Mutex::default(),
         })
-    }
-
-    pub(super) fn settings(&self) -> &Settings {
-        &self.settings
     }
 
     pub(super) fn reporting(&self) -> MutexGuard<'_, Reporting> {

@@ -41,6 +41,9 @@ struct Handlers<T> {
 
 impl<T> TypedEngine<T> {
     pub(super) fn stop_watch(&self) {
+        if std::thread::panicking() {
+            self.engine.note_crash();
+        }
         drop(locked(&self.watching).take());
     }
 }

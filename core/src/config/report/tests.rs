@@ -1,4 +1,4 @@
-use super::Outcome::{Applied, Ended, Pending, Refused, Superseded};
+use super::Outcome::{Applied, Ended, Pending, Refused, Superseded, Vanished};
 use super::*;
 
 fn read(value: impl Into<Vec<u8>>) -> Report {
@@ -31,6 +31,15 @@ fn the_released_format_is_read_and_written() {
     let process = serde_json::from_str(stored).expect("a process");
     assert_eq!(String::from_utf8_lossy(&report.to_value(&process)), stored);
     assert_eq!(read(stored.replace("\"pid\"", "\"later\":{\"x\":[1]},\"pid\"")), report);
+}
+
+#[test]
+fn only_a_report_that_says_so_announces_its_end() {
+    let running = applied("a", "new", 10).to_value(&Process::current());
+    let signs = |value: Vec<u8>| Some(read(value)).map(|it| (it.announces_end, it.ended, it.state));
+    assert_eq!(signs(marked_as_ended(&running)), Some((true, true, ReportState::Applied)));
+    assert_eq!(signs(running), Some((true, false, ReportState::Applied)));
+    assert_eq!(signs(br#"{"state":"applied"}"#.into()), Some((false, false, ReportState::Applied)));
 }
 
 #[test]
@@ -75,6 +84,47 @@ fn an_instance_that_ends_is_not_waited_for_unless_it_comes_back() {
     assert_eq!((outcomes(&rollout), rollout.is_applied()), (vec![Applied, Ended], true));
     rollout.update(vec![applied("b", "old", 5)]);
     assert_eq!((outcomes(&rollout), rollout.is_applied()), (vec![Applied, Pending], false));
+}
+
+fn announcing(id: &str, digest: &str, revision: i64) -> Report {
+    Report { announces_end: true, ..applied(id, digest, revision) }
+}
+
+#[test]
+fn an_instance_vanishes_if_its_report_goes_without_the_end_that_it_would_announce() {
+    let mut rollout = Rollout::new(target(), ["a", "b", "c", "d"].map(|id| announcing(id, "old", 5)).into());
+    let ended = |report| Report { ended: true, ..report };
+    let starting = Report { state: ReportState::Starting, ..announcing("e", "", 0) };
+    let (a, b) = (ended(announcing("a", "old", 5)), ended(announcing("b", "new", 10)));
+    rollout.update(vec![a, b, announcing("c", "new", 10), announcing("d", "old", 5), starting]);
+    assert_eq!((outcomes(&rollout), rollout.running().count()), (vec![Ended, Applied, Applied, Pending], 1));
+    assert!(!rollout.has_failed() && rollout.has_undecided_newcomer());
+
+    let mut after_outage = rollout.clone();
+    rollout.update(Vec::new());
+    assert_eq!(outcomes(&rollout), [Ended, Applied, Vanished, Vanished, Vanished]);
+    assert!(rollout.has_failed() && !rollout.is_applied());
+
+    after_outage.note_outage();
+    after_outage.update(Vec::new());
+    assert_eq!(outcomes(&after_outage), [Ended, Applied, Pending, Pending]);
+    assert!(!after_outage.has_failed() && !after_outage.is_applied());
+}
+
+#[test]
+fn only_a_later_expiry_under_the_same_leader_is_a_renewal() {
+    let start = std::time::Instant::now();
+    let is_renewed = |states: &[(u64, u64, u32, u64)]| {
+        let (mut renewals, at) = (Renewals::default(), |seconds| start + std::time::Duration::from_secs(seconds));
+        for &(asked, answered, ttl, raft_term) in states {
+            renewals.record(7, LeaseState { asked: at(asked), answered: at(answered), ttl, raft_term });
+        }
+        renewals.is_renewed(7)
+    };
+    assert!(is_renewed(&[(0, 0, 11, 2), (1, 1, 10, 2), (2, 2, 14, 2)]));
+    assert!(!is_renewed(&[(0, 0, 14, 2), (5, 5, 10, 2), (12, 12, 2, 2)]), "it only runs out");
+    assert!(!is_renewed(&[(0, 0, 11, 2), (2, 2, 14, 3), (3, 3, 13, 3)]), "a new leader has extended it");
+    assert!(!is_renewed(&[(0, 6, 8, 2), (6, 6, 8, 2), (6, 12, 8, 2)]), "answers were slow");
 }
 
 #[test]

@@ -3,6 +3,7 @@
 //! A publisher keeps one key in etcd under a lease: a registered instance, or a key of `Kv::publish`.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use super::{Task, address_of};
@@ -108,6 +109,21 @@ impl Task {
             };
             self.record_stored(revision, value, generation);
             return Ok(None);
+        }
+    }
+
+    /// Writes the last value, if the key has one and may exist. The lease is revoked next.
+    pub(super) async fn write_last_value(&self, lease: &Lease) {
+        let (last_value, value) = {
+            let status = self.shared.status();
+            (status.last_value, status.value().clone())
+        };
+        let Some(last_value) = last_value.filter(|_| self.shared.was_sent.load(Ordering::Relaxed)) else { return };
+        // No condition: a delayed earlier write fails at its own, and a late copy of this one finds no lease.
+        let txn = Txn::new().then(Op::put_under(&*self.shared.key, last_value(&value), lease.id()));
+        let kv_client = self.kv_client(self.shared.kv_client.request_timeout());
+        if let Err(error) = kv_client.commit(txn, CallKind::Repeatable).await {
+            tracing::debug!(target: LOG, %error, key = self.shared.printable_key(), "the last value was not written");
         }
     }
 

@@ -5,6 +5,7 @@ A candidate is a merged document that becomes the active configuration if it can
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Callable, Generator, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final, Generic, TypeAlias, TypeVar
@@ -12,6 +13,7 @@ from typing import TYPE_CHECKING, Any, Final, Generic, TypeAlias, TypeVar
 from gocore_etcd import _native
 from gocore_etcd._errors import WrongContextError, invalid
 from gocore_etcd._internal.config.settings import SettingsConverter, message_has_values
+from gocore_etcd._internal.shared import dispatch, log
 from gocore_etcd._internal.shared.arguments import check_str
 from gocore_etcd._internal.shared.call import Call, unchanged_result
 from gocore_etcd._internal.shared.handlers import check_predicate_result, is_async
@@ -33,6 +35,11 @@ Step: TypeAlias = _native.ConfigCandidate | _native.ConfigSnapshot | None
 """What the core asks for next: to validate a candidate, to change the newest settings, or nothing."""
 
 NO_TOTAL_TIMEOUT: Final = RemainingTimeout(USE_DEFAULT_TIMEOUT)
+
+_FORKED: Final = (
+    "the manager of %r was made before a fork, so its settings no longer change in this process: make the client and "
+    "the manager after the fork (with gunicorn: in post_worker_init, or without --preload)"
+)
 
 
 @dataclass(slots=True)
@@ -69,6 +76,8 @@ class ManagerCalls(Generic[T]):
     _converter: SettingsConverter[T]
     _validate: Callable[[T], object] | None
     _class_environment: bool
+    _process: object
+    """The process that has made the manager, or the forked child that was warned last."""
 
     def get(self) -> T:
         """Return the active settings: the last accepted ones, or the defaults. Never waits.
@@ -76,12 +85,16 @@ class ManagerCalls(Generic[T]):
         All callers get the same object. To write other settings, change a copy (``dataclasses.replace``,
         ``copy.deepcopy``).
 
-        A forked child sees the parent's last settings. To follow the sources there, create a new manager.
+        A forked child sees the parent's last settings, and its first call logs a warning. To follow the sources there,
+        create a new client and a new manager.
 
         Raises:
             WrongContextError: the class of the settings has required fields, and no settings were accepted yet.
 
         """
+        if self._process is not dispatch.process_state():
+            self._process = dispatch.process_state()
+            log.emit(logging.WARNING, _FORKED, self._name, name="gocore_etcd.config")
         active = self._active()
         if not active.is_complete:
             why = "the settings have required fields, and none were read yet: call read() or start_watch() first"

@@ -17,7 +17,7 @@ from gocore_etcd._internal.config.custom_source import SourceRunner, is_custom
 from gocore_etcd._internal.config.declared import has_secret_type, reachable_fields
 from gocore_etcd._internal.config.lowest_layer import LowestLayer, UnionVariant
 from gocore_etcd._internal.config.settings import SettingsConverter
-from gocore_etcd._internal.shared import lifetime
+from gocore_etcd._internal.shared import dispatch, lifetime, program
 from gocore_etcd._internal.shared.arguments import check_str
 from gocore_etcd._internal.shared.call import Call, unchanged_result
 from gocore_etcd._internal.shared.events import Events
@@ -140,6 +140,7 @@ class ManagerBase(ManagerCalls[T]):
         active = ActiveSettings(self._converter.defaults, settings, inputs, is_complete)
         lifetime.start_threads(_OP)
         self._native = _native.ConfigManager(setup, active)
+        self._process = dispatch.process_state()
         if class_environment:
             self._read_class_variables()
         # An RLock, because a signal handler may interrupt the thread that holds it and call this manager.
@@ -202,6 +203,8 @@ class ManagerBase(ManagerCalls[T]):
 
     def stop_watch(self) -> None:
         """Stop the watch of :meth:`start_watch`. Never waits: a change that is being read may still become active."""
+        if program.is_crashing():
+            self._native.note_crash()
         self._replace_watch(None)
 
     def reset(self) -> None:

@@ -12,7 +12,8 @@ from functools import partial
 from time import monotonic
 from typing import TYPE_CHECKING, Protocol
 
-from gocore_etcd._internal.shared import children, dispatch, lazy_imports, threads
+from gocore_etcd import _native
+from gocore_etcd._internal.shared import children, dispatch, lazy_imports, program, threads
 from gocore_etcd._internal.shared import log as _log
 
 if TYPE_CHECKING:
@@ -63,6 +64,8 @@ def start_threads(op: str) -> None:
     with state.lock:
         if state.thread is None:
             lazy_imports.import_all()
+            if name := program.name():
+                _native.set_program_name(name)
             # Set only after the thread has started. If that fails, the next call must try again.
             state.thread = threads.start(partial(dispatch.run, dispatcher), "gocore-etcd-dispatch")
             children.at_multiprocessing_child_exit(shut_down)

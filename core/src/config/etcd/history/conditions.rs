@@ -39,7 +39,7 @@ impl EtcdSource {
         Ok(Saved { before: Some(stored.clone()), after: stored, recorded })
     }
 
-    /// Stores again what a save has replaced. Fails with Conflict if somebody has saved since.
+    /// Stores again what a save has replaced. Fails with Conflict if another document is stored by now.
     pub(in crate::config::etcd) async fn undo(&self, saved: &Saved) -> Result<Saved> {
         const OP: &str = "config.rollback";
         let unknown = || self.error(ErrorKind::PermissionDenied, OP, "a rollback needs the permission to read");
@@ -49,7 +49,15 @@ impl EtcdSource {
             Some(version @ 2..) => format!("rollback to version {}", version - 1),
             _ => format!("rollback to revision {}", before.revision),
         };
-        let undone = self.replace_if_unchanged(&self.kv(OP), &saved.after, (*before.leaves).clone(), &action).await?;
+        let kv = self.kv(OP);
+        let mut undone = self.replace_if_unchanged(&kv, &saved.after, (*before.leaves).clone(), &action).await?;
+        if undone.is_none() {
+            // A later save may have been undone.
+            let stored = crate::config::etcd::read(&kv, &self.prefix, 0).await?;
+            if copy::encode(&stored.leaves) == copy::encode(&saved.after.leaves) {
+                undone = self.replace_if_unchanged(&kv, &stored, (*before.leaves).clone(), &action).await?;
+            }
+        }
         undone.ok_or_else(|| self.error(ErrorKind::Conflict, OP, "somebody else has saved since"))
     }
 }

@@ -26,11 +26,11 @@ async fn the_cache_is_up_to_date_only_if_it_matches_etcd() {
         assert_eq!(known.is_cached(), is_cached, "{value}");
     }
 
-    // For a configuration manager, a document is cached only after the manager has accepted it and called `approve`.
+    // For a configuration manager, a document is cached only after the manager has accepted it and called its approval.
     let managed = KnownState::new(PREFIX.into(), cache.managed(), true);
     managed.record(&stored(5, "82"), SuspendAwareInstant::ZERO);
     assert!(!managed.is_cached(), "the manager has not accepted it yet");
-    managed.approve(5);
+    managed.approval(5).unwrap()();
     assert!(managed.is_cached());
     managed.record(&stored(6, "0"), SuspendAwareInstant::ZERO);
     assert!(!managed.is_cached(), "the manager has refused it");
