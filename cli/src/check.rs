@@ -41,7 +41,7 @@ struct Endpoint {
 struct Report {
     endpoints: Vec<Endpoint>,
     prefix: String,
-    /// A message for each permission that the user lacks.
+    /// A message for each permission that the user lacks. That is no problem: a role has only what its program needs.
     denied: Vec<String>,
     /// Why the check could not be completed.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -63,7 +63,7 @@ pub(crate) async fn run(settings: &Settings, output: Output) -> CliResult<ExitCo
         }
     }
     result?;
-    let is_fine = report.denied.is_empty() && report.endpoints.iter().all(|endpoint| endpoint.problems.is_empty());
+    let is_fine = report.endpoints.iter().all(|endpoint| endpoint.problems.is_empty());
     Ok(ExitCode::from(u8::from(!is_fine)))
 }
 
@@ -104,7 +104,8 @@ fn show(report: &Report, output: Output) -> CliResult<()> {
         [it.endpoint.clone(), it.version.clone().unwrap_or_default(), latency, leader.to_owned(), clock, problems]
     })?;
     let Report { prefix, denied, error: None, .. } = report else { return Ok(()) };
-    let permissions = if denied.is_empty() { "may read and write".to_owned() } else { denied.join("; ") };
+    let permissions =
+        if denied.is_empty() { "may read and write".to_owned() } else { format!("limited ({})", denied.join("; ")) };
     output.print_event(&(), |()| {
         format!("\nPermissions below {prefix}: {permissions}").trim_start_matches('\n').to_owned()
     })

@@ -26,6 +26,12 @@ fn is_control(c: char) -> bool {
     c.is_control() || changes_order || c == '\u{feff}'
 }
 
+/// The text as one word of a shell command.
+pub(crate) fn shell_word(text: &str) -> String {
+    let is_plain = !text.is_empty() && text.chars().all(|c| c.is_ascii_alphanumeric() || "-_./:,".contains(c));
+    if is_plain { text.to_owned() } else { format!("'{}'", text.replace('\'', r"'\''")) }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -3,6 +3,7 @@
 //! # Layout
 //! - `settings`: the connection, from flags and etcdctl's variables
 //! - `failure`: the exit codes, and error messages; `output`: tables and JSON; `stderr`: writes messages
+//! - `hidden_input`: reads from a terminal without an echo
 //! - `supervisor`: runs a command while a lock, leadership or registration is held
 //! - `init`: what process 1 of a container must do
 //! - `watchdog`: runs a command and terminates all its processes, also if this program is killed
@@ -14,6 +15,7 @@ mod config;
 mod discover;
 mod escape;
 mod failure;
+mod hidden_input;
 mod http;
 #[cfg(target_os = "linux")]
 mod init;
@@ -85,12 +87,11 @@ enum Command {
     Leader(leader::Arguments),
     Jobs(jobs::JobsArguments),
     Config(config::Arguments),
-    /// Check the endpoints, versions, latency, clocks, and permissions below the prefix; exit code 1 if something is
-    /// wrong
-    #[command(
-        after_help = "With --json, the report is printed also if the check fails, with the reason in `error` or in \
-                      the `problems` of an endpoint.\n\nExample: gocore-etcd check"
-    )]
+    /// Check the endpoints, versions, latency, clocks, and permissions below the prefix; exit code 1 if an endpoint has a
+    /// problem
+    #[command(after_help = "Missing permissions are information: most users need only a few. \
+                      With --json, the report is printed also if the check fails, with the reason in `error` or in \
+                      the `problems` of an endpoint.\n\nExample: gocore-etcd check")]
     Check,
     TestServer(test_server::Arguments),
     /// Print a script for the completion of a shell
@@ -150,13 +151,9 @@ fn run(arguments: Arguments) -> CliResult<ExitCode> {
             settings.init_logging();
             block_on(check::run(&settings, output))
         }
-        Command::Completion { shell } => {
-            let mut script = Vec::new();
-            clap_complete::generate(shell, &mut Arguments::command(), "gocore-etcd", &mut script);
-            output::print(&String::from_utf8_lossy(&script)).map(|()| ExitCode::SUCCESS)
-        }
+        Command::Completion { shell } => output::print(&completion(shell)).map(exit_success),
         Command::Config(arguments) => {
-            with_client(&settings, async |client| config::run(client, arguments, output).await)
+            with_client(&settings, async |client| config::run(client, &settings, arguments, output).await)
         }
         Command::Services => {
             with_client(&settings, async |client| discover::services(client, output).await.map(exit_success))
@@ -174,6 +171,14 @@ fn run(arguments: Arguments) -> CliResult<ExitCode> {
             with_client(&settings, async |client| leader::run(client, arguments, output).await.map(exit_success))
         }
     }
+}
+
+fn completion(shell: clap_complete::Shell) -> String {
+    // clap's script for bash spells a program's name with a hyphen in two ways, and then finds no subcommand.
+    let name = if shell == clap_complete::Shell::Bash { "gocore_etcd" } else { "gocore-etcd" };
+    let mut script = Vec::new();
+    clap_complete::generate(shell, &mut Arguments::command(), name, &mut script);
+    String::from_utf8_lossy(&script).replace(" gocore_etcd\n", " gocore-etcd\n")
 }
 
 fn exit_success((): ()) -> ExitCode {

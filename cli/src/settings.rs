@@ -9,6 +9,7 @@ use clap::Args;
 use gocore_etcd_core::{Client, ClientConfig, ErrorKind, TlsConfig};
 use tokio::time::{Instant, sleep, timeout_at};
 
+use crate::escape::shell_word;
 use crate::failure::{self, CliResult, Failure, print_message};
 use crate::stderr::Stderr;
 
@@ -103,6 +104,22 @@ impl Settings {
             let cause = last_error.map_or(String::new(), |error| format!(": {error}"));
             Err(Failure::new(failure::UNAVAILABLE, format!("etcd has not answered within the timeout{cause}")))
         })
+    }
+
+    /// This program with the flags that it was given to reach etcd, for a shell. None of them has a password.
+    pub(crate) fn command(&self) -> String {
+        let path = |path: &Option<PathBuf>| path.as_ref().map(|path| path.display().to_string());
+        let flags = [
+            ("endpoints", (!self.endpoints.is_empty()).then(|| endpoint_flags().join(","))),
+            ("cacert", path(&self.cacert)),
+            ("cert", path(&self.cert)),
+            ("key", path(&self.key)),
+            ("user", self.user.clone()),
+            ("password-file", path(&self.password_file)),
+            ("prefix", self.prefix.clone()),
+        ];
+        let flags = flags.into_iter().filter_map(|(name, value)| Some(format!(" --{name} {}", shell_word(&value?))));
+        format!("gocore-etcd{}", flags.collect::<String>())
     }
 
     /// Whether the connection to this endpoint is encrypted.

@@ -123,7 +123,7 @@ pub(crate) fn block_all() -> libc::sigset_t {
     set_mask(libc::SIG_SETMASK, &all)
 }
 
-fn is_ignored(signal: i32) -> bool {
+pub(crate) fn is_ignored(signal: i32) -> bool {
     let mut action = MaybeUninit::<libc::sigaction>::zeroed();
     // SAFETY: without a new action the call only reads, and all zeros are a valid action.
     let action = unsafe {

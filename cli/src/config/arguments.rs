@@ -1,8 +1,11 @@
 //! The commands and flags of `gocore-etcd config`, with their help.
 
+use std::time::Duration;
+
 use clap::{Args, Subcommand};
 
 use super::write::{WaitFlags, WriteFlags};
+use crate::settings::parse_duration;
 
 /// Read, change and follow configurations
 #[derive(Args)]
@@ -13,6 +16,18 @@ pub(crate) struct Arguments {
     /// Accept a name with a / inside. Its values also belong to the configuration that the part before the / names.
     #[arg(long, global = true)]
     pub(super) allow_nested_name: bool,
+}
+
+/// The option of each command that masks secrets.
+#[derive(Args, Clone, Copy)]
+pub(super) struct SecretFlags {
+    /// Show what may be a secret, instead of <secret>
+    ///
+    /// In a difference, that is each value whose path has a word such as `password`, `token`, `auth` or `key`, and each
+    /// string with @ or =, which may be a URL or a connection string. One that differs is shown as <secret, changed>. In
+    /// the history, it is a message with a password in a URL or connection string, and a name in a map such as `tokens`.
+    #[arg(long)]
+    pub(super) show_secrets: bool,
 }
 
 #[derive(Subcommand)]
@@ -60,7 +75,7 @@ pub(super) enum Command {
         #[arg(allow_hyphen_values = true, required_unless_present = "stdin")]
         value: Option<String>,
         /// Read the value from standard input, where `ps` does not show it. One line break at its end is dropped, and
-        /// empty input is refused. Give --text for a password
+        /// empty input is refused. A terminal does not echo it; end it with Ctrl-D. Give --text for a password
         #[arg(long, conflicts_with = "value")]
         stdin: bool,
         /// Store the value as a string, also if it looks like a number, a boolean or a list
@@ -128,6 +143,8 @@ pub(super) enum Command {
         /// Show what `import --recursive` would change
         #[arg(long, conflicts_with = "version")]
         recursive: bool,
+        #[command(flatten)]
+        secrets: SecretFlags,
     },
     /// Write a configuration to a YAML file that only its owner can read
     #[command(after_help = "Example: gocore-etcd config export billing billing.yaml")]
@@ -163,6 +180,8 @@ pub(super) enum Command {
         #[arg(long)]
         dry_run: bool,
         #[command(flatten)]
+        secrets: SecretFlags,
+        #[command(flatten)]
         flags: WriteFlags,
         #[command(flatten)]
         wait: WaitFlags,
@@ -175,15 +194,28 @@ pub(super) enum Command {
     /// earlier one is active. It is missing if it is not recorded. With neither a configuration nor a report,
     /// the code is 66.
     ///
-    /// The details name the refused paths, and those that a higher layer hides. `behind` means that another document is
-    /// stored by now; JSON has `current`. A program that was killed or did not start is listed for up to 15 s.
+    /// The details name the refused paths, those that a higher layer hides, and those that the program does not know.
+    /// `behind` means that another document is stored by now; JSON has `current`. A program that was killed or did not
+    /// start is listed for up to 15 s.
     #[command(verbatim_doc_comment, after_help = "Example: gocore-etcd config status billing")]
     Status {
         /// The name of the configuration
         name: String,
         /// Print the instances, and each change, until Ctrl-C
-        #[arg(long)]
+        #[arg(long, conflicts_with_all = ["min_instances", "wait", "wait_timeout"])]
         watch: bool,
+        /// Exit with 1 if fewer than N instances have applied the newest version [default with --wait: 1]
+        #[arg(long, value_name = "N")]
+        min_instances: Option<usize>,
+        /// First wait for --min-instances, as after a deployment
+        ///
+        /// An instance counts when it has shown that it runs, by renewing its lease. That takes up to 6 s, which may come
+        /// after --wait-timeout. So the reports that a crashing program leaves behind do not count.
+        #[arg(long)]
+        wait: bool,
+        /// How long to wait; implies --wait [default: 30s]
+        #[arg(long, value_name = "TIME", value_parser = parse_duration)]
+        wait_timeout: Option<Duration>,
     },
     /// List the recorded versions, without their values
     ///
@@ -193,6 +225,8 @@ pub(super) enum Command {
     History {
         /// The name of the configuration
         name: String,
+        #[command(flatten)]
+        secrets: SecretFlags,
     },
     /// Undo the last change, or save a recorded version again
     #[command(after_help = "Example: gocore-etcd config rollback billing 3 -m 'the new limits were too low'")]
@@ -204,6 +238,8 @@ pub(super) enum Command {
         /// Print the difference, and change nothing
         #[arg(long)]
         dry_run: bool,
+        #[command(flatten)]
+        secrets: SecretFlags,
         #[command(flatten)]
         flags: WriteFlags,
         #[command(flatten)]

@@ -8,6 +8,7 @@ use gocore_etcd_core::Document;
 use gocore_etcd_core::config::engine::link_target;
 
 use crate::failure::{self, CliResult, Failure, print_message};
+use crate::hidden_input::HiddenInput;
 use crate::output::print;
 
 /// The most bytes that are read from a file. This exceeds the YAML parser's limit of 16 MiB, also for UTF-16.
@@ -33,6 +34,10 @@ pub(super) fn read(file: &str) -> CliResult<Document> {
 /// Reads one value from standard input. Empty input is refused: it is what a failed command leaves in a pipe.
 pub(super) fn read_value() -> CliResult<String> {
     let (mut bytes, failed) = (Vec::new(), |code, why: &str| Failure::new(code, format!("standard input: {why}")));
+    let hidden = HiddenInput::start().map_err(|error| failed(failure::OTHER, &error.to_string()))?;
+    if hidden.is_some() {
+        print_message("type the value, which is not shown, and then Enter and Ctrl-D");
+    }
     io::stdin().take(MAX_BYTES).read_to_end(&mut bytes).map_err(|error| failed(failure::OTHER, &error.to_string()))?;
     if bytes.len() as u64 == MAX_BYTES {
         return Err(failed(failure::MALFORMED, "the value is too large"));

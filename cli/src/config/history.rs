@@ -6,6 +6,8 @@ use gocore_etcd_core::config::EtcdSource;
 use gocore_etcd_core::config::engine::{Editor, RecordResult, Saved};
 use serde::Serialize;
 
+use super::arguments::SecretFlags;
+use super::secrets::{masked_action, masked_message};
 use crate::failure::{CliResult, print_message};
 use crate::output::Output;
 
@@ -49,7 +51,7 @@ struct Version {
     size: u64,
 }
 
-pub(super) async fn list(source: &EtcdSource, output: Output) -> CliResult<()> {
+pub(super) async fn list(source: &EtcdSource, flags: SecretFlags, output: Output) -> CliResult<()> {
     let versions = source.history().await?;
     // The hint is left out for a user who may only read the history.
     if Editor(source).differs_from_history().await.unwrap_or(false) {
@@ -63,8 +65,8 @@ pub(super) async fn list(source: &EtcdSource, output: Output) -> CliResult<()> {
         time: humantime::format_rfc3339_seconds(it.time).to_string(),
         user: it.user,
         host: it.host,
-        action: it.action,
-        message: it.message,
+        action: if flags.show_secrets { it.action } else { masked_action(&it.action) },
+        message: if flags.show_secrets { it.message } else { masked_message(&it.message) },
         by_others: it.by_others,
         size: it.size,
     });

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use gocore_etcd_core::config::engine::Report;
+use gocore_etcd_core::config::engine::{Report, ReportState};
 use serde::Serialize;
 
 /// One manager of a running program, and what it has done with a document.
@@ -15,6 +15,7 @@ pub(super) struct Instance {
     pub(super) state: &'static str,
     refused: Vec<String>,
     pub(super) hidden: Vec<String>,
+    pub(super) unknown: Vec<String>,
     reason: String,
     /// Whether it has refused at its start, and does not watch.
     stopped: bool,
@@ -22,13 +23,24 @@ pub(super) struct Instance {
 
 impl Instance {
     pub(super) fn new(report: &Report) -> Self {
-        let Report { id, host, program, pid, state, refused, hidden, reason, stopped, .. } = report.clone();
-        Self { id, host, program, pid, state: state.as_str(), refused, hidden, reason, stopped }
+        let Report { id, host, program, pid, state, refused, hidden, unknown, reason, stopped, .. } = report.clone();
+        Self { id, host, program, pid, state: state.as_str(), refused, hidden, unknown, reason, stopped }
     }
 
     /// An instance whose report is about another document than the one in question.
     pub(super) fn without_decision(report: &Report, state: &'static str) -> Self {
-        Self { state, refused: Vec::new(), hidden: Vec::new(), reason: String::new(), ..Self::new(report) }
+        let (refused, hidden, unknown, reason) = Default::default();
+        Self { state, refused, hidden, unknown, reason, ..Self::new(report) }
+    }
+
+    /// An instance that has skipped the document in question for a later one.
+    pub(super) fn superseded(report: &Report) -> Self {
+        let reason = match report.state {
+            ReportState::Refused => "it has refused the later save",
+            ReportState::Failed => "a handler has failed for the later save",
+            _ => "",
+        };
+        Self { reason: reason.to_owned(), ..Self::without_decision(report, "superseded") }
     }
 
     /// What there is to say besides the state.
@@ -37,6 +49,7 @@ impl Instance {
             self.refused.join(", "),
             self.reason.clone(),
             if self.hidden.is_empty() { String::new() } else { format!("hides {}", self.hidden.join(", ")) },
+            if self.unknown.is_empty() { String::new() } else { format!("does not know {}", self.unknown.join(", ")) },
             if self.stopped { "did not start".to_owned() } else { String::new() },
         ];
         details.into_iter().filter(|detail| !detail.is_empty()).collect()

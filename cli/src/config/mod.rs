@@ -6,8 +6,11 @@ mod file;
 mod history;
 mod instance;
 mod list;
+mod reports;
+mod secrets;
 mod status;
 mod value;
+mod verdict;
 mod wait;
 mod write;
 
@@ -19,16 +22,29 @@ use gocore_etcd_core::{Client, ConfigSourceOptions, Document, ErrorKind, EtcdSou
 use serde_json::json;
 
 pub(crate) use self::arguments::Arguments;
-use self::arguments::Command;
+use self::arguments::{Command, SecretFlags};
+use self::reports::DEFAULT_WAIT_TIMEOUT;
 use self::write::{WaitFlags, Write, WriteFlags};
 use crate::failure::{self, CliResult, Failure, print_message};
 use crate::output::{Output, print_json_text, print_text};
+use crate::settings::Settings;
 
-pub(crate) async fn run(client: &Client, arguments: Arguments, output: Output) -> CliResult<ExitCode> {
+pub(crate) async fn run(
+    client: &Client,
+    settings: &Settings,
+    arguments: Arguments,
+    output: Output,
+) -> CliResult<ExitCode> {
     let options = ConfigSourceOptions { allow_nested_name: arguments.allow_nested_name };
     let open = |name: &str| client.config_source_with(name, options);
+    let command = &format!(
+        "{} config{}",
+        settings.command(),
+        if options.allow_nested_name { " --allow-nested-name" } else { "" }
+    );
     let write = async |name: &str, flags: WriteFlags, wait| {
-        CliResult::Ok(Write { client, name: name.to_owned(), source: flags.prepare(open(name)?).await?, wait, output })
+        let source = flags.prepare(open(name)?).await?;
+        CliResult::Ok(Write { client, name: name.to_owned(), source, wait, output, command })
     };
     match arguments.command {
         // Elsewhere an empty name means `config`. Here it is more likely a shell variable that is not set.
@@ -56,29 +72,38 @@ pub(crate) async fn run(client: &Client, arguments: Arguments, output: Output) -
                 .await?;
         }
         Command::Edit { name, flags, wait } => {
-            write(&name, flags, wait).await?.run(async |source| edit::run(source, &name).await).await?;
+            write(&name, flags, wait).await?.run_editor(async |source| edit::run(source, &name).await).await?;
         }
-        Command::Diff { name, file, version, recursive } => {
+        Command::Diff { name, file, version, recursive, secrets } => {
             let differs = match file {
-                Some(file) => diff(&open(&name)?, &name, &file::read(&file)?, "", &file, recursive).await?,
-                None => diff_version(&open(&name)?, &name, version).await?,
+                Some(file) => diff(&open(&name)?, &name, &file::read(&file)?, "", &file, recursive, secrets).await?,
+                None => diff_version(&open(&name)?, &name, version, secrets).await?,
             };
             return Ok(ExitCode::from(u8::from(differs)));
         }
         Command::Export { name, file, version } => file::write(&load(&open(&name)?, version).await?, &file)?,
-        Command::Import { name, file, recursive, dry_run: true, flags, .. } => {
+        Command::Import { name, file, recursive, dry_run: true, flags, secrets, .. } => {
             let (source, document) = (flags.prepare(open(&name)?).await?, file::read(&file)?);
             Editor(&source).check_import(&document, !recursive).await?;
-            diff(&source, &name, &document, "", &file, recursive).await?;
+            diff(&source, &name, &document, "", &file, recursive, secrets).await?;
         }
         Command::Import { name, file, recursive, flags, wait, .. } => {
-            write(&name, flags, wait).await?.run(async |source| import(source, &file, recursive).await).await?;
+            let (write, document) = (write(&name, flags, wait).await?, file::read(&file)?);
+            write.run(async |source| import(source, &document, recursive).await).await?;
         }
-        Command::Status { name, watch: false } => return status::list(&open(&name)?, &name, output).await,
-        Command::Status { name, watch: true } => status::watch(&open(&name)?, output).await?,
-        Command::History { name } => history::list(&open(&name)?, output).await?,
-        Command::Rollback { name, version, dry_run: true, flags, .. } => {
-            diff_version(&flags.prepare(open(&name)?).await?, &name, version).await?;
+        Command::Status { name, watch: false, min_instances, wait, wait_timeout } => {
+            let (source, timeout) = (open(&name)?, wait_timeout.or(wait.then_some(DEFAULT_WAIT_TIMEOUT)));
+            let min_instances = min_instances.unwrap_or(timeout.is_some().into());
+            let alive = match timeout {
+                Some(timeout) => Some(status::wait(client, &source, min_instances, timeout).await?),
+                None => None,
+            };
+            return status::list(&source, &name, min_instances, alive, output).await;
+        }
+        Command::Status { name, .. } => status::watch(&open(&name)?, output).await?,
+        Command::History { name, secrets } => history::list(&open(&name)?, secrets, output).await?,
+        Command::Rollback { name, version, dry_run: true, flags, secrets, .. } => {
+            diff_version(&flags.prepare(open(&name)?).await?, &name, version, secrets).await?;
         }
         Command::Rollback { name, version, flags, wait, .. } => {
             write(&name, flags, wait)
@@ -193,9 +218,8 @@ fn warn_of_deleted_key(name: &str, key: &str) {
     ));
 }
 
-async fn import(source: &EtcdSource, file: &str, recursive: bool) -> CliResult<Saved> {
-    let document = file::read(file)?;
-    let (saved, nested) = Editor(source).import(&document, !recursive).await?;
+async fn import(source: &EtcdSource, document: &Document, recursive: bool) -> CliResult<Saved> {
+    let (saved, nested) = Editor(source).import(document, !recursive).await?;
     warn_of_kept_keys(nested.kept);
     if let Some(key) = nested.replaced.filter(|_| !recursive) {
         print_message(&format!(
@@ -222,16 +246,22 @@ async fn diff(
     malformed: &str,
     label: &str,
     recursive: bool,
+    flags: SecretFlags,
 ) -> CliResult<bool> {
     // `stored` lacks the malformed values and, unless `recursive`, the nested configurations that an import would keep.
     let (stored, stored_malformed, kept_key) = Editor(source).load_readable((!recursive).then_some(new)).await?;
     warn_of_kept_keys(kept_key);
     let stored = print_warnings(stored);
-    let (old_text, new_text) = (
-        format!("{stored_malformed}{}", value::comparable_yaml(&stored)),
-        format!("{malformed}{}", value::comparable_yaml(new)),
-    );
-    let diff = similar::TextDiff::from_lines(&old_text, &new_text);
+    let text = |malformed: &str, document: &Document| format!("{malformed}{}", value::comparable_yaml(document));
+    let (old_text, new_text) = (text(&stored_malformed, &stored), text(malformed, new));
+    let (old_shown, new_shown) = match flags.show_secrets {
+        true => (old_text.clone(), new_text.clone()),
+        false => (
+            text(&secrets::masked_lines(&stored_malformed, None), &secrets::masked(&stored, None)),
+            text(&secrets::masked_lines(malformed, Some(&stored_malformed)), &secrets::masked(new, Some(&stored))),
+        ),
+    };
+    let diff = similar::TextDiff::from_lines(&old_shown, &new_shown);
     print_text(&diff.unified_diff().header(&format!("{name} in etcd"), label).to_string())?;
     // The lines do not show the YAML tags that the warnings name.
     let has_ignored_parts = !stored.warnings().is_empty() && stored.warnings() != new.warnings();
@@ -241,11 +271,11 @@ async fn diff(
     Ok(old_text != new_text || has_ignored_parts)
 }
 
-async fn diff_version(source: &EtcdSource, name: &str, version: Option<i64>) -> CliResult<bool> {
+async fn diff_version(source: &EtcdSource, name: &str, version: Option<i64>, flags: SecretFlags) -> CliResult<bool> {
     let label = version.map_or("before the last change".to_owned(), |version| format!("version {version}"));
     let (document, malformed) = Editor(source).load_readable_version(version).await?;
     document.warnings().iter().for_each(|warning| print_message(&format!("warning: {label}: {warning}")));
-    diff(source, name, &document, &malformed, &label, true).await
+    diff(source, name, &document, &malformed, &label, true, flags).await
 }
 
 async fn watch(source: &EtcdSource, output: Output) -> CliResult<()> {

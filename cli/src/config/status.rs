@@ -2,15 +2,22 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::process::ExitCode;
+use std::time::Duration;
 
 use gocore_etcd_core::config::ConfigVersion;
-use gocore_etcd_core::config::engine::{Report, ReportState, Reports, Target, version_with_digest};
-use gocore_etcd_core::{ErrorKind, EtcdSource};
+use gocore_etcd_core::config::engine::{Renewals, Report, ReportState, Reports, Target, version_with_digest};
+use gocore_etcd_core::{Client, ErrorKind, EtcdSource};
 use serde::Serialize;
+use tokio::time::Instant;
 
 use super::instance::Instance;
-use crate::failure::{CliResult, Failure, NOT_FOUND, print_message};
+use super::reports::{LiveReports, Progress, RENEWAL_TIMEOUT};
+use super::verdict::too_few;
+use crate::failure::{CliResult, DENIED, Failure, NOT_APPLIED, NOT_FOUND, print_message};
 use crate::output::Output;
+
+/// How often `--wait` reads which document is stored.
+const READ_INTERVAL: Duration = Duration::from_secs(1);
 
 #[derive(Serialize)]
 struct Row {
@@ -73,12 +80,60 @@ impl Documents {
     }
 }
 
-pub(super) async fn list(source: &EtcdSource, name: &str, output: Output) -> CliResult<ExitCode> {
+/// Whether an instance runs with the stored document.
+fn is_up_to_date(report: &Report, stored: &Target) -> bool {
+    report.state == ReportState::Applied && report.digest == stored.digest && !report.ended
+}
+
+/// Waits until `count` instances run with the stored document, and have renewed their leases: a program that crashes
+/// after each start leaves many reports. Returns how many have.
+pub(super) async fn wait(client: &Client, source: &EtcdSource, count: usize, timeout: Duration) -> CliResult<usize> {
+    let mut live = LiveReports::start(client, source).await?;
+    let (mut stored, mut read_at) = (Reports(source).target(0).await?, Instant::now());
+    let (started, mut renewals, mut progress) = (Instant::now(), Renewals::default(), Progress::default());
+    loop {
+        let leases: Vec<_> = live.reports.iter().filter(|it| is_up_to_date(it, &stored)).map(|it| it.lease).collect();
+        let alive = leases.iter().filter(|lease| renewals.is_renewed(**lease)).count();
+        let limit = if leases.len() >= count { timeout.saturating_add(RENEWAL_TIMEOUT) } else { timeout };
+        if alive >= count || started.elapsed() >= limit {
+            return Ok(if leases.len() < count { leases.len() } else { alive });
+        }
+        progress
+            .show(format!("{} of {count} instances have the newest version; {alive} are known to run", leases.len()));
+        live.check_renewals(leases, &mut renewals).await?;
+        live.refresh().await?;
+        if read_at.elapsed() >= READ_INTERVAL && !live.is_disconnected() {
+            match Reports(source).target(0).await {
+                Err(error) if error.is_retryable() => {}
+                newest => stored = newest?,
+            }
+            read_at = Instant::now();
+        }
+    }
+}
+
+/// `alive` is the result of [`wait`], if the command has waited.
+pub(super) async fn list(
+    source: &EtcdSource,
+    name: &str,
+    min_instances: usize,
+    alive: Option<usize>,
+    output: Output,
+) -> CliResult<ExitCode> {
     let (mut reports, mut documents) = (Reports(source).list().await?, Documents::default());
     documents.read(source).await?;
     reports.sort_by(|a, b| (&a.host, &a.program, a.pid).cmp(&(&b.host, &b.program, b.pid)));
     let rows: Vec<_> = reports.iter().map(|report| documents.row(report, None)).collect();
     output.print_list(&rows, ["HOST", "PROGRAM", "PID", "VERSION", "STATE", "DETAILS"], Row::cells)?;
+    if min_instances > 0 {
+        let denied = || Failure::new(DENIED, format!("--min-instances needs the permission to read {name}"));
+        let stored = documents.stored.as_ref().ok_or_else(denied)?;
+        let running = reports.iter().filter(|report| is_up_to_date(report, stored)).count();
+        let running = alive.map_or(running, |alive| alive.min(running));
+        if running < min_instances {
+            return Err(Failure::new(NOT_APPLIED, format!("{name}: {}", too_few(running, min_instances))));
+        }
+    }
     if rows.is_empty() {
         // A mistyped name must not look like a healthy configuration.
         if documents.stored.as_ref().is_some_and(|stored| stored.revision == 0) {
@@ -87,12 +142,12 @@ pub(super) async fn list(source: &EtcdSource, name: &str, output: Output) -> Cli
                 format!("there is no configuration {name}, and no instance reports on it"),
             ));
         }
-        print_message(&format!("no instance reports on {name}; programs need the option `report`"));
+        print_message(&format!("no instance reports on {name}"));
     }
     let has_problem = |(report, row): (&Report, &Row)| {
         // A program that did not start with an earlier document says nothing about this one.
         let is_outdated = report.stopped && row.current == Some(false);
-        matches!(report.state, ReportState::Refused | ReportState::Failed) && !is_outdated
+        report.state.is_problem() && !is_outdated
     };
     Ok(ExitCode::from(u8::from(reports.iter().zip(&rows).any(has_problem))))
 }
@@ -101,7 +156,9 @@ pub(super) async fn watch(source: &EtcdSource, output: Output) -> CliResult<()> 
     let (mut watch, mut documents) = (Reports(source).watch()?, Documents::default());
     let mut known = BTreeMap::<String, Report>::new();
     loop {
-        let reports = watch.next().await?.into_iter().map(|report| (report.id.clone(), report));
+        let reports = watch.next().await?.into_iter().filter(|report| !report.ended);
+        // A new lease is no change that a row shows.
+        let reports = reports.map(|report| (report.id.clone(), Report { lease: 0, ..report }));
         let before = std::mem::replace(&mut known, reports.collect());
         if let Err(failure) = documents.read(source).await {
             documents.stored = None;

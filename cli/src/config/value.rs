@@ -49,7 +49,7 @@ pub(super) fn format_value(value: &RawValue) -> String {
 }
 
 /// Formats a value on one line as JSON, but with numbers and booleans as they were written.
-fn format_inline(value: &RawValue) -> String {
+pub(super) fn format_inline(value: &RawValue) -> String {
     match value {
         RawValue::Scalar { text: Some(text), .. } if !text.is_empty() => text.clone(),
         RawValue::List(items) => format!("[{}]", items.iter().map(format_inline).collect::<Vec<_>>().join(",")),

@@ -1,53 +1,86 @@
-//! Waits until the running programs have applied a save, and says what became of it.
+//! Waits until the running programs have applied a save.
 
 use std::collections::BTreeSet;
-use std::io::{self, IsTerminal, Write};
 use std::time::Duration;
 
-use gocore_etcd_core::config::engine::{Outcome, Report, ReportWatch, Reports, Rollout, Saved};
-use gocore_etcd_core::{Client, EtcdSource};
-use serde::Serialize;
-use tokio::time::{Instant, sleep, timeout};
+use gocore_etcd_core::ErrorKind;
+use gocore_etcd_core::config::engine::{Outcome, Renewals, Report, ReportState, Reports, Rollout, Saved, Target};
+use tokio::time::Instant;
 
-use super::instance::Instance;
-use crate::failure::{self, CliResult, Failure, print_message};
-use crate::stderr::Stderr;
+use super::reports::{LiveReports, Progress, RENEWAL_TIMEOUT};
+use super::verdict::Verdict;
+use crate::failure::{CliResult, print_message};
 
-/// How long the first read of the reports may take.
-const START_TIMEOUT: Duration = Duration::from_secs(10);
-const CONNECT_INTERVAL: Duration = Duration::from_millis(2);
-/// How often the clock and the connection are checked, and the progress is shown.
-const CHECK_INTERVAL: Duration = Duration::from_millis(50);
-/// How long the other instances have after a refusal, if that is undone. A silent one must not delay the rollback.
-const TIME_AFTER_REFUSAL: Duration = Duration::from_secs(2);
-/// How many instances of one state are named.
-const MAX_NAMED: usize = 20;
+/// How long the other instances have after a failure, if that is undone. A silent one must not delay the rollback.
+const TIME_AFTER_FAILURE: Duration = Duration::from_secs(2);
+/// How long another command may take to undo its change after a failure.
+pub(super) const UNDO_TIME: Duration = Duration::from_secs(5);
+/// How often the stored document is read while another change is waited for.
+pub(super) const READ_INTERVAL: Duration = Duration::from_millis(250);
+/// How long a rollback waits for the instances that have started since the change. Their reports may be all that is
+/// left of a program that crashes at each start.
+const TIME_FOR_NEWCOMERS: Duration = Duration::from_secs(2);
+
+/// What counts as a success.
+#[derive(Clone, Copy)]
+pub(super) struct Goal {
+    pub(super) timeout: Duration,
+    /// How long the instances must keep running after all have applied the save.
+    pub(super) bake: Option<Duration>,
+    pub(super) min_instances: usize,
+    /// Whether a failure is undone, so that it ends the wait.
+    pub(super) is_guarded: bool,
+}
 
 /// Follows the reports about a configuration, from before a save.
 pub(super) struct Waiter<'a> {
-    client: &'a Client,
-    source: &'a EtcdSource,
-    watch: ReportWatch,
-    /// The newest reports.
-    reports: Vec<Report>,
-    timeout: Duration,
+    live: LiveReports<'a>,
+    goal: Goal,
+    /// The ids of the reports at the save.
+    at_save: BTreeSet<String>,
+    /// The number of snapshots at the last look at the reports.
+    snapshots: u64,
 }
 
 impl<'a> Waiter<'a> {
-    /// Reads the reports, so that nothing is saved by a user who could not wait for it.
-    pub(super) async fn start(client: &'a Client, source: &'a EtcdSource, limit: Duration) -> CliResult<Self> {
-        let mut watch = Reports(source).watch()?;
-        let unavailable = |_| Failure::new(failure::UNAVAILABLE, "etcd does not send the reports; nothing was saved");
-        let connect = async {
-            let reports = watch.next().await;
-            // The first reports are read before the watch connects, which must not count as an outage.
-            while reports.is_ok() && is_disconnected(client) {
-                sleep(CONNECT_INTERVAL).await;
+    pub(super) fn new(live: LiveReports<'a>, goal: Goal) -> Self {
+        Self { snapshots: live.snapshots(), live, goal, at_save: BTreeSet::new() }
+    }
+
+    /// Waits until the instances have decided on what is stored, and until that was undone if it has failed. A save on
+    /// top of another change would be blamed for its failure, and would keep it from being undone.
+    pub(super) async fn wait_for_earlier_change(&mut self, name: &str) -> CliResult<()> {
+        let (started, mut progress) = (Instant::now(), Progress::default());
+        let (mut awaited, mut decided_at, mut digest) = (BTreeSet::new(), None, String::new());
+        while started.elapsed() < self.goal.timeout {
+            let stored = match Reports(self.live.source).target(0).await {
+                // A user who may only write cannot undo anything either.
+                Err(error) if error.kind() == ErrorKind::PermissionDenied => return Ok(()),
+                stored => stored?.digest,
+            };
+            if std::mem::replace(&mut digest, stored) != digest {
+                (awaited, decided_at) = (BTreeSet::new(), None);
             }
-            reports
-        };
-        let reports = timeout(START_TIMEOUT, connect).await.map_err(unavailable)??;
-        Ok(Self { client, source, watch, reports, timeout: limit })
+            let reports = || self.live.reports.iter().filter(|it| !it.stopped && !it.digest.is_empty());
+            let behind: Vec<_> = reports().filter(|it| it.digest != digest && !it.ended).collect();
+            awaited.extend(behind.iter().map(|it| it.id.clone()));
+            for fine in reports().filter(|it| it.ended || (it.digest == digest && it.state == ReportState::Applied)) {
+                awaited.remove(&fine.id);
+            }
+            // What is left of `awaited` without being behind has refused, failed or vanished.
+            let has_had_time = behind.is_empty() && decided_at.get_or_insert_with(Instant::now).elapsed() >= UNDO_TIME;
+            if awaited.is_empty() || has_had_time {
+                return Ok(());
+            }
+            progress.show(format!("waiting for the change before this one, in {} instances", awaited.len()));
+            let read_at = Instant::now();
+            while read_at.elapsed() < READ_INTERVAL {
+                self.live.refresh().await?;
+            }
+        }
+        drop(progress);
+        print_message(&format!("warning: not all instances have decided on the last change of {name}; saving anyway"));
+        Ok(())
     }
 
     /// Runs a change, and notes which instances come and go meanwhile: an editor may stay open for hours.
@@ -55,148 +88,119 @@ impl<'a> Waiter<'a> {
         loop {
             tokio::select! {
                 result = &mut change => return result,
-                reports = self.watch.next() => match reports {
-                    Ok(reports) => self.reports = reports,
+                refreshed = self.live.refresh() => if let Err(failure) = refreshed {
                     // The watch keeps trying, and a change must not be interrupted.
-                    Err(error) => {
-                        print_message(&format!("warning: {error}"));
-                        return change.await;
-                    }
+                    print_message(&format!("warning: {}", failure.why));
+                    return change.await;
                 },
             }
         }
     }
 
-    /// Waits until the instances that report now have decided on a save.
-    pub(super) async fn wait(&mut self, saved: &Saved, ends_at_refusal: bool) -> CliResult<Verdict> {
-        let started = Instant::now();
-        let target = match saved.target() {
-            Some(target) => target,
-            None => Reports(self.source).target(saved.revision()).await?,
+    /// Waits until the instances that report now have decided on a save, and then as long as it must bake.
+    pub(super) async fn wait(&mut self, saved: &Saved) -> CliResult<Verdict> {
+        let Goal { timeout, bake, min_instances, is_guarded } = self.goal;
+        let (started, mut progress) = (Instant::now(), Progress::default());
+        self.at_save = self.live.reports.iter().map(|report| report.id.clone()).collect();
+        self.snapshots = self.live.snapshots();
+        let mut rollout = Rollout::new(self.target(saved).await?, self.live.reports.clone());
+        let mut failed_at = None;
+        let is_overdue = loop {
+            let is_contested = is_guarded && is_contested(&rollout);
+            failed_at = (rollout.has_failed() || is_contested).then(|| failed_at.unwrap_or_else(Instant::now));
+            let has_failed_for = |time| failed_at.is_some_and(|at| at.elapsed() >= time);
+            let is_done = if rollout.has_failed() {
+                rollout.is_settled() || (is_guarded && has_failed_for(TIME_AFTER_FAILURE))
+            } else if is_contested {
+                has_failed_for(UNDO_TIME)
+            } else {
+                let is_superseded = rollout.count(Outcome::Superseded) > 0;
+                rollout.is_settled() && (is_superseded || rollout.running().count() >= min_instances)
+            };
+            if is_done || started.elapsed() >= timeout {
+                break !is_done;
+            }
+            let (applied, pending) = (rollout.count(Outcome::Applied), rollout.count(Outcome::Pending));
+            let missing = pending.max(min_instances.saturating_sub(rollout.running().count()));
+            progress.show(format!("applied by {applied}, waiting for {missing}"));
+            self.follow(&mut rollout).await?;
         };
-        let mut rollout = Rollout::new(target, self.reports.clone());
-        let (mut progress, mut refused_at) = (Progress::default(), None);
+        drop(progress);
+        match bake.filter(|_| rollout.is_applied() && !is_overdue) {
+            Some(time) => self.bake(rollout, time).await,
+            None => Ok(Verdict::new(&rollout, min_instances, is_overdue, self.live.is_disconnected(), |_| true)),
+        }
+    }
+
+    /// Watches the instances for `time`, and then until each has shown that it has outlived that.
+    async fn bake(&mut self, mut rollout: Rollout, time: Duration) -> CliResult<Verdict> {
+        let (started, mut progress) = (Instant::now(), Progress::default());
+        while !rollout.has_failed()
+            && let Some(left) = time.checked_sub(started.elapsed())
+        {
+            progress.show(format!("baking in {} instances, {} s left", rollout.running().count(), left.as_secs() + 1));
+            self.follow(&mut rollout).await?;
+        }
+        // Those that start from now on are not waited for, unless they are needed as replacements.
+        let baked: BTreeSet<_> = rollout.running().map(|report| report.id.clone()).collect();
+        let (ended, min_instances, mut renewals) = (Instant::now(), self.goal.min_instances, Renewals::default());
         loop {
-            let is_disconnected = is_disconnected(self.client);
-            if is_disconnected {
-                rollout.note_outage();
+            let is_alive = |report: &Report| renewals.is_renewed(report.lease);
+            let open: Vec<_> = rollout.running().filter(|it| baked.contains(&it.id) && !is_alive(it)).collect();
+            let alive = rollout.running().filter(|it| is_alive(it)).count();
+            let is_done = rollout.is_settled() && open.is_empty() && alive >= min_instances.max(1);
+            let is_overdue = ended.elapsed() >= self.goal.timeout.max(RENEWAL_TIMEOUT);
+            if is_done || is_overdue || rollout.has_failed() {
+                let is_heard = |report: &Report| !is_overdue || open.iter().all(|it| it.id != report.id);
+                let verdict = Verdict::new(&rollout, min_instances, is_overdue, self.live.is_disconnected(), is_heard);
+                return Ok(if alive == 0 { verdict.with_none_running() } else { verdict });
             }
-            if ends_at_refusal && is_refused(&rollout) {
-                refused_at.get_or_insert_with(Instant::now);
-            }
-            let is_overdue = started.elapsed() >= self.timeout;
-            if rollout.is_settled() || is_overdue || refused_at.is_some_and(|at| at.elapsed() >= TIME_AFTER_REFUSAL) {
-                return Ok(Verdict::new(&rollout, is_overdue, is_disconnected));
+            progress.show(format!("baked; {alive} instances have shown that they still run"));
+            self.live.check_renewals(rollout.running().map(|it| it.lease).collect(), &mut renewals).await?;
+            self.follow(&mut rollout).await?;
+        }
+    }
+
+    /// Waits until the instances that have outlived the save have decided on its rollback.
+    pub(super) async fn wait_for_rollback(&mut self, undone: &Saved) -> CliResult<Verdict> {
+        let (started, mut progress) = (Instant::now(), Progress::default());
+        let awaited = self.live.reports.iter().filter(|report| self.at_save.contains(&report.id)).cloned().collect();
+        let mut rollout = Rollout::new(self.target(undone).await?, awaited);
+        rollout.update(self.live.reports.clone());
+        loop {
+            let awaits_newcomer = rollout.has_undecided_newcomer() && started.elapsed() < TIME_FOR_NEWCOMERS;
+            let is_overdue = started.elapsed() >= self.goal.timeout;
+            if is_overdue || (rollout.is_settled() && !awaits_newcomer) {
+                return Ok(Verdict::new(&rollout, 0, is_overdue, self.live.is_disconnected(), |_| true));
             }
             let (applied, pending) = (rollout.count(Outcome::Applied), rollout.count(Outcome::Pending));
             progress.show(format!("applied by {applied}, waiting for {pending}"));
-            tokio::select! {
-                reports = self.watch.next() => {
-                    self.reports = reports?;
-                    rollout.update(self.reports.clone());
-                }
-                () = sleep(CHECK_INTERVAL) => {}
-            }
-        }
-    }
-}
-
-fn is_disconnected(client: &Client) -> bool {
-    client.status().watches.iter().any(|watch| watch.state != "current")
-}
-
-fn is_refused(rollout: &Rollout) -> bool {
-    rollout.count(Outcome::Refused) + rollout.count(Outcome::Failed) > 0
-}
-
-/// A line on a terminal that is overwritten, and erased at the end.
-#[derive(Default)]
-struct Progress(String);
-
-impl Progress {
-    fn show(&mut self, line: String) {
-        if line != self.0 && io::stderr().is_terminal() {
-            // The cursor returns to the start, so that a message replaces the line. Writing never fails.
-            let _ = Stderr.write_all(format!("\x1b[K{line}\r").as_bytes());
-            self.0 = line;
-        }
-    }
-}
-
-impl Drop for Progress {
-    fn drop(&mut self) {
-        self.show(String::new());
-    }
-}
-
-/// What the instances have done with a save.
-#[derive(Serialize)]
-pub(super) struct Verdict {
-    /// Whether at least one has applied it, and all others have ended.
-    pub(super) applied: bool,
-    instances: Vec<Instance>,
-    #[serde(skip)]
-    pub(super) is_refused: bool,
-    /// Whether etcd could not be reached at the end.
-    #[serde(skip)]
-    is_disconnected: bool,
-}
-
-impl Verdict {
-    fn new(rollout: &Rollout, is_overdue: bool, is_disconnected: bool) -> Self {
-        let instance = |(report, outcome)| match outcome {
-            Outcome::Applied | Outcome::Refused | Outcome::Failed => Instance::new(report),
-            Outcome::Pending if is_overdue => Instance::without_decision(report, "silent"),
-            _ => Instance::without_decision(report, outcome.as_str()),
-        };
-        let instances = rollout.instances().map(instance).collect();
-        Self { applied: rollout.is_applied(), instances, is_refused: is_refused(rollout), is_disconnected }
-    }
-
-    fn with_state(&self, state: &str) -> impl Iterator<Item = &Instance> {
-        self.instances.iter().filter(move |instance| instance.state == state)
-    }
-
-    /// Such as `applied by 3 of 4 instances`.
-    pub(super) fn summary(&self) -> String {
-        format!("applied by {} of {} instances", self.with_state("applied").count(), self.instances.len())
-    }
-
-    /// Names the instances that have not applied the save, and the values that have no effect.
-    pub(super) fn print_problems(&self) {
-        for state in ["refused", "failed", "silent", "superseded", "pending", "ended"] {
-            for instance in self.with_state(state).take(MAX_NAMED) {
-                print_message(&instance.to_string());
-            }
-            if let Some(more @ 1..) = self.with_state(state).count().checked_sub(MAX_NAMED) {
-                print_message(&format!("{state}: {more} more, which --json lists"));
-            }
-        }
-        let hiding: Vec<_> = self.with_state("applied").filter(|instance| !instance.hidden.is_empty()).collect();
-        let paths: BTreeSet<_> = hiding.iter().flat_map(|instance| &instance.hidden).map(String::as_str).collect();
-        if !paths.is_empty() {
-            let paths = paths.into_iter().take(MAX_NAMED).collect::<Vec<_>>().join(", ");
-            print_message(&format!("warning: in {} of the instances, a higher layer hides {paths}", hiding.len()));
+            self.follow(&mut rollout).await?;
         }
     }
 
-    /// Fails unless the save was applied.
-    pub(super) fn check(&self, name: &str) -> CliResult<()> {
-        let (code, why) = match () {
-            () if self.applied => return Ok(()),
-            () if self.is_refused => (failure::NOT_APPLIED, "not all instances accept it"),
-            () if self.instances.is_empty() => {
-                (failure::NOT_FOUND, "no instance reports; programs need the option `report`")
-            }
-            () if self.with_state("ended").count() == self.instances.len() => {
-                (failure::NOT_FOUND, "all instances have ended")
-            }
-            () if self.is_disconnected => (failure::UNAVAILABLE, "etcd cannot be reached to see who has applied it"),
-            () if self.with_state("superseded").next().is_some() => {
-                (failure::NOT_APPLIED, "a later save has replaced it")
-            }
-            () => (failure::NOT_APPLIED, "not all instances have answered within --wait-timeout"),
-        };
-        Err(Failure::new(code, format!("{name} was saved, but {why}")))
+    async fn target(&self, saved: &Saved) -> CliResult<Target> {
+        match saved.target() {
+            Some(target) => Ok(target),
+            None => Ok(Reports(self.live.source).target(saved.revision()).await?),
+        }
     }
+
+    /// Waits for a moment, and tells the rollout what has happened.
+    async fn follow(&mut self, rollout: &mut Rollout) -> CliResult<()> {
+        let was_disconnected = self.live.is_disconnected();
+        let has_changed = self.live.refresh().await?;
+        if std::mem::replace(&mut self.snapshots, self.live.snapshots()) != self.snapshots || was_disconnected {
+            rollout.note_outage();
+        }
+        if has_changed {
+            rollout.update(self.live.reports.clone());
+        }
+        Ok(())
+    }
+}
+
+/// Whether a later save, which probably contains this one, has failed. If that is undone, the instances decide on this one.
+fn is_contested(rollout: &Rollout) -> bool {
+    rollout.instances().any(|(report, outcome)| outcome == Outcome::Superseded && report.state.is_problem())
 }

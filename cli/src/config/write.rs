@@ -7,15 +7,17 @@ use gocore_etcd_core::config::engine::{Editor, RecordResult, Saved};
 use gocore_etcd_core::config::{EtcdSource, HistoryOptions};
 use gocore_etcd_core::{Client, ErrorKind};
 use serde::Serialize;
+use tokio::time::{Instant, sleep};
 
 use super::history::print_that_copies_remain;
-use super::wait::{Verdict, Waiter};
+use super::reports::{DEFAULT_WAIT_TIMEOUT, LiveReports};
+use super::verdict::{VANISHED, Verdict};
+use super::wait::{Goal, READ_INTERVAL, UNDO_TIME, Waiter};
+use crate::escape::shell_word;
 use crate::failure::{self, CliResult, Failure, print_message};
 use crate::output::{Output, print_json};
 use crate::settings::parse_duration;
 use crate::signals::Signals;
-
-const DEFAULT_WAIT_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The options of each command that changes a configuration.
 #[derive(Args)]
@@ -42,34 +44,55 @@ pub(super) struct WaitFlags {
     /// It waits for the instances that `config status` lists at the save, and names those that have not applied it:
     ///   refused     its validation has failed, also if it has started since
     ///   failed      a change handler has failed
+    ///   vanished    its report has expired: it has crashed, or was killed, frozen or cut off from etcd
     ///   silent      it has not answered in time
     ///   superseded  it has skipped this save for a later one
     ///   pending     it had not answered when --rollback-if-refused stopped waiting
-    ///   ended       its report has been gone for 2 s. That is no failure, unless all have ended (66)
+    ///   ended       it has ended in order. That is no failure, unless all have ended (66)
     ///
-    /// The report of a program that is killed, frozen or cut off from etcd expires after 15 s, and it then counts as
-    /// ended. If this command has lost its connection meanwhile, as in a restart of etcd, it counts as silent instead.
-    /// If etcd cannot be reached at the end, the exit code is 69. The change stays saved in all these cases.
+    /// A crash shows after up to 17 s, so one from just before the save counts too, and each start of a program is
+    /// another instance. A program with version 0.4 of the library counts as ended instead of vanished. If this command
+    /// has lost its connection meanwhile, as in a restart of etcd, both count as silent. If etcd cannot be reached at
+    /// the end, the exit code is 69. The change stays saved in all these cases, and after Ctrl-C or SIGTERM.
     ///
-    /// --json adds `applied` and `instances`.
+    /// A warning names the stored paths that no instance knows. --json adds `applied` and `instances`.
     #[arg(long, verbatim_doc_comment)]
     wait: bool,
-    /// How long to wait, and again after a rollback; implies --wait [default: 30s]
+    /// How long to wait, and again after --bake and after a rollback; implies --wait [default: 30s]
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     wait_timeout: Option<Duration>,
-    /// Restore what was stored before if an instance refuses or fails, and wait for that too; implies --wait
+    /// Keep watching for this long after all have applied the change; implies --wait
     ///
-    /// The other instances have 2 s after the first refusal. Nothing is restored if somebody else has saved since, if
-    /// nothing has changed, or if instances are only silent. A configuration that was new is deleted. The exit code is
-    /// 1 in any case. --json adds `rollback`, with the same fields as the save.
+    /// An instance that vanishes, refuses or fails meanwhile fails the change. Instances may be replaced in order, but
+    /// one must run at the end. Then each must show that it still runs, by renewing its lease, which takes up to 6 s.
+    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
+    bake: Option<Duration>,
+    /// Also wait until N instances run with the change, or exit with 1; implies --wait
+    #[arg(long, value_name = "N")]
+    min_instances: Option<usize>,
+    /// Restore what was stored before if an instance refuses, fails or vanishes, and wait for that too; implies --wait
+    ///
+    /// Before it saves, it waits for up to --wait-timeout until the instances have decided on what is stored, so that it
+    /// is not blamed for somebody else's change.
+    ///
+    /// The other instances have 2 s after the first failure. Nothing is restored if somebody else has saved since and
+    /// does not undo that within 5 s, if nothing has changed, or if instances are only silent or too few. A configuration
+    /// that was new is deleted. The exit code is 1 in any case. --json adds `rollback`, with the same fields as the save.
     #[arg(long)]
     rollback_if_refused: bool,
 }
 
 impl WaitFlags {
     /// None if the command does not wait.
-    fn timeout(&self) -> Option<Duration> {
-        self.wait_timeout.or((self.wait || self.rollback_if_refused).then_some(DEFAULT_WAIT_TIMEOUT))
+    fn goal(&self) -> Option<Goal> {
+        let Self { wait, wait_timeout, bake, min_instances, rollback_if_refused } = *self;
+        let waits = wait || rollback_if_refused || wait_timeout.or(bake).is_some() || min_instances.is_some();
+        waits.then_some(Goal {
+            timeout: wait_timeout.unwrap_or(DEFAULT_WAIT_TIMEOUT),
+            bake,
+            min_instances: min_instances.unwrap_or_default(),
+            is_guarded: rollback_if_refused,
+        })
     }
 }
 
@@ -107,59 +130,121 @@ pub(super) struct Write<'a> {
     pub(super) source: EtcdSource,
     pub(super) wait: WaitFlags,
     pub(super) output: Output,
+    /// How a command of `config` starts that reaches the same etcd, for a shell.
+    pub(super) command: &'a str,
 }
 
 impl Write<'_> {
-    /// Runs the change, waits for it and undoes it as the flags say, and prints the result.
+    /// Runs the change, waits for it and undoes it as the flags say, and prints the result. If it waits, a signal during
+    /// the change takes effect afterwards, when it is known what was saved.
     pub(super) async fn run(&self, change: impl AsyncFnOnce(&EtcdSource) -> CliResult<Saved>) -> CliResult<()> {
+        self.run_with(false, change).await
+    }
+
+    /// As [`Write::run`], for a change that handles the signals that come meanwhile.
+    pub(super) async fn run_editor(&self, change: impl AsyncFnOnce(&EtcdSource) -> CliResult<Saved>) -> CliResult<()> {
+        self.run_with(true, change).await
+    }
+
+    async fn run_with(
+        &self,
+        handles_signals: bool,
+        change: impl AsyncFnOnce(&EtcdSource) -> CliResult<Saved>,
+    ) -> CliResult<()> {
         let change = Box::pin(change(&self.source));
-        let Some(timeout) = self.wait.timeout() else {
+        let Some(goal) = self.wait.goal() else {
             let written = self.announce(&change.await?)?;
             return self.print_json(&written);
         };
-        let mut waiter = Waiter::start(self.client, &self.source, timeout).await?;
+        // The reports are read first, so that nothing is saved by a user who could not wait for it.
+        let mut waiter = Waiter::new(LiveReports::start(self.client, &self.source).await?, goal);
+        if goal.is_guarded {
+            waiter.wait_for_earlier_change(&self.name).await?;
+        }
+        let signals = (!handles_signals).then(Signals::listen).transpose()?;
         let saved = waiter.during(change).await?;
+        let mut signals = signals.map_or_else(Signals::listen, Ok)?;
         let mut written = self.announce(&saved)?;
-        // After an editor has run, signals no longer end this program by themselves.
-        let result = Signals::listen()?.interruptible(Box::pin(self.roll_out(&mut waiter, &saved, &mut written))).await;
+        let result = Box::pin(self.roll_out(&mut waiter, &mut signals, &saved, &mut written)).await;
         // The save has happened, so a script gets its version whatever came after it.
         self.print_json(&written)?;
         result
     }
 
-    async fn roll_out(&self, waiter: &mut Waiter<'_>, saved: &Saved, written: &mut Written) -> CliResult<()> {
-        let (name, may_undo) = (&self.name, self.wait.rollback_if_refused);
-        let verdict = written.verdict.insert(self.wait_for(waiter, saved, may_undo).await?);
-        if !(may_undo && verdict.is_refused) {
-            return verdict.check(name);
-        }
-        let refused = |code, what: &str| Failure::new(code, format!("not all instances accept {name}; {what}"));
-        if !written.changed {
-            return Err(refused(failure::NOT_APPLIED, "nothing has changed, so nothing was rolled back"));
-        }
-        let source = match saved.version() {
-            Some(version) => self.source.clone().with_message(&format!("version {version} was refused")),
-            None => self.source.clone(),
+    async fn roll_out(
+        &self,
+        waiter: &mut Waiter<'_>,
+        signals: &mut Signals,
+        saved: &Saved,
+        written: &mut Written,
+    ) -> CliResult<()> {
+        let name = &self.name;
+        let waited = signals.interruptible(waiter.wait(saved)).await;
+        let verdict = waited.map_err(|failure| interrupted(failure, &self.what_stays(saved)))?;
+        let verdict = written.verdict.insert(self.print_verdict(verdict)?);
+        let (problem, message) = match (verdict.is_refused(), verdict.has_vanished()) {
+            _ if !self.wait.rollback_if_refused => return verdict.check(name),
+            (true, _) => (format!("not all instances accept {name}"), "was refused"),
+            (false, true) => (format!("after the save of {name}, {VANISHED}"), "was followed by vanished instances"),
+            (false, false) => return verdict.check(name),
         };
-        let undone = Editor(&source).undo(saved).await.map_err(|error| match error.kind() {
-            ErrorKind::Conflict => {
-                refused(failure::NOT_APPLIED, "somebody else has saved since, so it was not rolled back")
-            }
+        let failed = |code, what: &str| Failure::new(code, format!("{problem}; {what}"));
+        if !written.changed {
+            return Err(failed(failure::NOT_APPLIED, "nothing has changed, so nothing was rolled back"));
+        }
+        // No signal interrupts this, because nobody would know what is stored.
+        let undone = self.undo(saved, message).await.map_err(|error| match error.kind() {
+            ErrorKind::Conflict => failed(
+                failure::NOT_APPLIED,
+                "somebody else has saved since, so it was not rolled back, and the change may still be stored",
+            ),
             _ => {
                 let Failure { code, why } = error.into();
-                refused(code, &format!("the rollback has failed: {why}"))
+                failed(code, &format!("the rollback has failed: {why}"))
             }
         })?;
         print_message(&format!("rolling {name} back"));
         let rollback = written.rollback.insert(Box::new(self.announce(&undone)?));
-        Err(match rollback.verdict.insert(self.wait_for(waiter, &undone, false).await?).applied {
-            true => refused(failure::NOT_APPLIED, "it was rolled back"),
-            false => refused(failure::NOT_APPLIED, "it was rolled back, but not all instances have confirmed that"),
-        })
+        let waited = signals.interruptible(waiter.wait_for_rollback(&undone)).await;
+        let verdict = waited.map_err(|failure| interrupted(failure, &format!("{name} was rolled back")))?;
+        let verdict = rollback.verdict.insert(self.print_verdict(verdict)?);
+        let result = match () {
+            () if verdict.is_refused() => "it was rolled back, but they do not accept the version before either",
+            () if verdict.is_open() => "it was rolled back, but not all instances have confirmed that",
+            () => "it was rolled back",
+        };
+        Err(failed(failure::NOT_APPLIED, result))
     }
 
-    async fn wait_for(&self, waiter: &mut Waiter<'_>, saved: &Saved, ends_at_refusal: bool) -> CliResult<Verdict> {
-        let verdict = waiter.wait(saved, ends_at_refusal).await?;
+    /// Somebody who has saved since sees the same failure, and may undo that save first.
+    async fn undo(&self, saved: &Saved, why: &str) -> gocore_etcd_core::Result<Saved> {
+        let source = match saved.version() {
+            Some(version) => self.source.clone().with_message(&format!("version {version} {why}")),
+            None => self.source.clone(),
+        };
+        let started = Instant::now();
+        loop {
+            match Editor(&source).undo(saved).await {
+                Err(error) if error.kind() == ErrorKind::Conflict && started.elapsed() < UNDO_TIME => {
+                    sleep(READ_INTERVAL).await;
+                }
+                result => return result,
+            }
+        }
+    }
+
+    /// Says that a change stays saved, and how to undo it.
+    fn what_stays(&self, saved: &Saved) -> String {
+        let name = &self.name;
+        if !saved.has_changed() {
+            return format!("nothing has changed in {name}");
+        }
+        let undo = if saved.has_created() { "delete" } else { "rollback" };
+        let flag = saved.version().map_or("--no-history".to_owned(), |version| format!("--if-version {version}"));
+        format!("the change of {name} stays saved; to undo it: {} {undo} {} {flag}", self.command, shell_word(name))
+    }
+
+    fn print_verdict(&self, verdict: Verdict) -> CliResult<Verdict> {
         verdict.print_problems();
         self.print_line(&verdict.summary())?;
         Ok(verdict)
@@ -190,4 +275,10 @@ impl Write<'_> {
     fn print_json(&self, written: &Written) -> CliResult<()> {
         if self.output.json { print_json(written) } else { Ok(()) }
     }
+}
+
+/// Adds to the failure of a wait what is stored now. A signal has no message of its own.
+fn interrupted(Failure { code, why }: Failure, stored: &str) -> Failure {
+    let why = if why.is_empty() { "interrupted" } else { &why };
+    Failure::new(code, format!("{why}; {stored}"))
 }

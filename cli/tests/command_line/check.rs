@@ -47,7 +47,7 @@ async fn missing_permissions_are_named_and_a_wrong_password_exits_with_77() {
     let allowed = shell.run(&["check", "--prefix", "/go-core", "--json"]).await;
     assert_eq!(parse_json(&allowed.out)["denied"], json!([]), "{allowed:?}");
     let denied = shell.run(&["check", "--prefix", "/go-core-2"]).await;
-    assert!(denied.code == 1 && denied.out.contains("may not write /go-core-2/locks"), "{denied:?}");
+    assert!(denied.code == 0 && denied.out.contains("may not write /go-core-2/locks"), "{denied:?}");
     let denied = shell.run(&["lock", "a", "--prefix", "/go-core-2", "--", "echo", "started"]).await;
     assert_eq!((denied.code, denied.out.as_str(), denied.err.lines().count()), (77, "", 1), "{denied:?}");
     let instance = ["api", "one", "10.0.0.1:80", "--prefix", "/go-core-2", "--", "echo", "started"];

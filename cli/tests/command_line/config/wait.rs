@@ -126,15 +126,15 @@ async fn a_silent_instance_does_not_delay_a_rollback() {
 }
 
 #[tokio::test]
-async fn an_instance_that_ends_is_not_waited_for() {
-    for (others, code, message) in [(1, 0, "ended: command_line"), (0, 66, "all instances have ended")] {
+async fn an_instance_of_version_0_4_that_goes_is_not_waited_for() {
+    for (others, code, message) in [(1, 0, "ended: old"), (0, 66, "all instances have ended")] {
         let shell = shell_with_limit_5().await;
         let _other = if others == 1 { Some(instance(&shell.client, &["app"], 100).await) } else { None };
-        shell.until_reports("app", others).await;
-        let _ending = cut_off_instance(&shell, others + 1).await;
-        let reports = shell.client.kv().list(shell.reports("app")).await.unwrap();
+        let key = shell.client.key([".gocore-status", "app", "old"]);
+        shell.client.kv().put(&*key, r#"{"program":"old","digest":"d","revision":1,"state":"applied"}"#).await.unwrap();
+        shell.until_reports("app", others + 1).await;
         let mut set = start_set(&shell, &["--wait-timeout", "1h"]).await;
-        expire_last_report(&shell, &reports).await;
+        shell.client.kv().delete(key).await.unwrap();
         assert_exit(&mut set, code, message).await;
     }
 }

@@ -1,0 +1,147 @@
+//! Says what the running programs have done with a save.
+
+use std::collections::BTreeSet;
+
+use gocore_etcd_core::config::engine::{Outcome, Report, Rollout, normalize_name};
+use serde::Serialize;
+
+use super::instance::Instance;
+use crate::failure::{self, CliResult, Failure, print_message};
+
+/// How many instances of one state are named.
+const MAX_NAMED: usize = 20;
+
+/// What the instances have done with a save.
+#[derive(Serialize)]
+pub(super) struct Verdict {
+    /// Whether at least one has applied it, all others have ended in order, and enough of them run.
+    pub(super) applied: bool,
+    instances: Vec<Instance>,
+    /// How many run with it, and how many must.
+    #[serde(skip)]
+    running: usize,
+    #[serde(skip)]
+    min_instances: usize,
+    /// Whether etcd could not be reached at the end.
+    #[serde(skip)]
+    is_disconnected: bool,
+}
+
+impl Verdict {
+    /// An instance that has applied the save counts as silent unless it `is_heard`.
+    pub(super) fn new(
+        rollout: &Rollout,
+        min_instances: usize,
+        is_overdue: bool,
+        is_disconnected: bool,
+        is_heard: impl Fn(&Report) -> bool,
+    ) -> Self {
+        let instance = |(report, outcome)| match outcome {
+            Outcome::Applied if !is_heard(report) => Instance::without_decision(report, "silent"),
+            Outcome::Applied | Outcome::Refused | Outcome::Failed => Instance::new(report),
+            Outcome::Pending if is_overdue => Instance::without_decision(report, "silent"),
+            Outcome::Superseded => Instance::superseded(report),
+            _ => Instance::without_decision(report, outcome.as_str()),
+        };
+        let (instances, running) = (rollout.instances().map(instance).collect(), rollout.running().count());
+        let applied = rollout.is_applied() && running >= min_instances && rollout.running().all(&is_heard);
+        Self { applied, instances, running, min_instances, is_disconnected }
+    }
+
+    /// No success, because no instance is known to run at the end.
+    pub(super) fn with_none_running(self) -> Self {
+        Self { applied: false, ..self }
+    }
+
+    fn with_state(&self, state: &str) -> impl Iterator<Item = &Instance> {
+        self.instances.iter().filter(move |instance| instance.state == state)
+    }
+
+    fn has(&self, states: &[&str]) -> bool {
+        self.instances.iter().any(|instance| states.contains(&instance.state))
+    }
+
+    /// Whether an instance has refused, or its handler has failed.
+    pub(super) fn is_refused(&self) -> bool {
+        self.has(&["refused", "failed"])
+    }
+
+    pub(super) fn has_vanished(&self) -> bool {
+        self.has(&["vanished"])
+    }
+
+    /// Whether an instance that may still run has not decided.
+    pub(super) fn is_open(&self) -> bool {
+        self.has(&["silent", "pending", "superseded"])
+    }
+
+    /// Such as `applied by 3 of 4 instances`.
+    pub(super) fn summary(&self) -> String {
+        format!("applied by {} of {} instances", self.with_state("applied").count(), self.instances.len())
+    }
+
+    /// Names the instances that have not applied the save, and the values that have no effect.
+    pub(super) fn print_problems(&self) {
+        for state in ["refused", "failed", "vanished", "silent", "superseded", "pending", "ended"] {
+            for instance in self.with_state(state).take(MAX_NAMED) {
+                print_message(&instance.to_string());
+            }
+            if let Some(more @ 1..) = self.with_state(state).count().checked_sub(MAX_NAMED) {
+                print_message(&format!("{state}: {more} more, which --json lists"));
+            }
+        }
+        let hiding: Vec<_> = self.with_state("applied").filter(|instance| !instance.hidden.is_empty()).collect();
+        if let Some(paths) = listed(hiding.iter().flat_map(|instance| &instance.hidden)) {
+            print_message(&format!("warning: in {} of the instances, a higher layer hides {paths}", hiding.len()));
+        }
+        if let Some(paths) = listed(self.unknown_paths()) {
+            print_message(&format!("warning: no instance knows {paths}"));
+        }
+    }
+
+    /// The paths that no instance knows. One may lack a whole section, and another only one name in it.
+    fn unknown_paths(&self) -> impl Iterator<Item = &String> {
+        let is_within = |path: &str, outer: &String| {
+            let (path, outer) = (normalize_name(path), normalize_name(outer));
+            path.strip_prefix(&outer).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
+        };
+        let lists: BTreeSet<_> = self.with_state("applied").map(|instance| &instance.unknown).collect();
+        let paths: BTreeSet<_> = lists.iter().copied().flatten().collect();
+        paths.into_iter().filter(move |path| lists.iter().all(|list| list.iter().any(|outer| is_within(path, outer))))
+    }
+
+    /// Fails unless the save was applied.
+    pub(super) fn check(&self, name: &str) -> CliResult<()> {
+        let too_few = too_few(self.running, self.min_instances);
+        let (code, why) = match () {
+            () if self.applied => return Ok(()),
+            () if self.is_refused() => (failure::NOT_APPLIED, "not all instances accept it"),
+            () if self.has_vanished() => (failure::NOT_APPLIED, VANISHED),
+            () if self.is_disconnected && !self.instances.is_empty() => {
+                (failure::UNAVAILABLE, "etcd cannot be reached to see who has applied it")
+            }
+            () if self.has(&["superseded"]) => {
+                (failure::NOT_APPLIED, "somebody else has saved since, and that version may still contain this change")
+            }
+            () if !self.is_open() && self.running < self.min_instances => (failure::NOT_APPLIED, &*too_few),
+            () if self.instances.is_empty() => {
+                (failure::NOT_FOUND, "no instance reports: none runs, or they lack the option `report`")
+            }
+            () if !self.is_open() && self.running == 0 => (failure::NOT_FOUND, "all instances have ended"),
+            () => (failure::NOT_APPLIED, "not all instances have answered within --wait-timeout"),
+        };
+        Err(Failure::new(code, format!("{name} was saved, but {why}")))
+    }
+}
+
+pub(super) const VANISHED: &str = "instances have vanished (crashed, killed or cut off, possibly just before the save)";
+
+pub(super) fn too_few(running: usize, min_instances: usize) -> String {
+    format!("{running} instances run with the newest version, and --min-instances is {min_instances}")
+}
+
+/// None if there are no paths.
+fn listed<'a>(paths: impl Iterator<Item = &'a String>) -> Option<String> {
+    let paths: BTreeSet<_> = paths.map(String::as_str).collect();
+    (!paths.is_empty()).then(|| paths.into_iter().take(MAX_NAMED).collect::<Vec<_>>().join(", "))
+}
