@@ -1,6 +1,7 @@
 //! Runs `gocore-etcd` as users type it, with a real etcd.
 
 mod check;
+mod completion;
 mod config;
 mod jobs;
 mod locks;

@@ -1,6 +1,10 @@
 //! A shell that is set up for one etcd, with a key prefix of its own.
 
+use std::fs::File;
+use std::io::Read;
+use std::os::fd::FromRawFd;
 use std::process::{ExitStatus, Stdio};
+use std::ptr::{null, null_mut};
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Weak};
 
@@ -145,6 +149,32 @@ impl Shell {
 pub(crate) fn children(pid: i32) -> Vec<i32> {
     let children = std::fs::read_to_string(format!("/proc/{pid}/task/{pid}/children")).expect("it runs");
     children.split_whitespace().map(|child| child.parse().expect("a process id")).collect()
+}
+
+/// A pseudo-terminal: the side with the screen and the keyboard, and the side for a command.
+pub(crate) fn open_terminal() -> (File, File) {
+    let (mut screen, mut terminal) = (0, 0);
+    // SAFETY: the pointers are valid or null, and each new descriptor gets one owner.
+    unsafe {
+        assert_eq!(libc::openpty(&mut screen, &mut terminal, null_mut(), null(), null()), 0);
+        (File::from_raw_fd(screen), File::from_raw_fd(terminal))
+    }
+}
+
+/// What a screen shows, up to the end of `text`.
+pub(crate) async fn shown_until(screen: &File, text: &'static str) -> String {
+    let (mut screen, (send, shown)) = (screen.try_clone().expect("a descriptor"), tokio::sync::oneshot::channel());
+    // The runtime would wait for a blocking task of its own.
+    std::thread::spawn(move || {
+        let (mut shown, mut byte) = (Vec::new(), [0]);
+        while !shown.ends_with(text.as_bytes()) && screen.read_exact(&mut byte).is_ok() {
+            shown.extend(byte);
+        }
+        drop(send.send(String::from_utf8_lossy(&shown).into_owned()));
+    });
+    let shown = timeout(2 * WAIT_TIMEOUT, shown).await.expect(text).expect(text);
+    assert!(shown.ends_with(text), "{shown:?}");
+    shown
 }
 
 /// A command that runs.

@@ -136,3 +136,58 @@ while not client.kv.list(Range.prefix(client.prefix + "/.gocore-status/")).count
 """
     done = subprocess.run([sys.executable, "-c", program], capture_output=True, timeout=60, check=False)
     assert (done.returncode, [each["state"] for each in stored_reports(other_client)]) == (code, states), done.stderr
+
+
+REPORTING = """
+import os, signal, sys
+from gocore_etcd import Client, Range, config
+client = Client(sys.argv[1], prefix=sys.argv[2])
+settings = config.Manager("app", {"port": 1}, source=client.config_source("app"), report=True)
+settings.start_watch()
+while not client.kv.list(Range.prefix(client.prefix + "/.gocore-status/")).count:
+    pass
+"""
+
+
+@pytest.fixture
+def run_reporting(endpoint, other_client, tmp_path):
+    """Run a program that reports and then ends with the given code. Return its last report and its stderr."""
+
+    def run(code, arguments=("billing.py",)):
+        (tmp_path / "shop").mkdir()
+        for name in ["billing.py", "shop/__main__.py"]:
+            (tmp_path / name).write_text(REPORTING + code)
+        command = [sys.executable, *arguments, endpoint, other_client.prefix]
+        done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, timeout=60, check=False)
+        reports, revision = Range.prefix(f"{other_client.prefix}/.gocore-status/app/"), 0
+        while not (listing := other_client.kv.list(dataclasses.replace(reports, revision=revision))).kvs:
+            revision = (revision or listing.revision) - 1
+        return json.loads(listing.kvs[0].value), done.stderr
+
+    return run
+
+
+@pytest.mark.parametrize(
+    ("code", "ended"),
+    [
+        ("client.close()", True),
+        ("signal.signal(signal.SIGTERM, lambda *_: sys.exit())\nwith client: signal.raise_signal(15)", True),
+        ("1 / 0", False),
+        ("with client: 1 / 0", False),
+        ("try: 1 / 0\nfinally: settings.stop_watch()", False),
+    ],
+)
+def test_a_report_is_marked_as_ended_unless_an_exception_ends_the_program(run_reporting, code, ended):
+    assert run_reporting(code)[0]["ended"] is ended
+
+
+@pytest.mark.parametrize(("arguments", "name"), [(["./billing.py"], "billing.py"), (["-m", "shop"], "shop")])
+def test_a_program_is_listed_by_its_script_or_module(run_reporting, arguments, name):
+    report, stderr = run_reporting("with client.lock('a'): print(client.contenders('a'), file=sys.stderr)", arguments)
+    assert report["program"] == name
+    assert f"program={name!r}" in stderr
+
+
+def test_a_manager_warns_once_in_a_forked_child(run_reporting):
+    _, stderr = run_reporting("if os.fork() == 0:\n  settings.get(), settings.get(), os._exit(0)\nos.wait(), settings.get()")
+    assert stderr.count("made before a fork, so its settings no longer change") == 1

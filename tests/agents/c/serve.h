@@ -4,10 +4,12 @@
 
 #include "emit.h"
 
+#include <unistd.h>
+
 static gocore_etcd_registration *registration;
 static gocore_etcd_subscription *registration_states, *service_events;
 static gocore_etcd_config_manager *manager;
-static long long refused_port;
+static long long refused_port, fatal_port, fatal_delay;
 static gocore_etcd_subscription *manager_changes, *manager_errors;
 
 static inline void on_registration_state(void *user_data, int32_t state)
@@ -160,6 +162,11 @@ static inline void on_settings(void *user_data, const char *old_json, const char
 {
     char text[300], old_text[600], new_text[600];
     (void)user_data;
+    if (number_field(new_json, "port") == fatal_port) {
+        if (fatal_delay == 0)
+            _exit(3);
+        alarm((unsigned)fatal_delay);
+    }
     quote(settings_text(old_json, text, sizeof text), old_text, sizeof old_text);
     quote(settings_text(new_json, text, sizeof text), new_text, sizeof new_text);
     EMIT("{\"event\":\"changed\",\"old\":%s,\"new\":%s,\"at_ns\":%lld}", old_text, new_text, boottime_ns());
@@ -200,6 +207,8 @@ static inline void configure(const char *line, gocore_etcd_error **err)
     settings.overlays_len = 1;
     settings.report = number_field(line, "report") != 0;
     refused_port = number_field(line, "refused_port");
+    fatal_port = number_field(line, "fatal_port");
+    fatal_delay = number_field(line, "fatal_delay");
     settings.defaults = "{\"greeting\":\"hello\",\"port\":80}";
     gocore_etcd_config_manager_new(&settings, is_valid, NULL, NULL, &manager, err);
     gocore_etcd_config_source_free(overlay);

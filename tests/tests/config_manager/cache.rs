@@ -302,3 +302,37 @@ async fn a_manager_that_reads_once_starts_with_the_late_answer_of_its_last_run()
     let client = lazy_client(&server.endpoint(), cache.path()).await;
     assert_eq!(etcd_manager(&client).read().await.expect("read").server.port, 82);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_configuration_is_the_last_accepted_one_only_after_its_handlers_have_returned() {
+    let server = Server::plain().await;
+    let (cache, direct) = (tempfile::tempdir().expect("a directory"), client_of(&server).await);
+    let put_port = async |port: &str| direct.kv().put(format!("{PREFIX}server.port"), port).await.expect("put");
+    let start = async || {
+        let client = lazy_client(&server.endpoint(), cache.path()).await;
+        (etcd_manager(&client).start_with_last_accepted(true), client)
+    };
+    // The handler of 82 returns. That of 83 panics, and that of 84 still runs.
+    for port in ["82", "83", "84"] {
+        put_port(port).await;
+        let (manager, client) = start().await;
+        let ((started, has_started), (proceed, may_proceed)) = (std::sync::mpsc::channel(), std::sync::mpsc::channel());
+        let may_proceed = std::sync::Mutex::new(may_proceed);
+        manager.on_change(move |_, new| {
+            started.send(()).expect("the test waits");
+            tokio::task::block_in_place(|| may_proceed.lock().expect("one handler").recv()).unwrap_or(());
+            assert_ne!(new.server.port, 83);
+        });
+        let read = tokio::spawn(async move { manager.read().await });
+        tokio::task::block_in_place(|| has_started.recv()).expect("the handler runs");
+        put_port("0").await;
+        if port != "84" {
+            proceed.send(()).expect("the handler waits");
+            read.await.expect("the task").expect("read");
+        }
+        client.close().await.expect("close");
+        let (restarted, client) = start().await;
+        assert_eq!(restarted.read().await.expect("the last accepted one").server.port, 82, "after {port}");
+        client.close().await.expect("close");
+    }
+}

@@ -1,8 +1,9 @@
 //! The fourth part of the demo, configuration: two programs watch a YAML file with an overlay (values in etcd that
 //! override those of the file). Programs in other languages change the overlay.
-//! Both watchers see each change, and a value of the wrong type changes nothing.
+//! Both watchers see each change, and a value of the wrong type changes nothing. A value that kills them is undone.
 
 use std::fs;
+use std::path::Path;
 
 use anyhow::{Context, Result};
 use serde_json::{Value, json};
@@ -10,17 +11,20 @@ use tempfile::TempDir;
 
 use super::environment::Environment;
 use super::output::{Actor, Output, PendingLine, print_in_order};
+use super::shell;
 use super::verdict::Verdict;
 use super::workers::{Workers, event_time, number, text};
 
 const NAME: &str = "shop";
+/// The port for which the handlers of the watchers end their programs.
+const FATAL_PORT: u16 = 6666;
 
 /// The indices of the worker processes that watch the configuration, and of those that save it.
 const WATCHERS: [usize; 2] = [0, 3];
 const SAVERS: [usize; 2] = [1, 2];
 
 /// Runs this part of the demo. Fails if it could not finish.
-pub(crate) async fn run(environment: &Environment, workers: &mut Workers, output: &Output) -> Result<Verdict> {
+pub(crate) async fn run(environment: &Environment, workers: &mut Workers, cli_program: &Path, output: &Output) -> Result<Verdict> {
     let names = workers.names();
     let directory = tempfile::tempdir()?;
     let file = format!("{}/{NAME}.yaml, the base", directory.path().display());
@@ -31,6 +35,7 @@ pub(crate) async fn run(environment: &Environment, workers: &mut Workers, output
     let mut part = Configuration { environment, workers, output, directory, verdict: Verdict::default() };
     part.start_watchers().await?;
     part.make_changes().await?;
+    part.undo_a_fatal_change(cli_program).await?;
     part.finish().await
 }
 
@@ -50,15 +55,22 @@ impl Configuration<'_> {
         }
         self.write_file("greeting: good morning\nport: 8080\n")?;
         for worker in WATCHERS {
-            let path = self.directory.path().to_string_lossy();
-            self.workers.worker(worker).send(json!({"do": "configure", "name": NAME, "path": path}))?;
-            let configured = self.workers.worker(worker).expect_event("configured").await?;
-            // The first change is the one from the defaults to the values that were read.
-            self.workers.worker(worker).expect_event("changed").await?;
-            let message = format!("has: {}", text(&configured, "settings"));
-            self.output.at(event_time(&configured), Actor::Worker(worker)).print(message);
+            self.configure(worker).await?;
         }
         Ok(())
+    }
+
+    /// Returns the settings with which the worker starts.
+    async fn configure(&mut self, worker: usize) -> Result<String> {
+        let path = self.directory.path().to_string_lossy();
+        let command = json!({"do": "configure", "name": NAME, "path": path, "report": 1, "fatal_port": FATAL_PORT});
+        self.workers.worker(worker).send(command)?;
+        let configured = self.workers.worker(worker).expect_event("configured").await?;
+        // The first change is the one from the defaults to the values that were read.
+        self.workers.worker(worker).expect_event("changed").await?;
+        let settings = text(&configured, "settings");
+        self.output.at(event_time(&configured), Actor::Worker(worker)).print(format!("has: {settings}"));
+        Ok(settings.to_owned())
     }
 
     async fn make_changes(&mut self) -> Result<()> {
@@ -81,6 +93,26 @@ impl Configuration<'_> {
         let kept = self.both_see("greeting good evening, port 9091").await?;
         let seen = "the next change that both saw was a later one".to_owned();
         self.verdict.add("an invalid value changes nothing", kept, seen);
+        Ok(())
+    }
+
+    async fn undo_a_fatal_change(&mut self, cli_program: &Path) -> Result<()> {
+        self.output.heading("3. A value kills both programs, which shows when their reports expire, within 15 s");
+        let arguments = format!("config set {NAME} port {FATAL_PORT} --rollback-if-refused --no-history");
+        self.output.now(Actor::Person).print(format!("runs gocore-etcd {arguments}"));
+        let ran = shell::command(self.environment, cli_program, &arguments).output().await;
+        let ran = ran.with_context(|| cli_program.display().to_string())?;
+        for line in String::from_utf8_lossy(&ran.stderr).lines() {
+            self.output.now(Actor::Person).print(format!("reads: {}", line.trim_start_matches("gocore-etcd: ")));
+        }
+        let mut is_undone = ran.status.code() == Some(1);
+        for worker in WATCHERS {
+            let Environment { prefix, endpoints, .. } = self.environment;
+            self.workers.restart(worker, prefix, endpoints).expect_event("connected").await?;
+            is_undone &= self.configure(worker).await?.ends_with("port 9091");
+        }
+        let seen = "both have started again with the port from before".to_owned();
+        self.verdict.add("a change that kills the programs is undone", is_undone, seen);
         Ok(())
     }
 

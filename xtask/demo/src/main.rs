@@ -125,7 +125,7 @@ async fn run_parts(
     let mut broken_promises = lock::run(environment, workers, missing_languages, output).await?.print(output);
     broken_promises += election::run(environment, workers, output).await?.print(output);
     broken_promises += services::run(environment, workers, output).await?.print(output);
-    broken_promises += configuration::run(environment, workers, output).await?.print(output);
+    broken_promises += configuration::run(environment, workers, cli_program, output).await?.print(output);
     broken_promises += restart::run(environment, workers, output).await?.print(output);
     shell::run(environment, cli_program, output).await?;
     verdict::fail_if_broken(broken_promises)

@@ -20,9 +20,7 @@ pub(crate) async fn run(environment: &Environment, program: &Path, output: &Outp
     let _lock = client.lock("jobs/cleanup", TTL).await?;
     for arguments in ["services", "locks", "check"] {
         output.heading(&format!("$ gocore-etcd {arguments}"));
-        let mut command = Command::new(program);
-        command.arg(arguments).env("ETCDCTL_ENDPOINTS", environment.endpoints.join(","));
-        let status = command.env("GOCORE_ETCD_PREFIX", &environment.prefix).kill_on_drop(true).status().await;
+        let status = command(environment, program, arguments).status().await;
         let status = status.with_context(|| program.display().to_string())?;
         // `check` exits with 1 if it finds a problem with the user's own etcd.
         if !matches!(status.code(), Some(0 | 1)) {
@@ -30,4 +28,12 @@ pub(crate) async fn run(environment: &Environment, program: &Path, output: &Outp
         }
     }
     Ok(client.close().await?)
+}
+
+/// `gocore-etcd` with these arguments, for the demo's etcd.
+pub(crate) fn command(environment: &Environment, program: &Path, arguments: &str) -> Command {
+    let mut command = Command::new(program);
+    command.args(arguments.split(' ')).env("ETCDCTL_ENDPOINTS", environment.endpoints.join(","));
+    command.env("GOCORE_ETCD_PREFIX", &environment.prefix).kill_on_drop(true);
+    command
 }

@@ -70,6 +70,14 @@ impl Workers {
         self.workers.push(worker);
     }
 
+    /// Starts a worker again that has exited.
+    pub(crate) fn restart(&mut self, index: usize, prefix: &str, endpoints: &[String]) -> &mut Worker {
+        let Role { name, program } = &self.roles[index];
+        let agent = program.start(prefix, endpoints);
+        self.workers[index] = Worker { name: name.clone(), agent, killed: false, unread: VecDeque::new() };
+        self.worker(index)
+    }
+
     /// Kills a worker and starts it again.
     pub(crate) fn restart_with_cache(&mut self, index: usize, prefix: &str, endpoints: &[String], cache: &Path) {
         self.workers[index].kill();

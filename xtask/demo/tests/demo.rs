@@ -60,7 +60,7 @@ fn the_demo_runs_all_parts_and_every_promise_holds() {
     let leaders = observations.iter().map(|(_, observed)| *observed != "no leader");
     assert_eq!(leaders.collect::<Vec<_>>(), [false, true, true, true, true, true, false], "{stdout}");
     // The promises that held, summed over the five parts of the demo.
-    assert_eq!(stdout.matches("\n  yes ").count(), 6 + 8 + 5 + 3 + 3, "{stdout}");
+    assert_eq!(stdout.matches("\n  yes ").count(), 6 + 8 + 5 + 4 + 3, "{stdout}");
 }
 
 #[test]

@@ -1,14 +1,12 @@
 //! `--wait`, `--wait-timeout` and `--rollback-if-refused`
 
-use std::fs::{self, File};
-use std::io::Read;
-use std::os::fd::FromRawFd;
+use std::fs;
 use std::os::unix::process::ExitStatusExt;
-use std::ptr::{null, null_mut};
 use std::sync::Arc;
 
 use gocore_etcd_core::Listing;
 use gocore_etcd_core::config::Manager;
+use gocore_etcd_core::config::engine::Reports;
 use gocore_etcd_core::etcd_client::Permission;
 use gocore_etcd_tests::fixtures::WAIT_TIMEOUT;
 use gocore_etcd_tests::{Proxy, Server, eventually};
@@ -16,16 +14,16 @@ use serde_json::json;
 use tokio::time::timeout;
 
 use super::instances::{Settings, instance, states};
-use crate::shell::{Job, Shell};
+use crate::shell::{Job, Shell, open_terminal, shown_until};
 
-async fn shell_with_limit_5() -> Shell {
+pub(super) async fn shell_with_limit_5() -> Shell {
     let shell = Shell::open().await;
     shell.config(&["set", "app", "limit", "5"], 0).await;
     shell
 }
 
 /// An instance that refuses a limit above 10, and that has reported and then gets nothing from etcd.
-async fn cut_off_instance(shell: &Shell, reports: u64) -> (Manager<Settings>, Proxy) {
+pub(super) async fn cut_off_instance(shell: &Shell, reports: u64) -> (Manager<Settings>, Proxy) {
     let proxy = Proxy::start(shell.server.address());
     let manager = instance(&shell.client_at(proxy.endpoint()).await, &["app"], 10).await;
     shell.until_reports("app", reports).await;
@@ -34,20 +32,20 @@ async fn cut_off_instance(shell: &Shell, reports: u64) -> (Manager<Settings>, Pr
 }
 
 /// Starts `config set app limit 50`, and returns when it has saved.
-async fn start_set(shell: &Shell, flags: &[&str]) -> Job {
+pub(super) async fn start_set(shell: &Shell, flags: &[&str]) -> Job {
     let mut set = shell.start(&[&["config", "set", "app", "limit", "50"], flags].concat());
     assert!(set.line().await.starts_with("app: version 2"));
     set
 }
 
 /// Ends the lease of the report that was created last, as its expiry does.
-async fn expire_last_report(shell: &Shell, reports: &Listing) {
+pub(super) async fn expire_last_report(shell: &Shell, reports: &Listing) {
     let lease = reports.kvs.iter().max_by_key(|kv| kv.create_revision).unwrap().lease;
     // On a busy machine, it may have expired already.
     drop(shell.server.client().await.lease_revoke(lease).await);
 }
 
-async fn assert_exit(job: &mut Job, code: i32, message: &str) {
+pub(super) async fn assert_exit(job: &mut Job, code: i32, message: &str) {
     let status = timeout(4 * WAIT_TIMEOUT, job.child.wait()).await.expect("it exits").unwrap();
     let mut messages = String::new();
     while let line = job.stderr_line().await
@@ -212,26 +210,82 @@ async fn a_terminal_shows_the_progress_and_ctrl_c_ends_the_wait_after_an_editor(
     let shell = shell_with_limit_5().await.with_env("VISUAL", "").with_env("EDITOR", "sed -i s/5/6/");
     let _applying = instance(&shell.client, &["app"], 10).await;
     let _silent = cut_off_instance(&shell, 2).await;
-    let (mut screen, mut terminal) = (0, 0);
-    // SAFETY: the pointers are valid or null, and each new descriptor gets one owner.
-    let (screen, terminal) = unsafe {
-        assert_eq!(libc::openpty(&mut screen, &mut terminal, null_mut(), null(), null()), 0);
-        (File::from_raw_fd(screen), File::from_raw_fd(terminal))
-    };
+    let (screen, terminal) = open_terminal();
     let edit = shell.interruptible_command(&[], &["config", "edit", "app", "--wait"]).stderr(terminal).spawn().unwrap();
-    let has_progress = move || {
-        let (mut shown, mut screen, mut byte) = (Vec::new(), screen, [0]);
-        while !shown.ends_with(b"applied by 1, waiting for 1\r") {
-            screen.read_exact(&mut byte).unwrap_or_else(|_| panic!("{}", shown.escape_ascii()));
-            shown.extend(byte);
-        }
-        screen
-    };
-    let _screen = tokio::task::spawn_blocking(has_progress).await.unwrap();
+    shown_until(&screen, "applied by 1, waiting for 1\r").await;
     Job::signal(edit.id().unwrap() as i32, libc::SIGINT);
     let ended = edit.wait_with_output().await.unwrap();
     assert_eq!(ended.status.signal(), Some(libc::SIGINT));
     assert!(!String::from_utf8_lossy(&ended.stdout).contains("applied by"), "it has waited to the end");
+}
+
+#[tokio::test]
+async fn a_signal_ends_the_wait_with_the_command_that_undoes_the_change() {
+    for (signal, flags) in [(libc::SIGTERM, &[][..]), (libc::SIGINT, &["--no-history"])] {
+        let shell = shell_with_limit_5().await;
+        let _silent = cut_off_instance(&shell, 1).await;
+        let (endpoint, prefix) = (shell.server.endpoint(), shell.client.key([]));
+        let set = ["config", "set", "app", "limit", "6", "--rollback-if-refused"];
+        let mut set = shell.start(&[&set[..], &["--endpoints", &endpoint, "--prefix", &prefix], flags].concat());
+        set.line().await;
+        Job::signal(set.pid(), signal);
+        let message = set.stderr_line().await;
+        let (_, undo) = message.trim().split_once("stays saved; to undo it: gocore-etcd ").expect(&message);
+        assert!(undo.contains(&endpoint) && undo.contains(&prefix), "{undo}");
+        assert_eq!(shell.config(&["get", "app"], 0).await.out, "limit: 6\n");
+        assert_eq!(shell.run(&undo.split(' ').collect::<Vec<_>>()).await.code, 0, "{undo}");
+        assert_eq!(shell.config(&["get", "app"], 0).await.out, "limit: 5\n");
+    }
+}
+
+#[tokio::test]
+async fn a_warning_names_a_path_only_if_no_instance_knows_it() {
+    let shell = shell_with_limit_5().await;
+    let other = Manager::new("app", json!({"db": {"pool": 1}})).source(shell.client.config_source("app").unwrap());
+    let managers = (instance(&shell.client, &["app"], 10).await, other.report(true));
+    managers.1.start_watch().await.unwrap();
+    shell.until_reports("app", 2).await;
+    assert_eq!(shell.config(&["set", "app", "db.pool", "2", "--wait"], 0).await.err, "");
+    shell.config(&["set", "app", "db.pol", "2"], 0).await;
+    let set = shell.config(&["set", "app", "limti", "5", "--wait"], 0).await;
+    assert_eq!(set.err, "gocore-etcd: warning: no instance knows db.pol, limti\n");
+    assert!(shell.config(&["status", "app"], 0).await.out.contains("does not know db, limti"));
+}
+
+#[tokio::test]
+async fn a_guarded_change_is_saved_only_after_a_bad_one_before_it_was_undone() {
+    let shell = shell_with_limit_5().await;
+    let (_refusing, proxy) = cut_off_instance(&shell, 1).await;
+    let mut bad = start_set(&shell, &["--rollback-if-refused"]).await;
+    let (screen, terminal) = open_terminal();
+    let mut good = shell.command(&["config", "set", "app", "other", "1", "--rollback-if-refused"]);
+    let mut good = good.stderr(terminal).spawn().unwrap();
+    shown_until(&screen, "waiting for the change before this one").await;
+    proxy.end_fault();
+    assert_exit(&mut bad, 1, "it was rolled back").await;
+    assert!(good.wait().await.unwrap().success());
+    assert_eq!(shell.config(&["get", "app"], 0).await.out, "limit: 5\nother: 1\n");
+}
+
+#[tokio::test]
+async fn a_bad_change_that_instances_have_skipped_is_undone_after_the_later_one() {
+    let shell = shell_with_limit_5().await;
+    let _silent = cut_off_instance(&shell, 1).await;
+    let mut bad = start_set(&shell, &["--rollback-if-refused"]).await;
+    shell.config(&["set", "app", "other", "1"], 0).await;
+    let refuse_what_is_stored = async || {
+        let stored = Reports(&shell.client.config_source("app").unwrap()).target(0).await.unwrap();
+        let revision = shell.client.kv().put(shell.client.key(["tick"]), "").await.unwrap();
+        let report = json!({"digest": stored.digest, "revision": revision, "state": "refused"});
+        let key = shell.client.kv().list(shell.reports("app")).await.unwrap().kvs.remove(0).key;
+        shell.client.kv().put(key, report.to_string()).await.unwrap();
+    };
+    refuse_what_is_stored().await;
+    shell.config(&["rollback", "app"], 0).await;
+    refuse_what_is_stored().await;
+    assert_eq!(bad.line().await, "app: applied by 0 of 1 instances");
+    assert!(bad.line().await.starts_with("app: version 5"));
+    assert_eq!(shell.config(&["get", "app"], 0).await.out, "limit: 5\n");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -248,7 +302,8 @@ async fn a_change_costs_each_manager_one_proposal() {
     }
     shell.until_reports("app", count).await;
     let before = shell.server.metrics().await.proposals();
-    let set = shell.command(&["config", "set", "app", "limit", "6", "--wait-timeout", "2m"]).output().await.unwrap();
+    let set = ["config", "set", "app", "limit", "6", "--wait-timeout", "2m", "--rollback-if-refused", "--bake", "1s"];
+    let set = shell.command(&set).output().await.unwrap();
     assert!(String::from_utf8_lossy(&set.stdout).contains(&format!("applied by {count} of {count}")), "{set:?}");
     assert!(managers.iter().all(|manager| manager.get().limit == 6));
     assert_eq!(shell.server.metrics().await.proposals() - before, count + 1);

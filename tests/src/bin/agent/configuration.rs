@@ -29,8 +29,13 @@ impl Configuration {
             "configure" => {
                 let settings = Manager::new(text("name"), Settings { greeting: "hello".to_owned(), port: 80 })
                     .path(text("path"))
-                    .overlay(client.config_source(text("name"))?);
-                settings.on_change(|old, new| {
+                    .overlay(client.config_source(text("name"))?)
+                    .report(command["report"] == 1);
+                let fatal_port = command["fatal_port"].clone();
+                settings.on_change(move |old, new| {
+                    if fatal_port == new.port {
+                        std::process::exit(3);
+                    }
                     let (was, is) = (describe(old), describe(new));
                     emit(json!({"event": "changed", "old": was, "new": is, "at_ns": now()}));
                 });

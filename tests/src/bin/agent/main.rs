@@ -26,7 +26,7 @@
 //! | `{"do":"discover","name":…}` | `instances` (`instances`: `id=address`, followed by `?key=value` for each entry of the metadata, separated by spaces; `revision`) |
 //! | `{"do":"pick","name":…}` | `picked` (`id`, `address`, `at_ns`), when a watched list of the service's instances has one |
 //! | `{"do":"watch_service","name":…}` | `service` for each event: `type` (`added`, `modified`, `removed`), `id`, `address`, `metadata` (as above), `revision`, `at_ns` |
-//! | `{"do":"configure","name":…,"path":…}` | `configured` (`settings`), then `changed` (`old`, `new`) for each change of a file with an overlay in etcd; the values have the form `greeting G, port P`. `refused` (`message`) for an invalid one, such as a port above 65535. In C and Python, `"report":1` turns on reports, and `refused_port` is invalid too |
+//! | `{"do":"configure","name":…,"path":…}` | `configured` (`settings`), then `changed` (`old`, `new`) for each change of a file with an overlay in etcd; the values have the form `greeting G, port P`. `refused` (`message`) for an invalid one, such as a port above 65535. Except in C++, `"report":1` turns on reports, and `fatal_port` kills the program in its handler. In C and Python, `fatal_delay` puts that off by some seconds, and `refused_port` is invalid too |
 //! | `{"do":"save_config","name":…,"greeting":…,"port":…}` | `saved` (`revision`), after saving a document with these fields in etcd; both are optional. With `document`, any document as a JSON string |
 //! | `{"do":"load_config","name":…}` | `config` (`document`: a JSON string) |
 //! | `{"do":"watch_config","name":…}` | `config` for the current document and for each change; `document` is null if there is none |

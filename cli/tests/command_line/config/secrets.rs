@@ -1,0 +1,74 @@
+//! Secrets stay out of the output of `diff`, `--dry-run` and `history`, and off the screen with `--stdin`.
+
+use std::fs;
+use std::io::Write;
+
+use crate::shell::{Job, Shell, open_terminal, shown_until};
+
+const YAML: &str = "
+limit: 1
+password: hush-same
+auth: {enabled: true, pin: 4711}
+db: {url: 'postgres://u:hush-old@db/x', host: db}
+api_keys: {hush-old: alice}
+servers: [{name: a, token: hush-old}]
+";
+
+#[tokio::test]
+async fn a_difference_shows_that_a_secret_has_changed_but_not_its_value() {
+    let (shell, file) = (Shell::open().await, tempfile::NamedTempFile::new().unwrap());
+    let path = file.path().to_str().unwrap();
+    fs::write(path, YAML).unwrap();
+    shell.config(&["import", "app", path], 0).await;
+    assert_eq!(shell.config(&["diff", "app", path], 0).await.out, "");
+    fs::write(path, YAML.replace("hush-old", "hush-new").replace("limit: 1", "limit: 2")).unwrap();
+    let assert_masked = async |command: &[&str], code| {
+        let out = shell.config(command, code).await.out;
+        assert!(!out.contains("hush") && !out.contains("4711") && out.contains("+limit: "), "{out}");
+        let changed = out.lines().filter(|line| line.starts_with('+') && line.contains("<secret, changed>"));
+        assert!(changed.count() == 3 && out.contains("\n password: <secret>\n"), "{out}");
+        let shown = shell.config(&[command, &["--show-secrets"]].concat(), code).await.out;
+        assert!(shown.contains("u:hush-old@") && shown.contains("u:hush-new@"), "{shown}");
+    };
+    assert_masked(&["diff", "app", path], 1).await;
+    assert_masked(&["import", "app", path, "--dry-run"], 0).await;
+    shell.config(&["import", "app", path], 0).await;
+    assert_masked(&["rollback", "app", "--dry-run"], 0).await;
+    assert_masked(&["diff", "app", "--version", "1"], 1).await;
+
+    shell.client.kv().put(shell.client.key(["config", "app", "servers"]), "[{token: hush").await.unwrap();
+    let out = shell.config(&["diff", "app", path], 1).await.out;
+    assert!(out.contains("-# not valid YAML: servers: <secret>\n") && !out.contains("hush"), "{out}");
+}
+
+#[tokio::test]
+async fn the_history_masks_names_in_a_map_of_secrets_and_messages_with_a_password() {
+    let shell = Shell::open().await;
+    shell.config(&["set", "app", "tokens.hush", "alice", "-m", "for https://u:hush@host"], 0).await;
+    shell.config(&["set", "app", "db.password", "hush", "-m", "ticket=7"], 0).await;
+    for flags in [&[][..], &["--json"]] {
+        let out = shell.config(&[&["history", "app"], flags].concat(), 0).await.out;
+        assert!(!out.contains("hush") && out.contains("set db.password") && out.contains("ticket=7"), "{out}");
+    }
+    assert_eq!(shell.config(&["history", "app", "--show-secrets"], 0).await.out.matches("hush").count(), 2);
+}
+
+#[tokio::test]
+async fn a_terminal_does_not_echo_a_value_and_echoes_again_afterwards() {
+    let shell = Shell::open().await;
+    let (mut screen, terminal) = open_terminal();
+    for is_interrupted in [true, false] {
+        let mut set = shell.interruptible_command(&[], &["config", "set", "app", "password", "--stdin"]);
+        let mut set = Job::of(set.stdin(terminal.try_clone().unwrap()).spawn().unwrap());
+        assert!(set.stderr_line().await.contains("type the value"));
+        match is_interrupted {
+            true => Job::signal(set.pid(), libc::SIGINT),
+            false => screen.write_all(b"hush\n\x04").unwrap(),
+        }
+        assert_eq!(set.exited().await.success(), !is_interrupted);
+        // The last character erases the line.
+        screen.write_all(b"echoed\x15").unwrap();
+        assert!(!shown_until(&screen, "echoed").await.contains("hush"));
+    }
+    assert_eq!(shell.config(&["get", "app", "password"], 0).await.out, "hush\n");
+}
