@@ -334,8 +334,9 @@ async fn a_report_outlasts_a_restart_of_etcd_and_a_lost_lease() {
     let mut etcd = server.client().await;
     etcd.lease_revoke(lease).await.expect("revoke");
     // The reader must not take the instance for ended in between.
-    assert_eq!(next(&mut watch).await, std::slice::from_ref(&before));
-    assert_eq!(report(&source, 0, Applied).await, before);
+    let with_first_lease = |report| Report { lease: before.lease, ..report };
+    assert_eq!(with_first_lease(next(&mut watch).await.remove(0)), before);
+    assert_eq!(with_first_lease(report(&source, 0, Applied).await), before);
     let restored = etcd.get(PREFIX, Some(GetOptions::new().with_prefix())).await.expect("get");
     assert_ne!(restored.kvs()[0].lease(), lease);
     assert_eq!(outcomes_of(&source, save_port(&source, 0)).await, [Outcome::Refused]);

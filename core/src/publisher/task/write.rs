@@ -118,10 +118,12 @@ impl Task {
             let status = self.shared.status();
             (status.last_value, status.value().clone())
         };
-        let Some(last_value) = last_value.filter(|_| self.shared.was_sent.load(Ordering::Relaxed)) else { return };
+        // The end may have cancelled the first write.
+        let may_exist = self.ownership.may_exist() || self.shared.was_sent.load(Ordering::Relaxed);
+        let Some(last_value) = last_value.filter(|_| may_exist) else { return };
         // No condition: a delayed earlier write fails at its own, and a late copy of this one finds no lease.
         let txn = Txn::new().then(Op::put_under(&*self.shared.key, last_value(&value), lease.id()));
-        let kv_client = self.kv_client(self.shared.kv_client.request_timeout());
+        let kv_client = self.kv_client(self.shared.kv_client.request_timeout()).allow_while_closing();
         if let Err(error) = kv_client.commit(txn, CallKind::Repeatable).await {
             tracing::debug!(target: LOG, %error, key = self.shared.printable_key(), "the last value was not written");
         }
