@@ -5566,8 +5566,10 @@ typedef struct gocore_etcd_config_manager_settings {
     /* 1: while the manager watches, it keeps a report in etcd for each of its sources there, for `gocore-etcd config
        status` and `--wait`. A change is "applied" when the callbacks of gocore_etcd_config_manager_on_change have
        returned, "failed" after gocore_etcd_config_manager_fail_current_change, or "refused". A report names refused and
-       hidden paths, but no values. It costs one write for each change, in the background. The user needs readwrite on
-       the prefix {prefix}/.gocore-status/{name}/. A refusal at the start of the watch stays for 15 s. Since 0.4. */
+       hidden paths, and those without a default, but no values. It costs one write for each change, in the background.
+       The user needs readwrite on the prefix {prefix}/.gocore-status/{name}/. A refusal at the start of the watch stays
+       for 15 s. A program that exits without closing its client counts as crashed, which fails a change that is being
+       waited for: close it at SIGTERM too. Since 0.4. */
     int32_t report;
     /* 1: as `report`, and the reports also have the text of the validator or the callback, which may contain a secret.
        Since 0.4. */

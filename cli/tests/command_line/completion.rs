@@ -3,6 +3,7 @@
 use std::io::{ErrorKind, Write};
 use std::path::Path;
 
+use gocore_etcd_tests::skip::skip_unsupported;
 use tokio::process::Command;
 
 use crate::shell::{CommandOutput, open_terminal, shown_until};
@@ -18,7 +19,7 @@ const CASES: [(&str, &str); 4] = [
 /// A shell that finds the program. None if it is not installed.
 async fn shell(name: &str) -> Option<impl Fn() -> Command> {
     if Command::new(name).arg("--version").output().await.is_err_and(|error| error.kind() == ErrorKind::NotFound) {
-        eprintln!("{name} is not installed, so its completion is not tested");
+        skip_unsupported(&format!("the completion of {name}"), "it is not installed");
         return None;
     }
     let bin = Path::new(env!("CARGO_BIN_EXE_gocore-etcd")).parent().unwrap();

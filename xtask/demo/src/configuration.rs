@@ -24,7 +24,12 @@ const WATCHERS: [usize; 2] = [0, 3];
 const SAVERS: [usize; 2] = [1, 2];
 
 /// Runs this part of the demo. Fails if it could not finish.
-pub(crate) async fn run(environment: &Environment, workers: &mut Workers, cli_program: &Path, output: &Output) -> Result<Verdict> {
+pub(crate) async fn run(
+    environment: &Environment,
+    workers: &mut Workers,
+    cli_program: &Path,
+    output: &Output,
+) -> Result<Verdict> {
     let names = workers.names();
     let directory = tempfile::tempdir()?;
     let file = format!("{}/{NAME}.yaml, the base", directory.path().display());

@@ -144,10 +144,10 @@ async fn malformed_values_and_nested_configurations_are_not_changed_silently() {
     let shell = Shell::open().await;
     shell.config(&["set", "app", "a", "1"], 0).await;
     shell.client.kv().put(shell.client.key(["config", "app", "pw"]), "*abc").await.unwrap();
-    let diff = shell.config(&["diff", "app", "--version", "1"], 1).await;
+    let diff = shell.config(&["diff", "app", "--version", "1", "--show-secrets"], 1).await;
     assert!(diff.out.contains("\n-# not valid YAML: pw: *abc\n"), "{diff:?}");
     assert!(!shell.config(&["rollback", "app", "1"], 0).await.err.contains("nested"));
-    let diff = shell.config(&["diff", "app", "--version", "2"], 1).await;
+    let diff = shell.config(&["diff", "app", "--version", "2", "--show-secrets"], 1).await;
     assert!(diff.out.contains("\n+# not valid YAML: pw: *abc\n"), "{diff:?}");
 
     shell.config(&["set", "app/eu", "port", "1", "--allow-nested-name"], 0).await;

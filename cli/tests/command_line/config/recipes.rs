@@ -1,26 +1,41 @@
 //! The scripts of docs/recipes.md that roll out a configuration.
 
 use std::fs;
-use std::os::unix::fs::symlink;
 use std::path::Path;
+use std::process::Stdio;
 
 use gocore_etcd_tests::documents::blocks_of;
+use gocore_etcd_tests::fixtures::WAIT_TIMEOUT;
+use gocore_etcd_tests::{Proxy, eventually};
+use tempfile::TempDir;
 use tokio::process::Command;
 
 use super::instances::instance;
-use crate::shell::{CommandOutput, Shell};
+use super::wait::{assert_exit, expire_last_report};
+use crate::shell::{CommandOutput, Job, Shell};
 
-/// Runs the script that contains `word`, with the program `/usr/bin/{smoke_test}`. Returns its exit code.
-async fn run(shell: &Shell, word: &str, yaml: &str, smoke_test: &str) -> i32 {
+/// The script that contains `word`, and its folder. `smoke_test` is a shell command.
+fn recipe(shell: &Shell, word: &str, yaml: &str, smoke_test: &str, timeout: &str) -> (Command, TempDir) {
     let script = blocks_of("docs/recipes.md", "sh").into_iter().find(|block| block.code.contains(word)).unwrap();
     let folder = tempfile::tempdir().unwrap();
     fs::write(folder.path().join("billing.yaml"), yaml).unwrap();
-    symlink(Path::new("/usr/bin").join(smoke_test), folder.path().join("smoke-test")).unwrap();
+    fs::write(folder.path().join("smoke-test"), smoke_test).unwrap();
     let bin = Path::new(env!("CARGO_BIN_EXE_gocore-etcd")).parent().unwrap();
     let mut sh = Command::new("sh");
-    sh.args(["-c", &script.code]).current_dir(&folder).env_clear().envs(shell.variables.iter().cloned());
-    let finished =
-        CommandOutput::of(sh.env("PATH", format!("{}:{}", bin.display(), std::env::var("PATH").unwrap()))).await;
+    let script = script.code.replace("./smoke-test", "sh smoke-test");
+    sh.args([
+        "-c",
+        &script.replace("--rollback-if-refused", &format!("--rollback-if-refused --wait-timeout {timeout}")),
+    ]);
+    sh.current_dir(&folder).env_clear().envs(shell.variables.iter().cloned());
+    sh.env("PATH", format!("{}:{}", bin.display(), std::env::var("PATH").unwrap()));
+    (sh, folder)
+}
+
+/// Runs a [`recipe`], and returns its exit code.
+async fn run(shell: &Shell, word: &str, yaml: &str, smoke_test: &str) -> i32 {
+    let (mut sh, _folder) = recipe(shell, word, yaml, smoke_test, "30s");
+    let finished = CommandOutput::of(&mut sh).await;
     println!("{finished:?}");
     finished.code
 }
@@ -54,4 +69,45 @@ async fn a_change_reaches_the_other_instances_only_if_the_first_ones_accept_it()
         shell.config(&["get", "billing-canary", "limit"], 66).await;
         shell.config(&["status", "billing-canary"], 0).await;
     }
+}
+
+#[tokio::test]
+async fn both_recipes_clean_up_after_a_crash_a_timeout_and_a_cancelled_job() {
+    async fn scenario(word: &str, name: &str, fault: &str) {
+        let shell = Shell::open().await;
+        shell.config(&["set", "billing", "limit", "5"], 0).await;
+        let proxy = Proxy::start(shell.server.address());
+        let _instance = instance(&shell.client_at(proxy.endpoint()).await, &["billing", "billing-canary"], 500).await;
+        shell.until_reports("billing", 1).await;
+        shell.until_reports("billing-canary", 1).await;
+        let reports = shell.client.kv().list(shell.reports(name)).await.unwrap();
+        if fault != "cancelled in the test" {
+            proxy.reset_and_refuse_connections();
+        }
+        let timeout = if fault == "timeout" { "2s" } else { "30s" };
+        let (mut sh, folder) = recipe(&shell, word, "limit: 200", "touch testing; exec sleep 1000", timeout);
+        let mut job = Job::of(sh.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap());
+        let limit = async || shell.run(&["config", "get", name, "limit"]).await.out;
+        eventually(WAIT_TIMEOUT, "the save", async || (limit().await == "200\n").then_some(())).await;
+        match fault {
+            "crash" => expire_last_report(&shell, &reports).await,
+            "timeout" => while !job.stderr_line().await.contains("silent: ") {},
+            "cancelled in the wait" => Job::signal(job.pid(), libc::SIGTERM),
+            _ => {
+                let is_testing = async || folder.path().join("testing").exists().then_some(());
+                eventually(WAIT_TIMEOUT, "the smoke test", is_testing).await;
+                Job::signal(job.pid(), libc::SIGTERM);
+            }
+        }
+        if fault != "crash" {
+            proxy.end_fault();
+        }
+        assert_exit(&mut job, 1, "").await;
+        assert_eq!(limit().await, if name == "billing" { "5\n" } else { "" }, "{word}, {fault}");
+    }
+    let both = async |fault| {
+        tokio::join!(scenario("billing.yaml", "billing", fault), scenario("billing-canary", "billing-canary", fault))
+    };
+    tokio::join!(both("crash"), both("timeout"));
+    tokio::join!(both("cancelled in the wait"), both("cancelled in the test"));
 }

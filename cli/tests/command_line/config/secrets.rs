@@ -26,7 +26,7 @@ async fn a_difference_shows_that_a_secret_has_changed_but_not_its_value() {
         let out = shell.config(command, code).await.out;
         assert!(!out.contains("hush") && !out.contains("4711") && out.contains("+limit: "), "{out}");
         let changed = out.lines().filter(|line| line.starts_with('+') && line.contains("<secret, changed>"));
-        assert!(changed.count() == 3 && out.contains("\n password: <secret>\n"), "{out}");
+        assert!(changed.count() == 3 && out.contains("\n password: \"<secret>\"\n"), "{out}");
         let shown = shell.config(&[command, &["--show-secrets"]].concat(), code).await.out;
         assert!(shown.contains("u:hush-old@") && shown.contains("u:hush-new@"), "{shown}");
     };
