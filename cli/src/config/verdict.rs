@@ -48,8 +48,8 @@ impl Verdict {
         Self { applied, instances, running, min_instances, is_disconnected }
     }
 
-    /// No success, because no instance is known to run at the end.
-    pub(super) fn with_none_running(self) -> Self {
+    /// No success, because too few instances have shown that they run.
+    pub(super) fn unconfirmed(self) -> Self {
         Self { applied: false, ..self }
     }
 

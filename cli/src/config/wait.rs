@@ -69,8 +69,11 @@ impl<'a> Waiter<'a> {
             }
             // What is left of `awaited` without being behind has refused, failed or vanished.
             let has_had_time = behind.is_empty() && decided_at.get_or_insert_with(Instant::now).elapsed() >= UNDO_TIME;
-            if awaited.is_empty() || has_had_time {
+            if awaited.is_empty() {
                 return Ok(());
+            }
+            if has_had_time {
+                break;
             }
             progress.show(format!("waiting for the change before this one, in {} instances", awaited.len()));
             let read_at = Instant::now();
@@ -79,7 +82,9 @@ impl<'a> Waiter<'a> {
             }
         }
         drop(progress);
-        print_message(&format!("warning: not all instances have decided on the last change of {name}; saving anyway"));
+        print_message(&format!(
+            "warning: not all instances run with the last change of {name}, which stays; saving on top of it"
+        ));
         Ok(())
     }
 
@@ -153,7 +158,7 @@ impl<'a> Waiter<'a> {
             if is_done || is_overdue || rollout.has_failed() {
                 let is_heard = |report: &Report| !is_overdue || open.iter().all(|it| it.id != report.id);
                 let verdict = Verdict::new(&rollout, min_instances, is_overdue, self.live.is_disconnected(), is_heard);
-                return Ok(if alive == 0 { verdict.with_none_running() } else { verdict });
+                return Ok(if is_done { verdict } else { verdict.unconfirmed() });
             }
             progress.show(format!("baked; {alive} instances have shown that they still run"));
             self.live.check_renewals(rollout.running().map(|it| it.lease).collect(), &mut renewals).await?;

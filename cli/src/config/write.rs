@@ -59,6 +59,8 @@ pub(super) struct WaitFlags {
     #[arg(long, verbatim_doc_comment)]
     wait: bool,
     /// How long to wait, and again after --bake and after a rollback; implies --wait [default: 30s]
+    ///
+    /// With less than 20 s, an instance that has crashed may count as silent, which restores nothing.
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     wait_timeout: Option<Duration>,
     /// Keep watching for this long after all have applied the change; implies --wait

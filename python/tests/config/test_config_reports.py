@@ -189,5 +189,7 @@ def test_a_program_is_listed_by_its_script_or_module(run_reporting, arguments, n
 
 
 def test_a_manager_warns_once_in_a_forked_child(run_reporting):
-    _, stderr = run_reporting("if os.fork() == 0:\n  settings.get(), settings.get(), os._exit(0)\nos.wait(), settings.get()")
+    _, stderr = run_reporting(
+        "if os.fork() == 0:\n  settings.get(), settings.get(), os._exit(0)\nos.wait(), settings.get()"
+    )
     assert stderr.count("made before a fork, so its settings no longer change") == 1

@@ -179,4 +179,7 @@ async fn a_report_is_one_proposal_for_each_change_and_none_otherwise() {
     while reports.next().await.expect("reports")[0].revision < revision {}
     let stored = client.kv().list(Range::prefix("/go-core/.gocore-status/app/")).await.expect("list");
     assert_eq!(stored.kvs[0].version, 5, "the start and four saves");
+    let before = server.metrics().await.proposals();
+    client.close().await.expect("close");
+    assert_eq!(server.metrics().await.proposals() - before, 2, "the mark of an orderly end, and the revocation");
 }
