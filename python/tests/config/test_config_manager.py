@@ -192,7 +192,7 @@ def test_a_forked_child_sees_the_parents_settings_and_can_create_sources_and_man
         print(os.waitstatus_to_exitcode(os.wait()[1]), settings.read(), source.load()["port"])
         """
     )
-    assert (code, err) == (0, "")
+    assert (code, err.count("\n"), "its settings no longer change" in err) == (0, 1, True), err
     assert out.splitlines()[:10] == ["refused"] * 10
     assert out.splitlines()[10].startswith("{'port': 1} {'port': 1} <gocore_etcd.FileSource ")
     assert out.splitlines()[11:] == ["0 {'port': 1} 1"]
