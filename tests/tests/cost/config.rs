@@ -180,6 +180,8 @@ async fn a_report_is_one_proposal_for_each_change_and_none_otherwise() {
     let stored = client.kv().list(Range::prefix("/go-core/.gocore-status/app/")).await.expect("list");
     assert_eq!(stored.kvs[0].version, 5, "the start and four saves");
     let before = server.metrics().await.proposals();
-    client.close().await.expect("close");
+    manager.stop_watch();
+    let is_removed = async || client.kv().get(stored.kvs[0].key.clone()).await.ok()?.is_none().then_some(());
+    eventually(Duration::from_secs(10), "the report is removed", is_removed).await;
     assert_eq!(server.metrics().await.proposals() - before, 2, "the mark of an orderly end, and the revocation");
 }
