@@ -1,9 +1,10 @@
 //! Compares names: without regard to case, or also to `_` and `-`.
 
-use std::collections::BTreeMap;
-use std::sync::OnceLock;
+mod lower_case;
 
-use icu_casemap::{CaseMapper, CaseMapperBorrowed};
+use std::collections::BTreeMap;
+
+use self::lower_case::lower_char;
 
 /// Converts to lower case as Go's `strings.ToLower` does: each code point on its own, with Unicode's simple mapping.
 ///
@@ -11,11 +12,6 @@ use icu_casemap::{CaseMapper, CaseMapperBorrowed};
 /// made with it would differ from those that Go programs write.
 pub(crate) fn lower(text: &str) -> String {
     if text.is_ascii() { text.to_ascii_lowercase() } else { Matching::Case.letters(text).collect() }
-}
-
-fn lower_char(c: char) -> char {
-    static MAPPER: OnceLock<CaseMapperBorrowed<'static>> = OnceLock::new();
-    if c.is_ascii() { c.to_ascii_lowercase() } else { MAPPER.get_or_init(CaseMapper::new).simple_lowercase(c) }
 }
 
 /// A name without case, `_` and `-`, for an index of many names.
@@ -56,3 +52,6 @@ pub(crate) fn resolve<T: Copy>(
 pub(crate) fn resolve_key<'a, V>(name: &str, map: &'a BTreeMap<String, V>) -> Option<(&'a String, &'a V)> {
     map.get_key_value(name).or_else(|| resolve(name, map.iter(), |(key, _)| key))
 }
+
+#[cfg(test)]
+mod tests;
