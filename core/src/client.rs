@@ -9,6 +9,7 @@ use zeroize::Zeroizing;
 use crate::cache::Cache;
 use crate::client_config::ClientConfig;
 use crate::error::{Error, ErrorKind, Result};
+use crate::key_parts::KeyParts;
 use crate::keyspace::Keyspace;
 use crate::kv_client::{GetBatcher, KvClient, Range};
 use crate::lease_client::LeaseClient;
@@ -42,6 +43,7 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
 /// # }
 /// ```
 #[derive(Clone)]
+#[must_use = "the connections are closed when the last clone and all its handles are dropped"]
 pub struct Client(Arc<Inner>);
 
 /// The state that the clones share. Dropping it closes the client.
@@ -135,10 +137,11 @@ impl Client {
     /// ```no_run
     /// # fn example(client: gocore_etcd_core::Client) {
     /// assert_eq!(client.key(["a/", "", "b"]), "/go-core/a/b");
+    /// assert_eq!(client.key(["user".to_owned(), 7.to_string()]), "/go-core/user/7");
     /// # }
     /// ```
-    pub fn key<'a>(&self, parts: impl IntoIterator<Item = &'a str>) -> String {
-        self.0.keyspace.key(parts)
+    pub fn key<M>(&self, parts: impl KeyParts<M>) -> String {
+        parts.build_key(|parts| self.0.keyspace.key(parts))
     }
 
     /// The range of all keys below the key that [`Client::key`] builds from `parts`, without that key itself: for
@@ -150,7 +153,7 @@ impl Client {
     /// # Ok(())
     /// # }
     /// ```
-    pub fn below<'a>(&self, parts: impl IntoIterator<Item = &'a str>) -> Range {
+    pub fn below<M>(&self, parts: impl KeyParts<M>) -> Range {
         Range::prefix(self.key(parts) + "/")
     }
 

@@ -8,6 +8,7 @@
 
 mod address;
 mod credentials;
+mod deserialize;
 mod tls;
 
 use std::collections::BTreeMap;
@@ -55,6 +56,25 @@ const OP: &str = "client.connect";
 /// How a client reaches etcd.
 ///
 /// A duration of zero selects the default. Nothing is checked before [`validate`](Self::validate) or connecting.
+///
+/// # As a part of a program's settings
+/// It is `Deserialize`. Only `endpoints` is required. Durations are seconds, or strings such as `1m30s`.
+///
+/// ```yaml
+/// endpoints: [10.0.0.1:2379, 10.0.0.2:2379]  # or one string, with commas
+/// prefix: /shop
+/// username: billing
+/// password_file: /run/secrets/etcd           # or password
+/// tls: {ca: ca.pem, cert: billing.pem, key: billing.key, server_name: etcd}
+/// dial_timeout: 5s
+/// request_timeout: 8s
+/// auto_sync_interval: 5m
+/// keep_alive_interval: 10s
+/// keep_alive_timeout: 3s
+/// lazy: true
+/// cache_dir: /var/cache/billing
+/// metric_labels: {cluster: main}
+/// ```
 #[derive(Clone)]
 pub struct ClientConfig {
     pub(crate) endpoints: Vec<String>,

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use serde::{Deserialize, Serialize};
+
 use crate::error::{Error, ErrorKind, Result};
 use crate::keyspace::{self, Keyspace};
 
@@ -11,7 +13,7 @@ mod json;
 /// The maximum size of a stored value in bytes. etcd refuses requests above 1.5 MiB by default.
 const MAX_VALUE: usize = 1024 * 1024;
 
-/// One instance of a service.
+/// One instance of a service. With serde it has the fields below, of which `metadata` may be left out.
 ///
 /// # Examples
 /// ```
@@ -20,7 +22,7 @@ const MAX_VALUE: usize = 1024 * 1024;
 /// let instance = Descriptor::new("billing", "billing-1", "10.0.0.5:8080").with_metadata("version", "1.4.2");
 /// assert_eq!(instance.metadata["version"], "1.4.2");
 /// ```
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Descriptor {
     /// The name of the service. It may contain slashes, as in `shop/cart`.
     pub name: String,
@@ -30,6 +32,7 @@ pub struct Descriptor {
     /// has no host, or `0.0.0.0` or `[::]`, which only servers listen on, a warning is logged.
     pub address: String,
     /// Further information for clients of the instance, such as a version or a region.
+    #[serde(default)]
     pub metadata: BTreeMap<String, String>,
 }
 

@@ -73,6 +73,7 @@ impl Client {
 
 /// A lease that is kept alive. It ends when it is released or dropped, when its client is closed, or when it is lost:
 /// etcd could not be reached for the TTL, or the lease was revoked by another client.
+#[must_use = "the lease is revoked when this is dropped"]
 pub struct Lease {
     lease: lease_client::Lease,
     release_requested: CancellationToken,

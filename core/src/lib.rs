@@ -71,12 +71,14 @@ mod descriptor;
 pub mod discovery;
 pub mod election;
 mod error;
+mod event_stream;
 #[cfg(any(test, feature = "fuzz"))]
 #[doc(hidden)]
 pub mod fuzz;
 #[cfg(feature = "tls")]
 #[doc(hidden)]
 pub mod https;
+mod key_parts;
 mod keyspace;
 pub mod kv;
 mod kv_client;
@@ -119,6 +121,8 @@ pub use discovery::{ServiceCall, ServiceEvent, ServiceEventKind, ServiceWatch};
 pub use election::{Candidacy, CandidacyState, Leader, Leadership, Observation};
 pub use error::{Error, ErrorKind, Result};
 pub use etcd_client;
+pub use event_stream::EventStream;
+pub use key_parts::KeyParts;
 pub use kv::{Change, KeyValue, Kv, KvWatch, Listing, PutOptions, PutResult, WatchOptions, WatchUpdate};
 pub use kv::{KvView, KvViewChanges, Publication, PublishOptions};
 pub use kv_client::{Cmp, Compare, Guard, Op, OpResult, Order, Range, SortBy, Txn, TxnResult};

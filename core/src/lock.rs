@@ -235,6 +235,7 @@ impl Client {
 /// A held lock. It lives until it is unlocked, dropped or lost; a timeout of the call that acquired it does not matter.
 ///
 /// Dropping it releases it in the background. It keeps its client alive; closing the client releases it.
+#[must_use = "the lock is released when this is dropped"]
 pub struct Lock {
     owner: Owner,
     /// Keeps the client alive.

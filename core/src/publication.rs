@@ -20,6 +20,7 @@ pub(crate) fn checked_value(op: &'static str, value: Vec<u8>) -> Result<Vec<u8>>
 /// A published key. It stays in etcd until it is unpublished or dropped, or its client is closed.
 ///
 /// Dropping it removes the key in the background. A program that exits right afterwards must close its client first.
+#[must_use = "the key is deleted when this is dropped"]
 pub struct Publication {
     publisher: Publisher,
     /// Keeps the client alive.

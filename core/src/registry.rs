@@ -222,6 +222,7 @@ fn start(client: Client, spec: PublishSpec, check: Option<HealthCheck>) -> Publi
 /// A registered instance. It stays registered until it is deregistered or dropped, or its client is closed.
 ///
 /// Dropping it deregisters in the background. A program that exits right afterwards must close its client first.
+#[must_use = "the instance is deregistered when this is dropped"]
 pub struct Registration(Publication);
 
 /// Parses a value that was encoded from a descriptor, so this cannot fail.

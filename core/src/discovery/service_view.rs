@@ -17,6 +17,7 @@ use super::view_state::{ViewState, ViewUpdater};
 use crate::client::Client;
 use crate::descriptor::Descriptor;
 use crate::error::Result;
+use crate::event_stream::EventStream;
 use crate::keyspace;
 use crate::time::{self, SuspendAwareInstant};
 use crate::view::{self, ChangeCursor, Reader, Writer};
@@ -53,6 +54,7 @@ pub struct ViewOptions {
 /// # }
 /// ```
 #[derive(Clone)]
+#[must_use = "the view ends when its last clone is dropped"]
 pub struct ServiceView(Arc<Inner>);
 
 /// The instances of the view's state, for readers that must take no lock.
@@ -94,6 +96,9 @@ impl ServiceView {
     /// If all instances are avoided, they are used in turn, with equal shares, and a call with a key goes to the
     /// instance whose failure is the oldest. So repeated calls find a working instance. Weighted calls do not use an
     /// instance with the weight 0 even then, unless all have it.
+    ///
+    /// The options are not `Send`, because their filter need not be. So in a spawned task, bind the result with `let`
+    /// or `let … else`: `if let` and `match` would keep the options alive across an await in their body.
     ///
     /// # Examples
     /// ```no_run
@@ -202,6 +207,7 @@ impl ServiceView {
 
 /// The changes of a view. It keeps the view alive.
 #[derive(Clone, Debug)]
+#[must_use = "the subscription ends when this is dropped"]
 pub struct ViewChanges {
     view: ServiceView,
     seen: ChangeCursor,
@@ -220,6 +226,11 @@ impl ViewChanges {
     /// Safe: no change is lost.
     pub async fn next(&mut self) -> Result<Vec<Descriptor>> {
         self.view.0.reader.next(&mut self.seen, copy_descriptors).await
+    }
+
+    /// The results of [`next`](Self::next) as a stream.
+    pub fn into_stream(self) -> EventStream<Result<Vec<Descriptor>>> {
+        EventStream::of_results(self, |mut source| async { (source.next().await, source) })
     }
 }
 

@@ -7,6 +7,7 @@ use super::service_event::ServiceEvent;
 use super::service_range;
 use crate::client::Client;
 use crate::error::{Error, Result};
+use crate::event_stream::EventStream;
 use crate::keyspace;
 use crate::watch::{Delivery, Watch};
 
@@ -14,6 +15,7 @@ const OP: &str = "discovery.watch";
 
 /// A watch on the instances of a service. Dropping it ends the watch. It keeps its client alive.
 #[derive(Debug)]
+#[must_use = "the watch ends when this is dropped"]
 pub struct ServiceWatch {
     watch: Watch,
     tracker: InstanceTracker,
@@ -54,6 +56,11 @@ impl ServiceWatch {
             };
             self.pending = self.tracker.update(update).into();
         }
+    }
+
+    /// The results of [`next`](Self::next) as a stream.
+    pub fn into_stream(self) -> EventStream<Result<ServiceEvent>> {
+        EventStream::of_results(self, |mut source| async { (source.next().await, source) })
     }
 }
 

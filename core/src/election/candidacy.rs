@@ -11,6 +11,7 @@ use self::status::{Changes, Status};
 use super::{Candidate, Leadership, MAX_PAUSE, MIN_PAUSE};
 use crate::client::Client;
 use crate::error::{Error, ErrorKind, Result};
+use crate::event_stream::EventStream;
 use crate::lock_queue::Withdrawal;
 use crate::time::Backoff;
 
@@ -47,6 +48,7 @@ pub enum CandidacyState {
 ///
 /// Dropping it ends it in the background, but a leadership obtained from [`Candidacy::leadership`] lives until that is
 /// dropped too. A candidacy keeps its client alive; closing the client resigns.
+#[must_use = "the candidacy ends when this is dropped"]
 pub struct Candidacy {
     key: String,
     status: Arc<watch::Sender<Status>>,
@@ -187,6 +189,11 @@ impl Candidacy {
             let error = Error::new(ErrorKind::Closed, "election.candidacy").with_key(&self.key);
             Err(error.with_detail("the candidacy has ended"))
         })
+    }
+
+    /// The results of [`changed`](Self::changed) as a stream. Dropping the stream ends the candidacy.
+    pub fn into_stream(self) -> EventStream<Result<CandidacyState>> {
+        EventStream::of_results(self, |mut source| async { (source.changed().await, source) })
     }
 
     /// What [`Candidacy::changed`] returns, from now on, for one of any number of consumers. It ends after `Resigned`,

@@ -16,6 +16,7 @@ use crate::time::Deadline;
 /// A leadership. It lives until it is resigned, dropped or lost; a timeout of the call that won it does not matter.
 ///
 /// Dropping it resigns in the background. It keeps its client alive; closing the client resigns.
+#[must_use = "the leadership is resigned when this is dropped"]
 pub struct Leadership {
     owner: Owner,
     identity: Mutex<Arc<str>>,

@@ -4,6 +4,7 @@ use self::candidate_queue::CandidateQueue;
 use super::Leader;
 use crate::client::Client;
 use crate::error::{Error, Result};
+use crate::event_stream::EventStream;
 use crate::kv_client::Range;
 use crate::watch::Watch;
 
@@ -13,6 +14,7 @@ const OP: &str = "election.observe";
 
 /// An observer of an election. Dropping it ends the observation. It keeps its client alive.
 #[derive(Debug)]
+#[must_use = "the observation ends when this is dropped"]
 pub struct Observation {
     watch: Watch,
     candidates: CandidateQueue,
@@ -68,6 +70,11 @@ impl Observation {
                 return leader.map(|leader| Leader::read(OP, leader)).transpose();
             }
         }
+    }
+
+    /// The results of [`next`](Self::next) as a stream.
+    pub fn into_stream(self) -> EventStream<Result<Option<Leader>>> {
+        EventStream::of_results(self, |mut source| async { (source.next().await, source) })
     }
 }
 

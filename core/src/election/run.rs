@@ -23,6 +23,9 @@ impl Client {
     /// The call waits indefinitely for other leaders. When a campaign fails because etcd is unavailable or its lease
     /// was lost, it is tried again after a pause of at most 2 s.
     ///
+    /// `work` is called once for each leadership, so its future cannot borrow from it, as that of an `async` closure
+    /// that owns a value does. Clone such a value before an `async move` block, as in the example.
+    ///
     /// For work that uses `?` there is [`Client::run_as_leader_fallible`].
     ///
     /// The work runs in the caller's task and is stopped at its next await. What it does between two awaits should be
@@ -94,15 +97,15 @@ impl Client {
     ///
     /// # Examples
     /// ```no_run
-    /// # async fn example(client: gocore_etcd_core::Client) -> Result<(), Box<dyn std::error::Error>> {
+    /// # async fn example(client: gocore_etcd_core::Client) -> Result<(), Box<dyn std::error::Error + Send + Sync>> {
     /// use std::ops::ControlFlow;
     /// use std::time::Duration;
     ///
     /// let ttl = Duration::from_secs(10);
-    /// let done = client.run_as_leader_fallible("reporter", "10.0.0.7:8080", ttl, async |leadership| {
+    /// let done = client.run_as_leader_fallible("reporter", "10.0.0.7:8080", ttl, |leadership| async move {
     ///     let report = std::fs::read("report.txt")?;
     ///     let revision = leadership.put("/reports/last", report).await?;
-    ///     Ok::<_, Box<dyn std::error::Error>>(ControlFlow::Break(revision))
+    ///     Ok::<_, Box<dyn std::error::Error + Send + Sync>>(ControlFlow::Break(revision))
     /// });
     /// println!("reported at revision {}", done.await?);
     /// # Ok(())

@@ -7,6 +7,7 @@ use std::time::Duration;
 use self::key_map::{KeyMap, KeyMapUpdater};
 use super::Kv;
 use crate::error::{Error, Result};
+use crate::event_stream::EventStream;
 use crate::kv_client::{KeyValue, Listing, Range};
 use crate::view::{self, ChangeCursor, Content, Reader, Writer};
 
@@ -20,6 +21,7 @@ const OP: &str = "kv.view";
 /// It always shows the range as it was at one revision. While etcd is unavailable, it keeps its last content, and
 /// [`KvView::age`] says how old that is.
 #[derive(Clone)]
+#[must_use = "the view ends when its last clone is dropped"]
 pub struct KvView(Arc<Reader<KeyMap>>);
 
 impl Kv {
@@ -128,6 +130,7 @@ impl fmt::Debug for KvView {
 
 /// The changes of a view. It keeps the view alive.
 #[derive(Clone, Debug)]
+#[must_use = "the subscription ends when this is dropped"]
 pub struct KvViewChanges {
     view: KvView,
     seen: ChangeCursor,
@@ -145,6 +148,11 @@ impl KvViewChanges {
     /// Safe: no change is lost.
     pub async fn next(&mut self) -> Result<i64> {
         self.view.0.next(&mut self.seen, |map| map.progress().revision).await
+    }
+
+    /// The results of [`next`](Self::next) as a stream.
+    pub fn into_stream(self) -> EventStream<Result<i64>> {
+        EventStream::of_results(self, |mut source| async { (source.next().await, source) })
     }
 }
 

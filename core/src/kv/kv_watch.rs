@@ -2,6 +2,7 @@
 
 use crate::client::Client;
 use crate::error::{Error, Result};
+use crate::event_stream::EventStream;
 use crate::kv::Kv;
 use crate::kv_client::{KeyValue, Range};
 use crate::tasks::Tasks;
@@ -163,6 +164,7 @@ impl WatchOptions {
 
 /// A watch on keys. Dropping it ends the watch. It keeps its client alive.
 #[derive(Debug)]
+#[must_use = "the watch ends when this is dropped"]
 pub struct KvWatch {
     watch: watch::Watch,
     options: WatchOptions,
@@ -194,6 +196,11 @@ impl KvWatch {
                 return Ok(update);
             }
         }
+    }
+
+    /// The results of [`next`](Self::next) as a stream.
+    pub fn into_stream(self) -> EventStream<Result<WatchUpdate>> {
+        EventStream::of_results(self, |mut source| async { (source.next().await, source) })
     }
 
     /// None if the filter removes all changes.

@@ -9,6 +9,7 @@ mod connect;
 mod dependency;
 mod fixtures;
 mod grpc_proxy;
+mod habits;
 mod host_names;
 mod large_messages;
 mod lazy;

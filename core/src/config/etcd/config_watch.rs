@@ -10,6 +10,7 @@ use super::tracker::Tracker;
 use crate::cache::{CacheFallback, Cached};
 use crate::config::source::{ConfigChange, SourceWatch};
 use crate::error::{Error, Result};
+use crate::event_stream::EventStream;
 use crate::kv_client::Range;
 use crate::tasks::PendingRead;
 use crate::watch::{Staleness, Update, Watch};
@@ -18,6 +19,7 @@ const OP: &str = "config.watch";
 
 /// A watch on a configuration in etcd. Dropping it ends the watch. It keeps its client alive.
 #[derive(Debug)]
+#[must_use = "the watch ends when this is dropped"]
 pub struct ConfigWatch {
     source: EtcdSource,
     watch: Watch,
@@ -153,6 +155,11 @@ impl ConfigWatch {
                 },
             }
         }
+    }
+
+    /// The results of [`next`](Self::next) as a stream.
+    pub fn into_stream(self) -> EventStream<Result<ConfigChange>> {
+        EventStream::of_results(self, |mut source| async { (source.next().await, source) })
     }
 }
 

@@ -24,6 +24,7 @@ const MAX_REASON_CHARS: usize = 200;
 ///
 /// End it with [`Run::finish`] or [`Run::fail`]. If it is dropped, unlocked or lost before that, it counts as
 /// interrupted. Dropping it or closing its client without a result logs a warning.
+#[must_use = "the run of the job ends when this is dropped"]
 pub struct Run {
     lock: Arc<Lock>,
     store: JobStore,
