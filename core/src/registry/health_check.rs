@@ -1,6 +1,7 @@
 //! Health checks: an instance is listed only while a function of the application reports that it can serve.
 
 use std::fmt::{self, Display};
+use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use futures_util::FutureExt;
@@ -41,7 +42,8 @@ type Outcome = std::result::Result<(), String>;
 ///     .failure_threshold(3);
 /// ```
 pub struct HealthCheck {
-    check: Box<dyn FnMut() -> BoxFuture<'static, Outcome> + Send>,
+    /// The mutex only makes this type `Sync`.
+    check: Mutex<Box<dyn FnMut() -> BoxFuture<'static, Outcome> + Send>>,
     interval: Duration,
     retry_interval: Option<Duration>,
     timeout: Option<Duration>,
@@ -59,7 +61,7 @@ impl HealthCheck {
             let running = check();
             Box::pin(async move { running.await.map_err(|why| why.to_string()) })
         });
-        Self { check, interval: DEFAULT_INTERVAL, retry_interval: None, timeout: None, failure_threshold: 1 }
+        Self { check: Mutex::new(check), interval: DEFAULT_INTERVAL, retry_interval: None, timeout: None, failure_threshold: 1 }
     }
 
     /// The time from the end of one check to the start of the next. The default is 5 s.
@@ -138,7 +140,8 @@ impl HealthCheck {
             Err("the check panicked".to_owned())
         }
         let timeout = self.timeout.unwrap_or(self.interval);
-        let Ok(check) = std::panic::catch_unwind(std::panic::AssertUnwindSafe(&mut self.check)) else {
+        let start = self.check.get_mut().unwrap_or_else(PoisonError::into_inner);
+        let Ok(check) = std::panic::catch_unwind(std::panic::AssertUnwindSafe(start)) else {
             return Some(panicked());
         };
         let check = std::panic::AssertUnwindSafe(check).catch_unwind();

@@ -196,7 +196,7 @@ async fn a_lost_response_takes_one_permit_and_a_cancelled_call_none() {
     Kind::Lock.until_contenders(&etcd, "k", 3).await;
     assert_still_waits(&third).await;
     second.unlock().await.expect("unlock");
-    until_acquired(third).await;
+    drop(until_acquired(third).await);
 }
 
 #[tokio::test]
