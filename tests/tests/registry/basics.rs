@@ -91,7 +91,7 @@ async fn an_exclusive_registration_refuses_an_id_that_is_taken_and_leaves_it_alo
     assert_eq!(error.key(), Some(KEY));
     assert_eq!(stored_value_and_lease(&etcd).await, before);
     first.deregister().await.expect("deregister");
-    other.register_with(billing_descriptor("b:2"), LONG_TTL, exclusive).await.expect("it is free again");
+    drop(other.register_with(billing_descriptor("b:2"), LONG_TTL, exclusive).await.expect("it is free again"));
 }
 
 #[tokio::test]
