@@ -113,7 +113,7 @@ pub use client::Client;
 pub use client_config::{ClientConfig, Pem, TlsConfig};
 pub use cluster::{Cluster, Member, MemberStatus};
 pub use config::Manager as ConfigManager;
-pub use config::{ConfigChange, ConfigSourceOptions, ConfigWatch, Document};
+pub use config::{ConfigChange, ConfigSourceOptions, ConfigWatch, Document, ManagerChanges};
 pub use config::{EtcdSource, FileSource, Source, SourceWatch};
 pub use descriptor::Descriptor;
 pub use discovery::{Instances, PickOptions, Problem, ServiceView, ViewChanges, ViewOptions};
@@ -149,6 +149,7 @@ mod documents {
         Jobs "../../docs/jobs.md"
         Keys "../../docs/keys.md"
         Locks "../../docs/locks.md"
+        Recipes "../../docs/recipes.md"
         Rust "../../docs/rust.md"
         Services "../../docs/services.md"
         Settings "../../docs/settings.md"

@@ -4,76 +4,35 @@ mod access;
 mod any;
 mod entries;
 mod fields;
+mod mismatch;
 mod number;
+mod trace;
 
 use std::borrow::Cow;
-use std::fmt;
 use std::sync::LazyLock;
 
-use serde::de::{Deserializer, Error as _, Expected, Unexpected, Visitor};
+use serde::de::{DeserializeOwned, Deserializer, Error as _, Expected, Unexpected, Visitor};
 
-use super::path::{Path, Step};
+use super::json;
 use super::raw_value::{RawMap, RawValue};
-use super::value::Value;
+use super::value::{Map, Value};
 use access::{Items, Variant};
 use entries::Entries;
 use fields::Fields;
+pub(crate) use mismatch::{Cause, Mismatch};
+pub(crate) use trace::{Asked, Visit};
+use trace::{Recorder, Trace};
 
-/// Which value does not fit, and why. Names types, never the value itself.
-#[derive(Debug)]
-pub(crate) struct Mismatch {
-    path: Path,
-    what: String,
+/// Converts a value or a map.
+pub(crate) fn read<'a, T: DeserializeOwned>(from: impl Into<Node<'a>>) -> Result<T, Mismatch> {
+    from.into().read(T::deserialize)
 }
 
-impl Mismatch {
-    /// Prepends `key` to the path of the mismatched value.
-    fn prepend_key(mut self, key: &str) -> Self {
-        self.path.0.insert(0, Step { name: key.to_owned(), is_index: false });
-        self
-    }
-
-    fn prepend_index(mut self, index: usize) -> Self {
-        self.path.0.insert(0, Step { name: index.to_string(), is_index: true });
-        self
-    }
-}
-
-impl fmt::Display for Mismatch {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let colon = if self.path.0.is_empty() { "" } else { ": " };
-        write!(f, "{}{colon}{}", self.path, self.what)
-    }
-}
-
-impl std::error::Error for Mismatch {}
-
-impl serde::de::Error for Mismatch {
-    fn custom<T: fmt::Display>(what: T) -> Self {
-        Self { path: Path::default(), what: what.to_string() }
-    }
-
-    fn invalid_type(found: Unexpected<'_>, expected: &dyn Expected) -> Self {
-        let found = match found {
-            Unexpected::Bool(_) => "a boolean",
-            Unexpected::Unsigned(_) | Unexpected::Signed(_) => "an integer",
-            Unexpected::Float(_) => "a floating-point number",
-            Unexpected::Char(_) | Unexpected::Str(_) => "a string",
-            Unexpected::Unit | Unexpected::Option => "null",
-            Unexpected::Seq => "a list",
-            Unexpected::Map => "a map",
-            _ => "something else",
-        };
-        Self::custom(format_args!("expected {expected}, found {found}"))
-    }
-
-    fn invalid_value(_: Unexpected<'_>, expected: &dyn Expected) -> Self {
-        Self::custom(format_args!("the value does not fit {expected}"))
-    }
-
-    fn unknown_variant(_: &str, expected: &'static [&'static str]) -> Self {
-        Self::custom(format_args!("expected one of {}", expected.join(", ")))
-    }
+/// As [`read`], and also returns what the type has asked for, up to its error.
+pub(crate) fn read_traced<T: DeserializeOwned>(from: &RawMap) -> (Result<T, Mismatch>, Visit) {
+    let trace = Trace::default();
+    let result = Node::from(from).recorded_by(trace.root()).read(T::deserialize);
+    (result, trace.into_root())
 }
 
 /// A value, or the key of a map, in the form that serde deserializes from.
@@ -84,6 +43,7 @@ pub(crate) struct Node<'de> {
     text: Option<&'de str>,
     /// An environment variable's string parsed as YAML, for use where a list or a map is expected.
     parsed: Option<&'de RawValue>,
+    recorder: Recorder<'de>,
 }
 
 #[derive(Clone, Copy)]
@@ -98,9 +58,26 @@ pub(super) enum Kind<'de> {
     Map(&'de RawMap),
 }
 
+impl Kind<'_> {
+    /// The value, without the content of a list or map.
+    fn shallow_value(self) -> Value {
+        match self {
+            Self::Null => Value::Null,
+            Self::Bool(value) => value.into(),
+            Self::Int(value) => value.into(),
+            Self::Uint(value) => value.into(),
+            Self::Float(value) => value.into(),
+            Self::Text(value) => value.into(),
+            Self::List(_) => Value::List(Vec::new()),
+            Self::Map(map) if map.is_overridden_by_null => Value::Null,
+            Self::Map(_) => Map::new().into(),
+        }
+    }
+}
+
 impl<'de> From<Kind<'de>> for Node<'de> {
     fn from(kind: Kind<'de>) -> Self {
-        Self { kind, text: None, parsed: None }
+        Self { kind, text: None, parsed: None, recorder: Recorder::default() }
     }
 }
 
@@ -139,9 +116,38 @@ impl<'de> From<&'de RawValue> for Node<'de> {
 }
 
 impl<'de> Node<'de> {
+    fn recorded_by(self, recorder: Recorder<'de>) -> Self {
+        Self { recorder, ..self }
+    }
+
+    /// Gives this node to a type, and masks its values in the type's error.
+    fn read<T>(self, deserialize: impl FnOnce(Self) -> Result<T, Mismatch>) -> Result<T, Mismatch> {
+        deserialize(self).map_err(|error| error.without(|| self.texts()))
+    }
+
+    /// The scalars in this node, in each form that a type may have got.
+    fn texts(self) -> Vec<String> {
+        let mut texts = match self.kind {
+            Kind::Null => Vec::new(),
+            Kind::Text(text) => vec![text.to_owned()],
+            Kind::Float(value) => vec![value.to_string(), format!("{value:?}")],
+            Kind::Bool(_) | Kind::Int(_) | Kind::Uint(_) => vec![json::write_value(&self.kind.shallow_value())],
+            Kind::List(items) => items.iter().flat_map(|item| Self::from(item).texts()).collect(),
+            Kind::Map(map) => map.entries.values().flat_map(|value| Self::from(value).texts()).collect(),
+        };
+        texts.extend(self.text.map(str::to_owned));
+        texts.extend(self.parsed.into_iter().flat_map(|parsed| Self::from(parsed).texts()));
+        texts
+    }
+
     /// The node to use where a list or a map is expected: `parsed`, if there is one.
     fn collection(self) -> Self {
-        self.parsed.map_or(self, Self::from)
+        self.parsed.map_or(self, |parsed| Self::from(parsed).recorded_by(self.recorder))
+    }
+
+    /// Gives the visitor another value in place of this one.
+    fn visit_as<V: Visitor<'de>>(self, kind: Kind<'de>, visitor: V) -> Result<V::Value, Mismatch> {
+        Self::from(kind).recorded_by(self.recorder).deserialize_any(visitor)
     }
 
     fn mismatch(self, expected: &dyn Expected) -> Mismatch {
@@ -151,7 +157,7 @@ impl<'de> Node<'de> {
             Kind::Int(value) => Unexpected::Signed(value),
             Kind::Uint(value) => Unexpected::Unsigned(value),
             Kind::Float(value) => Unexpected::Float(value),
-            Kind::Text(_) => Unexpected::Str(""),
+            Kind::Text(text) => Unexpected::Str(text),
             Kind::List(_) => Unexpected::Seq,
             Kind::Map(_) => Unexpected::Map,
         };
@@ -173,6 +179,8 @@ impl<'de> Deserializer<'de> for Node<'de> {
     type Error = Mismatch;
 
     fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Mismatch> {
+        self.recorder.asked(Asked::Any);
+        self.recorder.got(|| self.kind.shallow_value());
         match self.kind {
             Kind::Null => visitor.visit_unit(),
             Kind::Bool(value) => visitor.visit_bool(value),
@@ -180,16 +188,17 @@ impl<'de> Deserializer<'de> for Node<'de> {
             Kind::Uint(value) => visitor.visit_u64(value),
             Kind::Float(value) => visitor.visit_f64(value),
             Kind::Text(value) => visitor.visit_borrowed_str(value),
-            Kind::List(items) => visitor.visit_seq(Items { items: items.iter(), index: 0 }),
+            Kind::List(items) => visitor.visit_seq(Items { items: items.iter(), index: 0, recorder: self.recorder }),
             Kind::Map(map) if map.is_overridden_by_null => visitor.visit_unit(),
-            Kind::Map(map) => visitor.visit_map(Entries::new(map)),
+            Kind::Map(map) => visitor.visit_map(Entries::new(map, self.recorder)),
         }
     }
 
     fn deserialize_bool<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Mismatch> {
+        self.recorder.asked(Asked::Scalar);
         match self.kind {
             Kind::Text(text) => match number::parse_boolean(text) {
-                Some(value) => visitor.visit_bool(value),
+                Some(value) => self.visit_as(Kind::Bool(value), visitor),
                 None => Err(self.mismatch(&visitor)),
             },
             _ => self.deserialize_any(visitor),
@@ -197,14 +206,15 @@ impl<'de> Deserializer<'de> for Node<'de> {
     }
 
     fn deserialize_i64<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Mismatch> {
+        self.recorder.asked(Asked::Scalar);
         let integer = match self.kind {
             Kind::Text(text) => number::parse_integer(text),
             Kind::Float(value) => number::integer_from_float(value),
             _ => return self.deserialize_any(visitor),
         };
         match integer {
-            Some(Value::Int(value)) => visitor.visit_i64(value),
-            Some(Value::Uint(value)) => visitor.visit_u64(value),
+            Some(Value::Int(value)) => self.visit_as(Kind::Int(value), visitor),
+            Some(Value::Uint(value)) => self.visit_as(Kind::Uint(value), visitor),
             _ => Err(self.mismatch(&visitor)),
         }
     }
@@ -213,9 +223,10 @@ impl<'de> Deserializer<'de> for Node<'de> {
         deserialize_u8 deserialize_u16 deserialize_u32 deserialize_u64 deserialize_u128);
 
     fn deserialize_f64<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Mismatch> {
+        self.recorder.asked(Asked::Scalar);
         match self.kind {
             Kind::Text(text) => match text.parse() {
-                Ok(value) => visitor.visit_f64(value),
+                Ok(value) => self.visit_as(Kind::Float(value), visitor),
                 Err(_) => Err(self.mismatch(&visitor)),
             },
             _ => self.deserialize_any(visitor),
@@ -225,22 +236,28 @@ impl<'de> Deserializer<'de> for Node<'de> {
     forward!(deserialize_f64: deserialize_f32);
 
     fn deserialize_str<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Mismatch> {
+        self.recorder.asked(Asked::Scalar);
         if let Some(text) = self.text {
-            return visitor.visit_borrowed_str(text);
+            return self.visit_as(Kind::Text(text), visitor);
         }
         match self.kind {
-            Kind::Int(value) => visitor.visit_string(value.to_string()),
-            Kind::Uint(value) => visitor.visit_string(value.to_string()),
-            // In YAML this may have been `no` or `1.10`, and as a string it would be `false` or `1.1`.
-            Kind::Bool(_) | Kind::Float(_) => {
-                let Mismatch { path, what } = self.mismatch(&visitor);
-                Err(Mismatch { path, what: format!("{what}: write it in quotes") })
+            Kind::Int(_) | Kind::Uint(_) => {
+                let text = json::write_value(&self.kind.shallow_value());
+                self.recorder.got(|| text.as_str().into());
+                visitor.visit_string(text)
             }
+            // In YAML this may have been `no` or `1.10`, and as a string it would be `false` or `1.1`.
+            Kind::Bool(_) | Kind::Float(_) => Err(self.mismatch(&visitor).with_advice("write it in quotes")),
             _ => self.deserialize_any(visitor),
         }
     }
 
-    forward!(deserialize_str: deserialize_char deserialize_string deserialize_identifier);
+    fn deserialize_identifier<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Mismatch> {
+        self.recorder.asked(Asked::Identifier);
+        self.deserialize_str(visitor)
+    }
+
+    forward!(deserialize_str: deserialize_char deserialize_string);
     forward!(deserialize_any: deserialize_bytes deserialize_byte_buf deserialize_unit);
 
     fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Mismatch> {
@@ -261,13 +278,15 @@ impl<'de> Deserializer<'de> for Node<'de> {
 
     // A key without a value (`servers:`) is an empty list, map or structure.
     fn deserialize_seq<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Mismatch> {
+        self.recorder.asked(Asked::List);
         match self.kind {
-            Kind::Null => Node::from(Kind::List(&[])).deserialize_any(visitor),
+            Kind::Null => self.visit_as(Kind::List(&[]), visitor),
             _ => self.collection().deserialize_any(visitor),
         }
     }
 
     fn deserialize_tuple<V: Visitor<'de>>(self, _: usize, visitor: V) -> Result<V::Value, Mismatch> {
+        self.recorder.asked(Asked::List);
         self.collection().deserialize_any(visitor)
     }
 
@@ -277,38 +296,44 @@ impl<'de> Deserializer<'de> for Node<'de> {
         _: usize,
         visitor: V,
     ) -> Result<V::Value, Mismatch> {
+        self.recorder.asked(Asked::List);
         self.collection().deserialize_any(visitor)
     }
 
     fn deserialize_map<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Mismatch> {
+        self.recorder.asked(Asked::Map);
+        self.recorder.got(|| Map::new().into());
         match self.collection().kind {
-            Kind::Null => visitor.visit_map(Entries::new(&EMPTY)),
+            Kind::Null => visitor.visit_map(Entries::new(&EMPTY, self.recorder)),
             // A map is never null: if a higher configuration layer has `null` here, the lower layers' values stay.
-            Kind::Map(map) => visitor.visit_map(Entries::new(map)),
+            Kind::Map(map) => visitor.visit_map(Entries::new(map, self.recorder)),
             _ => self.deserialize_any(visitor),
         }
     }
 
     fn deserialize_struct<V: Visitor<'de>>(
         self,
-        _: &'static str,
+        name: &'static str,
         fields: &'static [&'static str],
         visitor: V,
     ) -> Result<V::Value, Mismatch> {
+        self.recorder.asked(Asked::Struct(name, fields));
+        self.recorder.got(|| Map::new().into());
         match self.collection().kind {
-            Kind::Map(map) => visitor.visit_map(Fields::new(&map.entries, fields)),
+            Kind::Map(map) => visitor.visit_map(Fields::new(&map.entries, fields, self.recorder)),
             _ => self.deserialize_map(visitor),
         }
     }
 
     fn deserialize_enum<V: Visitor<'de>>(
         self,
-        _: &'static str,
+        name: &'static str,
         variants: &'static [&'static str],
         visitor: V,
     ) -> Result<V::Value, Mismatch> {
+        self.recorder.asked(Asked::Enum(name, variants));
         let name = match (self.kind, self.text) {
-            (Kind::Map(map), _) => return deserialize_variant_with_content(map, variants, visitor),
+            (Kind::Map(map), _) => return access::variant_with_content(map, variants, self.recorder, visitor),
             (_, Some(name)) | (Kind::Text(name), _) => Cow::Borrowed(name),
             (Kind::Bool(value), _) => value.to_string().into(),
             (Kind::Int(value), _) => value.to_string().into(),
@@ -316,35 +341,15 @@ impl<'de> Deserializer<'de> for Node<'de> {
             (Kind::Float(value), _) => value.to_string().into(),
             (Kind::Null | Kind::List(_), _) => return Err(self.mismatch(&"the name of a variant")),
         };
-        visitor.visit_enum(Variant { name: fields::matching_name(&name, variants), value: None })
+        let name = fields::matching_name(&name, variants);
+        self.recorder.got(|| name.into());
+        visitor.visit_enum(Variant { name, value: None })
     }
 
     fn deserialize_ignored_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Mismatch> {
+        self.recorder.asked(Asked::Ignored);
         visitor.visit_unit()
     }
-}
-
-/// Deserializes an enum variant with content: a map whose only key is the variant's name.
-fn deserialize_variant_with_content<'de, V: Visitor<'de>>(
-    map: &'de RawMap,
-    variants: &'static [&'static str],
-    visitor: V,
-) -> Result<V::Value, Mismatch> {
-    // The defaults may have another variant than the file.
-    let is_in_top_layer = |key: &&String| map.top_layer_keys.is_empty() || map.top_layer_keys.contains(*key);
-    let mut top_layer = map.entries.iter().filter(|(key, _)| is_in_top_layer(key));
-    if let (Some((key, value)), None) = (top_layer.next(), top_layer.next()) {
-        let variant = Variant { name: fields::matching_name(key, variants), value: Some(value.into()) };
-        return visitor.visit_enum(variant).map_err(|error| error.prepend_key(key));
-    }
-    let mut found =
-        map.entries.keys().map(|key| fields::matching_name(key, variants)).filter(|name| variants.contains(name));
-    Err(match (found.next(), found.next()) {
-        (Some(one), Some(other)) => {
-            Mismatch::custom(format_args!("{one} and {other} are both set, and an enum has only one variant"))
-        }
-        _ => Mismatch::custom("expected the name of a variant, or a map with that one key"),
-    })
 }
 
 #[cfg(test)]

@@ -67,7 +67,7 @@ impl Document {
     /// # Errors
     /// `InvalidArgument` when the value is not a map, or a key in it cannot be written as a string.
     pub fn from_serialize<T: Serialize + ?Sized>(value: &T) -> Result<Self> {
-        match value.serialize(ser::ToValue) {
+        match value.serialize(ser::ToValue::Stored) {
             Ok(Value::Map(root)) => Ok(Self::new(root)),
             Ok(_) => Err(Error::invalid(OP, "document", "must be a structure or a map")),
             Err(error) => Err(Error::invalid(OP, "document", error)),
@@ -85,10 +85,9 @@ impl Document {
     ///
     /// # Errors
     /// `Malformed`, with the dotted path of the value that does not fit. The message never contains the value, which
-    /// may be a secret.
+    /// may be a secret: in a message of the type itself, the value and its words are replaced by `***`.
     pub fn to<T: DeserializeOwned>(&self) -> Result<T> {
-        T::deserialize(de::Node::from(&*self.raw()))
-            .map_err(|error| Error::new(ErrorKind::Malformed, OP).with_detail(error.to_string()))
+        de::read(&*self.raw()).map_err(|error| Error::new(ErrorKind::Malformed, OP).with_detail(error.to_string()))
     }
 
     /// Reads JSON written by [`Document::to_json`], or any other JSON object. It may have `//` and `/* */` comments

@@ -2,7 +2,7 @@
 
 use serde::de::DeserializeOwned;
 
-use super::de::Node;
+use super::de;
 use super::document::Document;
 use super::letter_case::Matching;
 use super::path::Path;
@@ -28,7 +28,7 @@ pub fn value_at(document: &Document, path: &str) -> Result<Value> {
 pub fn typed_at<T: DeserializeOwned>(document: &Document, path: &str) -> Result<T> {
     let root = document.raw();
     let malformed = |why: String| Error::new(ErrorKind::Malformed, OP).with_key(path).with_detail(why);
-    T::deserialize(Node::from(raw_at(&root, path)?)).map_err(|error| malformed(error.to_string()))
+    de::read(raw_at(&root, path)?).map_err(|error| malformed(error.to_string()))
 }
 
 fn raw_at<'a>(root: &'a RawMap, path: &str) -> Result<&'a RawValue> {

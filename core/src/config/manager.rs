@@ -16,11 +16,15 @@
 //! - `candidate`: a merged configuration, which the program accepts or refuses
 //! - `changes`, `sources_watch`: changes of the active configuration, and of the sources
 //! - `engine`: the manager for all languages; `steps`: its loop for writes
-//! - `enums`, `typed_value`, `typed_engine` and this file: the manager for Rust programs
+//! - for Rust types: `reading` is what a type has read; `variables` finds the fields of variables without defaults;
+//!   `enums` finds the enums of defaults; `conversion` and `typed_value` make a value of the layers
+//! - `typed_changes`, `typed_engine`, `builder` and this file: the manager for Rust programs
 
 mod assignment;
+mod builder;
 mod candidate;
 mod changes;
+mod conversion;
 mod engine;
 mod enums;
 mod environment;
@@ -32,6 +36,7 @@ mod last_accepted;
 mod layers;
 mod merge;
 mod problems;
+mod reading;
 mod reporting;
 mod setup;
 mod shared_state;
@@ -39,27 +44,27 @@ mod source_state;
 mod sources_watch;
 mod steps;
 mod storage;
+mod typed_changes;
 mod typed_engine;
 mod typed_value;
 mod upper_values;
+mod variables;
 
-use std::error::Error as StdError;
 use std::ffi::OsStr;
-use std::path::PathBuf;
+use std::marker::PhantomData;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use self::enums::Enums;
 use self::typed_engine::{TypedEngine, Validator};
-use super::document::Document;
+use self::typed_value::Defaults;
 use super::ser::ToValue;
-use super::source::Source;
 use crate::error::{Error, Result};
 
 pub use self::assignment::Assignment;
+pub use self::builder::{Ready, Unread};
 pub use self::candidate::Candidate;
 pub use self::changes::{Change, Changes};
 pub use self::engine::{Engine, Snapshot};
@@ -69,8 +74,13 @@ pub use self::reporting::ReportGuard;
 pub use self::setup::{Class, SavedDefaults, Setup};
 pub use self::sources_watch::Watch;
 pub use self::steps::Step;
+pub use self::typed_changes::ManagerChanges;
 
 /// A program's configuration, as a type `T` of its own.
+///
+/// [`without_defaults`](Self::without_defaults) takes any type that is `Deserialize`. [`new`](Self::new) takes a value
+/// with the defaults, whose type is `Serialize` too, and adds flags, [`write`](Self::write) and
+/// [`update`](Self::update).
 ///
 /// By default the configuration is stored in the YAML file `{path}/{name}.yaml`; [`source`](Self::source) stores it in
 /// etcd or elsewhere. This source is the base. Overlays are read-only sources that are merged on top of it: for
@@ -78,7 +88,10 @@ pub use self::steps::Step;
 /// field has its value from the first of these layers that contains one: overrides, [flags](Self::parse_args),
 /// environment variables, overlays (the last one first), the base, the defaults.
 ///
-/// Names of fields match without regard to case, `_` and `-`. If nothing is stored yet, [`read`](Self::read) saves the
+/// Names of fields match without regard to case, `_` and `-`. Two layers may use different aliases of a field, but one
+/// layer cannot have both. So change a value that is stored under an alias with [`set`](Self::set) and that alias.
+///
+/// If nothing is stored yet, [`read`](Self::read) saves the
 /// defaults. A configuration that cannot be read, or that [`validate`](Self::validate) refuses, never replaces the
 /// active one.
 ///
@@ -119,150 +132,18 @@ pub use self::steps::Step;
 /// # Ok(())
 /// # }
 /// ```
-pub struct Manager<T> {
+#[must_use = "the watch of a manager ends when it is dropped"]
+pub struct Manager<T, State = Ready> {
     setup: Setup,
-    defaults: Arc<T>,
+    defaults: Option<Defaults<T>>,
     validator: Option<Validator<T>>,
     engine: OnceLock<Result<Arc<TypedEngine<T>>>>,
     /// The engine before the last change of the setup, whose flags still apply.
     previous_engine: Option<Arc<TypedEngine<T>>>,
+    state: PhantomData<State>,
 }
 
-impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
-    /// Creates the manager of the configuration `name`. The file has this name, and environment variables start with
-    /// it. An empty name means `config`.
-    pub fn new(name: &str, defaults: T) -> Self {
-        let setup = Setup { name: name.to_owned(), ..Setup::default() };
-        Self { setup, defaults: Arc::new(defaults), validator: None, engine: OnceLock::new(), previous_engine: None }
-    }
-
-    /// Sets the directory of the file `{name}.yaml`. Default: the current directory.
-    pub fn path(self, path: impl Into<PathBuf>) -> Self {
-        self.set_up(|setup| setup.path = path.into())
-    }
-
-    /// Stores the configuration in `source` instead of the file.
-    pub fn source(self, source: impl Source + 'static) -> Self {
-        self.set_up(|setup| setup.source = Some(Arc::new(source)))
-    }
-
-    /// Adds a source whose values are merged on top of the base and of earlier overlays. The manager never writes to
-    /// it.
-    pub fn overlay(self, overlay: impl Source + 'static) -> Self {
-        self.set_up(|setup| setup.overlays.push(Arc::new(overlay)))
-    }
-
-    /// Sets values that take precedence over all others, for example those of command-line options. They are never
-    /// written. A warning names those for which there is no field.
-    pub fn overrides(self, overrides: Document) -> Self {
-        self.set_up(|setup| setup.overrides = overrides)
-    }
-
-    /// Sets whether environment variables are used, for example `BILLING_SERVER_PORT` for the field `server.port` of
-    /// `billing`. Default: false. They can set only fields that the defaults contain; a warning names the others. An
-    /// empty variable counts as unset. Lists and maps are written in YAML: `[a, b]`. Each [`read`](Self::read) reads
-    /// the variables again.
-    ///
-    /// The variable for `maxConns` is `BILLING_MAX_CONNS`. A single integer in a variable or a flag is decimal: `0644`
-    /// is 644. A value of the wrong type is an error that names the variable. The defaults do not contain fields with
-    /// `skip_serializing_if`, or further entries of maps.
-    pub fn environment(self, environment: bool) -> Self {
-        self.set_up(|setup| setup.environment = environment)
-    }
-
-    /// Sets what the names of environment variables start with, and uses them: with `APP`, the field `server.port` is
-    /// read from `APP_SERVER_PORT`. By default this is the name of the configuration. Choose another one if Kubernetes
-    /// has a service of that name, for which it sets variables such as `BILLING_PORT`.
-    pub fn environment_prefix(self, prefix: &str) -> Self {
-        self.set_up(|setup| setup.environment_prefix = Some(prefix.to_owned()))
-    }
-
-    /// Sets whether the defaults are saved if nothing is stored yet. Default: true.
-    pub fn save_defaults(self, save: bool) -> Self {
-        self.set_up(|setup| setup.saved_defaults = if save { SavedDefaults::All } else { SavedDefaults::None })
-    }
-
-    /// Sets whether the defaults act as a schema, if `T` is a generic map such as `serde_json::Value`. Default: false.
-    ///
-    /// Then a value of a different type than its default, such as `port: 80a`, is refused instead of logged, and
-    /// [`write`](Self::write) and [`update`](Self::update) keep stored values that the defaults have no field for. For
-    /// any other `T`, this has no effect.
-    ///
-    /// With a generic map, and with JSON or a dict in other languages, each value is compared with its default:
-    ///
-    /// - A map for a string or a number is always refused.
-    /// - `"80"` for a number and `"true"` for a boolean are converted if strict, and otherwise apply with a warning.
-    /// - `1.5` for an integer and `null` for a map are refused if strict, and otherwise apply.
-    /// - A default of `null` accepts any value. An empty map or list accepts any entries, and a write can remove them.
-    /// - The items of a list are compared with the default's items, if those are all of one kind. If strict, the names
-    ///   in an item get the defaults' spelling, and `null` for a list is an empty list.
-    pub fn strict(self, strict: bool) -> Self {
-        self.set_up(|setup| setup.strict = strict)
-    }
-
-    /// Sets whether a program starts with the configuration that it has accepted last, if it refuses the current one in
-    /// etcd. Default: false, so that it fails to start.
-    ///
-    /// This needs a client with a [`cache_dir`](crate::ClientConfig::cache_dir), and concerns the first read and
-    /// [`Manager::start_watch`]. A warning in the log, [`last_error`](Self::last_error) and [`age`](Self::age) say that
-    /// the configuration is old.
-    ///
-    /// A configuration counts as accepted when its change handlers have returned. The client need not be lazy. A later
-    /// read reports that the configuration in etcd is refused.
-    pub fn start_with_last_accepted(self, enabled: bool) -> Self {
-        self.set_up(|setup| setup.start_with_last_accepted = enabled)
-    }
-
-    /// Sets whether the manager reports what became of each change, for `gocore-etcd config status` and `--wait`.
-    /// Default: false.
-    ///
-    /// While it [watches](Self::start_watch), it keeps one key in etcd for each of its sources there: the host, the
-    /// program, the process id, the digest of the document, and a state. That is `applied` when the change handlers
-    /// have returned, `failed` if one has panicked, or `refused`. All sources have the same state, because they are
-    /// validated together.
-    ///
-    /// A report has no values. It names the paths that a higher layer hides, those for which `T` serializes no field
-    /// (with a generic map: the defaults have none), and those that were refused: the paths with which the reason
-    /// starts, as in `server.port: must not be 0`, or else all that differ from the active configuration. If the base
-    /// is deleted, the report stays that of the last document.
-    ///
-    /// [Close](crate::Client::close) the client before the program exits, also at SIGTERM. Otherwise, and if the
-    /// manager is dropped by a panic, the program counts as crashed, which fails a change that is being waited for.
-    ///
-    /// Each report has a lease, and costs one Raft proposal for each change of its document or state, and two at its
-    /// end. It is written in the background, so it never delays a configuration. The user needs `readwrite` on the prefix
-    /// `{prefix}/.gocore-status/{name}/`; without it, one warning is logged. The report is removed when the watch ends
-    /// or the client is closed. If `start_watch` fails because of a refusal, it waits for up to a second to write a
-    /// report, which stays for 15 s.
-    pub fn report(self, report: bool) -> Self {
-        self.set_up(|setup| setup.report = report)
-    }
-
-    /// Sets whether [reports](Self::report) also have the text of the refusal, or of the handler's failure. Default:
-    /// false, because such a text may contain a secret. Setting it also enables reports.
-    pub fn report_reasons(self, enabled: bool) -> Self {
-        self.set_up(|setup| setup.report_reasons = enabled)
-    }
-
-    /// Sets a function that refuses a configuration by returning the reason. It must return quickly, because it is
-    /// called whenever a configuration is read or written.
-    pub fn validate<E>(mut self, validator: impl Fn(&T) -> Result<(), E> + Send + Sync + 'static) -> Self
-    where
-        E: Into<Box<dyn StdError + Send + Sync>>,
-    {
-        self.validator = Some(Arc::new(move |value| validator(value).map_err(Into::into)));
-        self.set_up(|_| {})
-    }
-
-    fn set_up(mut self, set: impl FnOnce(&mut Setup)) -> Self {
-        set(&mut self.setup);
-        if let Some(Ok(earlier)) = self.engine.take() {
-            earlier.stop_watch();
-            self.previous_engine = Some(earlier);
-        }
-        self
-    }
-
+impl<T: DeserializeOwned + Send + Sync + 'static> Manager<T> {
     /// Takes the flags of the configuration out of command-line arguments. Returns the other arguments and a help text.
     ///
     /// Each value of the defaults has a flag, such as `--server.max-conns 10` or `--server.max-conns=10` for the field
@@ -278,21 +159,26 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
     ///
     /// # Errors
     /// InvalidArgument with the name of the flag, if its value is missing or has another type than the default; no flag
-    /// is set then. InvalidArgument if `options` name a path that the defaults do not have.
+    /// is set then. InvalidArgument if `options` name a path that the defaults do not have. Unsupported without defaults.
     pub fn parse_args<A: AsRef<OsStr>>(
         &self,
         args: impl IntoIterator<Item = A>,
         options: &FlagOptions,
     ) -> Result<Arguments<A>> {
+        self.engine()?.defaults("config.flags")?;
         self.engine()?.untyped().parse_args(args, options)
     }
 
     /// The active configuration, or the defaults if none was read yet. Never waits.
     pub fn get(&self) -> Arc<T> {
-        match self.engine.get() {
-            Some(Ok(engine)) => engine.untyped().get(),
-            _ => Arc::clone(&self.defaults),
-        }
+        let active = self.engine.get().and_then(|engine| engine.as_ref().ok()?.get());
+        active.or_else(|| self.initial()).expect("a manager is Ready only with defaults or after a load")
+    }
+
+    /// The configuration until the present engine has read one.
+    fn initial(&self) -> Option<Arc<T>> {
+        let defaults = self.defaults.as_ref().map(|defaults| Arc::clone(&defaults.value));
+        defaults.or_else(|| self.previous_engine.as_ref()?.get())
     }
 
     /// Reads the configuration from all sources and activates it. Calls the handlers if it has changed.
@@ -314,13 +200,13 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
     /// # Cancel safety
     /// Safe; the defaults may have been saved.
     pub async fn read(&self) -> Result<Arc<T>> {
-        self.engine()?.read().await
+        self.engine()?.read().await.map(|()| self.get())
     }
 
     /// Changes one value of the base, after validating the result, and returns the active configuration. Calls the
     /// handlers if that has changed.
     ///
-    /// `path` is written as for [`Document::get`], and its names match without regard to case, `_` and `-`. The value
+    /// `path` is written as for [`Document::get`](super::Document::get), and its names match without regard to case, `_` and `-`. The value
     /// replaces what the base has there, also a whole map or list; maps are still merged with the other layers. The
     /// index after the last item of a list adds one. To change an item of a list that only the defaults have, that
     /// list is stored.
@@ -347,8 +233,8 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
     /// # Errors
     /// Also InvalidArgument if the message is longer than 1,024 bytes, or if the base has no history.
     pub async fn set_with_message(&self, path: &str, value: impl Serialize, message: &str) -> Result<Arc<T>> {
-        let value = value.serialize(ToValue).map_err(|error| Error::invalid("config.set", "value", error))?;
-        self.engine()?.assign(Assignment::new(path, Some(&value), message)).await
+        let value = value.serialize(ToValue::Stored).map_err(|error| Error::invalid("config.set", "value", error))?;
+        self.engine()?.assign(Assignment::new(path, Some(&value), message)).await.map(|()| self.get())
     }
 
     /// Removes one value from the base, so that its default applies. Otherwise as [`set`](Self::set). The items after
@@ -365,7 +251,7 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
     /// # Errors
     /// Those of both.
     pub async fn unset_with_message(&self, path: &str, message: &str) -> Result<Arc<T>> {
-        self.engine()?.assign(Assignment::new(path, None, message)).await
+        self.engine()?.assign(Assignment::new(path, None, message)).await.map(|()| self.get())
     }
 
     /// Validates a configuration, stores it in the base and activates it. Calls the handlers if it has changed.
@@ -377,7 +263,8 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
     /// configuration, changing one of its values is no conflict.
     ///
     /// Values from overrides, environment variables and overlays still take precedence. Stored values for which `T` has
-    /// no field are kept.
+    /// no field are kept. The change of a field with `skip_serializing` cannot be seen, and is not stored: each write
+    /// logs a warning that names such fields, except inside `flatten`, enums with a tag and lists. Use `set` for them.
     ///
     /// During a watch, the active configuration may change between `get` and `write`, which would then undo that
     /// change. Use [`update`](Self::update) if that matters. The spelling of stored names stays; a write is refused if
@@ -431,6 +318,7 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
     /// - InvalidArgument when the configuration was refused, or when it omits an entry that the defaults have: the
     ///   default would apply again. Also when it would store a secret of another layer, or when a changed list would
     ///   store values of another layer, or lose stored items or fields that `T` has not read.
+    /// - Unsupported for a manager without defaults.
     /// - The errors of the base.
     ///
     /// The active configuration stays; [`Error::maybe_applied`] says whether the new one may be stored.
@@ -450,16 +338,25 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
     /// # Cancel safety
     /// As for [`write`](Self::write).
     pub async fn update(&self, change: impl FnMut(&T) -> T) -> Result<Arc<T>> {
-        self.engine()?.update(change).await
+        self.engine()?.update(change).await.map(|()| self.get())
     }
 
-    /// Calls `handler` with the old and the new configuration whenever the active configuration changes. Handlers are
+    /// Calls `handler` with the old and the new configuration whenever a value changes that `T` reads. Handlers are
     /// called one at a time, on the task that has read or written the configuration, or on one that is already calling
     /// handlers. They must return quickly. After a panic in a handler, the other handlers are still called, and the
     /// configuration stays active. [`on_error`](Self::on_error) and [`last_error`](Self::last_error) report the panic.
     pub fn on_change(&self, handler: impl Fn(&T, &T) + Send + Sync + 'static) {
         if let Ok(engine) = self.engine() {
             engine.on_change(Arc::new(handler));
+        }
+    }
+
+    /// The changes for which [handlers](Self::on_change) are called, for a task that awaits them. Each call returns an
+    /// independent subscription. A [report](Self::report) does not wait for that task.
+    pub fn changes(&self) -> ManagerChanges<T> {
+        match self.engine() {
+            Ok(engine) => engine.changes(),
+            Err(_) => ManagerChanges::new(tokio::sync::watch::channel(self.initial()).1),
         }
     }
 
@@ -506,8 +403,8 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
         }
     }
 
-    /// Returns to the initial state: stops watching, removes the handlers, and applies the defaults. Does not change
-    /// what is stored.
+    /// Returns to the initial state: stops watching, removes the handlers, and applies the defaults. Without
+    /// defaults, the active configuration stays. Does not change what is stored.
     pub fn reset(&self) {
         if let Some(Ok(engine)) = self.engine.get() {
             engine.reset();
@@ -529,22 +426,18 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> Manager<T> {
 
     fn engine(&self) -> Result<&Arc<TypedEngine<T>>> {
         let create_engine = || {
-            let defaults = Document::from_serialize(&*self.defaults)?;
-            let Enums { tagged: variants, untagged } = Enums::of::<T>((*defaults.raw()).clone());
-            let is_typed = !typed_value::is_generic_map::<T>();
-            let fields = Some(enums::fields_of::<T>(defaults.nested()));
-            let setup = Setup { defaults, fields, is_typed, union_variants: variants, untagged, ..self.setup.clone() };
-            let engine = Engine::new(setup, Arc::clone(&self.defaults))?;
+            let engine =
+                TypedEngine::new(self.setup.clone(), self.defaults.clone(), self.validator.clone(), self.initial())?;
             if let Some(earlier) = &self.previous_engine {
-                engine.inherit_flags(earlier.untyped());
+                engine.untyped().inherit_flags(earlier.untyped());
             }
-            Ok(Arc::new(TypedEngine::new(engine, self.validator.clone())))
+            Ok(Arc::new(engine))
         };
         self.engine.get_or_init(create_engine).as_ref().map_err(Error::clone)
     }
 }
 
-impl<T> Drop for Manager<T> {
+impl<T, State> Drop for Manager<T, State> {
     fn drop(&mut self) {
         if let Some(Ok(engine)) = self.engine.get() {
             engine.stop_watch();
@@ -552,7 +445,7 @@ impl<T> Drop for Manager<T> {
     }
 }
 
-impl<T> std::fmt::Debug for Manager<T> {
+impl<T, State> std::fmt::Debug for Manager<T, State> {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Manager").field("name", &self.setup.name).finish_non_exhaustive()
     }
@@ -567,7 +460,7 @@ impl<T> std::fmt::Debug for Manager<T> {
 /// assert!(!changed(&Some(1), &Some(1)));
 /// ```
 pub fn changed<T: Serialize + ?Sized>(old: &T, new: &T) -> bool {
-    match (old.serialize(ToValue), new.serialize(ToValue)) {
+    match (old.serialize(ToValue::Stored), new.serialize(ToValue::Stored)) {
         (Ok(old), Ok(new)) => old != new,
         _ => true,
     }

@@ -26,7 +26,14 @@ impl ser::Error for ConversionError {
 }
 
 /// Converts anything that serde can serialize to a [`Value`].
-pub(crate) struct ToValue;
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum ToValue {
+    /// In the form that is stored.
+    #[default]
+    Stored,
+    /// With null for each field that `skip_serializing_if` leaves out.
+    WithSkippedFields,
+}
 
 impl Serializer for ToValue {
     type Ok = Value;
@@ -147,7 +154,7 @@ impl Serializer for ToValue {
     }
 
     fn serialize_seq(self, _: Option<usize>) -> Result<List, ConversionError> {
-        Ok(List { variant: None, items: Vec::new() })
+        Ok(List { variant: None, items: Vec::new(), to: self })
     }
 
     fn serialize_tuple(self, _: usize) -> Result<List, ConversionError> {
@@ -165,15 +172,15 @@ impl Serializer for ToValue {
         variant: &'static str,
         _: usize,
     ) -> Result<List, ConversionError> {
-        Ok(List { variant: Some(variant), items: Vec::new() })
+        Ok(List { variant: Some(variant), items: Vec::new(), to: self })
     }
 
     fn serialize_map(self, _: Option<usize>) -> Result<Entries, ConversionError> {
-        Ok(Entries::default())
+        Ok(Entries { to: self, ..Entries::default() })
     }
 
     fn serialize_struct(self, _: &'static str, _: usize) -> Result<Entries, ConversionError> {
-        Ok(Entries::default())
+        Ok(Entries { to: self, ..Entries::default() })
     }
 
     fn serialize_struct_variant(
@@ -183,7 +190,7 @@ impl Serializer for ToValue {
         variant: &'static str,
         _: usize,
     ) -> Result<Entries, ConversionError> {
-        Ok(Entries { variant: Some(variant), ..Entries::default() })
+        Ok(Entries { variant: Some(variant), to: self, ..Entries::default() })
     }
 }
 
@@ -198,6 +205,7 @@ fn wrap_in_variant(variant: Option<&'static str>, value: Value) -> Value {
 pub(crate) struct List {
     variant: Option<&'static str>,
     items: Vec<Value>,
+    to: ToValue,
 }
 
 impl SerializeSeq for List {
@@ -205,7 +213,7 @@ impl SerializeSeq for List {
     type Error = ConversionError;
 
     fn serialize_element<T: Serialize + ?Sized>(&mut self, value: &T) -> Result<(), ConversionError> {
-        self.items.push(value.serialize(ToValue)?);
+        self.items.push(value.serialize(self.to)?);
         Ok(())
     }
 
@@ -219,6 +227,7 @@ pub(crate) struct Entries {
     variant: Option<&'static str>,
     entries: Map,
     key: String,
+    to: ToValue,
 }
 
 impl SerializeMap for Entries {
@@ -226,7 +235,7 @@ impl SerializeMap for Entries {
     type Error = ConversionError;
 
     fn serialize_key<T: Serialize + ?Sized>(&mut self, key: &T) -> Result<(), ConversionError> {
-        self.key = match key.serialize(ToValue)? {
+        self.key = match key.serialize(self.to)? {
             Value::Text(key) => key,
             Value::Bool(key) => key.to_string(),
             Value::Int(key) => key.to_string(),
@@ -237,7 +246,7 @@ impl SerializeMap for Entries {
     }
 
     fn serialize_value<T: Serialize + ?Sized>(&mut self, value: &T) -> Result<(), ConversionError> {
-        self.entries.insert(std::mem::take(&mut self.key), value.serialize(ToValue)?);
+        self.entries.insert(std::mem::take(&mut self.key), value.serialize(self.to)?);
         Ok(())
     }
 
@@ -275,6 +284,11 @@ macro_rules! impl_for_entries {
 
             fn serialize_field<T: Serialize + ?Sized>(&mut self, name: &'static str, value: &T) -> Result<(), ConversionError> {
                 self.serialize_entry(name, value)
+            }
+
+            fn skip_field(&mut self, name: &'static str) -> Result<(), ConversionError> {
+                self.entries.extend((self.to == ToValue::WithSkippedFields).then(|| (name.to_owned(), Value::Null)));
+                Ok(())
             }
 
             fn end(self) -> Result<Value, ConversionError> {

@@ -10,6 +10,7 @@ use super::patch::Patch;
 use super::report::Reporter;
 use super::value::Map;
 use crate::error::{Error, ErrorKind, Result};
+use crate::event_stream::EventStream;
 use crate::sync::locked;
 use crate::time::SuspendAwareInstant;
 use crate::watch::Staleness;
@@ -138,6 +139,7 @@ pub trait Source: Send + Sync {
 }
 
 /// A watch on a [`Source`].
+#[must_use = "the watch ends when this is dropped"]
 pub trait SourceWatch: Send {
     /// Waits for the next change. The first call returns the current document.
     ///
@@ -158,6 +160,13 @@ pub trait SourceWatch: Send {
     #[doc(hidden)]
     fn pending_load(&self) -> Option<PendingLoad> {
         None
+    }
+}
+
+impl dyn SourceWatch {
+    /// The results of [`next`](SourceWatch::next) as a stream.
+    pub fn into_stream(self: Box<Self>) -> EventStream<Result<ConfigChange>> {
+        EventStream::of_results(self, |mut source| async { (source.next().await, source) })
     }
 }
 

@@ -8,6 +8,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use tokio::sync::Notify;
 
 use crate::error::{Error, ErrorKind, Result, printable};
+use crate::event_stream::EventStream;
 use crate::kv_client::KvClient;
 use crate::lease_client::{Lease, Ttl};
 use crate::monitoring::StatusSource;
@@ -381,6 +382,7 @@ impl Status {
 }
 
 /// The changes of a registration's state. It does not keep the registration alive.
+#[must_use = "the subscription ends when this is dropped"]
 pub struct RegistrationChanges {
     shared: Arc<PublisherState>,
     last: Option<RegistrationState>,
@@ -403,6 +405,11 @@ impl RegistrationChanges {
         }
         self.last = Some(self.shared.until(|status| Some(status.state).filter(|state| Some(*state) != last)).await);
         self.last
+    }
+
+    /// The results of [`next`](Self::next) as a stream.
+    pub fn into_stream(self) -> EventStream<RegistrationState> {
+        EventStream::new(self, |mut changes| async { Some((changes.next().await?, changes)) })
     }
 }
 

@@ -61,7 +61,13 @@ impl HealthCheck {
             let running = check();
             Box::pin(async move { running.await.map_err(|why| why.to_string()) })
         });
-        Self { check: Mutex::new(check), interval: DEFAULT_INTERVAL, retry_interval: None, timeout: None, failure_threshold: 1 }
+        Self {
+            check: Mutex::new(check),
+            interval: DEFAULT_INTERVAL,
+            retry_interval: None,
+            timeout: None,
+            failure_threshold: 1,
+        }
     }
 
     /// The time from the end of one check to the start of the next. The default is 5 s.

@@ -27,7 +27,8 @@ fn the_public_types_are_send_sync_and_debug() {
     let checked = send_sync_and_debug![
         Client, ClientConfig, Pem, TlsConfig, Cluster, Member, MemberStatus, Error, ErrorKind, Result<()>,
         ClientStatus, EndpointStatus, HoldingStatus, LastError, EventStream<std::cell::Cell<u8>>,
-        Manager<()>, ConfigManager<()>, ConfigChange, ConfigSourceOptions, ConfigWatch, Document, EtcdSource,
+        Manager<()>, Manager<(), config::Unread>, ManagerChanges<()>, ConfigManager<()>,
+        ConfigChange, ConfigSourceOptions, ConfigWatch, Document, EtcdSource,
         FileSource, config::ConfigVersion, config::HistoryOptions, config::Arguments<String>, config::FlagOptions,
         config::Map, config::Value,
         Descriptor, DescriptorUpdate, HealthCheck, RegisterOptions, Registration, RegistrationChanges,
@@ -59,6 +60,7 @@ const _: () = {
     }
     discarding_is_warned_about!(Client, Lock, Run, Lease, Leadership, Candidacy, Registration, Publication);
     discarding_is_warned_about!(KvWatch, ServiceWatch, ConfigWatch, Observation, KvView, ServiceView, EventStream<u8>);
+    discarding_is_warned_about!(Manager<()>, Box<dyn SourceWatch>);
 };
 
 async fn next<T>(stream: &mut (impl Stream<Item = T> + Send + Unpin + 'static)) -> Option<T> {
@@ -83,6 +85,8 @@ async fn streams_return_the_changes_and_end_when_the_client_is_closed() {
         (shown(client.candidacy("boss", "me", TTL).unwrap().into_stream()), "Leading"),
         (shown(client.observe("boss").unwrap().into_stream()), "\"me\""),
         (shown(source.watch().unwrap().into_stream()), "green"),
+        (shown(Source::watch(&source).unwrap().into_stream()), "green"),
+        (shown(registration.changes().into_stream()), "Registered"),
     ];
     for (stream, expected) in &mut streams {
         while !next(stream).await.expect(expected).contains(*expected) {}

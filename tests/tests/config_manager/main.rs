@@ -13,5 +13,8 @@ mod manager;
 mod overlays;
 mod process;
 mod reports;
+mod serde_oracle;
 mod set;
+mod typed;
 mod untyped;
+mod without_defaults;

@@ -17,13 +17,18 @@ fn run_in_prepared_process(test: &str, directory: &Directory, command: &mut Comm
     if env::var_os(DIRECTORY).is_some() {
         return true;
     }
-    let test = format!("process::{test}");
+    let test = if test.contains("::") { test.to_owned() } else { format!("process::{test}") };
     let command = command.args(["--exact", &test, "--nocapture"]).env(DIRECTORY, directory.path());
     let output = command.output().expect("a process");
     let text = String::from_utf8_lossy(&output.stdout);
     let errors = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success() && text.contains("1 passed"), "{text}\n{errors}");
     false
+}
+
+/// As [`run_in_prepared_process`], for a process with these variables. `test` starts with its module.
+pub(crate) fn has_variables(test: &str, variables: &[(&str, &str)]) -> bool {
+    run_in_prepared_process(test, &Directory::empty(), Command::new(this_program()).envs(variables.iter().copied()))
 }
 
 fn this_program() -> std::path::PathBuf {

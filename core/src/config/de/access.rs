@@ -3,12 +3,14 @@
 use serde::de::value::StrDeserializer;
 use serde::de::{DeserializeSeed, Deserializer, EnumAccess, IntoDeserializer, SeqAccess, VariantAccess, Visitor};
 
-use super::{Kind, Mismatch, Node};
-use crate::config::raw_value::RawValue;
+use super::{Cause, Kind, Mismatch, Node, Recorder, fields};
+use crate::config::raw_value::{RawMap, RawValue};
+use crate::config::value::Map;
 
 pub(super) struct Items<'de> {
     pub(super) items: std::slice::Iter<'de, RawValue>,
     pub(super) index: usize,
+    pub(super) recorder: Recorder<'de>,
 }
 
 impl<'de> SeqAccess<'de> for Items<'de> {
@@ -18,7 +20,8 @@ impl<'de> SeqAccess<'de> for Items<'de> {
         let Some(item) = self.items.next() else { return Ok(None) };
         let index = self.index;
         self.index += 1;
-        seed.deserialize(Node::from(item)).map(Some).map_err(|error| error.prepend_index(index))
+        let item = Node::from(item).recorded_by(self.recorder.below(&index.to_string(), ""));
+        item.read(|item| seed.deserialize(item)).map(Some).map_err(|error| error.prepend_index(index))
     }
 
     fn size_hint(&self) -> Option<usize> {
@@ -66,4 +69,31 @@ impl<'de> VariantAccess<'de> for Variant<'_, 'de> {
     ) -> Result<V::Value, Mismatch> {
         self.value.unwrap_or(Kind::Null.into()).deserialize_struct("", fields, visitor)
     }
+}
+
+/// Deserializes an enum variant with content: a map whose only key is the variant's name.
+pub(super) fn variant_with_content<'de, V: Visitor<'de>>(
+    map: &'de RawMap,
+    variants: &'static [&'static str],
+    recorder: Recorder<'de>,
+    visitor: V,
+) -> Result<V::Value, Mismatch> {
+    // The defaults may have another variant than the file.
+    let is_in_top_layer = |key: &&String| map.top_layer_keys.is_empty() || map.top_layer_keys.contains(*key);
+    let mut top_layer = map.entries.iter().filter(|(key, _)| is_in_top_layer(key));
+    if let (Some((key, value)), None) = (top_layer.next(), top_layer.next()) {
+        let name = fields::matching_name(key, variants);
+        recorder.got(|| Map::new().into());
+        let variant = Variant { name, value: Some(Node::from(value).recorded_by(recorder.below(key, name))) };
+        return visitor.visit_enum(variant).map_err(|error| error.prepend_key(key));
+    }
+    let mut found =
+        map.entries.keys().map(|key| fields::matching_name(key, variants)).filter(|name| variants.contains(name));
+    Err(match (found.next(), found.next()) {
+        (Some(one), Some(other)) => Mismatch::new(
+            Cause::Other,
+            format_args!("{one} and {other} are both set, and an enum has only one variant"),
+        ),
+        _ => Mismatch::new(Cause::Other, "expected the name of a variant, or a map with that one key"),
+    })
 }

@@ -13,18 +13,19 @@ use serde::de::value::CowStrDeserializer;
 use serde::de::{DeserializeSeed, Deserializer, Error, MapAccess, Visitor};
 use serde::forward_to_deserialize_any;
 
-use super::{Kind, Mismatch, Node, fields};
+use super::{Asked, Kind, Mismatch, Node, Recorder, fields};
 use crate::config::raw_value::{RawMap, RawValue};
 
 pub(super) struct Entries<'de> {
     /// The maps being read, the innermost last, each with the path that leads to it.
     open: Vec<(String, btree_map::Iter<'de, String, RawValue>)>,
     value: Option<(Cow<'de, str>, &'de RawValue)>,
+    recorder: Recorder<'de>,
 }
 
 impl<'de> Entries<'de> {
-    pub(super) fn new(map: &'de RawMap) -> Self {
-        Self { open: vec![(String::new(), map.entries.iter())], value: None }
+    pub(super) fn new(map: &'de RawMap, recorder: Recorder<'de>) -> Self {
+        Self { open: vec![(String::new(), map.entries.iter())], value: None, recorder }
     }
 
     fn next(&mut self) -> Option<(Cow<'de, str>, &'de RawValue)> {
@@ -49,12 +50,15 @@ impl<'de> MapAccess<'de> for Entries<'de> {
     ) -> Result<Option<(K::Value, V::Value)>, Mismatch> {
         let Some((mut key, value)) = self.next() else { return Ok(None) };
         // The value is read first, because its type decides how many parts the key has.
-        let value = match value {
+        let recorder = self.recorder.below(&key, &key);
+        let value = Node::from(value).recorded_by(recorder).read(|node| match value {
             RawValue::Map(map) if map.is_from_dotted_key => {
-                seed.deserialize(DottedKeyMap { map, key: &mut key, entries: self })
+                let value = seed.deserialize(DottedKeyMap { map, key: &mut key, entries: self, recorder });
+                recorder.rename(&key);
+                value
             }
-            other => seed.deserialize(Node::from(other)),
-        };
+            _ => seed.deserialize(node),
+        });
         let value = value.map_err(|error| error.prepend_key(&key))?;
         Ok(Some((read_key(&key, key_seed)?, value)))
     }
@@ -66,7 +70,10 @@ impl<'de> MapAccess<'de> for Entries<'de> {
 
     fn next_value_seed<V: DeserializeSeed<'de>>(&mut self, seed: V) -> Result<V::Value, Mismatch> {
         match self.value.take() {
-            Some((key, value)) => seed.deserialize(Node::from(value)).map_err(|error| error.prepend_key(&key)),
+            Some((key, value)) => {
+                let value = Node::from(value).recorded_by(self.recorder.below(&key, &key));
+                value.read(|value| seed.deserialize(value)).map_err(|error| error.prepend_key(&key))
+            }
             None => Err(Mismatch::custom("a value was asked for before its key")),
         }
     }
@@ -85,6 +92,7 @@ struct DottedKeyMap<'a, 'de> {
     map: &'de RawMap,
     key: &'a mut Cow<'de, str>,
     entries: &'a mut Entries<'de>,
+    recorder: Recorder<'de>,
 }
 
 impl<'de> DottedKeyMap<'_, 'de> {
@@ -97,11 +105,13 @@ impl<'de> DottedKeyMap<'_, 'de> {
             && continues_key(map)
         {
             self.entries.open.push((self.key.to_string(), map.entries.iter()));
-            let Some((key, value)) = self.entries.next() else { return Kind::Null.into() };
+            let Some((key, value)) = self.entries.next() else {
+                return Node::from(Kind::Null).recorded_by(self.recorder);
+            };
             *self.key = key;
             node = Node::from(value);
         }
-        node
+        node.recorded_by(self.recorder)
     }
 
     fn leaf(self) -> Node<'de> {
@@ -164,10 +174,15 @@ impl<'de> Deserializer<'de> for DottedKeyMap<'_, 'de> {
         deserialize_f32 deserialize_f64 deserialize_char deserialize_str deserialize_string deserialize_seq);
 
     fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Mismatch> {
-        Node::from(self.map).deserialize_any(visitor)
+        Node::from(self.map).recorded_by(self.recorder).deserialize_any(visitor)
     }
 
-    forward_to_deserialize_any! { bytes byte_buf unit unit_struct tuple_struct map identifier ignored_any }
+    fn deserialize_map<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Mismatch> {
+        self.recorder.asked(Asked::Map);
+        self.deserialize_any(visitor)
+    }
+
+    forward_to_deserialize_any! { bytes byte_buf unit unit_struct tuple_struct identifier ignored_any }
 
     fn deserialize_tuple<V: Visitor<'de>>(self, len: usize, visitor: V) -> Result<V::Value, Mismatch> {
         self.leaf().deserialize_tuple(len, visitor)
@@ -187,8 +202,9 @@ impl<'de> Deserializer<'de> for DottedKeyMap<'_, 'de> {
         fields: &'static [&'static str],
         visitor: V,
     ) -> Result<V::Value, Mismatch> {
-        let DottedKeyMap { map, key, entries } = self;
-        let value = DottedKeyMap { map, key: &mut *key, entries }.first_value(|map| only_wraps_structures(map, fields));
+        let DottedKeyMap { map, key, entries, recorder } = self;
+        let value = DottedKeyMap { map, key: &mut *key, entries, recorder }
+            .first_value(|map| only_wraps_structures(map, fields));
         if let Kind::Map(map) = value.kind {
             warn_of_unused(key, map, fields);
         }

@@ -4,7 +4,7 @@ use std::collections::{HashMap, HashSet, btree_map};
 
 use serde::de::{DeserializeSeed, Error, MapAccess};
 
-use super::{Mismatch, Node};
+use super::{Mismatch, Node, Recorder};
 use crate::config::letter_case::{normalize_name, resolve};
 use crate::config::raw_value::{Entries, RawValue};
 
@@ -18,11 +18,12 @@ pub(super) struct Fields<'de> {
     entries: btree_map::Iter<'de, String, RawValue>,
     /// The fields without a key of exactly their name, by their normalized name.
     unmatched: HashMap<String, &'static str>,
-    value: Option<(&'de str, &'de RawValue)>,
+    value: Option<(&'de str, Node<'de>)>,
+    recorder: Recorder<'de>,
 }
 
 impl<'de> Fields<'de> {
-    pub(super) fn new(entries: &'de Entries, fields: &'static [&'static str]) -> Self {
+    pub(super) fn new(entries: &'de Entries, fields: &'static [&'static str], recorder: Recorder<'de>) -> Self {
         let mut unmatched = HashMap::new();
         if !entries.keys().all(|key| fields.contains(&key.as_str())) {
             // serde lists aliases as fields. If one of them matches a key exactly, the others must not match similar
@@ -36,7 +37,7 @@ impl<'de> Fields<'de> {
                 }
             }
         }
-        Self { entries: entries.iter(), unmatched, value: None }
+        Self { entries: entries.iter(), unmatched, value: None, recorder }
     }
 }
 
@@ -45,14 +46,15 @@ impl<'de> MapAccess<'de> for Fields<'de> {
 
     fn next_key_seed<K: DeserializeSeed<'de>>(&mut self, seed: K) -> Result<Option<K::Value>, Mismatch> {
         let Some((key, value)) = self.entries.next() else { return Ok(None) };
-        self.value = Some((key, value));
         let name = if self.unmatched.is_empty() { None } else { self.unmatched.remove(&normalize_name(key)) };
-        seed.deserialize(Node::from(name.unwrap_or(key))).map(Some).map_err(|error| error.prepend_key(key))
+        let name = name.unwrap_or(key);
+        self.value = Some((key, Node::from(value).recorded_by(self.recorder.below(key, name))));
+        seed.deserialize(Node::from(name)).map(Some).map_err(|error| error.prepend_key(key))
     }
 
     fn next_value_seed<V: DeserializeSeed<'de>>(&mut self, seed: V) -> Result<V::Value, Mismatch> {
         match self.value.take() {
-            Some((key, value)) => seed.deserialize(Node::from(value)).map_err(|error| error.prepend_key(key)),
+            Some((key, value)) => value.read(|value| seed.deserialize(value)).map_err(|error| error.prepend_key(key)),
             None => Err(Mismatch::custom("a value was asked for before its key")),
         }
     }

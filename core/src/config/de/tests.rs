@@ -174,3 +174,56 @@ fn keys_are_converted_to_the_key_type_of_the_map() {
     assert_eq!(read::<HashMap<u16, bool>>(r#"{"80":true}"#).unwrap(), HashMap::from([(80, true)]));
     assert!(read::<HashMap<u16, bool>>(r#"{"x":true}"#).is_err());
 }
+
+/// Quotes its input in the way that its first word says.
+#[derive(Debug, Deserialize)]
+#[serde(try_from = "String")]
+struct Quoting;
+
+impl TryFrom<String> for Quoting {
+    type Error = String;
+
+    fn try_from(text: String) -> Result<Self, String> {
+        Err(match text.split(' ').next() {
+            Some("debug") => format!("refused: {text:?}"),
+            Some("part") => format!("refused: {}", text.rsplit(':').next().unwrap()),
+            Some("upper") => format!("refused: {}", text.to_uppercase()),
+            _ => format!("refused: {text}"),
+        })
+    }
+}
+
+#[test]
+fn the_message_of_a_type_never_has_its_input() {
+    #[derive(Debug, Deserialize)]
+    #[expect(dead_code)]
+    struct Flat {
+        #[serde(flatten)]
+        urls: HashMap<String, Vec<Quoting>>,
+    }
+    let long = "hunter2 ".repeat(500);
+    for text in ["db://me:hunter2@db", "debug \"hunter2\"\n", "part db:hunter2", "upper hunter2", "h2", "#!", &long] {
+        let document = Document::new([("url".to_owned(), vec![Value::from(text)].into())].into());
+        let errors = [
+            document.to::<HashMap<String, Vec<Quoting>>>().unwrap_err(),
+            document.to::<Flat>().unwrap_err(),
+            crate::config::lookup::typed_at::<Quoting>(&document, "url.0").unwrap_err(),
+        ];
+        for error in errors.map(|error| error.to_string()) {
+            let (_, rest) = error.trim_end_matches("key=url.0").split_once("refused: ").unwrap();
+            assert!(rest.contains("***") && rest.chars().all(|c| "* \"…".contains(c)), "{error}");
+        }
+    }
+}
+
+#[test]
+fn the_names_of_fields_stay_readable_if_a_value_has_them_too() {
+    #[derive(Debug, Deserialize)]
+    #[expect(dead_code)]
+    struct Login {
+        user: String,
+        password: String,
+    }
+    let error = read::<Login>(r#"{"user":"password field"}"#).unwrap_err();
+    assert!(error.ends_with("missing field `password`"), "{error}");
+}

@@ -9,8 +9,9 @@ use std::time::Duration;
 use super::assignment::Assignment;
 use super::kinds::paths_without_field;
 use super::last_accepted::LastAccepted;
-use super::layers::{Generation, Layers};
+use super::layers::{Generation, Layers, Stack};
 use super::merge::with_key_spelling_of;
+use super::reading::Reading;
 use super::shared_state::{ActiveConfig, READ, SharedState, WRITE};
 use super::source_state::SourceState;
 use super::{environment, flags};
@@ -19,7 +20,6 @@ use crate::config::lookup::value_at;
 use crate::config::patch::Patch;
 use crate::config::path::Path;
 use crate::config::raw_value::RawMap;
-use crate::config::value::Map;
 use crate::error::{Error, ErrorKind, Result};
 use crate::time::Backoff;
 
@@ -36,8 +36,11 @@ pub struct Candidate<V> {
     shared: Arc<SharedState<V>>,
     generation: Generation,
     document: Document,
-    /// The merged document without the defaults of serde's untagged enums, if there are any.
-    without_defaults: Option<RawMap>,
+    /// For a Rust type: the layers of `document`, and what the type has read of them.
+    pub(super) stack: Stack,
+    pub(super) reading: Option<Reading>,
+    /// If a Rust type lacks a field: its keys, or none if they are unknown.
+    pub(super) missing: Option<Vec<String>>,
     /// The document of the base that was merged into `document`.
     base: Arc<RawMap>,
     /// The revisions of the documents of all sources.
@@ -93,11 +96,15 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
             Some(patch) => Arc::new(patch.apply(layers.sources()[0].document().map(Arc::as_ref))?),
             None => layers.base(),
         };
+        let (generation, settings) = (layers.next_generation(), shared.settings());
+        let stack = |_| layers.stack(settings.defaults.raw(), &base, &settings.overrides.raw());
         Ok(Self {
             shared: Arc::clone(shared),
-            generation: layers.next_generation(),
+            generation,
             document: Document::from_raw(shared.merged(layers, &base)),
-            without_defaults: shared.merged_without_untagged(layers, &base),
+            stack: settings.rust_type.as_ref().map(stack).unwrap_or_default(),
+            reading: None,
+            missing: None,
             revisions: layers.sources().iter().map(SourceState::revision).collect(),
             base,
             patch,
@@ -124,13 +131,11 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
         self.patch.as_ref().map(Patch::op)
     }
 
-    pub(super) fn without_defaults(&self) -> Option<&RawMap> {
-        self.without_defaults.as_ref()
-    }
-
     /// See [`Engine::accept`](super::engine::Engine::accept).
     pub(super) async fn accept(self, document: Document, value: V) -> Result<()> {
-        let Self { shared, mut generation, document: merged, base, mut revisions, patch, fallback_cause, .. } = self;
+        let Self {
+            shared, mut generation, document: merged, base, mut revisions, patch, fallback_cause, reading, ..
+        } = self;
         let saving = match &patch {
             Some(patch) => {
                 if let Patch::Inferred(edit) = patch
@@ -154,8 +159,10 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
             None => None,
         };
         let (document, merged, base) = (document.nested().clone(), merged.raw(), Some(base));
-        warn_of_mistakes(&shared, &merged, &document);
-        shared.activate(ActiveConfig { generation, document, merged, base, value, with_texts: Default::default() });
+        let (reading, with_texts) = (reading.map(Arc::new), Default::default());
+        let accepted = ActiveConfig { generation, document, merged, base, value, reading, with_texts };
+        warn_of_mistakes(&shared, &accepted);
+        shared.activate(accepted);
         drop(saving);
         if fallback_cause.is_none() {
             shared.approve(generation, revisions);
@@ -198,6 +205,7 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
         let has_flags = self.shared.layers().has_flags();
         let missing = settings.fields.iter().filter(|field| field.is_required).map(|field| &field.path);
         let missing = missing.filter(|path| value_at(&self.document, &Path::of(*path).to_string()).is_err());
+        let missing = missing.chain(self.missing.iter().filter(|keys| !keys.is_empty()));
         let describe = |path: &Vec<String>| {
             let sources = settings.sources.iter().map(|source| format!("in {}", source.name()));
             let variable = settings.environment_prefix.as_ref().map(|prefix| environment::names_of(prefix, path));
@@ -225,7 +233,7 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
         };
         let why = why.into();
         let reason = why.to_string();
-        let blamed = self.shared.layers().origins_named_in(&reason);
+        let blamed = self.shared.layers().origins_named_in(&reason).filter(|_| self.missing.is_none());
         let mut kind = if blamed.is_some() { ErrorKind::InvalidArgument } else { kind };
         let cause = blamed.map(|blamed| format!(", because of {blamed}")).unwrap_or_default();
         let missing = self.describe_missing();
@@ -236,7 +244,7 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
             let reason = error.map(|error| format!(" ({error})")).unwrap_or_default();
             detail = format!("{detail}; {name} could not be loaded{reason}");
             // That source may have the missing values, so trying again can help.
-            if !missing.is_empty() {
+            if !missing.is_empty() || self.missing.is_some() {
                 kind = ErrorKind::Unavailable;
             }
         }
@@ -254,14 +262,16 @@ impl<V: Clone + Send + Sync + 'static> Candidate<V> {
     }
 }
 
-/// Logs what is probably a mistake in an accepted configuration, once. `accepted` is `merged` as the caller has
-/// converted it.
-fn warn_of_mistakes<V: Clone>(shared: &SharedState<V>, merged: &RawMap, accepted: &Map) {
+/// Logs what is probably a mistake in an accepted configuration, once.
+fn warn_of_mistakes<V: Clone>(shared: &SharedState<V>, accepted: &ActiveConfig<V>) {
     let settings = shared.settings();
-    let mut warnings = settings.mismatches(merged).tolerated;
+    let mut warnings = settings.mismatches(&accepted.merged).tolerated;
+    warnings.extend(accepted.reading.iter().flat_map(|reading| reading.warnings.clone()));
     if !settings.overrides.nested().is_empty() {
         let (fields, effect) = match settings.is_typed {
-            true => (accepted, "matches no field that the configuration serializes, and probably has no effect"),
+            true => {
+                (accepted.fields(), "matches no field that the configuration serializes, and probably has no effect")
+            }
             false => (settings.defaults.nested(), "matches no field of the defaults"),
         };
         let unknown = paths_without_field(&with_key_spelling_of(&settings.overrides.raw(), &fields.into()), fields);

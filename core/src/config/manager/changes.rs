@@ -66,7 +66,7 @@ impl<V: Clone + Send + Sync + 'static> Changes<V> {
         }
         let handling = std::mem::replace(&mut self.unhandled, self.shared.hold_reports_after(now.generation));
         let old = std::mem::replace(&mut self.last, now);
-        let has_changed = old.document != self.last.document
+        let has_changed = old.differs_from(&self.last)
             || (self.compares_spellings && old.merged.comparison_form() != self.last.merged.comparison_form());
         has_changed.then(|| Change { old: old.value.clone(), new: self.last.value.clone(), handling })
     }

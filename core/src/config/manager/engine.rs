@@ -14,7 +14,7 @@ use std::time::Duration;
 use super::candidate::{Candidate, Retry};
 use super::changes::Changes;
 use super::flags::{self, Arguments, Flag, FlagOptions};
-use super::setup::{Settings, Setup};
+use super::setup::{RustType, Settings, Setup};
 use super::shared_state::{ActiveConfig, READ, SharedState};
 use super::sources_watch::Watch;
 use super::storage::MissingBase;
@@ -25,8 +25,8 @@ use crate::error::{Error, ErrorKind, Result};
 use crate::time::Backoff;
 
 /// How long to wait before an unreachable base is read again.
-const MIN_PAUSE: Duration = Duration::from_millis(100);
-const MAX_PAUSE: Duration = Duration::from_secs(5);
+pub(super) const MIN_PAUSE: Duration = Duration::from_millis(100);
+pub(super) const MAX_PAUSE: Duration = Duration::from_secs(5);
 /// How long a watch may be without a connection, or wait for a load, before that is an error. A restarted server is
 /// back by then.
 const MAX_RECONNECT_TIME: Duration = Duration::from_secs(3);
@@ -78,6 +78,10 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
     /// InvalidArgument if `name` is not a valid file name, or if the defaults or overrides cannot be stored.
     pub fn new(setup: Setup, defaults: V) -> Result<Self> {
         Ok(Self(SharedState::new(Settings::new(setup)?, defaults)))
+    }
+
+    pub(super) fn for_rust(setup: Setup, rust_type: RustType, defaults: V) -> Result<Self> {
+        Ok(Self(SharedState::new(Settings { rust_type: Some(rust_type), ..Settings::new(setup)? }, defaults)))
     }
 
     pub(super) fn settings(&self) -> &Settings {

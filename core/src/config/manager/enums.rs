@@ -3,13 +3,12 @@
 //!
 //! A configuration source may choose another variant than the defaults have, and then the default variant's values must
 //! not apply to it. But documents are merged before they are converted, and serde does not describe types. Its errors
-//! do: they name what was expected. So each map of the defaults is replaced by a boolean in turn, and the resulting
-//! error is examined.
+//! do. So each map of the defaults is replaced by a boolean in turn, and the resulting error is examined.
 
 use serde::de::DeserializeOwned;
 
 use super::fields::{Field, Kind};
-use crate::config::de::Node;
+use crate::config::de::{self, Asked, Cause, Mismatch, Visit};
 use crate::config::raw_value::{RawMap, RawValue, Variant};
 use crate::config::value::{Map, Value};
 
@@ -28,43 +27,55 @@ pub(super) struct Enums {
 impl Enums {
     /// Finds the enums in the defaults of a `T`.
     pub(super) fn of<T: DeserializeOwned>(defaults: RawMap) -> Self {
-        let mut found = Self::default();
-        found.add::<T>(&mut RawValue::Map(defaults), Path::new());
+        let (mut found, (result, visit)) = (Self::default(), de::read_traced::<T>(&defaults));
+        found.add::<T>(&mut RawValue::Map(defaults), Path::new(), &(result.err(), visit));
         found
     }
 
-    fn add<T: DeserializeOwned>(&mut self, defaults: &mut RawValue, path: Path) {
+    /// `unchanged` is the result of deserializing the defaults as they are.
+    fn add<T: DeserializeOwned>(&mut self, defaults: &mut RawValue, path: Path, unchanged: &(Option<Mismatch>, Visit)) {
         let Some(RawValue::Map(map)) = defaults.value_at_mut(&path) else { return };
         let string_fields: Vec<_> =
             map.entries.iter().filter_map(|(key, value)| Some((key.clone(), text(value)?))).collect();
         let keys: Vec<_> = map.entries.keys().cloned().collect();
-        let expected = error_with::<T>(defaults, &path, Value::Bool(true));
-        if expected.contains("any variant of untagged enum ") {
+        let error = error_with::<T>(defaults, &path, Value::Bool(true)).filter(|it| Some(it) != unchanged.0.as_ref());
+        // An untagged enum cannot say what it has expected.
+        if error.as_ref().is_some_and(|error| *error.cause() == Cause::Custom && path.starts_with(&error.keys())) {
             // The values below belong to the variant.
             return self.untagged.push(path);
         }
-        if expected.contains("expected internally tagged enum ")
-            || expected.contains("expected adjacently tagged enum ")
-        {
+        // Where serde has buffered the map, only its text shows an enum.
+        let is_named_as_tagged = error.is_some_and(|error| {
+            ["internally tagged enum ", "adjacently tagged enum "].iter().any(|it| error.expected().starts_with(it))
+        });
+        let mut is_tag = |key: &String| {
             // Without the tag, the error would be that it is missing.
-            let mut is_tag = |key: &String| {
-                let only_this_key = Value::Map([(key.clone(), Value::List(Vec::new()))].into());
-                error_with::<T>(defaults, &path, only_this_key).ends_with("found a list")
-            };
-            let tag = string_fields.into_iter().find(|(key, _)| is_tag(key));
-            self.tagged.extend(tag.map(|(key, name)| (path.clone(), Variant::new(key, vec![name]))));
-        }
+            let only_this_key = Value::Map([(key.clone(), Value::List(Vec::new()))].into());
+            let refuses_list = |error: Mismatch| matches!(error.cause(), Cause::Refused(Value::List(_)));
+            unchanged.1.at(&path).is_some_and(|map| is_read_as_tag(map, key))
+                || (is_named_as_tagged && error_with::<T>(defaults, &path, only_this_key).is_some_and(refuses_list))
+        };
+        let tag = string_fields.into_iter().find(|(key, _)| is_tag(key));
+        self.tagged.extend(tag.map(|(key, name)| (path.clone(), Variant::new(key, vec![name]))));
         for key in keys {
-            self.add::<T>(defaults, [&path[..], &[key]].concat());
+            self.add::<T>(defaults, [&path[..], &[key]].concat(), unchanged);
         }
     }
+}
+
+fn is_read_as_tag(map: &Visit, key: &str) -> bool {
+    map.below.iter().filter(|entry| entry.key == key).any(|entry| match (map.asked, entry.asked) {
+        (Asked::Any, Asked::Identifier) => true,
+        (Asked::Struct(adjacently_tagged, _), Asked::Enum(name, _)) => adjacently_tagged == name,
+        _ => false,
+    })
 }
 
 /// The fields of a `T`. Where a default is `None`, the same errors show whether the field is a boolean.
 pub(super) fn fields_of<T: DeserializeOwned>(defaults: &Map) -> Vec<Field> {
     let (mut fields, mut raw) = (Field::of_defaults(defaults), RawValue::Map(defaults.into()));
     for field in fields.iter_mut().filter(|field| field.default.is_null()) {
-        if error_with::<T>(&mut raw, &field.path, Value::Int(2)).ends_with("expected a boolean, found an integer") {
+        if error_with::<T>(&mut raw, &field.path, Value::Int(2)).is_some_and(|error| error.expected() == "a boolean") {
             field.kind = Kind::Bool;
         }
     }
@@ -78,8 +89,8 @@ fn text(value: &RawValue) -> Option<String> {
     }
 }
 
-/// The error of deserializing the defaults as `T` with `value` at `path`. Empty if that succeeds.
-fn error_with<T: DeserializeOwned>(defaults: &mut RawValue, path: &[String], value: Value) -> String {
+/// The error of deserializing the defaults as `T` with `value` at `path`. None if that succeeds.
+fn error_with<T: DeserializeOwned>(defaults: &mut RawValue, path: &[String], value: Value) -> Option<Mismatch> {
     let mut value = RawValue::from(&value);
     let mut swap = |defaults: &mut RawValue| {
         if let Some(place) = defaults.value_at_mut(path) {
@@ -87,9 +98,9 @@ fn error_with<T: DeserializeOwned>(defaults: &mut RawValue, path: &[String], val
         }
     };
     swap(defaults);
-    let error = T::deserialize(Node::from(&*defaults)).err();
+    let error = de::read::<T>(&*defaults).err();
     swap(defaults);
-    error.map(|error| error.to_string()).unwrap_or_default()
+    error
 }
 
 #[cfg(test)]

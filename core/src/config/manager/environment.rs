@@ -69,11 +69,15 @@ pub(super) fn unknown_variables(
 ) -> Vec<String> {
     let known: BTreeSet<_> = fields.iter().flat_map(|field| names_of(prefix, &field.path)).collect();
     let prefix = variable_prefix(prefix);
-    // Kubernetes sets these if a service has the name of the configuration.
-    let is_kubernetes = |rest: &str| rest.starts_with("SERVICE_") || rest.starts_with("PORT");
-    let is_unknown =
-        |name: &String| name.strip_prefix(&prefix).is_some_and(|rest| !is_kubernetes(rest)) && !known.contains(name);
+    let is_unknown = |name: &String| {
+        name.strip_prefix(&prefix).is_some_and(|rest| !is_set_by_kubernetes(rest)) && !known.contains(name)
+    };
     all_names.filter(|_| !prefix.is_empty()).filter(is_unknown).collect()
+}
+
+/// Whether Kubernetes sets a variable with this name after the prefix, if a service has the name of the configuration.
+pub(super) fn is_set_by_kubernetes(name: &str) -> bool {
+    name.starts_with("SERVICE_") || name.starts_with("PORT")
 }
 
 /// The possible names of the variable for the value at a path, in order of precedence. The fields `max_connections` and
@@ -87,7 +91,7 @@ pub(super) fn names_of(prefix: &str, path: &[String]) -> [String; 3] {
 }
 
 /// The common prefix of all variable names. A trailing underscore in `prefix` is accepted, as many libraries expect it.
-fn variable_prefix(prefix: &str) -> String {
+pub(super) fn variable_prefix(prefix: &str) -> String {
     let prefix = prefix.replace('-', "_").to_uppercase();
     if prefix.is_empty() || prefix.ends_with('_') { prefix } else { prefix + "_" }
 }

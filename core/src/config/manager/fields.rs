@@ -146,7 +146,7 @@ fn is_bracketed(text: &str) -> bool {
 }
 
 /// A string that the program's type converts, with the list or map that it may stand for.
-fn variable(text: &str) -> RawValue {
+pub(super) fn variable(text: &str) -> RawValue {
     let parsed = is_bracketed(text).then(|| yaml::read(text).ok()).flatten().filter(|it| it.warnings.is_empty());
     let parsed = parsed.map_or_else(|| (&Value::from(text)).into(), |parsed| parsed.value);
     RawValue::EnvVariable { text: text.to_owned(), parsed: Box::new(parsed) }

@@ -27,6 +27,14 @@ pub(super) struct Generation {
     pub(super) number: u64,
 }
 
+/// The documents of all layers, the lowest first.
+#[derive(Clone, Default)]
+pub(super) struct Stack {
+    pub(super) layers: Vec<Arc<RawMap>>,
+    /// The index of the environment variables.
+    pub(super) variables: usize,
+}
+
 #[derive(Default)]
 pub(super) struct Layers {
     /// The generation of the last candidate.
@@ -274,6 +282,16 @@ impl Layers {
     /// Merges all layers, with `base` as the document of the base.
     pub(super) fn merged(&self, defaults: &RawMap, base: &RawMap, overrides: &RawMap) -> RawMap {
         merge([defaults, base].into_iter().chain(self.overlays()).chain(self.above_sources(overrides)))
+    }
+
+    /// The layers that [`Layers::merged`] merges.
+    pub(super) fn stack(&self, defaults: Arc<RawMap>, base: &Arc<RawMap>, overrides: &RawMap) -> Stack {
+        let overlays = self.sources.iter().skip(1).filter_map(SourceState::document);
+        let mut layers: Vec<_> = [&defaults, base].into_iter().chain(overlays).cloned().collect();
+        // Those of a class come first.
+        let variables = layers.len() + 1;
+        layers.extend(self.above_sources(overrides).cloned().map(Arc::new));
+        Stack { layers, variables }
     }
 
     /// The merged layers above a source, with keys spelled as in `known`.

@@ -63,6 +63,17 @@ pub(super) fn with_key_spelling_of(document: &RawMap, known: &RawMap) -> RawMap 
     respelled
 }
 
+/// The values of `map` that `other` does not have in the same place.
+pub(super) fn values_not_in(map: &RawMap, other: &RawMap) -> RawMap {
+    let differing = |(key, value): (&String, &RawValue)| match (value, other.entries.get(key)) {
+        (RawValue::Map(map), Some(RawValue::Map(other))) => Some(values_not_in(map, other))
+            .filter(|map| !map.entries.is_empty())
+            .map(|map| (key.clone(), RawValue::Map(map))),
+        (_, other) => (other != Some(value)).then(|| (key.clone(), value.clone())),
+    };
+    RawMap { entries: map.entries.iter().filter_map(differing).collect(), ..RawMap::default() }
+}
+
 /// The maps of `document` and `known` at the same path.
 struct Level<'a> {
     document: &'a RawMap,

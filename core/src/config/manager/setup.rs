@@ -8,6 +8,8 @@ use std::sync::Arc;
 use super::fields::Field;
 use super::kinds::{self, Mismatches};
 use super::merge::{merge, with_key_spelling_of};
+use super::reading::Reading;
+use super::variables::ReadVariables;
 use crate::config::change::Change;
 use crate::config::document::Document;
 use crate::config::edit::{find, without_defaults};
@@ -91,6 +93,13 @@ pub enum SavedDefaults {
     NoneWithPublic(Document),
 }
 
+/// What a manager knows of a program's type in Rust.
+pub(super) enum RustType {
+    /// What the type reads of its defaults, if it accepts them.
+    WithDefaults(Option<Arc<Reading>>),
+    WithoutDefaults(ReadVariables),
+}
+
 /// The settings after they were checked.
 pub(super) struct Settings {
     pub(super) name: String,
@@ -113,6 +122,7 @@ pub(super) struct Settings {
     pub(super) untagged: Vec<Vec<String>>,
     /// What the names of environment variables start with. None if they are not used.
     pub(super) environment_prefix: Option<String>,
+    pub(super) rust_type: Option<RustType>,
 }
 
 impl Settings {
@@ -151,6 +161,7 @@ impl Settings {
             report_reasons: setup.report_reasons,
             untagged: setup.untagged,
             environment_prefix: setup.environment_prefix.or_else(|| setup.environment.then(|| name.to_owned())),
+            rust_type: None,
         })
     }
 

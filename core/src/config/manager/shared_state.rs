@@ -9,7 +9,8 @@ use arc_swap::ArcSwap;
 use tokio::sync::watch;
 
 use super::layers::{Generation, Layers};
-use super::setup::Settings;
+use super::reading::Reading;
+use super::setup::{RustType, Settings};
 use super::upper_values::FormerValues;
 use crate::config::document::Document;
 use crate::config::raw_value::RawMap;
@@ -65,14 +66,31 @@ pub(super) struct ActiveConfig<V> {
     /// The base document that went into `merged`. None if nothing was read.
     pub(super) base: Option<Arc<RawMap>>,
     pub(super) value: V,
+    /// What the program's type has read, if it is one of Rust.
+    pub(super) reading: Option<Arc<Reading>>,
     /// The result of `Snapshot::document`, which its first call builds.
     pub(super) with_texts: OnceLock<Arc<Document>>,
 }
 
 impl<V> ActiveConfig<V> {
-    fn of_defaults(generation: Generation, defaults: &Document, value: V) -> Self {
-        let (document, merged) = (defaults.nested().clone(), defaults.raw());
-        Self { generation, document, merged, base: None, value, with_texts: OnceLock::new() }
+    fn of_defaults(generation: Generation, settings: &Settings, value: V) -> Self {
+        let (document, merged) = (settings.defaults.nested().clone(), settings.defaults.raw());
+        let reading =
+            if let Some(RustType::WithDefaults(reading)) = &settings.rust_type { reading.clone() } else { None };
+        Self { generation, document, merged, base: None, value, reading, with_texts: OnceLock::new() }
+    }
+
+    /// Whether the program has other values than with `other`.
+    pub(super) fn differs_from(&self, other: &Self) -> bool {
+        match (&self.reading, &other.reading) {
+            (None, None) => self.document != other.document,
+            (own, other) => own.as_ref().map(|it| &it.values) != other.as_ref().map(|it| &it.values),
+        }
+    }
+
+    /// A document with the names that the program's type knows.
+    pub(super) fn fields(&self) -> &Map {
+        self.reading.as_ref().map_or(&self.document, |reading| &reading.fields)
     }
 }
 
@@ -86,7 +104,7 @@ impl<V: Clone> SharedState<V> {
     /// Nothing is read yet, and the defaults are active.
     pub(super) fn new(settings: Settings, defaults: V) -> Arc<Self> {
         let layers = Layers::new(settings.sources.len());
-        let active = ActiveConfig::of_defaults(Generation::default(), &settings.defaults, defaults.clone());
+        let active = ActiveConfig::of_defaults(Generation::default(), &settings, defaults.clone());
         Arc::new(Self {
             settings,
             default_value: defaults,
@@ -146,16 +164,6 @@ impl<V: Clone> SharedState<V> {
         merged
     }
 
-    /// The merged document without the defaults of serde's untagged enums. None if there are none.
-    pub(super) fn merged_without_untagged(&self, layers: &Layers, base: &RawMap) -> Option<RawMap> {
-        let Settings { defaults, untagged, .. } = &self.settings;
-        (!untagged.is_empty()).then(|| {
-            let mut defaults = (*defaults.raw()).clone();
-            untagged.iter().for_each(|path| defaults.clear_map_at(path));
-            self.merged_on(&defaults, layers, base)
-        })
-    }
-
     fn merged_on(&self, defaults: &RawMap, layers: &Layers, base: &RawMap) -> RawMap {
         let mut merged = layers.merged(defaults, base, &self.settings.overrides.raw());
         self.settings.coerce_to_default_types(&mut merged);
@@ -169,7 +177,7 @@ impl<V: Clone> SharedState<V> {
         let (new, old) = (accepted.generation, before.generation);
         if new.reset_count == old.reset_count && new.number > old.number {
             layers.clear_config_refused_problem();
-            if accepted.document != before.document {
+            if accepted.differs_from(&before) {
                 layers.forget_handler_failure();
                 let has_overlays = self.settings.sources.len() > 1;
                 if has_overlays && let Some(base) = &before.base {
@@ -185,7 +193,7 @@ impl<V: Clone> SharedState<V> {
     /// Returns to the initial state.
     pub(super) fn reset(&self) {
         let mut layers = self.layers();
-        let defaults = ActiveConfig::of_defaults(layers.reset(), &self.settings.defaults, self.default_value.clone());
+        let defaults = ActiveConfig::of_defaults(layers.reset(), &self.settings, self.default_value.clone());
         *self.former_values() = FormerValues::default();
         *self.refused_base() = None;
         self.active.store(Arc::new(defaults));

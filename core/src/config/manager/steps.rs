@@ -89,7 +89,7 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
             (Err(error), retry) => self.retry_after(error, retry).await,
             (Ok(()), Some(Retry { assignment: Some(assignment), .. })) => {
                 let active = self.0.active();
-                assignment.warn(self.settings(), &active.document, &self.upper_layers(&active.merged));
+                assignment.warn(self.settings(), active.fields(), &self.upper_layers(&active.merged));
                 Ok(Step::Done)
             }
             (Ok(()), retry @ Some(_)) if was_read => Ok(Step::Change(Snapshot(self.0.active(), retry))),
@@ -119,7 +119,7 @@ impl<V: Clone + Send + Sync + 'static> Engine<V> {
         // The lock keeps a watch from replacing the base in between.
         let mut layers = self.0.layers();
         let change =
-            assignment.replacement(settings, &active.document, layers.base(), layers.sources()[0].revision())?;
+            assignment.replacement(settings, active.fields(), layers.base(), layers.sources()[0].revision())?;
         // An empty document would keep the defaults from being saved.
         let is_needless = layers.sources()[0].document().is_none() && change.after.entries.is_empty();
         let patch = (!is_needless).then(|| Patch::Exact(change.clone()));

@@ -6,6 +6,7 @@ use std::time::Duration;
 use futures_util::future::{BoxFuture, FutureExt, try_join_all};
 
 use super::environment;
+use super::setup::RustType;
 use super::shared_state::{READ, SharedState};
 use crate::config::document::Document;
 use crate::config::patch::Patch;
@@ -37,19 +38,22 @@ impl<V: Clone + Send + Sync + 'static> SharedState<V> {
     pub(super) fn load_environment(&self) -> Result<()> {
         let settings = self.settings();
         let Some(prefix) = &settings.environment_prefix else { return Ok(()) };
-        let found = environment::read(prefix, &settings.fields, &|name| std::env::var_os(name))?;
+        let all = std::env::vars_os().filter_map(|(name, value)| Some((name.into_string().ok()?, value)));
+        let (found, variables, why) = match settings.rust_type {
+            Some(RustType::WithoutDefaults(read)) => {
+                let (found, unknown) = read(prefix, all.collect())?;
+                (found, unknown, "they match no field")
+            }
+            _ => (
+                environment::read(prefix, &settings.fields, &|name| std::env::var_os(name))?,
+                environment::unknown_variables(prefix, &settings.fields, all.map(|(name, _)| name)),
+                "the defaults lack these values",
+            ),
+        };
         let mut layers = self.layers();
         layers.set_environment(found);
-        if !layers.has_read() {
-            let names = std::env::vars_os().filter_map(|(name, _)| name.into_string().ok());
-            let variables = environment::unknown_variables(prefix, &settings.fields, names);
-            if !variables.is_empty() {
-                tracing::warn!(
-                    ?variables,
-                    name = settings.name,
-                    "variables are ignored: the defaults lack these values"
-                );
-            }
+        if !layers.has_read() && !variables.is_empty() {
+            tracing::warn!(?variables, name = settings.name, "variables are ignored: {why}");
         }
         Ok(())
     }

@@ -4,39 +4,59 @@ use std::error::Error as StdError;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, Mutex};
 
-use serde::Serialize;
 use serde::de::DeserializeOwned;
+use tokio::sync::watch;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 use super::assignment::Assignment;
 use super::candidate::Candidate;
 use super::changes::Changes;
-use super::engine::Engine;
+use super::engine::{Engine, MAX_PAUSE, MIN_PAUSE};
+use super::enums::{self, Enums};
+use super::layers::Stack;
+use super::merge::values_not_in;
+use super::reading::Reading;
+use super::setup::{RustType, Setup};
+use super::shared_state::WRITE;
 use super::sources_watch::Watch;
 use super::steps::Step;
-use super::typed_value::{self, TypeHints};
+use super::typed_changes::ManagerChanges;
+use super::typed_value::{self, Converted, Defaults, Refusal};
+use super::variables;
 use crate::config::document::Document;
 use crate::config::raw_value::RawMap;
 use crate::error::{Error, ErrorKind, Result};
 use crate::sync::locked;
+use crate::time::Backoff;
 
+/// None until a configuration without defaults is loaded, and after its reset.
+type Active<T> = Option<Arc<T>>;
 type ConfigRefused = Box<dyn StdError + Send + Sync>;
 pub(super) type Validator<T> = Arc<dyn Fn(&T) -> Result<(), ConfigRefused> + Send + Sync>;
 type ChangeHandler<T> = Arc<dyn Fn(&T, &T) + Send + Sync>;
 type ErrorHandler = Arc<dyn Fn(&Error) + Send + Sync>;
 
 pub(super) struct TypedEngine<T> {
-    engine: Engine<Arc<T>>,
+    engine: Engine<Active<T>>,
+    defaults: Option<Defaults<T>>,
     validator: Option<Validator<T>>,
     handlers: Mutex<Handlers<T>>,
     /// Taken by the thread that calls the handlers; None while they are called.
-    changes: Mutex<Option<Changes<Arc<T>>>>,
+    changes: Mutex<Option<Changes<Active<T>>>>,
     watching: Mutex<Option<DropGuard>>,
 }
 
 struct Handlers<T> {
     change: Vec<ChangeHandler<T>>,
     error: Vec<ErrorHandler>,
+    /// The configuration of the last change, for those who await changes.
+    latest: watch::Sender<Active<T>>,
+}
+
+impl<T> Handlers<T> {
+    fn none(latest: Active<T>) -> Self {
+        Self { change: Vec::new(), error: Vec::new(), latest: watch::Sender::new(latest) }
+    }
 }
 
 impl<T> TypedEngine<T> {
@@ -48,78 +68,168 @@ impl<T> TypedEngine<T> {
     }
 }
 
-impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> TypedEngine<T> {
-    pub(super) fn new(engine: Engine<Arc<T>>, validator: Option<Validator<T>>) -> Self {
-        let handlers = Mutex::new(Handlers { change: Vec::new(), error: Vec::new() });
-        Self { changes: Mutex::new(Some(engine.changes())), engine, validator, handlers, watching: Mutex::default() }
+impl<T: DeserializeOwned + Send + Sync + 'static> TypedEngine<T> {
+    /// `initial` is the configuration until one is read.
+    pub(super) fn new(
+        setup: Setup,
+        defaults: Option<Defaults<T>>,
+        validator: Option<Validator<T>>,
+        initial: Active<T>,
+    ) -> Result<Self> {
+        let engine = match &defaults {
+            Some(typed) => {
+                let defaults = (typed.to_document)(&typed.value)?;
+                let Enums { tagged: union_variants, untagged } = Enums::of::<T>((*defaults.raw()).clone());
+                let (fields, is_typed) = (Some(enums::fields_of::<T>(defaults.nested())), !typed.is_generic_map());
+                let rust_type = RustType::WithDefaults(Defaults::<T>::reading_of(&defaults).map(Arc::new));
+                let setup = Setup { defaults, fields, is_typed, union_variants, untagged, ..setup };
+                Engine::for_rust(setup, rust_type, Some(Arc::clone(&typed.value)))?
+            }
+            None => {
+                let rust_type = RustType::WithoutDefaults(variables::read::<T>);
+                Engine::for_rust(Setup { is_typed: true, ..setup }, rust_type, None)?
+            }
+        };
+        let (changes, handlers) = (Mutex::new(Some(engine.changes())), Mutex::new(Handlers::none(initial)));
+        Ok(Self { engine, defaults, validator, handlers, changes, watching: Mutex::default() })
     }
 
-    pub(super) fn untyped(&self) -> &Engine<Arc<T>> {
+    /// The active configuration. Without defaults, the last one stays after a reset.
+    pub(super) fn get(&self) -> Active<T> {
+        self.engine.get().or_else(|| locked(&self.handlers).latest.borrow().clone())
+    }
+
+    pub(super) fn untyped(&self) -> &Engine<Active<T>> {
         &self.engine
     }
 
-    pub(super) async fn read(&self) -> Result<Arc<T>> {
-        self.accept_or_refuse(self.engine.read().await?, None).await?;
-        Ok(self.engine.get())
+    pub(super) async fn read(&self) -> Result<()> {
+        self.accept_or_refuse(self.engine.read().await?, None).await.map(drop)
+    }
+
+    /// The first read of a program that does not start if it fails.
+    pub(super) async fn load(&self, waits_until_available: bool) -> Result<()> {
+        let mut pause = Backoff::new(MIN_PAUSE, MAX_PAUSE);
+        loop {
+            match self.read().await {
+                Err(error) if !error.is_retryable() => {
+                    self.engine.report_failed_start().await;
+                    return Err(error);
+                }
+                Err(error) if waits_until_available => {
+                    let name = &self.engine.settings().name;
+                    tracing::warn!(%error, name, "the configuration cannot be read yet; trying again");
+                    pause.pause().await;
+                }
+                read => return read,
+            }
+        }
+    }
+
+    /// # Errors
+    /// Unsupported for `op` if there are none.
+    pub(super) fn defaults(&self, op: &'static str) -> Result<&Defaults<T>> {
+        let error = || Error::new(ErrorKind::Unsupported, op).with_key(&self.engine.settings().name);
+        let why = "a manager without defaults has no flags, and writes only with set and unset";
+        self.defaults.as_ref().ok_or_else(|| error().with_detail(why))
     }
 
     pub(super) async fn write(&self, value: T) -> Result<()> {
-        let step = self.engine.write(&self.engine.snapshot(), Document::from_serialize(&value)?).await?;
-        self.run(step, Some(value), |_| None).await.map(drop)
+        let document = (self.defaults(WRITE)?.to_document)(&value)?;
+        let step = self.engine.write(&self.engine.snapshot(), document).await?;
+        self.run(step, Some(value), |_| None).await
     }
 
-    pub(super) async fn update(&self, mut change: impl FnMut(&T) -> T) -> Result<Arc<T>> {
+    pub(super) async fn update(&self, mut change: impl FnMut(&T) -> T) -> Result<()> {
+        self.defaults(WRITE)?;
         self.run(self.engine.update().await?, None, |newest| Some(change(newest))).await
     }
 
-    pub(super) async fn assign(&self, assignment: Assignment) -> Result<Arc<T>> {
+    pub(super) async fn assign(&self, assignment: Assignment) -> Result<()> {
         self.run(self.engine.assign(assignment).await?, None, |_| None).await
     }
 
     /// Takes the steps of a write. `written` is the configuration that the program has given last.
     async fn run(
         &self,
-        mut step: Step<Arc<T>>,
+        mut step: Step<Active<T>>,
         mut written: Option<T>,
         mut change: impl FnMut(&T) -> Option<T>,
-    ) -> Result<Arc<T>> {
+    ) -> Result<()> {
         loop {
             step = match step {
                 Step::Validate(candidate) => self.accept_or_refuse(*candidate, written.as_ref()).await?,
-                Step::Change(newest) => match change(newest.value()) {
+                Step::Change(newest) => match newest.value().as_deref().and_then(&mut change) {
                     Some(value) => {
-                        self.engine.write(&newest, Document::from_serialize(&*written.insert(value))?).await?
+                        let document = (self.defaults(WRITE)?.to_document)(written.insert(value))?;
+                        self.engine.write(&newest, document).await?
                     }
                     None => Step::Done,
                 },
-                Step::Done => return Ok(self.engine.get()),
+                Step::Done => return Ok(()),
             };
         }
     }
 
     /// Activates a candidate (a merged configuration that is not validated yet) and calls the handlers, or refuses it.
-    async fn accept_or_refuse(&self, mut candidate: Candidate<Arc<T>>, written: Option<&T>) -> Result<Step<Arc<T>>> {
-        let value = loop {
-            let stored = candidate.unmerged().map_or(Ok(()), |unmerged| match written {
-                Some(written) => self.validate(written),
-                None => self.convert(&unmerged.raw(), None).map(drop),
-            });
-            match stored.and_then(|()| self.convert(&candidate.document().raw(), candidate.without_defaults())) {
-                Ok(value) => break value,
+    async fn accept_or_refuse(
+        &self,
+        mut candidate: Candidate<Active<T>>,
+        written: Option<&T>,
+    ) -> Result<Step<Active<T>>> {
+        let Converted { value, visit, warnings } = loop {
+            match self.convert_candidate(&mut candidate, written) {
+                Ok(converted) => break converted,
                 Err(why) => candidate = candidate.refuse_or_use_last_accepted(why)?,
             }
         };
-        let step = self.engine.accept(candidate, Document::from_serialize(&value)?, Arc::new(value)).await?;
+        let serialized = self.defaults.as_ref().map(|defaults| (defaults.to_document)(&value)).transpose()?;
+        let reading = Reading::of(&visit, serialized.as_ref().map(Document::nested), warnings);
+        let document = serialized.unwrap_or_else(|| Document::new(reading.values.clone()));
+        candidate.reading = Some(reading);
+        let defaults = self.defaults.as_ref().filter(|_| written.is_some() && candidate.write_op().is_some());
+        let fields = defaults.map(|defaults| defaults.unserialized_fields(&value, &visit)).unwrap_or_default();
+        let step = self.engine.accept(candidate, document, Some(Arc::new(value))).await?;
+        if matches!(step, Step::Done) && !fields.is_empty() {
+            let name = &self.engine.settings().name;
+            tracing::warn!(name, ?fields, "write and update cannot store fields that are not serialized: use set");
+        }
         self.call_handlers();
         Ok(step)
     }
 
-    /// Converts a merged document to a valid configuration.
-    fn convert(&self, merged: &RawMap, without_defaults: Option<&RawMap>) -> Result<T, ConfigRefused> {
-        let settings = self.engine.settings();
-        let hints = TypeHints { defaults: settings.defaults.nested(), untagged: &settings.untagged, without_defaults };
-        let value = typed_value::read::<T>(merged, &hints)?;
-        self.validate(&value).map(|()| value)
+    /// Converts a candidate to a valid configuration. What it stores must be valid too, also where it is hidden.
+    fn convert_candidate(
+        &self,
+        candidate: &mut Candidate<Active<T>>,
+        written: Option<&T>,
+    ) -> Result<Converted<T>, ConfigRefused> {
+        let (merged, stack) = (candidate.document().raw(), std::mem::take(&mut candidate.stack));
+        match (candidate.unmerged().map(Document::raw), written) {
+            (None, _) => {}
+            (Some(_), Some(written)) => self.validate(written)?,
+            (Some(unhidden), None) => {
+                let mut stack = stack.clone();
+                stack.layers.push(Arc::new(values_not_in(&unhidden, &merged)));
+                self.convert(&unhidden, stack, &mut None)?;
+            }
+        }
+        self.convert(&merged, stack, &mut candidate.missing)
+    }
+
+    fn convert(
+        &self,
+        merged: &RawMap,
+        stack: Stack,
+        missing: &mut Option<Vec<String>>,
+    ) -> Result<Converted<T>, ConfigRefused> {
+        match typed_value::read(merged, stack, self.defaults.as_ref(), self.engine.settings()) {
+            Ok(converted) => self.validate(&converted.value).map(|()| converted),
+            Err(Refusal { why, missing: keys }) => {
+                *missing = keys;
+                Err(why.into())
+            }
+        }
     }
 
     fn validate(&self, value: &T) -> Result<(), ConfigRefused> {
@@ -132,6 +242,10 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> TypedEngine<T> {
         locked(&self.handlers).change.push(handler);
     }
 
+    pub(super) fn changes(&self) -> ManagerChanges<T> {
+        ManagerChanges::new(locked(&self.handlers).latest.subscribe())
+    }
+
     pub(super) fn on_error(&self, handler: ErrorHandler) {
         locked(&self.handlers).error.push(handler);
     }
@@ -142,9 +256,13 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> TypedEngine<T> {
         let Some(mut changes) = locked(&self.changes).take() else { return };
         loop {
             while let Some(change) = changes.try_next() {
-                let handlers = locked(&self.handlers).change.clone();
+                let (handlers, previous) = {
+                    let handlers = locked(&self.handlers);
+                    (handlers.change.clone(), handlers.latest.send_replace(change.new.clone()))
+                };
+                let (Some(old), Some(new)) = (change.old.as_ref().or(previous.as_ref()), &change.new) else { continue };
                 for handler in handlers {
-                    if let Some(message) = call_catching_panic(|| handler(&change.old, &change.new)) {
+                    if let Some(message) = call_catching_panic(|| handler(old, new)) {
                         self.report(&self.engine.handler_failed(&format!("it panicked: {message}")));
                     }
                 }
@@ -185,7 +303,7 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> TypedEngine<T> {
         read
     }
 
-    async fn apply_watched_changes(self: Arc<Self>, mut watch: Watch<Arc<T>>) {
+    async fn apply_watched_changes(self: Arc<Self>, mut watch: Watch<Active<T>>) {
         loop {
             let error = match watch.next().await {
                 Ok(candidate) => self.accept_or_refuse(candidate, None).await.err(),
@@ -200,7 +318,8 @@ impl<T: Serialize + DeserializeOwned + Send + Sync + 'static> TypedEngine<T> {
 
     pub(super) fn reset(&self) {
         self.stop_watch();
-        *locked(&self.handlers) = Handlers { change: Vec::new(), error: Vec::new() };
+        let initial = self.defaults.as_ref().map(|defaults| Arc::clone(&defaults.value)).or_else(|| self.get());
+        *locked(&self.handlers) = Handlers::none(initial);
         self.engine.reset();
         *locked(&self.changes) = Some(self.engine.changes());
     }

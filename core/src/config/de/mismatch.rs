@@ -1,0 +1,199 @@
+//! The error of a conversion. Its text never contains a value, which may be a secret.
+
+use std::fmt;
+
+use serde::de::{Expected, Unexpected};
+
+use crate::config::path::{Path, Step};
+use crate::config::value::{Map, Value};
+
+const MASK: &str = "***";
+/// A shorter text is in a message by chance too often to be masked as a part of a word.
+const MIN_MASKED_PART: usize = 4;
+/// The length in bytes after which the message of a type is cut.
+const MAX_MESSAGE: usize = 1000;
+
+/// Which value does not fit, and why.
+#[derive(Clone, PartialEq)]
+pub(crate) struct Mismatch {
+    path: Path,
+    what: String,
+    cause: Cause,
+    /// What the type has expected instead of a value of another type. It is not masked, and never shown.
+    expected: String,
+    /// Whether `what` has text of the program's type, which may quote its input.
+    needs_masking: bool,
+}
+
+/// Which of serde's functions has made an error.
+#[derive(Clone, PartialEq)]
+pub(crate) enum Cause {
+    /// The type has refused this value. A list or a map is empty here.
+    Refused(Value),
+    MissingField(&'static str),
+    DuplicateField(&'static str),
+    UnknownField(String),
+    /// A message of the type, also that of an untagged enum without a matching variant.
+    Custom,
+    Other,
+}
+
+impl Mismatch {
+    /// A mismatch with a text that has no value in it.
+    pub(super) fn new(cause: Cause, what: impl fmt::Display) -> Self {
+        Self { path: Path::default(), what: what.to_string(), cause, expected: String::new(), needs_masking: false }
+    }
+
+    fn quoting(cause: Cause, what: impl fmt::Display) -> Self {
+        Self { needs_masking: true, ..Self::new(cause, what) }
+    }
+
+    pub(crate) fn cause(&self) -> &Cause {
+        &self.cause
+    }
+
+    pub(crate) fn expected(&self) -> &str {
+        &self.expected
+    }
+
+    /// The keys and indexes that lead to the value. They end early where serde has buffered it, as for `flatten`.
+    pub(crate) fn keys(&self) -> Vec<String> {
+        self.path.0.iter().map(|step| step.name.clone()).collect()
+    }
+
+    /// Continues the path to `keys`, which start with it.
+    pub(crate) fn located_at(mut self, keys: &[String]) -> Self {
+        self.path.0.extend(Path::of(keys.iter().skip(self.path.0.len())).0);
+        self
+    }
+
+    /// Prepends `key` to the path of the mismatched value.
+    pub(super) fn prepend_key(mut self, key: &str) -> Self {
+        self.path.0.insert(0, Step { name: key.to_owned(), is_index: false });
+        self
+    }
+
+    pub(super) fn prepend_index(mut self, index: usize) -> Self {
+        self.path.0.insert(0, Step { name: index.to_string(), is_index: true });
+        self
+    }
+
+    pub(super) fn with_advice(self, advice: &str) -> Self {
+        Self { what: format!("{}: {advice}", self.what), ..self }
+    }
+
+    /// Masks the `inputs` of the type in its text. In a message of its own also their parts, because a parser may quote
+    /// only the part that it refuses.
+    pub(super) fn without(mut self, inputs: impl FnOnce() -> Vec<String>) -> Self {
+        if !std::mem::take(&mut self.needs_masking) {
+            return self;
+        }
+        let mut inputs = inputs();
+        inputs.sort_unstable_by_key(|input| std::cmp::Reverse(input.len()));
+        if self.what.len() > MAX_MESSAGE {
+            let chars = self.what.char_indices().take_while(|(at, _)| *at < MAX_MESSAGE);
+            let end = chars.filter(|(_, c)| !c.is_alphanumeric()).last().map_or(0, |(at, _)| at);
+            self.what.replace_range(end.., "…");
+            self.cause = Cause::Custom;
+        }
+        let is_custom = self.cause == Cause::Custom;
+        let is_word = |input: &str| input.trim().chars().all(char::is_alphanumeric);
+        for input in inputs.iter().filter(|input| input.len() >= MIN_MASKED_PART || (is_custom && !is_word(input))) {
+            let quoted = format!("{input:?}");
+            self.what = self.what.replace(&quoted[1..quoted.len() - 1], MASK).replace(input, MASK);
+        }
+        if is_custom {
+            self.what = mask_words(&self.what, &inputs.join("\n").to_lowercase());
+        }
+        self
+    }
+}
+
+/// Masks the words of `message` that are in `inputs`, which are in lower case.
+fn mask_words(message: &str, inputs: &str) -> String {
+    let is_separator = |c: char| !c.is_alphanumeric();
+    let is_input = |word: &str| match word.len() {
+        0 => false,
+        MIN_MASKED_PART.. => inputs.contains(word),
+        _ => inputs.split(is_separator).any(|part| part == word),
+    };
+    let mask = |part: &str| {
+        let word = part.trim_end_matches(is_separator);
+        if is_input(&word.to_lowercase()) { format!("{MASK}{}", &part[word.len()..]) } else { part.to_owned() }
+    };
+    message.split_inclusive(is_separator).map(mask).collect()
+}
+
+impl fmt::Display for Mismatch {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let colon = if self.path.0.is_empty() { "" } else { ": " };
+        write!(f, "{}{colon}{}", self.path, self.what)
+    }
+}
+
+/// Without the cause, which has the value.
+impl fmt::Debug for Mismatch {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Mismatch").field("path", &self.path).field("what", &self.what).finish()
+    }
+}
+
+impl std::error::Error for Mismatch {}
+
+/// The cause for a refused value, and the name of its type.
+fn refused(found: Unexpected<'_>) -> (Cause, &'static str) {
+    let (value, name) = match found {
+        Unexpected::Bool(value) => (value.into(), "a boolean"),
+        Unexpected::Unsigned(value) => (value.into(), "an integer"),
+        Unexpected::Signed(value) => (value.into(), "an integer"),
+        Unexpected::Float(value) => (value.into(), "a floating-point number"),
+        Unexpected::Char(value) => (value.to_string().into(), "a string"),
+        Unexpected::Str(value) => (value.into(), "a string"),
+        Unexpected::Unit | Unexpected::Option => (Value::Null, "null"),
+        Unexpected::Seq => (Value::List(Vec::new()), "a list"),
+        Unexpected::Map => (Map::new().into(), "a map"),
+        _ => return (Cause::Other, "something else"),
+    };
+    (Cause::Refused(value), name)
+}
+
+impl serde::de::Error for Mismatch {
+    fn custom<T: fmt::Display>(what: T) -> Self {
+        let what = what.to_string();
+        // Beside a `flatten`, serde does not call `unknown_field`.
+        match what.strip_prefix("unknown field `").and_then(|rest| rest.strip_suffix('`')) {
+            Some(name) => Self::quoting(Cause::UnknownField(name.to_owned()), &what),
+            None => Self::quoting(Cause::Custom, what),
+        }
+    }
+
+    fn invalid_type(found: Unexpected<'_>, expected: &dyn Expected) -> Self {
+        let (cause, found) = refused(found);
+        let mismatch = Self::quoting(cause, format_args!("expected {expected}, found {found}"));
+        Self { expected: expected.to_string(), ..mismatch }
+    }
+
+    fn invalid_value(found: Unexpected<'_>, expected: &dyn Expected) -> Self {
+        Self::quoting(refused(found).0, format_args!("the value does not fit {expected}"))
+    }
+
+    fn invalid_length(length: usize, expected: &dyn Expected) -> Self {
+        Self::quoting(Cause::Other, format_args!("invalid length {length}, expected {expected}"))
+    }
+
+    fn unknown_variant(_: &str, expected: &'static [&'static str]) -> Self {
+        Self::new(Cause::Other, format_args!("expected one of {}", expected.join(", ")))
+    }
+
+    fn unknown_field(name: &str, expected: &'static [&'static str]) -> Self {
+        Self::new(Cause::UnknownField(name.to_owned()), serde::de::value::Error::unknown_field(name, expected))
+    }
+
+    fn missing_field(name: &'static str) -> Self {
+        Self::new(Cause::MissingField(name), format_args!("missing field `{name}`"))
+    }
+
+    fn duplicate_field(name: &'static str) -> Self {
+        Self::new(Cause::DuplicateField(name), format_args!("duplicate field `{name}`"))
+    }
+}

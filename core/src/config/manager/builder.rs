@@ -1,0 +1,244 @@
+//! The constructors and the options of a [`Manager`].
+
+use std::error::Error as StdError;
+use std::marker::PhantomData;
+use std::path::PathBuf;
+use std::sync::{Arc, OnceLock};
+
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+use super::Manager;
+use super::setup::{SavedDefaults, Setup};
+use super::typed_value::Defaults;
+use crate::config::document::Document;
+use crate::config::source::Source;
+use crate::error::Result;
+
+/// The state of a [`Manager`] that has a configuration: its defaults, or one that it has loaded.
+#[derive(Clone, Copy, Debug)]
+pub enum Ready {}
+
+/// The state of a [`Manager`] without defaults before [`load`](Manager::load). It has only its options.
+#[derive(Clone, Copy, Debug)]
+pub enum Unread {}
+
+impl<T: DeserializeOwned + Send + Sync + 'static> Manager<T> {
+    /// Creates the manager of the configuration `name`, for a type that need only be `Deserialize`. Set its options, and
+    /// [`load`](Manager::load) it. The name is used as for [`new`](Self::new).
+    ///
+    /// The program gets what its type makes of the values that the layers have set: required fields,
+    /// `#[serde(default)]`, aliases, enums and `Option` mean what they mean to serde. Nothing is saved, except by
+    /// [`set`](Self::set) and [`unset`](Self::unset). There are no flags, and no `write` or `update`.
+    ///
+    /// # Variables
+    /// With [`environment`](Self::environment), each field has a variable, also in a section that no other layer has:
+    /// `BILLING_DATABASE_MAX_CONNECTIONS`. `__` always separates two names. If a name fits two fields, the one with the
+    /// longer first name gets it. The keys of maps are in lower case, unless a lower layer has another spelling.
+    ///
+    /// # Where serde buffers values
+    /// serde does not show the fields inside `#[serde(flatten)]`, or inside tagged and untagged enums. So there:
+    ///
+    /// - Only `__` separates the names of a variable: `BILLING_STORE_LOGIN__USER_NAME`.
+    /// - A variable is a number or a boolean if it is written as one, unless the type refuses that.
+    /// - Names must be spelled exactly, and a string in an untagged enum needs quotes if it looks like a number.
+    /// - A key without a field counts as read: its change calls the handlers, and no warning or report names it.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// use gocore_etcd_core::config::Manager;
+    ///
+    /// #[derive(serde::Deserialize)]
+    /// struct Settings {
+    ///     database_url: String,
+    ///     #[serde(default)]
+    ///     verbose: bool,
+    /// }
+    ///
+    /// # async fn example() -> gocore_etcd_core::Result<()> {
+    /// let settings = Manager::<Settings>::without_defaults("billing").environment(true).load().await?;
+    /// settings.start_watch().await?;
+    /// println!("verbose: {}", settings.get().verbose);
+    /// # Ok(())
+    /// # }
+    /// ```
+    pub fn without_defaults(name: &str) -> Manager<T, Unread> {
+        Manager::with(Setup { name: name.to_owned(), ..Setup::default() }, None)
+    }
+
+    /// Creates the manager of the configuration `name`. The file has this name, and environment variables start with
+    /// it. An empty name means `config`.
+    pub fn new(name: &str, defaults: T) -> Self
+    where
+        T: Serialize,
+    {
+        Self::with(Setup { name: name.to_owned(), ..Setup::default() }, Some(Defaults::new(defaults)))
+    }
+}
+
+impl<T: DeserializeOwned + Send + Sync + 'static> Manager<T, Unread> {
+    /// [Reads](Manager::read) the configuration for the first time, and returns the manager that has it. To follow its
+    /// changes, call [`start_watch`](Manager::start_watch) next.
+    ///
+    /// # Errors
+    /// Those of [`read`](Manager::read). If a required value is missing, the error says where it can be set. It is
+    /// retryable if an overlay, which may have the value, cannot be reached. A refusal is [reported](Self::report).
+    ///
+    /// # Cancel safety
+    /// Safe.
+    pub async fn load(self) -> Result<Manager<T>> {
+        self.loaded(false).await
+    }
+
+    /// As [`load`](Self::load), but waits until the sources that it needs can be reached.
+    ///
+    /// # Errors
+    /// Those of [`load`](Self::load) that are not retryable.
+    ///
+    /// # Cancel safety
+    /// Safe.
+    pub async fn load_when_available(self) -> Result<Manager<T>> {
+        self.loaded(true).await
+    }
+
+    async fn loaded(mut self, waits_until_available: bool) -> Result<Manager<T>> {
+        let mut manager = Manager::with(std::mem::take(&mut self.setup), None);
+        manager.validator = self.validator.take();
+        manager.engine()?.load(waits_until_available).await?;
+        Ok(manager)
+    }
+}
+
+impl<T: DeserializeOwned + Send + Sync + 'static, State> Manager<T, State> {
+    fn with(setup: Setup, defaults: Option<Defaults<T>>) -> Self {
+        Self { setup, defaults, validator: None, engine: OnceLock::new(), previous_engine: None, state: PhantomData }
+    }
+
+    /// Sets the directory of the file `{name}.yaml`. Default: the current directory.
+    pub fn path(self, path: impl Into<PathBuf>) -> Self {
+        self.set_up(|setup| setup.path = path.into())
+    }
+
+    /// Stores the configuration in `source` instead of the file.
+    pub fn source(self, source: impl Source + 'static) -> Self {
+        self.set_up(|setup| setup.source = Some(Arc::new(source)))
+    }
+
+    /// Adds a source whose values are merged on top of the base and of earlier overlays. The manager never writes to
+    /// it.
+    pub fn overlay(self, overlay: impl Source + 'static) -> Self {
+        self.set_up(|setup| setup.overlays.push(Arc::new(overlay)))
+    }
+
+    /// Sets values that take precedence over all others, for example those of command-line options. They are never
+    /// written. A warning names those for which there is no field.
+    pub fn overrides(self, overrides: Document) -> Self {
+        self.set_up(|setup| setup.overrides = overrides)
+    }
+
+    /// Sets whether environment variables are used, for example `BILLING_SERVER_PORT` for the field `server.port` of
+    /// `billing`. Default: false. They can set the fields that the defaults contain, or [without
+    /// defaults](Manager::without_defaults) all fields; a warning names the others. An
+    /// empty variable counts as unset. Lists and maps are written in YAML: `[a, b]`. Each [`read`](Manager::read) reads
+    /// the variables again.
+    ///
+    /// The variable for `maxConns` is `BILLING_MAX_CONNS`. A single integer in a variable or a flag is decimal: `0644`
+    /// is 644. A value of the wrong type is an error that names the variable. The defaults do not contain fields with
+    /// `skip_serializing_if`, or further entries of maps.
+    pub fn environment(self, environment: bool) -> Self {
+        self.set_up(|setup| setup.environment = environment)
+    }
+
+    /// Sets what the names of environment variables start with, and uses them: with `APP`, the field `server.port` is
+    /// read from `APP_SERVER_PORT`. By default this is the name of the configuration. Choose another one if Kubernetes
+    /// has a service of that name, for which it sets variables such as `BILLING_PORT`.
+    pub fn environment_prefix(self, prefix: &str) -> Self {
+        self.set_up(|setup| setup.environment_prefix = Some(prefix.to_owned()))
+    }
+
+    /// Sets whether the defaults are saved if nothing is stored yet. Default: true.
+    pub fn save_defaults(self, save: bool) -> Self {
+        self.set_up(|setup| setup.saved_defaults = if save { SavedDefaults::All } else { SavedDefaults::None })
+    }
+
+    /// Sets whether the defaults act as a schema, if `T` is a generic map such as `serde_json::Value`. Default: false.
+    ///
+    /// Then a value of a different type than its default, such as `port: 80a`, is refused instead of logged, and
+    /// [`write`](Manager::write) and [`update`](Manager::update) keep stored values that the defaults have no field for. For
+    /// any other `T`, this has no effect.
+    ///
+    /// With a generic map, and with JSON or a dict in other languages, each value is compared with its default:
+    ///
+    /// - A map for a string or a number is always refused.
+    /// - `"80"` for a number and `"true"` for a boolean are converted if strict, and otherwise apply with a warning.
+    /// - `1.5` for an integer and `null` for a map are refused if strict, and otherwise apply.
+    /// - A default of `null` accepts any value. An empty map or list accepts any entries, and a write can remove them.
+    /// - The items of a list are compared with the default's items, if those are all of one kind. If strict, the names
+    ///   in an item get the defaults' spelling, and `null` for a list is an empty list.
+    pub fn strict(self, strict: bool) -> Self {
+        self.set_up(|setup| setup.strict = strict)
+    }
+
+    /// Sets whether a program starts with the configuration that it has accepted last, if it refuses the current one in
+    /// etcd. Default: false, so that it fails to start.
+    ///
+    /// This needs a client with a [`cache_dir`](crate::ClientConfig::cache_dir), and concerns the first read and
+    /// [`Manager::start_watch`]. A warning in the log, [`last_error`](Manager::last_error) and [`age`](Manager::age) say that
+    /// the configuration is old.
+    ///
+    /// A configuration counts as accepted when its change handlers have returned. The client need not be lazy. A later
+    /// read reports that the configuration in etcd is refused.
+    pub fn start_with_last_accepted(self, enabled: bool) -> Self {
+        self.set_up(|setup| setup.start_with_last_accepted = enabled)
+    }
+
+    /// Sets whether the manager reports what became of each change, for `gocore-etcd config status` and `--wait`.
+    /// Default: false.
+    ///
+    /// While it [watches](Manager::start_watch), it keeps one key in etcd for each of its sources there: the host, the
+    /// program, the process id, the digest of the document, and a state. That is `applied` when the change handlers
+    /// have returned, `failed` if one has panicked, or `refused`. All sources have the same state, because they are
+    /// validated together.
+    ///
+    /// A report has no values. It names the paths that a higher layer hides, those for which `T` serializes no field
+    /// (with a generic map: the defaults have none), and those that were refused: the paths with which the reason
+    /// starts, as in `server.port: must not be 0`, or else all that differ from the active configuration. If the base
+    /// is deleted, the report stays that of the last document.
+    ///
+    /// [Close](crate::Client::close) the client before the program exits, also at SIGTERM. Otherwise, and if the
+    /// manager is dropped by a panic, the program counts as crashed, which fails a change that is being waited for.
+    ///
+    /// Each report has a lease, and costs one Raft proposal for each change of its document or state, and two at its
+    /// end. It is written in the background, so it never delays a configuration. The user needs `readwrite` on the prefix
+    /// `{prefix}/.gocore-status/{name}/`; without it, one warning is logged. The report is removed when the watch ends
+    /// or the client is closed. If `start_watch` fails because of a refusal, it waits for up to a second to write a
+    /// report, which stays for 15 s.
+    pub fn report(self, report: bool) -> Self {
+        self.set_up(|setup| setup.report = report)
+    }
+
+    /// Sets whether [reports](Self::report) also have the text of the refusal, or of the handler's failure. Default:
+    /// false, because such a text may contain a secret. Setting it also enables reports.
+    pub fn report_reasons(self, enabled: bool) -> Self {
+        self.set_up(|setup| setup.report_reasons = enabled)
+    }
+
+    /// Sets a function that refuses a configuration by returning the reason. It must return quickly, because it is
+    /// called whenever a configuration is read or written.
+    pub fn validate<E>(mut self, validator: impl Fn(&T) -> Result<(), E> + Send + Sync + 'static) -> Self
+    where
+        E: Into<Box<dyn StdError + Send + Sync>>,
+    {
+        self.validator = Some(Arc::new(move |value| validator(value).map_err(Into::into)));
+        self.set_up(|_| {})
+    }
+
+    fn set_up(mut self, set: impl FnOnce(&mut Setup)) -> Self {
+        set(&mut self.setup);
+        if let Some(Ok(earlier)) = self.engine.take() {
+            earlier.stop_watch();
+            self.previous_engine = Some(earlier);
+        }
+        self
+    }
+}
