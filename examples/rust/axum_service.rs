@@ -1,0 +1,88 @@
+//! A whole web service: settings with a secret, a health check, work on the leader only, and a graceful end.
+//!
+//! It needs the variables `ETCDCTL_ENDPOINTS` and `LISTEN`, and its settings in etcd, `billing.yaml` or variables. Run
+//! its test with `gocore-etcd test-server -- cargo test --bin axum_service`.
+
+use std::ops::ControlFlow;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::http::{HeaderMap, StatusCode};
+use gocore_etcd_core::config::Manager;
+use gocore_etcd_core::{Client, ClientConfig, Descriptor, HealthCheck, RegisterOptions};
+use secrecy::{ExposeSecret, SecretString};
+use tokio::net::{TcpListener, TcpStream};
+use tokio::signal::unix::{SignalKind, signal};
+use tokio::time::{sleep, timeout};
+
+type Result<T> = std::result::Result<T, Box<dyn std::error::Error + Send + Sync>>;
+const TTL: Duration = Duration::from_secs(15);
+
+#[derive(serde::Deserialize)]
+struct Settings {
+    database: String,
+    api_key: SecretString, // BILLING_API_KEY
+}
+
+#[tokio::main]
+async fn main() -> Result<()> {
+    let client = Client::connect(ClientConfig::new([std::env::var("ETCDCTL_ENDPOINTS")?]).lazy(true)).await?;
+    let listener = TcpListener::bind(std::env::var("LISTEN")?).await?; // an address that callers can reach
+    let mut terminate = signal(SignalKind::terminate())?;
+    let served = serve(client.clone(), listener, async move { _ = terminate.recv().await }).await;
+    let closed = client.close_within(Duration::from_secs(4)).await;
+    served.and(closed.map_err(Into::into))
+}
+
+async fn serve(client: Client, listener: TcpListener, stop: impl Future<Output = ()> + Send + 'static) -> Result<()> {
+    let source = client.config_source("billing")?.with_timeout(Duration::from_secs(2));
+    let settings = Manager::<Settings>::without_defaults("billing").overlay(source).environment(true).report(true);
+    let settings = Arc::new(settings.load().await?);
+    settings.start_watch().await?;
+
+    let (address, current) = (listener.local_addr()?.to_string(), settings.clone());
+    let check = HealthCheck::new(move || {
+        let database = current.get().database.clone();
+        async move { TcpStream::connect(database).await.map(drop) }
+    });
+    let instance = Descriptor::new("billing", &address, &address);
+    let registration = client.register_checked_in_background(instance, TTL, RegisterOptions::default(), check)?;
+
+    let invoices = client.run_as_leader("invoices", &address, TTL, |leadership| async move {
+        while leadership.is_leader() {
+            println!("sending invoices");
+            sleep(Duration::from_secs(60)).await;
+        }
+        ControlFlow::Continue(())
+    });
+
+    let current = settings.clone();
+    let status = move |headers: HeaderMap| async move {
+        let is_known = headers.get("x-api-key").is_some_and(|key| key == current.get().api_key.expose_secret());
+        if is_known { StatusCode::OK } else { StatusCode::UNAUTHORIZED }
+    };
+    let app = axum::Router::new().route("/", axum::routing::get(status));
+    let server = axum::serve(listener, app).with_graceful_shutdown(async move {
+        stop.await;
+        _ = timeout(Duration::from_secs(2), registration.deregister()).await; // or else at close
+        sleep(Duration::from_secs(1)).await; // meanwhile, the callers get the new list of instances
+    });
+    tokio::select! {
+        served = server => Ok(served?),
+        led = invoices => Ok(led?),
+    }
+}
+
+#[tokio::test]
+async fn it_is_listed_until_it_stops() -> Result<()> {
+    let client = Client::connect(ClientConfig::new([std::env::var("ETCDCTL_ENDPOINTS")?]).prefix("/listed")).await?;
+    let database = TcpListener::bind("127.0.0.1:0").await?;
+    let settings = format!("{{database: '{}', api_key: test}}", database.local_addr()?);
+    client.config_source("billing")?.save(&gocore_etcd_core::Document::from_yaml(&settings)?).await?;
+
+    let view = client.service_view("billing")?;
+    let once_listed = async move { view.wait_synced(1).await.unwrap() };
+    timeout(TTL, serve(client.clone(), TcpListener::bind("127.0.0.1:0").await?, once_listed)).await??;
+    assert!(client.discover("billing").await?.instances.is_empty());
+    Ok(())
+}
