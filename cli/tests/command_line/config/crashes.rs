@@ -59,7 +59,8 @@ fn supervise(shell: &Shell, agents: &[Program], folder: &Path, fatal_delay: u64)
         "do": "configure", "name": "app", "path": folder,
         "report": 1, "fatal_port": FATAL_PORT, "fatal_delay": fatal_delay,
     });
-    for program in agents.iter().cloned() {
+    for program in agents {
+        let program = program.clone();
         let (prefix, endpoints, configure) = (shell.client.key([]), [shell.server.endpoint()], configure.clone());
         supervisor.spawn(async move {
             loop {
