@@ -9,7 +9,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::client::Client;
 use crate::error::{Error, ErrorKind, Result};
-use crate::lease_client::{self, CLIENT_CLOSED, LeasePurpose, Ttl};
+use crate::lease_client::{self, LeaseEnd, LeasePurpose, Ttl};
 use crate::loss_reason::LossReason;
 use crate::monitoring::{StatusEntryKind, StatusGuard};
 use crate::time::Deadline;
@@ -17,8 +17,6 @@ use crate::time::Deadline;
 mod by_id;
 
 pub use self::by_id::{LeaseInfo, Leases};
-
-const RELEASED: &str = "it was released";
 
 impl Client {
     /// Grants a lease and keeps it alive until it is released. Keys that are put under [`Lease::id`], for example with
@@ -96,11 +94,12 @@ impl Lease {
         async move {
             let why = tokio::select! {
                 biased;
-                () = release_requested.cancelled() => RELEASED,
-                () = tasks.closing() => CLIENT_CLOSED,
+                () = release_requested.cancelled() => LeaseEnd::Released,
+                () = tasks.closing() => LeaseEnd::ClientClosed,
                 () = lease.lost() => {
                     monitor.metrics().record_loss(StatusEntryKind::Lease, lease.loss_reason());
-                    "it was lost"
+                    // The first reason stays.
+                    LeaseEnd::Expired
                 }
             };
             let confirmed = tasks.run_cleanup(leases.end(&lease, why)).await.is_some();
@@ -128,13 +127,13 @@ impl Lease {
         let lease = self.lease.clone();
         async move {
             lease.lost().await;
-            !matches!(lease.loss_description(), Some(RELEASED | CLIENT_CLOSED))
+            !matches!(lease.why_ended(), Some(LeaseEnd::Released | LeaseEnd::ClientClosed))
         }
     }
 
     /// The reason the lease was lost. None while it is alive and after it was released.
     pub fn loss_reason(&self) -> Option<LossReason> {
-        let was_lost = !self.is_alive() && self.lease.loss_description() != Some(RELEASED);
+        let was_lost = !self.is_alive() && self.lease.why_ended() != Some(LeaseEnd::Released);
         was_lost.then(|| self.lease.loss_reason())
     }
 

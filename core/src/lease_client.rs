@@ -20,6 +20,7 @@ use tokio::sync::futures::Notified;
 use tokio_util::sync::CancellationToken;
 
 pub(crate) use self::grants::{LeaseClient, revoke_if_exists};
+pub(crate) use self::lease_end::LeaseEnd;
 pub(crate) use self::random_id::random_id;
 use crate::error::{Error, Result};
 use crate::loss_reason::LossReason;
@@ -27,6 +28,7 @@ use crate::monitoring::StatusSource;
 use crate::time::SuspendAwareInstant;
 
 mod grants;
+mod lease_end;
 mod random_id;
 mod renewable;
 mod renewals;
@@ -34,12 +36,6 @@ mod stream;
 
 /// The log target, from which Python derives the name of its logger.
 const LOG: &str = "gocore_etcd_core::lease";
-
-/// Why a lease was lost when its client was closed.
-pub(crate) const CLIENT_CLOSED: &str = "the client was closed";
-
-/// Why a lease was lost when the server said that it does not exist. It need not be revoked.
-pub(crate) const LEASE_NOT_FOUND: &str = "the server does not know the lease";
 
 /// A time to live as etcd counts it: whole seconds, at least 1.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -124,7 +120,7 @@ struct State {
 
 #[derive(Clone, Copy, Debug)]
 struct Loss {
-    why: &'static str,
+    why: LeaseEnd,
     /// Whether the lease had expired by then. If not, it was ended before its deadline.
     expired: bool,
 }
@@ -224,7 +220,7 @@ impl Lease {
         self.until_renewed_on_time_is(true).await;
     }
 
-    /// The next change of [`is_renewed_on_time`](Lease::is_renewed_on_time) or [`Lease::loss_description`], from this
+    /// The next change of [`is_renewed_on_time`](Lease::is_renewed_on_time) or [`Lease::why_ended`], from this
     /// call on.
     pub(crate) fn changed(&self) -> Notified<'_> {
         self.0.state_changed.notified()
@@ -250,7 +246,7 @@ impl Lease {
     }
 
     /// Why the lease was lost. None while it is held.
-    pub(crate) fn loss_description(&self) -> Option<&'static str> {
+    pub(crate) fn why_ended(&self) -> Option<LeaseEnd> {
         self.0.loss.get().map(|loss| loss.why)
     }
 
@@ -261,8 +257,8 @@ impl Lease {
 
     /// The reason why this lease, which is no longer held, was lost.
     pub(crate) fn loss_reason(&self) -> LossReason {
-        match self.loss_description() {
-            Some(CLIENT_CLOSED) => LossReason::Closed,
+        match self.why_ended() {
+            Some(LeaseEnd::ClientClosed) => LossReason::Closed,
             _ if self.has_expired() => LossReason::Expired,
             _ => LossReason::Deleted,
         }
@@ -289,7 +285,7 @@ impl Lease {
     }
 
     /// Marks the lease as lost. The first reason is kept. Logs last, because a slow log must not delay the waiters.
-    pub(crate) fn mark_lost(&self, why: &'static str) {
+    pub(crate) fn mark_lost(&self, why: LeaseEnd) {
         let expired = SuspendAwareInstant::now().as_nanos() >= self.0.held_until.load(Ordering::Acquire);
         // The reason is set first, because a task that sees the loss may ask for the reason.
         let is_first = self.0.loss.set(Loss { why, expired }).is_ok();
@@ -298,7 +294,7 @@ impl Lease {
         self.0.lost.cancel();
         self.0.state_changed.notify_waiters();
         if is_first {
-            tracing::info!(target: LOG, lease = format_args!("{:x}", self.0.id), why, "a lease has ended");
+            tracing::info!(target: LOG, lease = format_args!("{:x}", self.0.id), why = why.description(), "a lease has ended");
         }
     }
 }

@@ -24,7 +24,7 @@ use tokio::sync::{Notify, watch};
 
 use crate::error::{Error, ErrorKind};
 use crate::kv_client::KvClient;
-use crate::lease_client::{CLIENT_CLOSED, Lease};
+use crate::lease_client::{Lease, LeaseEnd};
 use crate::watch::{Update, Watches};
 
 mod deletion;
@@ -153,10 +153,10 @@ impl Session {
 
     /// The error for operations that depended on this session.
     pub(crate) fn lost_error(&self, op: &'static str, key: &str) -> Error {
-        let why = self.0.lease.loss_description().unwrap_or("its TTL has passed");
-        if why == CLIENT_CLOSED {
-            return Error::closed(op).with_key(key);
-        }
+        let why = match self.0.lease.why_ended() {
+            Some(LeaseEnd::ClientClosed) => return Error::closed(op).with_key(key),
+            why => why.map_or("its TTL has passed", LeaseEnd::description),
+        };
         Error::new(ErrorKind::Lost, op).with_key(key).with_detail(format!("the session is lost: {why}"))
     }
 

@@ -9,7 +9,7 @@ use tokio::sync::mpsc;
 use super::random_id::random_id;
 use super::renewable::RenewalCheck;
 use super::stream::{Command, KeepAliveTask};
-use super::{CLIENT_CLOSED, LEASE_NOT_FOUND, LOG, Lease, LeasePurpose, Ttl};
+use super::{LOG, Lease, LeaseEnd, LeasePurpose, Ttl};
 use crate::error::{ErrorKind, Result};
 use crate::kv_client::KvClient;
 use crate::sync::locked;
@@ -57,7 +57,7 @@ impl Stream {
         self.lease_count.fetch_add(1, Ordering::Relaxed);
         // The task ends only when the client closes. Then no lease is kept alive any more.
         if self.commands.send(Command::Keep(lease.clone())).is_err() {
-            lease.mark_lost(CLIENT_CLOSED);
+            lease.mark_lost(LeaseEnd::ClientClosed);
         }
     }
 }
@@ -160,17 +160,17 @@ impl LeaseClient {
     /// # Cancel safety
     /// The lease is lost as soon as the future is polled. If it is dropped before it completes, the lease expires after
     /// its TTL.
-    pub(crate) async fn end(&self, lease: &Lease, why: &'static str) {
+    pub(crate) async fn end(&self, lease: &Lease, why: LeaseEnd) {
         // After an outage, many leases may be lost at once, and no caller waits for them.
-        let awaited = lease.loss_description().is_none();
+        let awaited = lease.why_ended().is_none();
         self.abandon(lease, why);
-        if lease.loss_description() != Some(LEASE_NOT_FOUND) {
+        if lease.why_ended() != Some(LeaseEnd::NotFound) {
             self.revoke(lease.id(), lease.ttl(), awaited).await;
         }
     }
 
     /// Marks a lease as lost and stops renewing it. Its keys stay until it expires.
-    pub(crate) fn abandon(&self, lease: &Lease, why: &'static str) {
+    pub(crate) fn abandon(&self, lease: &Lease, why: LeaseEnd) {
         lease.mark_lost(why);
         for stream in locked(&self.0.streams).iter() {
             // If the task has ended, there is nothing to remove.
@@ -179,7 +179,7 @@ impl LeaseClient {
     }
 
     /// As [`LeaseClient::end`], in a task that also runs while the client closes.
-    pub(crate) fn end_in_background(&self, lease: Lease, why: &'static str) {
+    pub(crate) fn end_in_background(&self, lease: Lease, why: LeaseEnd) {
         let leases = self.clone();
         self.0.tasks.spawn_surviving_close(async move { leases.end(&lease, why).await });
     }

@@ -13,7 +13,7 @@
 use std::collections::{BTreeSet, HashMap, VecDeque};
 use std::time::Duration;
 
-use super::{LEASE_NOT_FOUND, Lease, Ttl};
+use super::{Lease, LeaseEnd, Ttl};
 use crate::time::{SuspendAwareInstant, jittered};
 
 /// The maximum number of renewals in flight on a stream.
@@ -174,10 +174,9 @@ impl Renewals {
         let Some(entry) = self.entries.get_mut(&id) else { return RenewalOutcome::Unexpected };
         let Renewal::InFlight(sent) = entry.renewal else { return RenewalOutcome::Unexpected };
         let is_confirmed = ttl > 0 && entry.lease.record_renewal(Ttl::granted(ttl), sent, now);
-        let may_exist =
-            ttl > 0 && !entry.lease.purpose().ends_at_deadline() && entry.lease.loss_description().is_none();
+        let may_exist = ttl > 0 && !entry.lease.purpose().ends_at_deadline() && entry.lease.why_ended().is_none();
         if !is_confirmed && !may_exist {
-            entry.lease.mark_lost(if ttl <= 0 { LEASE_NOT_FOUND } else { "its TTL had passed" });
+            entry.lease.mark_lost(if ttl <= 0 { LeaseEnd::NotFound } else { LeaseEnd::Expired });
             self.remove(id);
             return RenewalOutcome::Gone;
         }

@@ -21,7 +21,7 @@ use futures_util::{FutureExt, StreamExt};
 use tokio::sync::mpsc;
 
 use super::renewals::{MAX_IN_FLIGHT, Renewals};
-use super::{CLIENT_CLOSED, LOG, Lease};
+use super::{LOG, Lease, LeaseEnd};
 use crate::error::{Error, ErrorKind, Result};
 use crate::tasks::Tasks;
 use crate::time::{Deadline, SuspendAwareInstant, jittered, sleep_until};
@@ -101,7 +101,7 @@ impl KeepAliveTask {
                 self.handle(command);
             }
             for lease in self.renewals.take_all() {
-                lease.mark_lost("the cluster was replaced");
+                lease.mark_lost(LeaseEnd::ClusterReplaced);
             }
             self.update_load();
         }
@@ -246,9 +246,9 @@ impl KeepAliveTask {
 
     fn expire(&mut self, now: SuspendAwareInstant) {
         let why = match self.last_failure.as_ref().map(Error::kind) {
-            Some(ErrorKind::Unauthenticated) => "etcd refuses the user's name or password",
-            Some(ErrorKind::PermissionDenied) => "etcd denies the user the permission to renew the lease",
-            _ => "no renewal was confirmed in time",
+            Some(ErrorKind::Unauthenticated) => LeaseEnd::Unauthenticated,
+            Some(ErrorKind::PermissionDenied) => LeaseEnd::PermissionDenied,
+            _ => LeaseEnd::Expired,
         };
         let mut leases = 0;
         for lease in self.renewals.take_expired(now) {
@@ -283,7 +283,7 @@ impl Drop for KeepAliveTask {
     fn drop(&mut self) {
         // The client closes, or the task panicked. These leases are no longer renewed.
         for lease in self.renewals.take_all() {
-            lease.mark_lost(if self.tasks.is_closing() { CLIENT_CLOSED } else { "its renewals have ended" });
+            lease.mark_lost(if self.tasks.is_closing() { LeaseEnd::ClientClosed } else { LeaseEnd::RenewalsEnded });
         }
     }
 }

@@ -61,7 +61,7 @@ fn the_remaining_time_shrinks_until_the_lease_is_lost() {
     assert!(lease.remaining() <= SECOND * 6 && lease.remaining() > Duration::ZERO);
     assert!(lease.record_renewal(Ttl(10), SuspendAwareInstant::now(), SuspendAwareInstant::now()));
     assert!(lease.remaining() > SECOND * 6);
-    lease.mark_lost("a test");
+    lease.mark_lost(LeaseEnd::Released);
     assert_eq!(lease.remaining(), Duration::ZERO);
 }
 
@@ -100,10 +100,10 @@ async fn a_loss_wakes_all_waiters_and_keeps_the_first_reason() {
             })
         })
         .collect();
-    lease.mark_lost("first");
-    lease.mark_lost("second");
+    lease.mark_lost(LeaseEnd::Released);
+    lease.mark_lost(LeaseEnd::Expired);
     for waiter in waiters {
         waiter.await.expect("woken");
     }
-    assert_eq!((lease.is_held(), lease.loss_description()), (false, Some("first")));
+    assert_eq!((lease.is_held(), lease.why_ended()), (false, Some(LeaseEnd::Released)));
 }

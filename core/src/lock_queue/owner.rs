@@ -10,7 +10,7 @@ use super::queue_entry::QueueEntry;
 use super::{AcquireRequest, ContenderQueue};
 use crate::error::{Error, ErrorKind, Result};
 use crate::kv_client::{Cmp, Compare, Guard, WRITE_RESPONSE_TIMEOUT};
-use crate::lease_client::{CLIENT_CLOSED, Lease};
+use crate::lease_client::{Lease, LeaseEnd};
 use crate::loss_reason::LossReason;
 use crate::monitoring::{StatusGuard, StatusSource};
 use crate::time::{Deadline, jittered};
@@ -183,13 +183,13 @@ impl Owner {
         let (state, lease) = (self.state.clone(), self.lease.clone());
         async move {
             state.ended.cancelled().await;
-            !state.released.load(Ordering::Acquire) && lease.loss_description() != Some(CLIENT_CLOSED)
+            !state.released.load(Ordering::Acquire) && lease.why_ended() != Some(LeaseEnd::ClientClosed)
         }
     }
 
     /// Whether it was released by its owner, including by closing the client.
     pub(crate) fn was_released(&self) -> bool {
-        self.state.released.load(Ordering::Acquire) || self.lease.loss_description() == Some(CLIENT_CLOSED)
+        self.state.released.load(Ordering::Acquire) || self.lease.why_ended() == Some(LeaseEnd::ClientClosed)
     }
 
     /// Why it was lost. None while it is held, and if it was released.
@@ -204,12 +204,12 @@ impl Owner {
 
     /// The error for an operation after the ownership has ended, with the reason.
     pub(crate) fn lost_error(&self, op: &'static str) -> Error {
-        if self.lease.loss_description() == Some(CLIENT_CLOSED) {
+        if self.lease.why_ended() == Some(LeaseEnd::ClientClosed) {
             return Error::closed(op).with_key(&self.key);
         }
-        let why = match (self.state.key_gone.load(Ordering::Acquire), self.lease.loss_description()) {
+        let why = match (self.state.key_gone.load(Ordering::Acquire), self.lease.why_ended()) {
             (true, _) => "its key was deleted by another client",
-            (false, Some(why)) => why,
+            (false, Some(why)) => why.description(),
             (false, None) if self.lease.is_held() => "it was released",
             (false, None) => "its TTL has passed",
         };

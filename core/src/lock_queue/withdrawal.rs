@@ -11,6 +11,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::error::{Error, ErrorKind};
 use crate::kv_client::KvClient;
+use crate::lease_client::LeaseEnd;
 use crate::lock_session::{Fence, Session, delete_unless_recreated};
 use crate::sync::locked;
 use crate::time::{Backoff, SuspendAwareInstant};
@@ -100,7 +101,7 @@ pub(super) async fn withdraw(
         }
         if SuspendAwareInstant::now() >= give_up_at {
             // End the session. Otherwise, its renewals might keep the key alive without an owner.
-            lease.mark_lost("the key of a released contender could not be deleted within the TTL");
+            lease.mark_lost(LeaseEnd::ContenderNotDeleted);
             return;
         }
         tokio::select! {

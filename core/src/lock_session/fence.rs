@@ -16,6 +16,7 @@ use super::{Session, State};
 use crate::error::{Error, ErrorKind, Result};
 use crate::keyspace::fence_key;
 use crate::kv_client::{Cmp, Compare, KeyValue, KvClient, Op, OpResult, Txn};
+use crate::lease_client::LeaseEnd;
 use crate::sync::locked;
 use crate::transport::CallKind;
 
@@ -71,7 +72,7 @@ impl Fence {
     pub(crate) fn update(&mut self, op: &'static str, found: Option<KeyValue>) -> Result<()> {
         let revision = found.map_or(0, |found| found.mod_revision);
         if revision < self.revision {
-            self.session.lease.mark_lost("its record is gone");
+            self.session.lease.mark_lost(LeaseEnd::SessionRecordGone);
             return Err(Error::new(ErrorKind::Lost, op).with_key(self.key()));
         }
         self.revision = revision;

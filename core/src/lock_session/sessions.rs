@@ -17,7 +17,7 @@ use crate::concurrency_limit::ConcurrencyLimit;
 use crate::error::{Error, ErrorKind, Result};
 use crate::keyspace::Keyspace;
 use crate::kv_client::KvClient;
-use crate::lease_client::{CLIENT_CLOSED, Lease, LeaseClient, LeasePurpose, Ttl};
+use crate::lease_client::{Lease, LeaseClient, LeaseEnd, LeasePurpose, Ttl};
 use crate::sync::locked;
 use crate::tasks::Tasks;
 use crate::time::Deadline;
@@ -188,10 +188,10 @@ impl Sessions {
         let Inner { tasks, leases, watches, final_writes, .. } = &*self.0;
         let (why, lost) = tokio::select! {
             biased;
-            () = tasks.closing() => (CLIENT_CLOSED, false),
-            () = state.lease.lost() => (state.lease.loss_description().unwrap_or("lost"), true),
-            () = state.record_gone(watches) => ("its record was deleted: the lease was revoked or expired", true),
-            () = state.retire_when_idle_for(state.lease.ttl()) => ("idle", false),
+            () = tasks.closing() => (LeaseEnd::ClientClosed, false),
+            () = state.lease.lost() => (state.lease.why_ended().unwrap_or(LeaseEnd::Expired), true),
+            () = state.record_gone(watches) => (LeaseEnd::SessionRecordGone, true),
+            () = state.retire_when_idle_for(state.lease.ttl()) => (LeaseEnd::SessionIdle, false),
             never = state.log_overdue_renewals() => match never {},
             // A restore of etcd from a backup can bring back the keys of contenders that have left.
             never = state.delete_restored_contenders() => match never {},
@@ -199,11 +199,12 @@ impl Sessions {
         state.lease.mark_lost(why);
         if lost {
             let (lease, users) = (state.lease.id(), *state.users.borrow());
+            let why = why.description();
             tracing::warn!(target: super::LOG, lease = format_args!("{lease:x}"), why, users, "a session was lost");
         }
         locked(&self.0.current)
             .retain(|_, slot| !matches!(slot.pending.peek(), Some(Ok(current)) if Arc::ptr_eq(current, &state)));
-        if why == CLIENT_CLOSED {
+        if why == LeaseEnd::ClientClosed {
             final_writes.wait().await;
         }
         leases.end(&state.lease, why).await;
@@ -225,7 +226,7 @@ impl RevokeOnDrop<'_> {
 impl Drop for RevokeOnDrop<'_> {
     fn drop(&mut self) {
         if let Some(lease) = self.lease.take() {
-            self.leases.end_in_background(lease, "the session could not start");
+            self.leases.end_in_background(lease, LeaseEnd::SessionNotStarted);
         }
     }
 }

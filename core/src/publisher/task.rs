@@ -12,7 +12,7 @@ use super::status::{KeyKind, LOG, PublishSpec, PublisherState, RegistrationState
 use crate::descriptor::Descriptor;
 use crate::error::{Error, ErrorKind, Result, printable};
 use crate::kv_client::KeyValue;
-use crate::lease_client::{CLIENT_CLOSED, Lease, LeaseClient, Ttl};
+use crate::lease_client::{Lease, LeaseClient, LeaseEnd, Ttl};
 use crate::monitoring::{StatusEntryKind, StatusGuard};
 use crate::tasks::Tasks;
 use crate::time::Backoff;
@@ -95,12 +95,12 @@ impl Task {
     }
 
     /// Acts on the key's state `found`, until the newest value is in etcd. If the registration ends first, returns why.
-    async fn publish_unless_ended(&mut self, found: KeyState) -> Option<&'static str> {
+    async fn publish_unless_ended(&mut self, found: KeyState) -> Option<LeaseEnd> {
         let (shared, tasks) = (self.shared.clone(), self.tasks.clone());
         tokio::select! {
             biased;
-            () = shared.until(|status| status.is_ended_by_owner.then_some(())) => Some("deregistered"),
-            () = tasks.closing() => Some(CLIENT_CLOSED),
+            () = shared.until(|status| status.is_ended_by_owner.then_some(())) => Some(LeaseEnd::Deregistered),
+            () = tasks.closing() => Some(LeaseEnd::ClientClosed),
             () = self.publish(found) => None,
             never = shared.refresh_state_on_lease_changes() => match never {},
         }
@@ -159,7 +159,7 @@ impl Task {
     }
 
     /// Removes the instance from etcd, also while the client closes.
-    async fn remove(&mut self, why: &'static str) {
+    async fn remove(&mut self, why: LeaseEnd) {
         self.watch = None;
         self.shared.change(|status| status.set_not_registered(RegistrationState::Deregistered));
         let leases: Vec<Lease> = self.earlier_leases.drain(..).chain(self.lease.take()).collect();
@@ -191,9 +191,10 @@ impl Task {
         loop {
             // From here on, no change of the lease is missed.
             let lease_changed = lease.changed();
-            match lease.loss_description() {
-                Some(CLIENT_CLOSED) => return KeyState::Outdated,
+            match lease.why_ended() {
+                Some(LeaseEnd::ClientClosed) => return KeyState::Outdated,
                 Some(why) => {
+                    let why = why.description();
                     let what = shared.key_kind.instance_or_key("a registration", "a published key");
                     tracing::warn!(target: LOG, key = shared.printable_key(), why, "the lease of {what} has ended");
                     break;
@@ -265,7 +266,7 @@ impl Task {
         tracing::warn!(target: LOG, key = self.shared.printable_key(), address, "{what}; this handle no longer writes it");
         self.watch = None;
         for lease in self.earlier_leases.drain(..).chain(self.lease.take()) {
-            self.leases.end_in_background(lease, what);
+            self.leases.end_in_background(lease, LeaseEnd::KeyTaken);
         }
         self.shared.change(|status| {
             // The failure applies to every generation of the value.

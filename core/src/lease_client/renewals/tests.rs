@@ -169,7 +169,7 @@ fn the_lease_of_a_registration_outlives_its_deadline_until_the_server_says_that_
         assert_eq!(renewals.next_to_send(now), Some(1));
         let response = renewals.handle_response(1, if exists { 10 } else { 0 }, now);
         assert_eq!(response, if exists { RenewalOutcome::Renewed } else { RenewalOutcome::Gone });
-        assert_eq!((lease.is_held(), lease.loss_description()), (exists, (!exists).then_some(LEASE_NOT_FOUND)));
+        assert_eq!((lease.is_held(), lease.why_ended()), (exists, (!exists).then_some(LeaseEnd::NotFound)));
     }
 }
 
@@ -184,7 +184,7 @@ fn a_response_about_a_registration_that_took_longer_than_the_ttl_is_checked_agai
     assert!(renewals.take_expired(late).is_empty());
     assert_eq!(renewals.handle_response(1, 10, late), RenewalOutcome::Late);
     assert_eq!(renewals.next_to_send(late), Some(1), "at once");
-    assert_eq!(lease.loss_description(), None);
+    assert_eq!(lease.why_ended(), None);
 }
 
 proptest! {
@@ -208,7 +208,7 @@ proptest! {
                 _ => {}
             }
             for lease in renewals.take_expired(now) {
-                lease.mark_lost("test");
+                lease.mark_lost(LeaseEnd::Released);
             }
             prop_assert!(renewals.in_flight.len() <= MAX_IN_FLIGHT);
             let renewals_known = renewals.not_yet_due.len() + renewals.due.len() + renewals.in_flight.len();

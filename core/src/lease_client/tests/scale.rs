@@ -66,7 +66,7 @@ async fn thousands_of_leases_cost_few_streams_and_tasks_and_stay_alive_via_a_slo
     let renewed_twice = started.plus(TTL);
     while granted.iter().any(|lease| lease.held_until() < renewed_twice.plus(TTL / 2)) {
         let lost: BTreeMap<_, usize> =
-            granted.iter().filter_map(Lease::loss_description).fold(BTreeMap::new(), |mut all, why| {
+            granted.iter().filter_map(Lease::why_ended).fold(BTreeMap::new(), |mut all, why| {
                 *all.entry(why).or_default() += 1;
                 all
             });

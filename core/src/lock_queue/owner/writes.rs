@@ -3,7 +3,7 @@
 use super::Owner;
 use crate::error::{Error, ErrorKind, Result};
 use crate::kv_client::{Cmp, Compare, Op, OpResult, PutOptions, Txn};
-use crate::lease_client::LEASE_NOT_FOUND;
+use crate::lease_client::LeaseEnd;
 use crate::time::Deadline;
 use crate::transport::CallKind;
 
@@ -92,7 +92,7 @@ impl Owner {
     /// Converts `NotFound`, which means that the lease is gone, to `Lost`. Adds the key to other errors.
     fn map_lease_not_found(&self, op: &'static str, error: Error) -> Error {
         if error.kind() == ErrorKind::NotFound {
-            self.lease.mark_lost(LEASE_NOT_FOUND);
+            self.lease.mark_lost(LeaseEnd::NotFound);
             return self.lost_error(op);
         }
         error.with_key_if_missing(&self.key)

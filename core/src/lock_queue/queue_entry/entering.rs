@@ -5,7 +5,7 @@
 use super::{EnterResult, QueueEntry, Reserved, no_session};
 use crate::error::{ErrorKind, Result};
 use crate::kv_client::{Cmp, Compare, KeyValue, KvClient, Op, OpResult, Txn, WRITE_RESPONSE_TIMEOUT};
-use crate::lease_client::LEASE_NOT_FOUND;
+use crate::lease_client::LeaseEnd;
 use crate::lock_queue::AcquireRequest;
 use crate::lock_queue::withdrawal::Presence;
 use crate::time::Deadline;
@@ -120,7 +120,7 @@ impl QueueEntry {
         let Reserved { session, name, fence } = self.reserved()?;
         let lease = session.lease().id();
         if record.is_none_or(|record| record.lease != lease) {
-            session.lease().mark_lost("its record is gone");
+            session.lease().mark_lost(LeaseEnd::SessionRecordGone);
             return Err(session.lost_error(request.op, request.key));
         }
         fence.update(request.op, fence_key).map_err(|_| session.lost_error(request.op, request.key))?;
@@ -142,7 +142,7 @@ impl QueueEntry {
         let Reserved { session, fence, .. } = self.reserved()?;
         fence.raise(kv_client).await.map_err(|error| match error.kind() {
             ErrorKind::NotFound => {
-                session.lease().mark_lost(LEASE_NOT_FOUND);
+                session.lease().mark_lost(LeaseEnd::NotFound);
                 session.lost_error(request.op, request.key)
             }
             ErrorKind::Lost => session.lost_error(request.op, request.key),

@@ -9,7 +9,7 @@ use std::time::Duration;
 use super::{Task, address_of};
 use crate::error::{ErrorKind, Result};
 use crate::kv_client::{Cmp, Compare, KeyValue, KvClient, Op, OpResult, Txn, WRITE_RESPONSE_TIMEOUT};
-use crate::lease_client::{LEASE_NOT_FOUND, Lease, LeasePurpose};
+use crate::lease_client::{Lease, LeaseEnd, LeasePurpose};
 use crate::publisher::ownership::{KeyState, Precondition};
 use crate::publisher::status::{KeyKind, LOG, RegistrationState};
 use crate::time::Deadline;
@@ -93,7 +93,7 @@ impl Task {
                 }
                 // The lease has ended without our knowledge, for example because it was revoked.
                 Err(error) if error.kind() == ErrorKind::NotFound => {
-                    lease.mark_lost(LEASE_NOT_FOUND);
+                    lease.mark_lost(LeaseEnd::NotFound);
                     if std::mem::replace(&mut has_lost_lease, true) {
                         // etcd is so slow that new leases expire.
                         return Err(error.with_retryable(true));
@@ -162,7 +162,7 @@ impl Task {
 
     fn end_earlier_leases(&mut self) {
         for lease in self.earlier_leases.drain(..) {
-            self.leases.end_in_background(lease, "the instance has another lease");
+            self.leases.end_in_background(lease, LeaseEnd::Replaced);
         }
     }
 
@@ -183,8 +183,8 @@ impl Task {
 
     /// The current lease, or a new one if it was lost.
     async fn held_lease(&mut self) -> Result<Lease> {
-        if let Some(lease) = self.lease.take_if(|lease| lease.loss_description().is_some()) {
-            if lease.loss_description() == Some(LEASE_NOT_FOUND) {
+        if let Some(lease) = self.lease.take_if(|lease| lease.why_ended().is_some()) {
+            if lease.why_ended() == Some(LeaseEnd::NotFound) {
                 self.ownership.record_lease_gone();
             }
             self.earlier_leases.push(lease);
