@@ -21,7 +21,8 @@ fn prose(document: &Path) -> String {
 fn documents() -> Vec<PathBuf> {
     let top =
         fs::read_dir(root()).expect("the workspace").map(|entry| PathBuf::from(entry.expect("entry").file_name()));
-    let top = top.filter(|name| name.extension().is_some_and(|extension| extension == "md") && name != "README.md");
+    let top = top
+        .filter(|name| name.extension().is_some_and(|extension| extension == "md") && name != Path::new("README.md"));
     documents::all().into_iter().chain(top).collect()
 }
 

@@ -267,7 +267,7 @@ impl Editor<'_> {
             Some((printable(key), old.warnings.first().filter(|_| is_rewritten(key, old))?.to_string()))
         };
         if let Some((key, warning)) = stored.leaves.iter().find_map(lossy) {
-            let why = format_args!("changing {key} would drop a part of it ({warning}): set the whole value");
+            let why = format!("changing {key} would drop a part of it ({warning}): set the whole value");
             return Err(Error::invalid(op, "path", why));
         }
         Ok((leaves, result))

@@ -162,12 +162,12 @@ proptest! {
                         let update = Update::Events { revision, changes: vec![change], coalesced: last > 0, is_consistent };
                         reported.extend(candidates.update(update));
                     }
-                    prop_assert_eq!(reported.last(), Some(&store.leader()));
+                    prop_assert_eq!(reported.last().cloned(), Some(store.leader()));
                 }
             }
         }
         reported.extend(candidates.update(store.snapshot()));
-        prop_assert_eq!(reported.last(), Some(&store.leader()));
+        prop_assert_eq!(reported.last().cloned(), Some(store.leader()));
         prop_assert!(reported.windows(2).all(|pair| pair[0] != pair[1]));
         let mut led = led.iter();
         prop_assert!(reported.iter().all(|reported| led.any(|led| led == reported)), "in the order in which they led");
