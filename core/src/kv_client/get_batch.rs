@@ -10,6 +10,9 @@
 //!
 //! The server may refuse such a transaction because of a single key, for example one that the user may not read. Then
 //! each get is sent separately, and the next transactions combine fewer gets.
+//!
+//! Early releases of etcd 3.5 panic when such a transaction is cancelled. So no gets are combined for them, nor before
+//! the server has named its version.
 
 use std::collections::VecDeque;
 use std::future::poll_fn;
@@ -107,7 +110,8 @@ impl GetBatcher {
         // The deadline counts from here, whether or not the get is combined with others.
         let deadline = kv_client.deadline();
         let kv_client = kv_client.with_deadline(deadline);
-        let response = match in_flight.is_alone {
+        let response = match in_flight.is_alone || !kv_client.transport().server_features().survives_cancelled_read_txn
+        {
             true => GetOutcome::SendSeparately(key),
             false => self.get_with_others(&kv_client, tasks, key).await,
         };

@@ -2,11 +2,11 @@
 //!
 //! All endpoints are probed at once, and one healthy endpoint is enough. An endpoint that does not respond causes a
 //! delay of half a second, and only if its cluster id could change which cluster most endpoints belong to. Then the
-//! user is authenticated. A final read with the user's permissions reveals any other refusal. A lazy client does the
-//! same in the background and repeats it until it succeeds.
+//! user is authenticated. A final read with the user's permissions reveals any other refusal, and etcd's version is
+//! queried beside it. A lazy client does the same in the background and repeats it until it succeeds.
 
-use std::sync::Arc;
 use std::sync::atomic::AtomicU32;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use super::handle::{Inner, Transport};
@@ -30,6 +30,9 @@ const OP: &str = "client.connect";
 /// The minimum timeout for getting an auth token. An Authenticate request takes 60–80 ms of bcrypt, and longer when
 /// many clients authenticate at once.
 const MIN_TOKEN_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// How long connecting waits for etcd's version. After that, the client asks again in the background.
+const VERSION_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The pause between a lazy client's attempts to connect. Each failed attempt is logged.
 const MIN_RETRY_PAUSE: Duration = Duration::from_secs(1);
@@ -84,6 +87,7 @@ impl Transport {
             connection_settings: settings,
             next_id: AtomicU32::new(0),
             uses_tls,
+            server_features: OnceLock::new(),
             token_renewal_timeout: config.request_timeout.max(MIN_TOKEN_TIMEOUT),
             tasks: tasks.clone(),
         }));
@@ -91,10 +95,10 @@ impl Transport {
         Ok(transport)
     }
 
-    /// Logs that the client is connected. The returned future checks the server's version.
+    /// Logs that the client is connected. The returned future asks for the server's version, if that is still unknown.
     fn on_connected(&self, prefix: &str, request_timeout: Duration) -> impl Future<Output = ()> + Send + use<> {
         tracing::info!(prefix, "connected");
-        self.clone().warn_of_server_version(Deadline::after(request_timeout))
+        self.clone().check_server_version(request_timeout)
     }
 
     /// Connects in the background. Calls do not wait for this: they find a healthy endpoint and get a token by
@@ -112,7 +116,8 @@ impl Transport {
         let deadline = Deadline::after(dial_timeout);
         self.wait_for_healthy_endpoint(dial_timeout, deadline).await?;
         self.log_in(OP, deadline).await?;
-        self.read_probe_key(deadline).await
+        let version = Box::pin(self.query_server_version(deadline.min(Deadline::after(VERSION_TIMEOUT))));
+        tokio::join!(self.read_probe_key(deadline), version).0
     }
 
     /// If no endpoint is healthy, adds the failures of the endpoints to a timeout error as its cause.

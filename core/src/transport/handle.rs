@@ -1,7 +1,7 @@
 //! The handle through which a client uses its endpoints, and what its clones share.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use super::endpoint::{Endpoint, EndpointId};
@@ -9,6 +9,7 @@ use super::health::HealthState;
 use super::http2::target::{ConnectionSettings, Target};
 use super::our_cluster::ClusterEpoch;
 use super::router::Router;
+use super::server_version::ServerFeatures;
 use super::token::TokenVersion;
 use crate::client_config::Address;
 use crate::monitoring::{EndpointStatus, Monitor};
@@ -24,6 +25,7 @@ pub(super) struct Inner {
     /// The id of the next endpoint that is added.
     pub(super) next_id: AtomicU32,
     pub(super) uses_tls: bool,
+    pub(super) server_features: OnceLock<ServerFeatures>,
     /// The timeout of an auth token renewal, which is independent of the callers that wait for it.
     pub(super) token_renewal_timeout: Duration,
     pub(super) tasks: Tasks,

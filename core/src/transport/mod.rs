@@ -69,6 +69,7 @@ pub(crate) use self::handle::Transport;
 pub(crate) use self::keep_alive_stream::{KeepAlive, KeepAliveResponse};
 pub(crate) use self::retry::Call;
 pub(crate) use self::retry_policy::CallKind;
+pub(crate) use self::server_version::ServerFeatures;
 pub use self::server_version::known_server_problem;
 pub(crate) use self::token::TokenVersion;
 pub(crate) use self::watch_stream::WatchStream;

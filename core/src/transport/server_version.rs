@@ -1,21 +1,73 @@
-//! Logs one warning, in the background, if etcd has a version with known data loss or lock problems. Never causes an
-//! error.
+//! The version of etcd, which a client asks for when it connects. It logs a warning if the version has known
+//! data loss or lock problems, and decides what the library may rely on. Never causes an error.
+
+use std::time::Duration;
 
 use super::handle::Transport;
 use super::retry::Call;
 use super::retry_policy::CallKind;
-use crate::time::Deadline;
+use crate::error::ErrorKind;
+use crate::time::{Backoff, Deadline};
 use crate::wire::StatusRequest;
 
+/// The pause between two attempts to read the version.
+const MIN_PAUSE: Duration = Duration::from_secs(1);
+const MAX_PAUSE: Duration = Duration::from_secs(60);
+
+/// What only some versions of etcd do correctly. The default relies on nothing.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct ServerFeatures {
+    /// The answer to a progress request never comes before the events that it covers.
+    pub(crate) has_reliable_progress: bool,
+    /// A watch that starts at the compacted revision gets a delete of that revision.
+    pub(crate) keeps_compacted_delete: bool,
+    /// Cancelling a read-only transaction does not make the server panic.
+    pub(crate) survives_cancelled_read_txn: bool,
+}
+
+impl ServerFeatures {
+    pub(crate) const ALL: Self =
+        Self { has_reliable_progress: true, keeps_compacted_delete: true, survives_cancelled_read_txn: true };
+    /// For a server that names no version, which is therefore not one of the releases that panic.
+    const UNKNOWN: Self = Self { has_reliable_progress: false, keeps_compacted_delete: false, ..Self::ALL };
+}
+
 impl Transport {
-    /// Queries one member's version. A user without the permission to read it gets no warning.
-    pub(super) async fn warn_of_server_version(self, deadline: Deadline) {
-        let call = Call { op: "client.version", key: &[], deadline, kind: CallKind::Read, sent: None };
-        if let Ok(status) = self.call(call, &StatusRequest {}).await
-            && let Some(problem) = known_server_problem(&status.version)
-        {
-            tracing::warn!(version = status.version, "this etcd {problem}; please update it");
+    /// What the member does correctly that named its version when the client connected. Nothing until it has.
+    pub(crate) fn server_features(&self) -> ServerFeatures {
+        self.0.server_features.get().copied().unwrap_or_default()
+    }
+
+    /// Queries one member's version, until it is known.
+    pub(super) async fn check_server_version(self, timeout: Duration) {
+        let mut backoff = Backoff::new(MIN_PAUSE, MAX_PAUSE);
+        while self.0.server_features.get().is_none() {
+            backoff.pause().await;
+            self.query_server_version(Deadline::after(timeout)).await;
         }
+    }
+
+    /// Queries one member's version, once.
+    pub(super) async fn query_server_version(&self, deadline: Deadline) {
+        let call = Call { op: "client.version", key: &[], deadline, kind: CallKind::Read, sent: None };
+        let features = match self.call(call, &StatusRequest {}).await {
+            Ok(status) => {
+                if let Some(problem) = known_server_problem(&status.version) {
+                    tracing::warn!(version = status.version, "this etcd {problem}; please update it");
+                }
+                Version::parse(&status.version).map_or(ServerFeatures::UNKNOWN, Version::features)
+            }
+            // etcd checks a permission for this request only since 3.4.42, 3.5.28 and 3.6.0.
+            Err(error) if error.kind() == ErrorKind::PermissionDenied => ServerFeatures::ALL,
+            Err(error) => {
+                tracing::debug!(%error, "etcd has not named its version");
+                if error.is_retryable() || error.kind() == ErrorKind::Unauthenticated {
+                    return;
+                }
+                ServerFeatures::UNKNOWN
+            }
+        };
+        self.0.server_features.get_or_init(|| features);
     }
 }
 
@@ -38,6 +90,19 @@ impl Version {
             part.get(..digits)?.parse().ok()
         });
         Some(Self(numbers.next()??, numbers.next()??, numbers.next()??))
+    }
+
+    fn features(self) -> ServerFeatures {
+        let is_at_least =
+            |in_3_4, in_3_5| self >= Self(3, 5, in_3_5) || (Self(3, 4, in_3_4)..Self(3, 5, 0)).contains(&self);
+        ServerFeatures {
+            // etcd #15695 orders the answer. Until #17566 and #17612 it can stay out, and a compaction can lose events.
+            has_reliable_progress: is_at_least(31, 13),
+            // etcd #19249.
+            keeps_compacted_delete: is_at_least(36, 18),
+            // etcd #14178 corrects 3.5.5, except for a transaction that is slow enough to be logged (#14899).
+            survives_cancelled_read_txn: !matches!(self, Self(3, 5, ..=6)),
+        }
     }
 
     fn problem(self) -> Option<&'static str> {

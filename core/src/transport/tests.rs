@@ -123,8 +123,6 @@ async fn an_endpoint_whose_proxy_returns_errors_is_avoided_after_one_stream_or_w
         let dead = Arc::clone(&is_dead);
         let config = serve(move |_| dead.load(Ordering::Relaxed).then_some((status, None)));
         let (transport, _tasks) = connect(&config.await.lazy(false)).await;
-        // Finish the request for etcd's version first, because it would notice the errors too.
-        transport.clone().warn_of_server_version(Deadline::after(TIMEOUT)).await;
         is_dead.store(true, Ordering::Relaxed);
         let error = match is_stream {
             true => transport.watch(WatchRequest::cancel(1)).await.map(drop).unwrap_err(),

@@ -36,6 +36,20 @@ impl Version {
         }
     }
 
+    /// Whether its progress answers are reliable, and it keeps a delete at the compacted revision: since 3.4.36 and
+    /// 3.5.18.
+    pub fn has_watch_fixes(self) -> bool {
+        match (self.major, self.minor) {
+            (3, 4) => self.patch >= 36,
+            line => line > (3, 5) || self.patch >= 18,
+        }
+    }
+
+    /// Whether it can panic when a read-only transaction is cancelled, so that the library combines no gets.
+    pub fn panics_at_cancelled_read_txn(self) -> bool {
+        (self.major, self.minor) == (3, 5) && self.patch < 7
+    }
+
     /// Whether the version has the lease fixes: 3.4.38, 3.5.23, 3.6.5 and all newer lines.
     pub(super) fn has_lease_fixes(self) -> bool {
         match (self.major, self.minor) {

@@ -60,10 +60,14 @@ async fn each_call_is_one_request_and_only_what_writes_is_a_proposal() {
     costs(&server, "compact", "Compact", 1, async || cluster.compact(1).await).await;
     costs(&server, "list of leases", "LeaseLeases", 0, async || leases.list().await).await;
     costs(&server, "raw call", "Put", 1, async || client.raw_call("/etcdserverpb.KV/Put", b"\x0a\x01k").await).await;
-    let before = server.metrics().await;
-    cluster.status().await.expect("status");
-    let spent = &server.metrics().await - &before;
-    assert_eq!((spent.requests_of("MemberList"), spent.requests_of("Status"), spent.proposals()), (1, 1, 0));
+    let mut status_costs = Vec::new();
+    for _ in 0..3 {
+        let before = server.metrics().await;
+        cluster.status().await.expect("status");
+        let spent = &server.metrics().await - &before;
+        status_costs.push((spent.requests_of("MemberList"), spent.requests_of("Status"), spent.proposals()));
+    }
+    assert_eq!(status_costs.into_iter().min(), Some((1, 1, 0)));
     let txn = |txn: Txn| {
         let kv = kv.clone();
         async move || kv.commit(txn.clone()).await
@@ -120,6 +124,9 @@ async fn each_call_for_a_lease_is_one_request_and_only_granting_and_revoking_are
 #[tokio::test]
 async fn concurrent_gets_are_batched_32_per_request_with_no_proposal() {
     let server = Server::plain().await;
+    if server.etcd().version.panics_at_cancelled_read_txn() {
+        return gocore_etcd_tests::skip::skip_unsupported("combined gets", "this etcd can panic at them");
+    }
     let client = client_of(&server).await;
     let requests_and_proposals = min_cost(&server, async || {
         let gets: JoinSet<_> = (0..1 + 2 * 32)

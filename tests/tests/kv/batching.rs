@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use gocore_etcd_core::{Client, Error, ErrorKind, KeyValue, Kv};
 use gocore_etcd_tests::fixtures::client;
-use gocore_etcd_tests::{Proxy, Server, ServerOptions, eventually};
+use gocore_etcd_tests::skip::skip_unsupported;
+use gocore_etcd_tests::{Etcd, Proxy, Server, ServerOptions, eventually, skip_or_fail_in_ci};
 use tokio::task::JoinSet;
 
 use crate::fixtures::{client_of, server_and_client};
@@ -40,10 +41,36 @@ async fn assert_all_succeed(gets: JoinSet<(usize, GetResult)>) {
     }
 }
 
+/// Whether the library combines gets for this server. If not, the test is reported as skipped.
+fn combines_gets(server: &Server) -> bool {
+    let may_panic = server.etcd().version.panics_at_cancelled_read_txn();
+    if may_panic {
+        skip_unsupported("combined gets", "this etcd can panic at them");
+    }
+    !may_panic
+}
+
+#[tokio::test]
+async fn no_gets_are_combined_for_a_server_that_panics_when_they_are_cancelled() {
+    let etcd = match Etcd::old() {
+        Ok(etcd) => etcd,
+        Err(why) => return skip_or_fail_in_ci("gets on an early etcd 3.5", &why),
+    };
+    assert!(etcd.version.panics_at_cancelled_read_txn(), "{}", etcd.version);
+    let server = Server::start(ServerOptions::new().etcd(etcd)).await;
+    let client = client_of(&server).await;
+    put_numbered_keys(&client, MAX_GETS).await;
+    assert_all_succeed(start_gets(&client.kv(), MAX_GETS)).await;
+    assert_eq!(server.metrics().await.requests_of("Txn"), 0);
+}
+
 #[tokio::test]
 async fn concurrent_gets_share_a_request_and_each_has_its_own_result() {
     const GET_COUNT: usize = 1 + 2 * MAX_GETS + 3;
     let (server, client) = server_and_client().await;
+    if !combines_gets(&server) {
+        return;
+    }
     put_numbered_keys(&client, GET_COUNT).await;
     let before = server.metrics().await;
     assert_all_succeed(start_gets(&client.kv(), GET_COUNT)).await;
@@ -59,7 +86,11 @@ async fn gets_that_begin_one_by_one_share_a_request_which_does_not_wait_for_earl
     let (server, direct) = server_and_client().await;
     put_numbered_keys(&direct, GET_COUNT).await;
     let proxy = Proxy::start(server.address());
-    let kv = client([proxy.endpoint()]).await.kv().with_timeout(Duration::from_secs(60));
+    let client = client([proxy.endpoint()]).await;
+    if !combines_gets(&server) {
+        return;
+    }
+    let kv = client.kv().with_timeout(Duration::from_secs(60));
     kv.get("/k0").await.expect("get");
     let before = server.metrics().await;
     proxy.hold_responses();
@@ -84,6 +115,9 @@ async fn a_server_that_takes_fewer_operations_is_asked_for_fewer() {
     const MAX_TXN_OPS: usize = 4;
     let server = Server::start(ServerOptions::new().flag(format!("--max-txn-ops={MAX_TXN_OPS}"))).await;
     let client = client_of(&server).await;
+    if !combines_gets(&server) {
+        return;
+    }
     put_numbered_keys(&client, 1 + MAX_GETS).await;
     // Requests with 32, 16 and 8 gets are refused.
     for _ in 0..3 {
@@ -98,7 +132,10 @@ async fn a_server_that_takes_fewer_operations_is_asked_for_fewer() {
 
 #[tokio::test]
 async fn a_get_that_times_out_fails_no_other() {
-    let (_server, client) = server_and_client().await;
+    let (server, client) = server_and_client().await;
+    if !combines_gets(&server) {
+        return;
+    }
     let (short, long) = (client.kv().with_timeout(TIMEOUT / 10), client.kv());
     let mut context = Context::from_waker(Waker::noop());
     let (mut first, mut stale) = (pin!(short.get("/k")), pin!(short.get("/k")));
@@ -128,6 +165,9 @@ async fn a_get_that_gives_up_in_an_outage_fails_no_other() {
 #[tokio::test]
 async fn after_large_values_gets_share_no_requests_for_a_while() {
     let (server, client) = server_and_client().await;
+    if !combines_gets(&server) {
+        return;
+    }
     put_numbered_keys(&client, 1 + MAX_GETS).await;
     for key in ["/large0", "/large1"] {
         client.kv().put(key, vec![b'v'; 600 << 10]).await.expect("put");

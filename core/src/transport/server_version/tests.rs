@@ -23,3 +23,16 @@ fn an_invalid_version_causes_no_warning() {
         assert_eq!(Version::parse(text), None, "{text}");
     }
 }
+
+#[test]
+fn a_feature_is_relied_on_from_the_release_that_has_its_fix() {
+    let features = |text| Version::parse(text).unwrap().features();
+    for (before, fixed) in [("3.4.30", "3.4.31"), ("3.5.12", "3.5.13"), ("3.5.0", "3.6.0"), ("3.3.40", "4.0.0")] {
+        assert!(!features(before).has_reliable_progress && features(fixed).has_reliable_progress, "{fixed}");
+    }
+    for (before, fixed) in [("3.4.35", "3.4.36"), ("3.5.17", "3.5.18")] {
+        assert!(!features(before).keeps_compacted_delete && features(fixed).keeps_compacted_delete, "{fixed}");
+    }
+    let survives = ["3.4.16", "3.5.0", "3.5.4", "3.5.6", "3.5.7"].map(|it| features(it).survives_cancelled_read_txn);
+    assert_eq!(survives, [true, false, false, false, true]);
+}
