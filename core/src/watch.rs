@@ -6,18 +6,21 @@
 //! [`Update::Resync`], as after a compaction or a restore of the cluster. [`Delivery`] says which consumer counts as
 //! slow; for the others, the watch pauses. Changes are never lost silently, and no consumer delays other watches.
 //!
+//! Every watch continues from its revision, unless etcd has shown that the next changes are gone ([`ResyncCause`]). Only
+//! then do watches differ: a lossless one ends, any other reads a snapshot (`recovery.rs`).
+//!
 //! A watch detects a restored cluster by its different id. If the id is the same, it detects the restore when it
-//! resumes and the store is behind what the watch has seen, is in an earlier raft term, or does not repeat the put that
-//! the watch has seen last. If none of this holds, a watch that was disconnected until the restored cluster had reached
-//! its revision misses the changes that this cluster has made.
+//! resumes and the store has other changes at the revisions that it has seen, or if a linearizable read finds the store
+//! behind them or in an earlier raft term. If none of this holds, a watch that was disconnected until the restored
+//! cluster had reached its revision misses the changes that this cluster has made.
 //!
 //! Many watches share one stream (`stream.rs`), which is always read. `cursor.rs` and `buffer.rs` decide without I/O
 //! where to resume and which changes were already seen. `consumer.rs` is what other modules use, and `staleness.rs`
-//! says how old their state may be.
+//! says how old their state may be. `grpc_proxy.rs` keeps etcd's gRPC proxy from skipping changes.
 //!
 //! # Costs
 //! The first watch of a client opens a stream, which is one request. Each further watch is a message on that stream. A
-//! snapshot is at most one request per 1,000 keys.
+//! snapshot is at most one request per 1,000 keys. Resuming at a member that lags, or after a refusal, is one request.
 
 use std::sync::atomic::AtomicI64;
 use std::sync::{Arc, Mutex};
@@ -37,6 +40,7 @@ mod buffer;
 mod consumer;
 mod cursor;
 mod fragments;
+mod grpc_proxy;
 mod recovery;
 mod staleness;
 mod stream;
@@ -100,22 +104,17 @@ pub(crate) enum Update {
     Connected(bool),
 }
 
-/// Why the next changes are not available, so that a snapshot replaces them.
+/// Why the next changes are not available, so that a snapshot replaces them or a lossless watch ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum ResyncCause {
     Compacted,
     OtherCluster,
-    /// The store has other changes at the revisions that the watch has seen: it was restored from a backup.
-    OtherHistory,
-    /// The store is behind what the watch has seen: it was restored from a backup, or the member lags.
-    StoreBehind,
+    /// The store lacks revisions that the watch has seen, or has other changes there.
+    Restored,
+    /// Not for a lossless watch, which pauses.
     SlowConsumer,
-    /// The server refused the watch.
-    Refused,
-    /// The server did not answer the creation of the watch.
-    Unanswered,
-    /// The task of the watch's stream has ended, because the client closes or because of a panic.
-    StreamGone,
+    /// etcd's gRPC proxy has dropped the creation of the watch. Not for a lossless watch, which keeps trying.
+    DroppedByProxy,
 }
 
 /// The watches of one client. Clones share them.

@@ -93,8 +93,9 @@ impl WatchOptions {
     /// Starts with the changes of this revision instead of a snapshot. If the store has not reached the revision yet,
     /// the watch waits for it. 0, the default, starts with a snapshot.
     ///
-    /// A snapshot still comes first if the changes since then are not available, because etcd has compacted them or
-    /// refuses the watch at first. So no change is missed silently.
+    /// A snapshot still comes first if the changes since then are not available, because etcd has compacted them. So no
+    /// change is missed silently. The compacted revision itself is available; only etcd before 3.4.36 and 3.5.18 drops a
+    /// delete of that revision.
     pub fn start_revision(mut self, revision: i64) -> Self {
         self.start_revision = revision;
         self
@@ -132,9 +133,13 @@ impl WatchOptions {
     /// a pause with large values, a message has only about 2 MB or one revision. Other watches go on meanwhile.
     ///
     /// If etcd no longer has the next changes, after a compaction or a restore, the watch first returns those that it
-    /// has. Then it ends with Compacted, which has a [`compact_revision`](Error::compact_revision). That also happens
-    /// if no watched key has changed, because etcd cannot tell: it confirms the revision of a quiet watch only every 10
-    /// minutes. So let etcd keep its history for longer than that, plus the longest outage or break of the consumer.
+    /// has. Then it ends with Compacted, which has a [`compact_revision`](Error::compact_revision). So let etcd keep its
+    /// history for longer than the longest outage or break of the consumer.
+    ///
+    /// A watch whose keys do not change learns the store's revision within about 6 s. etcd confirms it only every 10 to
+    /// 20 minutes before 3.4.31 and 3.5.13, through its gRPC proxy, and while another watch of the client waits for a
+    /// start revision in the future. Then add that time to the history, or such a watch can end although it has missed
+    /// nothing. The version that counts is that of the member that the client asked when it connected.
     pub fn lossless(mut self, lossless: bool) -> Self {
         self.lossless = lossless;
         self
@@ -179,8 +184,8 @@ impl KvWatch {
     /// Closed if the client was closed, and Compacted if a [lossless](WatchOptions::lossless) watch has ended; no
     /// updates follow. After any other error, the watch continues: call again.
     /// PermissionDenied, Unauthenticated and similar errors mean that etcd does not let the user read the range, also
-    /// if the user loses the permission later. Each of them is returned once. When the range can be read again, a
-    /// snapshot follows, or the next change of a lossless watch. (If the server refused the user's password, the next
+    /// if the user loses the permission later. Each of them is returned once. When the range can be read again,
+    /// the watch continues where it was. (If the server refused the user's password, the next
     /// attempt follows after up to 30 s.)
     ///
     /// # Cancel safety
@@ -221,13 +226,20 @@ impl KvWatch {
 impl Kv {
     /// Watches a range. Only its key and end are used; its other settings have no effect.
     ///
+    /// After any failure, the watch continues from its revision, unless etcd has shown that the next changes are gone.
+    ///
     /// If the cluster is restored from a backup, the watch detects it and returns a new snapshot. There is one
     /// exception: if the restored cluster has the same cluster id and has reached the revision and raft term of the old
     /// one before the watch connects to it, the watch may notice that late or never. To avoid this, stop watchers during
     /// a restore, or give the restored cluster a new token (`--initial-cluster-token`).
     ///
     /// The first watch of a client opens a stream, which later watches share. A snapshot is at most one request per
-    /// 1,000 keys.
+    /// 1,000 keys. Resuming at a member that lags, or after a refusal, is one request.
+    ///
+    /// Through etcd's gRPC proxy, the watch asks for a slightly larger range, so that the proxy does not merge it with
+    /// other watches and skip changes. That is impossible for a range without an end, or if the user may read no key
+    /// after the range. Such a watch also gets every change of its own replay, but the proxy can still skip some while
+    /// another client replays more than 1,000 revisions of the same range.
     ///
     /// A consumer that keeps taking updates gets every change: when 32 MiB wait, the watch pauses until it has taken
     /// them. If it takes none for a second, and more than 4,096 changes or 32 MiB wait, the watch keeps only the newest

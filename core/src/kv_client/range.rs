@@ -226,7 +226,7 @@ impl Range {
         Ok(Some(next))
     }
 
-    fn contains(&self, key: &[u8]) -> bool {
+    pub(crate) fn contains(&self, key: &[u8]) -> bool {
         let is_before_end = self.end == [0] || key < self.end.as_slice();
         if self.end.is_empty() { key == self.key } else { key >= self.key.as_slice() && is_before_end }
     }

@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use super::recovery::Interruption;
 use super::target::Target;
-use super::{Change, Delivery, ResyncCause};
+use super::{Change, Delivery};
 use crate::error::printable;
 use crate::sync::locked;
 use crate::time::SuspendAwareInstant;
@@ -41,8 +41,8 @@ pub(super) enum BufferItem {
     Connected(bool),
     /// Changes from before the start of the watch are missing. Read a snapshot once; the events after it follow.
     Gap,
-    /// Events are missing. Read a snapshot and start a new watch.
-    Invalidated(ResyncCause),
+    /// The consumer was too slow, and the changes were discarded. Read a snapshot and start a new watch.
+    Discarded,
     /// No more changes follow. Call [`Buffer::take_interruption`].
     Interrupted,
 }
@@ -68,7 +68,7 @@ struct Queue {
     progress_at: Option<SuspendAwareInstant>,
     gap: bool,
     interruption: Option<Box<Interruption>>,
-    invalidated: Option<ResyncCause>,
+    is_discarded: bool,
     /// The connection state that the consumer has yet to receive, and the one that it received last.
     connected: Option<bool>,
     reported: Option<bool>,
@@ -128,6 +128,10 @@ impl Buffer {
         });
     }
 
+    pub(super) fn is_interrupted(&self) -> bool {
+        self.queue().interruption.is_some()
+    }
+
     pub(super) fn take_interruption(&self) -> Option<Box<Interruption>> {
         self.queue().interruption.take()
     }
@@ -136,16 +140,12 @@ impl Buffer {
         self.update_and_wake(|queue| queue.gap = true);
     }
 
-    pub(super) fn invalidate(&self, why: ResyncCause) {
-        self.update_and_wake(|queue| queue.invalidate(why));
-    }
-
-    /// Records since when the watch is disconnected; None: it is connected. After an invalidation, the watch's next
+    /// Records since when the watch is disconnected; None: it is connected. After changes were discarded, the watch's next
     /// buffer records this.
     pub(super) fn set_disconnected_since(&self, since: Option<SuspendAwareInstant>) {
         let queue = self.queue();
         match since {
-            _ if queue.invalidated.is_some() => {}
+            _ if queue.is_discarded => {}
             Some(since) => self.target.staleness.disconnected(since),
             None => self.target.staleness.connected(),
         }
@@ -158,7 +158,7 @@ impl Buffer {
     /// Whether the consumer must read a snapshot.
     pub(super) fn needs_snapshot(&self) -> bool {
         let queue = self.queue();
-        queue.gap || queue.invalidated.is_some()
+        queue.gap || queue.is_discarded
     }
 
     fn update_and_wake<T>(&self, update: impl FnOnce(&mut Queue) -> T) -> T {
@@ -172,9 +172,9 @@ impl Buffer {
     /// Changes the queue, and keeps the staleness and the metrics in step with it.
     fn update<T>(&self, update: impl FnOnce(&mut Queue) -> T) -> T {
         let mut queue = self.queue();
-        let (before, was_invalidated) = (queue.changes.len(), queue.invalidated.is_some());
+        let (before, was_discarded) = (queue.changes.len(), queue.is_discarded);
         let result = update(&mut queue);
-        if queue.invalidated.is_some() && !was_invalidated {
+        if queue.is_discarded && !was_discarded {
             match queue.oldest_at.take() {
                 Some(since) => self.target.staleness.changes_discarded(since),
                 None => self.target.staleness.snapshot_needed(),
@@ -214,7 +214,7 @@ impl Drop for Buffer {
 
 impl Queue {
     fn push(&mut self, changes: Vec<Change>) {
-        if self.invalidated.is_some() {
+        if self.is_discarded {
             return;
         }
         self.bytes += changes.iter().map(Change::memory_size).sum::<usize>();
@@ -240,7 +240,7 @@ impl Queue {
         // If it is still more than half full, coalescing at every push would cost more than a snapshot. And the newest
         // changes of a paused watch are not here.
         if self.exceeds(max_changes / 2, max_bytes / 2) || self.interruption.is_some() {
-            self.invalidate(ResyncCause::SlowConsumer);
+            (self.changes, self.bytes, self.is_discarded) = (VecDeque::new(), 0, true);
         }
         !std::mem::replace(&mut self.is_behind, true)
     }
@@ -256,20 +256,13 @@ impl Queue {
         self.bytes = self.changes.iter().map(Change::memory_size).sum();
     }
 
-    fn invalidate(&mut self, why: ResyncCause) {
-        self.changes = VecDeque::new();
-        self.bytes = 0;
-        // Later causes are consequences of the first.
-        self.invalidated.get_or_insert(why);
-    }
-
     fn take(&mut self) -> Option<BufferItem> {
         if let Some(connected) = self.connected.take() {
             self.reported = Some(connected);
             return Some(BufferItem::Connected(connected));
         }
-        if let Some(why) = self.invalidated {
-            return Some(BufferItem::Invalidated(why));
+        if self.is_discarded {
+            return Some(BufferItem::Discarded);
         }
         if std::mem::take(&mut self.gap) {
             return Some(BufferItem::Gap);

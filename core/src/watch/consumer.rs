@@ -44,7 +44,7 @@ pub(crate) struct Watch {
     /// The attempt to read the next snapshot.
     reading: Attempt<SnapshotRead>,
     retries: Retries,
-    /// Why the last feed has ended, if the watch does not continue with a snapshot.
+    /// Why the last feed has ended, until the watch has recovered from that.
     interruption: Option<Box<Interruption>>,
     /// Lists the watch in the client's status, if the application created it.
     status_entry: Option<StatusGuard>,
@@ -74,8 +74,7 @@ impl Feed {
         let id = watches.0.last_id.fetch_add(1, Ordering::Relaxed) + 1;
         let buffer = Arc::new(Buffer::new(connected, target.clone()));
         let stream = watches.stream();
-        let lossless = (target.delivery == Delivery::Lossless).then(|| watches.clone());
-        stream.add(Subscription::new(id, cursor, buffer.clone(), connected, lossless));
+        stream.add(Subscription::new(id, cursor, buffer.clone(), connected, watches.clone()));
         Self { id, buffer, stream: stream.commands() }
     }
 }
@@ -162,7 +161,7 @@ impl Watch {
     }
 
     /// As [`Watch::next`], but returns an error if the range cannot be read for a reason that is not transient. Each
-    /// kind of error is returned once until a snapshot succeeds. The watch continues: call again.
+    /// kind of error is returned once until a read succeeds. The watch continues: call again.
     ///
     /// # Errors
     /// PermissionDenied and other errors that a retry cannot fix. Compacted, at every call, once a lossless watch has
@@ -187,8 +186,8 @@ impl Watch {
                 self.has_gap = false;
                 (self.snapshot_revision, self.requested_at) = (snapshot.revision, requested_at);
                 self.target.staleness.snapshot_delivered(requested_at);
-                if self.needs_snapshot() {
-                    // The feed was invalidated while this snapshot waited for the consumer.
+                if self.feed.as_ref().is_some_and(|feed| feed.buffer.needs_snapshot()) {
+                    // The feed has missed changes while this snapshot waited for the consumer.
                     self.target.staleness.snapshot_needed();
                 } else if !self.consumer_marks_applied {
                     self.target.staleness.snapshot_applied();
@@ -211,19 +210,21 @@ impl Watch {
                     self.interruption = feed.buffer.take_interruption();
                     self.feed = None;
                 }
-                BufferItem::Invalidated(why) => {
-                    self.resync_cause = Some(why);
-                    self.snapshot_revision = 0;
-                    self.feed = None;
-                }
+                BufferItem::Discarded => self.start_with_snapshot(ResyncCause::SlowConsumer),
             }
         }
     }
 
-    /// Whether the next update is a snapshot. It may have been read long ago.
+    fn start_with_snapshot(&mut self, why: ResyncCause) {
+        (self.feed, self.interruption) = (None, None);
+        (self.resync_cause, self.snapshot_revision) = (Some(why), 0);
+        self.target.staleness.snapshot_needed();
+    }
+
+    /// Whether the next update may be a snapshot. It may have been read long ago.
     pub(crate) fn needs_snapshot(&self) -> bool {
-        let has_missed_changes = |feed: &Feed| self.has_gap || feed.buffer.needs_snapshot();
-        self.start.is_none() && self.interruption.is_none() && self.feed.as_ref().is_none_or(has_missed_changes)
+        let has_ended = |feed: &Feed| self.has_gap || feed.buffer.needs_snapshot() || feed.buffer.is_interrupted();
+        self.start.is_none() && self.feed.as_ref().is_none_or(has_ended)
     }
 
     /// Returns a function that says whether changes arrive without delay. Any thread may call it at any time.
@@ -241,10 +242,10 @@ impl Watch {
         self.retries.read(&mut self.reading, spawn).await
     }
 
-    /// Subscribes again after an interruption.
+    /// Recovers from an interruption: subscribes again or, if the next changes are gone, prepares a snapshot.
     ///
     /// # Errors
-    /// Compacted if the watch has ended, and those of [`Retries::read`].
+    /// Compacted if a lossless watch has ended, and those of [`Retries::read`].
     async fn resume(&mut self) -> Result<()> {
         while let Some(interruption) = self.interruption.as_deref_mut() {
             match interruption {
@@ -257,10 +258,13 @@ impl Watch {
                     let read = self.retries.read(attempt, spawn).await?;
                     *interruption = match cursor.confirm(read) {
                         true => Interruption::Paused(cursor.clone()),
-                        false => Interruption::restored(&self.target, read.revision),
+                        false => Interruption::Gone(ResyncCause::Restored, read.revision),
                     };
                 }
-                Interruption::Ended(error) => return Err(error.clone()),
+                &mut Interruption::Gone(why, revision) => match self.target.delivery {
+                    Delivery::Lossless => return Err(recovery::gone_error(&self.target, why, revision)),
+                    _ => self.start_with_snapshot(why),
+                },
             }
         }
         Ok(())

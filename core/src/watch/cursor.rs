@@ -4,6 +4,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 
 use super::{Change, ResyncCause};
 use crate::kv_client::StoreRevision;
+use crate::transport::ServerFeatures;
 use crate::wire::WatchResponse;
 
 /// A response of the server to one watch, decoded.
@@ -18,11 +19,14 @@ pub(super) struct Message {
     pub(super) compact_revision: i64,
     pub(super) created: bool,
     pub(super) events: Vec<Change>,
+    /// Whether this is the answer to a progress request, which is for the whole stream.
+    pub(super) is_stream_progress: bool,
 }
 
 impl From<WatchResponse> for Message {
     /// Ignores events of an unknown type or without a key.
     fn from(response: WatchResponse) -> Self {
+        let is_stream_progress = response.is_stream_progress();
         let WatchResponse { header, created, canceled, compact_revision, events, .. } = response;
         let (cluster, term, revision) =
             header.map_or((0, 0, 0), |header| (header.cluster_id, header.raft_term, header.revision));
@@ -34,7 +38,16 @@ impl From<WatchResponse> for Message {
                 _ => None,
             }
         });
-        Self { cluster, term, revision, canceled, compact_revision, created, events: events.collect() }
+        Self {
+            cluster,
+            term,
+            revision,
+            canceled,
+            compact_revision,
+            created,
+            events: events.collect(),
+            is_stream_progress,
+        }
     }
 }
 
@@ -46,8 +59,12 @@ pub(super) enum Step {
     /// The watch started at the current revision, and the store has changed since the revision that the consumer knows.
     /// Read a snapshot once, then continue.
     ChangedBeforeStart,
-    /// The next events are not available any more. Read a snapshot and start a new watch.
-    Invalidated(ResyncCause),
+    /// The next changes are not available any more.
+    Gone(ResyncCause),
+    /// The start revision is compacted, but no change that is still to come. Create the watch again.
+    StartLater,
+    /// The member lacks something that was seen. It lags, or the store was restored: [`Cursor::confirm`] tells.
+    MemberBehind,
     /// The server ended this watch for another reason: resume it.
     CanceledByServer,
 }
@@ -57,20 +74,22 @@ pub(super) struct Cursor {
     /// The first revision that was not seen yet. For a watch that starts at the current revision, it has no meaning
     /// until the watch has started.
     next: i64,
+    /// From this revision until `next`, only the stream's progress has shown that the range has not changed.
+    quiet_from: i64,
+    /// Whether to resume at the revision before `quiet_from`.
+    starts_early: bool,
     /// Whether the user chose `next` and nothing has arrived since. The store may not have reached that revision yet.
     may_be_in_future: bool,
     /// For a watch that starts at the current revision, until it has started: the revision up to which the consumer
     /// knows the state.
     known_before_start: Option<i64>,
-    /// Whether a response has arrived.
-    has_started: bool,
     /// Whether a member whose revision is below the start revision may merely be lagging.
     may_lag: bool,
     /// The id of the cluster, or 0 if unknown. Revisions of different clusters cannot be compared.
     cluster: u64,
     /// The highest raft term seen.
     term: u64,
-    /// The digest of a put at the revision before `next`, if one was seen. etcd repeats it when the watch resumes.
+    /// The digest of a put at the revision before `quiet_from`, if one was seen. etcd repeats it when the watch resumes.
     last_put: Option<u64>,
     /// Whether the watch has resumed, and etcd has yet to repeat that put.
     awaits_last_put: bool,
@@ -92,9 +111,10 @@ impl Cursor {
         // To the server, zero means the current revision, which would leave a gap.
         Self {
             next: revision.max(1),
+            quiet_from: revision.max(1),
+            starts_early: false,
             may_be_in_future: false,
             known_before_start: None,
-            has_started: false,
             may_lag: true,
             cluster: 0,
             term: 0,
@@ -125,11 +145,11 @@ impl Cursor {
 
     /// The revision to start or resume from. None means the current revision.
     ///
-    /// A watch resumes at the last revision that it has seen, and ignores the events of that revision. If the next one
-    /// was compacted, etcd reports that. A watch that resumes at a compacted revision itself misses a delete at that
-    /// revision, before etcd 3.4.36 and 3.5.18.
+    /// A watch resumes at the last revision that etcd has sent to it, and ignores the events of that revision. What etcd
+    /// sends until `next` then shows whether the store was restored. It also avoids a start at a revision that is
+    /// compacted later, whose delete old servers drop.
     pub(super) fn start_revision(&self) -> Option<i64> {
-        let start = if self.has_started { self.next.saturating_sub(1).max(1) } else { self.next };
+        let start = (self.quiet_from - i64::from(self.starts_early)).max(1);
         self.known_before_start.is_none().then_some(start)
     }
 
@@ -156,68 +176,90 @@ impl Cursor {
         lacks_what_was_seen || (1..self.term).contains(&term)
     }
 
-    /// Whether the store has another change at the last revision that was seen. Then it was restored from a backup, and
-    /// has passed that revision again.
+    /// Whether the store has other changes at the revisions that were seen. Then it was restored from a backup, and has
+    /// passed them again.
     fn has_other_history(&mut self, message: &Message) -> bool {
-        let seen = self.next.saturating_sub(1);
         if message.created {
             self.awaits_last_put = self.last_put.is_some();
             return false;
         }
+        let (seen, quiet) = (self.quiet_from - 1, self.quiet_from..self.next);
         let has_reached_it = message.events.last().map_or(message.revision, Change::revision) >= seen;
         let mut repeated = message.events.iter().filter(|change| change.revision() == seen);
-        has_reached_it
+        let lacks_last_put = has_reached_it
             && std::mem::take(&mut self.awaits_last_put)
-            && !repeated.any(|change| digest_of_put(change) == self.last_put)
+            && !repeated.any(|change| digest_of_put(change) == self.last_put);
+        lacks_last_put || message.events.iter().any(|change| quiet.contains(&change.revision()))
     }
 
-    pub(super) fn step(&mut self, message: Message) -> Step {
+    /// etcd has ended the watch, because it only has the changes from `first` on.
+    fn compacted(&mut self, first: i64, server: ServerFeatures) -> Step {
+        let loses_nothing = first < self.next || (first == self.next && server.keeps_compacted_delete);
+        match self.start_revision() {
+            // This cannot be about our start, and the same creation could get the same answer at once.
+            Some(start) if first <= start => Step::CanceledByServer,
+            Some(_) if loses_nothing => {
+                (self.quiet_from, self.starts_early, self.last_put) = (first, false, None);
+                Step::StartLater
+            }
+            _ => Step::Gone(ResyncCause::Compacted),
+        }
+    }
+
+    /// Everything up to `revision` was seen, and the watch resumes there.
+    fn move_to(&mut self, revision: i64, last_put: Option<u64>) {
+        self.next = revision.saturating_add(1);
+        (self.quiet_from, self.starts_early, self.last_put) = (self.next, true, last_put);
+        self.may_be_in_future = false;
+    }
+
+    pub(super) fn step(&mut self, message: Message, server: ServerFeatures) -> Step {
         if message.canceled {
-            return if message.compact_revision > 0 {
-                Step::Invalidated(ResyncCause::Compacted)
-            } else {
-                Step::CanceledByServer
+            return match message.compact_revision {
+                ..=0 => Step::CanceledByServer,
+                first => self.compacted(first, server),
             };
         }
         if self.is_other_cluster(message.cluster) {
-            return Step::Invalidated(ResyncCause::OtherCluster);
+            return Step::Gone(ResyncCause::OtherCluster);
         }
-        // If the store is behind what was seen, or in an earlier term, when a watch resumes, it was restored from a
-        // backup. When a watch is created right after its start revision was read, its member may only lag behind
-        // the one that was read. If a member lags when a watch resumes, that costs an unnecessary snapshot.
         if !self.may_lag && message.created && self.is_ahead_of(message.revision, message.term) {
-            return Step::Invalidated(ResyncCause::StoreBehind);
+            return Step::MemberBehind;
         }
         if self.has_other_history(&message) {
-            return Step::Invalidated(ResyncCause::OtherHistory);
+            return Step::Gone(ResyncCause::Restored);
         }
-        (self.has_started, self.may_lag) = (true, false);
+        self.may_lag = false;
         self.may_be_in_future &= message.revision.saturating_add(1) < self.next;
         if message.cluster != 0 {
             self.cluster = message.cluster;
         }
         self.term = self.term.max(message.term);
-        if message.created
-            && let Some(known) = self.known_before_start.take()
-        {
-            self.next = message.revision.saturating_add(1);
+        if message.created {
+            let Some(known) = self.known_before_start.take() else {
+                // If the store has reached the start, that may be the compacted revision itself.
+                self.starts_early |= message.revision < self.quiet_from;
+                return Step::Deliver(Vec::new());
+            };
+            self.move_to(message.revision, None);
             let has_gap = message.revision > known;
             return if has_gap { Step::ChangedBeforeStart } else { Step::Deliver(Vec::new()) };
         }
-        let is_progress = !message.created && message.events.is_empty();
         let mut events = message.events;
+        if events.is_empty() {
+            // A progress notification: everything up to its revision was seen. Those of the watch itself are rare, and
+            // limit how much history etcd reads when it resumes.
+            if message.is_stream_progress {
+                self.next = self.next.max(message.revision.saturating_add(1));
+            } else if message.revision >= self.quiet_from.max(self.next - 1) {
+                self.move_to(message.revision, None);
+            }
+        }
         events.retain(|change| change.revision() >= self.next);
         events.sort_by_key(Change::revision);
         if let Some(last) = events.last() {
-            self.next = last.revision().saturating_add(1);
             let mut newest = events.iter().rev().take_while(|change| change.revision() == last.revision());
-            self.last_put = newest.find_map(digest_of_put);
-            self.may_be_in_future = false;
-        } else if is_progress && message.revision >= self.next {
-            // A progress notification: everything up to its revision was seen.
-            self.next = message.revision.saturating_add(1);
-            self.last_put = None;
-            self.may_be_in_future = false;
+            self.move_to(last.revision(), newest.find_map(digest_of_put));
         }
         Step::Deliver(events)
     }

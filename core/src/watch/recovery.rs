@@ -1,4 +1,4 @@
-//! The reads with which a watch recovers, and how a watch continues without a snapshot.
+//! How a watch continues after its subscription has ended, and the reads with which it recovers.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -23,37 +23,26 @@ const MAX_PAUSE: Duration = Duration::from_secs(2);
 /// An attempt to read. Its result is None if the client closes.
 pub(super) type Attempt<T> = PendingRead<Option<Result<T>>>;
 
-/// Why a subscription has ended, if no snapshot follows. The consumer first takes the changes that it has delivered.
+/// Why a subscription has ended. The consumer first takes the changes that it has delivered.
 #[derive(Debug)]
 pub(super) enum Interruption {
     /// The buffer was full. A new subscription continues here.
     Paused(Cursor),
-    /// A lossless watch has failed. It continues here if the read shows that the store has what was seen. The read
-    /// starts at once, because a restored store may have reached the watch's revision when the consumer comes.
+    /// The watch continues here if the read shows that the store has what was seen. The read starts at once, because a
+    /// restored store may have reached the watch's revision when the consumer comes.
     Failed(Cursor, Attempt<StoreRevision>),
-    /// The next changes of a lossless watch are gone.
-    Ended(Error),
+    /// The next changes are gone. A new watch can start at the revision.
+    Gone(ResyncCause, i64),
 }
 
-impl Interruption {
-    /// For a lossless watch. `revision` is the one at which a new watch can start, if the server has named it.
-    pub(super) fn new(why: ResyncCause, revision: i64, cursor: &Cursor, watches: &Watches, target: &Target) -> Self {
-        match why {
-            ResyncCause::Compacted => Self::gone(target, revision, "were compacted"),
-            ResyncCause::OtherCluster | ResyncCause::OtherHistory => Self::restored(target, revision),
-            _ => Self::Failed(cursor.clone(), PendingRead::running(read_revision(watches, target, Duration::ZERO))),
-        }
-    }
-
-    pub(super) fn restored(target: &Target, revision: i64) -> Self {
-        Self::gone(target, revision, "are lost, because the cluster was restored or replaced")
-    }
-
-    fn gone(target: &Target, revision: i64, why: &str) -> Self {
-        let detail = format!("the watch has ended: its next changes {why}; a new one can start at revision {revision}");
-        let error = Error::new(ErrorKind::Compacted, RESYNC).with_key(&target.key).with_detail(detail);
-        Self::Ended(error.with_compact_revision(revision))
-    }
+/// The error with which a lossless watch ends.
+pub(super) fn gone_error(target: &Target, why: ResyncCause, revision: i64) -> Error {
+    let why = match why {
+        ResyncCause::Compacted => "were compacted",
+        _ => "are lost, because the cluster was restored or replaced",
+    };
+    let detail = format!("the watch has ended: its next changes {why}; a new one can start at revision {revision}");
+    Error::new(ErrorKind::Compacted, RESYNC).with_key(&target.key).with_detail(detail).with_compact_revision(revision)
 }
 
 /// Reads the store's revision after `pause`. Fails if the user may not read the watched range.

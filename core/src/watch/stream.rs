@@ -6,12 +6,11 @@
 //!
 //! A silent stream gets a liveness check, and is replaced if the check gets no response (`heartbeat.rs`).
 //!
-//! Each creation has a timeout. If etcd answers other requests, but not the creation of a watch, the watch reads a
-//! snapshot and tries again, so that it still reports changes, late. etcd's gRPC proxy drops the response if etcd
-//! refuses a watch, for example because the token that the proxy uses has expired. Without that proxy, a stream that
-//! has had no response in that time is replaced instead, because a load balancer may have passed it to a frozen member.
+//! A creation waits for as long as the stream is busy, because its answer queues behind the events. If the stream is
+//! silent instead, it is replaced: a load balancer may have passed it to a frozen member. Only etcd's gRPC proxy drops
+//! an answer, if etcd refuses the token that the proxy uses. Then the watch is given up and tries again.
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::HashMap;
 use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -19,12 +18,12 @@ use std::time::Duration;
 
 use tokio::sync::mpsc;
 
-use self::heartbeat::{Action, CheckKind, Heartbeat, PROBE_TIMEOUT};
+use self::heartbeat::{Action, CheckKind, Heartbeat, PROBE_TIMEOUT, Server};
 use self::requests::{Request, Requests};
 pub(super) use self::watch_ids::FIRST_ID;
 use self::watch_ids::WatchIds;
-use super::ResyncCause;
-use super::subscription::{Progress, Subscription};
+use super::cursor::Message;
+use super::subscription::Subscription;
 use crate::error::{Error, ErrorKind, Result};
 use crate::tasks::Tasks;
 use crate::time::{Deadline, SuspendAwareInstant, jittered, sleep_until};
@@ -40,9 +39,6 @@ const OPEN_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// How long etcd may take for the read that shows whether it answers at all.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(2);
-
-/// The pause before a watch starts again after the server ended it, or refused it for lack of permission.
-const RESTART_PAUSE: Duration = Duration::from_secs(1);
 
 #[derive(Debug)]
 pub(super) enum Command {
@@ -159,17 +155,18 @@ impl Task {
     /// Serves one stream. Returns Ok only when all handles were dropped.
     async fn serve(&mut self, heartbeat: &mut Heartbeat) -> Result<()> {
         let failed = |why| Error::new(ErrorKind::Unavailable, "watch").with_detail(why);
-        let deadline = Deadline::after(OPEN_TIMEOUT);
-        let creations: VecDeque<i64> = self.watches.keys().copied().collect();
-        let unanswered = creations.iter().map(|id| (deadline, *id)).collect();
-        let mut requests = Requests { creations, unanswered, ..Requests::default() };
+        let mut requests = Requests::default();
+        self.watches.keys().for_each(|id| requests.push(Request::Create(*id)));
         self.watches.values_mut().for_each(Subscription::reset_for_new_stream);
-        let Some(first) = requests.creations.pop_front().and_then(|id| self.watches.get(&id)) else { return Ok(()) };
+        let Some(first) = requests.creations.pop_front().and_then(|id| self.watches.get_mut(&id)) else {
+            return Ok(());
+        };
         let mut ids = WatchIds::default();
         ids.sent(first.id());
-        let (first_start_revision, first) = (first.start_revision(), first.request());
-        let Ok(opened) = deadline.run_within(self.transport.watch(first)).await else {
-            self.check_unanswered(&mut requests, &mut ids, false).await?;
+        first.request_sent(false, 0);
+        let first = first.request(false);
+        let Ok(opened) = Deadline::after(OPEN_TIMEOUT).run_within(self.transport.watch(first)).await else {
+            self.check_unanswered(&mut requests, &mut ids).await?;
             return Err(failed("no answer to a new watch stream"));
         };
         let WatchStream { requests: sender, mut responses, placement } = opened?;
@@ -177,14 +174,11 @@ impl Task {
             if placement.is_at_preferred_endpoint() { 0 } else { self.misplaced_streams.saturating_add(1) };
         let mut should_move = pin!(placement.wait_until_should_move(self.misplaced_streams));
         *heartbeat = Heartbeat::new(SuspendAwareInstant::now());
-        heartbeat.creation_sent(first_start_revision);
         let mut tick = pin!(sleep_until(heartbeat.due()));
-        // Ordered by time, because all pauses have the same length.
-        let mut delayed_restarts: VecDeque<(SuspendAwareInstant, i64)> = VecDeque::new();
-        let mut responded_at: Option<SuspendAwareInstant> = None;
+        let mut progress_answers = 0;
 
         loop {
-            let overdue = requests.next_creation_deadline(&self.watches);
+            let (overdue, next_restart) = (self.next_creation_deadline(&mut requests), requests.next_restart());
             let sending = async {
                 if let Some(id) = requests.cancellations.front() {
                     return match ids.server_id(*id) {
@@ -195,7 +189,7 @@ impl Task {
                 }
                 match requests.creations.front().filter(|_| ids.may_create()) {
                     Some(id) => match self.watches.get(id) {
-                        Some(watch) => sender.send(watch.request()).await,
+                        Some(watch) => sender.send(watch.request(ids.server_assigns_ids())).await,
                         None => Ok(()),
                     },
                     None => std::future::pending().await,
@@ -207,25 +201,17 @@ impl Task {
                     let response = response?.ok_or_else(|| failed("the server ended the stream"))?;
                     let (now, revision) = (SuspendAwareInstant::now(), response.header.as_ref().map_or(0, |header| header.revision));
                     self.transport.monitor().last_answer_times().stream_answered(now);
-                    responded_at = Some(now);
                     if heartbeat.record_response(revision, response.created && response.canceled, now) {
                         continue;
                     }
-                    match self.handle_response(response, &mut ids, placement.token())? {
-                        FollowUp::Nothing => {}
-                        FollowUp::Cancel(id) => requests.push(Request::Cancel(id)),
-                        FollowUp::RestartLater(id) => {
-                            delayed_restarts.push_back((SuspendAwareInstant::now().plus(RESTART_PAUSE), id));
-                        }
+                    if response.is_stream_progress() {
+                        progress_answers += 1;
+                        self.handle_stream_progress(&response.into(), progress_answers, &mut requests);
+                        continue;
                     }
+                    self.handle_response(response, &mut requests, &mut ids, placement.token())?;
                     if ids.server_assigns_ids() {
                         placement.mark_grpc_proxy_detected();
-                    }
-                    while let Some((id, reason)) = ids.next_refusal() {
-                        if let Some(watch) = self.watches.get_mut(&id) {
-                            watch.refused(&reason);
-                            delayed_restarts.push_back((SuspendAwareInstant::now().plus(RESTART_PAUSE), id));
-                        }
                     }
                 }
                 command = self.commands.recv() => match command {
@@ -235,24 +221,33 @@ impl Task {
                 () = &mut should_move => {
                     return Err(failed("the lease renewals have moved to another member; the watches follow"));
                 }
-                () = sleep_until_restart(delayed_restarts.front()) => {
-                    let refused = delayed_restarts.pop_front().and_then(|(_, id)| self.watches.remove(&id));
-                    refused.iter().for_each(|watch| watch.invalidate(ResyncCause::Refused));
+                () = next_restart.wait_until_passed() => {
+                    requests.take_restart().and_then(|id| self.watches.remove(&id)).iter().for_each(Subscription::fail);
                 }
                 () = overdue.wait_until_passed() => {
-                    let has_responded = responded_at.is_some_and(|at| at.elapsed() < OPEN_TIMEOUT);
-                    let checked = self.check_unanswered(&mut requests, &mut ids, has_responded).await;
-                    checked.inspect_err(|_| if !has_responded { placement.report_no_response() })?;
+                    if responses.is_receiving() {
+                        heartbeat.record_activity(SuspendAwareInstant::now());
+                    }
+                    let until_silent = OPEN_TIMEOUT.saturating_sub(heartbeat.last_activity().elapsed());
+                    let may_be_dropped = ids.server_assigns_ids() && self.transport.needs_token();
+                    if until_silent.is_zero() || may_be_dropped {
+                        let checked = self.check_unanswered(&mut requests, &mut ids).await;
+                        checked.inspect_err(|_| if until_silent.is_zero() { placement.report_no_response() })?;
+                    } else {
+                        requests.not_before = Some(Deadline::after(until_silent));
+                    }
                 }
                 () = &mut tick => {
                     let now = SuspendAwareInstant::now();
                     if self.watches.is_empty() || responses.is_receiving() {
                         heartbeat.record_activity(now);
                     }
-                    match heartbeat.tick(ids.server_state(), now) {
+                    match heartbeat.tick(self.server_state(&ids), now) {
                         Action::Wait | Action::Check(CheckKind::PendingCreation) => {}
                         // If the queue is full, the connection takes nothing, and no response will come.
-                        Action::Check(CheckKind::Progress) => sender.try_send(WatchRequest::progress()).unwrap_or_default(),
+                        Action::RequestProgress | Action::Check(CheckKind::Progress) => {
+                            sender.try_send(WatchRequest::progress()).unwrap_or_default();
+                        }
                         Action::Check(CheckKind::EmptyWatch) => sender.try_send(WatchRequest::empty_watch()).unwrap_or_default(),
                         Action::Check(CheckKind::Probe) => placement.request_probe(),
                         // A probe that was running already counts as this stream's liveness check.
@@ -273,9 +268,9 @@ impl Task {
                     sent.map_err(|_| failed("the stream has ended"))?;
                     if requests.cancellations.pop_front().is_none()
                         && let Some(id) = requests.creations.pop_front()
-                        && let Some(watch) = self.watches.get(&id)
+                        && let Some(watch) = self.watches.get_mut(&id)
                     {
-                        heartbeat.creation_sent(watch.start_revision());
+                        watch.request_sent(ids.server_assigns_ids(), heartbeat.progress_requests());
                         ids.sent(id);
                     }
                 }
@@ -283,29 +278,38 @@ impl Task {
         }
     }
 
-    /// Called when a creation is overdue. If etcd answers a read, abandons the watches whose creation is overdue.
+    fn next_creation_deadline(&self, requests: &mut Requests) -> Deadline {
+        requests.next_creation_deadline(|id| self.watches.get(&id).map(Subscription::is_answered))
+    }
+
+    fn server_state(&self, ids: &WatchIds) -> Server {
+        let created = self.watches.values().filter(|watch| ids.is_created(watch.id()));
+        Server {
+            is_known_not_grpc_proxy: ids.server_uses_our_ids(),
+            has_reliable_progress: self.transport.server_features().has_reliable_progress,
+            highest_start_revision: created.map(Subscription::start_revision).max(),
+            is_creating_watch: ids.is_creating(),
+        }
+    }
+
+    /// Called when a creation is overdue. If etcd's gRPC proxy has dropped it, abandons the watches whose creation is
+    /// overdue.
     ///
     /// # Errors
-    /// `Unavailable` if etcd does not answer the read either, or if the stream has had no response meanwhile and
-    /// does not reach the gRPC proxy. The watches then resume on another stream.
-    async fn check_unanswered(
-        &mut self,
-        requests: &mut Requests,
-        ids: &mut WatchIds,
-        has_responded: bool,
-    ) -> Result<()> {
+    /// `Unavailable` if the stream does not reach that proxy, or if etcd does not answer a read either. The watches
+    /// then resume on another stream.
+    async fn check_unanswered(&mut self, requests: &mut Requests, ids: &mut WatchIds) -> Result<()> {
         // If etcd is unavailable, it may recover during the read. A snapshot for each watch would only add to its load
         // then.
         let (transport, deadline) = (&self.transport, Deadline::after(CHECK_TIMEOUT));
         let is_response_dropped = !transport.is_unreachable()
             && transport.is_answering(deadline).await
-            // A load balancer may have passed a silent stream to a frozen member, and the read to another.
-            && (has_responded || transport.is_grpc_proxy(deadline).await);
+            && (ids.server_assigns_ids() || transport.is_grpc_proxy(deadline).await);
         if !is_response_dropped {
             return Err(Error::new(ErrorKind::Unavailable, "watch").with_detail("no answer to the creation of a watch"));
         }
         let mut count = 0;
-        while requests.next_creation_deadline(&self.watches).has_passed()
+        while self.next_creation_deadline(requests).has_passed()
             && let Some((_, id)) = requests.unanswered.pop_front()
         {
             ids.give_up(id);
@@ -322,12 +326,12 @@ impl Task {
         Ok(())
     }
 
-    /// Ends all watches, because the server refuses the user and another stream would not help. Each consumer then
-    /// reads a snapshot and gets the error from that request.
+    /// Ends all subscriptions, because the server refuses the user and another stream would not help. Each consumer
+    /// gets the error from the read with which it recovers.
     fn end_all_watches(&mut self, why: &Error) {
         tracing::warn!(error = %why, watches = self.watches.len(), "the server refuses the user of these watches");
         for (_, watch) in self.watches.drain() {
-            watch.invalidate(ResyncCause::Refused);
+            watch.fail();
         }
         self.load.store(self.commands.len(), Ordering::Relaxed);
     }
@@ -345,6 +349,13 @@ impl Task {
         request
     }
 
+    /// Handles the stream's `number`th answer to a progress request.
+    fn handle_stream_progress(&mut self, message: &Message, number: u64, requests: &mut Requests) {
+        if self.transport.server_features().has_reliable_progress {
+            self.watches.retain(|id, watch| requests.follow_up(*id, watch.handle_stream_progress(message, number)));
+        }
+    }
+
     /// Passes a response to its watch.
     ///
     /// # Errors
@@ -353,9 +364,10 @@ impl Task {
     fn handle_response(
         &mut self,
         response: WatchResponse,
+        requests: &mut Requests,
         ids: &mut WatchIds,
         token: Option<TokenVersion>,
-    ) -> Result<FollowUp> {
+    ) -> Result<()> {
         let id = ids.id_of_response(&response);
         if response.canceled
             && let Some(error) = self.transport.stale_token_error(&response.cancel_reason)
@@ -372,47 +384,31 @@ impl Task {
         if std::mem::take(&mut self.is_down) {
             tracing::info!(watches = self.watches.len(), "watches resumed");
         }
-        let is_removed = watch_ids::is_removed(&response);
-        let Some(id) = id else { return Ok(FollowUp::Nothing) };
-        self.warned_of_unanswered_creations &= !response.created;
-        let Some(watch) = self.watches.get_mut(&id) else {
-            // Cancelled, or abandoned, before it was created.
-            return Ok(if response.created && !is_removed { FollowUp::Cancel(id) } else { FollowUp::Nothing });
-        };
-        Ok(match watch.handle_response(response) {
-            Progress::Continues => FollowUp::Nothing,
-            Progress::Refused => FollowUp::RestartLater(id),
-            Progress::Ended => {
-                self.watches.remove(&id);
-                // The consumer starts a new watch, so the server must end this one.
-                if is_removed { FollowUp::Nothing } else { FollowUp::Cancel(id) }
+        if let Some(id) = id {
+            self.warned_of_unanswered_creations &= !response.created;
+            match self.watches.get_mut(&id) {
+                Some(watch) => {
+                    if !requests.follow_up(id, watch.handle_response(response, ids.server_assigns_ids())) {
+                        self.watches.remove(&id);
+                    }
+                }
+                // Cancelled, or abandoned, before it was created.
+                None if response.created => requests.push(Request::Cancel(id)),
+                None => {}
             }
-        })
+        }
+        while let Some((id, reason)) = ids.next_refusal() {
+            if let Some(watch) = self.watches.get_mut(&id) {
+                requests.follow_up(id, watch.handle_refusal(&reason));
+            }
+        }
+        Ok(())
     }
-}
-
-/// What to do after a response.
-enum FollowUp {
-    Nothing,
-    Cancel(i64),
-    /// Let the consumer start again with a snapshot, after a pause, because the server would refuse the watch again at
-    /// once. A user who may not watch the range may not read it either, and gets the error from the snapshot. A user
-    /// who may read it gets each change after at most this pause.
-    RestartLater(i64),
 }
 
 impl Drop for Task {
     fn drop(&mut self) {
         // When the client closes, this has no effect. After a panic, the consumers start again on another stream.
-        for watch in self.watches.values() {
-            watch.invalidate(ResyncCause::StreamGone);
-        }
-    }
-}
-
-async fn sleep_until_restart(next: Option<&(SuspendAwareInstant, i64)>) {
-    match next {
-        Some((at, _)) => sleep_until(*at).await,
-        None => std::future::pending().await,
+        self.watches.values().for_each(Subscription::fail_without_read);
     }
 }

@@ -6,8 +6,9 @@ use std::time::Duration;
 use super::buffer::Buffer;
 use super::cursor::{Cursor, Message, Step};
 use super::fragments::{Fragments, LARGE_CHANGE_BYTES};
-use super::recovery::Interruption;
-use super::{ResyncCause, Watches};
+use super::recovery::{self, Interruption};
+use super::{Delivery, ResyncCause, Watches, grpc_proxy};
+use crate::tasks::PendingRead;
 use crate::time::SuspendAwareInstant;
 use crate::wire::{WatchRequest, WatchResponse};
 
@@ -18,9 +19,12 @@ const NOW: i64 = 0;
 const MAX_LAG: Duration = Duration::from_secs(1);
 
 /// What a response means for its watch.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Progress {
     Continues,
-    /// Changes are missing, or the buffer is full. The consumer starts a new subscription.
+    /// The server's watch must be replaced by a new one, on the same stream.
+    Recreate,
+    /// The subscription has an [`Interruption`], from which its consumer recovers.
     Ended,
     /// The server refused the watch, or ended it.
     Refused,
@@ -38,25 +42,41 @@ pub(super) struct Subscription {
     buffer: Arc<Buffer>,
     /// The connection state that the consumer received last; None if it received none.
     connected: Option<bool>,
-    /// Whether the server has answered the create request on the current stream.
-    is_answered: bool,
+    /// Its latest creation on the current stream.
+    creation: Creation,
+    /// Whether to ask etcd's gRPC proxy for a range of its own.
+    wants_private_range: bool,
     /// Whether a warning was logged that the server ended this watch.
     warned: bool,
-    /// For a lossless watch, which starts a read as soon as it fails.
-    lossless: Option<Watches>,
+    watches: Watches,
+}
+
+/// A request to create a watch.
+#[derive(Debug, Default)]
+struct Creation {
+    start_revision: i64,
+    has_private_range: bool,
+    /// How many progress requests the stream had sent before.
+    earlier_progress_requests: u64,
+    /// The store's revision in the answer. None until there is one, and after a refusal.
+    answered_at: Option<i64>,
+    is_refused: bool,
+}
+
+impl Creation {
+    /// Whether the stream's `number`th answer to a progress request holds for this watch. etcd can confirm a creation
+    /// before it sends an answer from the time before, and it leaves some requests unanswered.
+    fn is_covered_by(&self, number: u64, revision: i64) -> bool {
+        self.answered_at.is_some_and(|at| revision > at || number > self.earlier_progress_requests)
+    }
 }
 
 impl Subscription {
     /// `connected` is the state that the consumer received last.
-    pub(super) fn new(
-        id: i64,
-        cursor: Cursor,
-        buffer: Arc<Buffer>,
-        connected: Option<bool>,
-        lossless: Option<Watches>,
-    ) -> Self {
-        let (began, fragments) = (SuspendAwareInstant::now(), Fragments::default());
-        Self { id, cursor, fragments, began, buffer, connected, is_answered: false, warned: false, lossless }
+    pub(super) fn new(id: i64, cursor: Cursor, buffer: Arc<Buffer>, connected: Option<bool>, watches: Watches) -> Self {
+        let (began, fragments, creation) = (SuspendAwareInstant::now(), Fragments::default(), Creation::default());
+        let wants_private_range = grpc_proxy::has_end(&buffer.target.end);
+        Self { id, cursor, fragments, began, buffer, connected, creation, wants_private_range, warned: false, watches }
     }
 
     pub(super) fn id(&self) -> i64 {
@@ -65,60 +85,112 @@ impl Subscription {
 
     /// Whether the server has answered the create request on the current stream.
     pub(super) fn is_answered(&self) -> bool {
-        self.is_answered
+        self.creation.answered_at.is_some() || self.creation.is_refused
+    }
+
+    fn has_server_watch(&self) -> bool {
+        self.creation.answered_at.is_some()
     }
 
     /// The watch is created again, on another stream.
     pub(super) fn reset_for_new_stream(&mut self) {
-        self.is_answered = false;
-        (self.fragments, self.cursor.wants_fragments) = (Fragments::default(), false);
+        self.reset_creation();
+        self.cursor.wants_fragments = false;
     }
 
-    /// Passes a response to the consumer. Returns whether the watch continues.
-    pub(super) fn handle_response(&mut self, response: WatchResponse) -> Progress {
-        self.is_answered = true;
-        let Some(response) = self.fragments.join(response) else { return Progress::Continues };
-        if response.created && self.began.elapsed() > MAX_LAG {
-            self.cursor.expect_no_lag();
+    fn reset_creation(&mut self) {
+        (self.creation, self.fragments) = Default::default();
+    }
+
+    fn recreate(&mut self) -> Progress {
+        self.reset_creation();
+        Progress::Recreate
+    }
+
+    /// Passes a response to the consumer. `is_grpc_proxy` says who has sent it.
+    pub(super) fn handle_response(&mut self, response: WatchResponse, is_grpc_proxy: bool) -> Progress {
+        if response.created {
+            // Only this response has shown that the stream is at the proxy.
+            if is_grpc_proxy && self.wants_private_range && !self.creation.has_private_range {
+                return self.recreate();
+            }
+            self.creation.answered_at = Some(response.header.as_ref().map_or(0, |header| header.revision));
+            if self.began.elapsed() > MAX_LAG {
+                self.cursor.expect_no_lag();
+            }
+        } else if !self.has_server_watch() {
+            // It is for an earlier watch of the server, which is being cancelled.
+            return Progress::Continues;
         }
+        let Some(response) = self.fragments.join(response) else { return Progress::Continues };
         let reason = response.cancel_reason.clone();
-        let message = Message::from(response);
+        let mut message = Message::from(response);
+        if self.creation.has_private_range && !message.events.is_empty() {
+            let range = self.buffer.target.range();
+            message.events.retain(|change| range.contains(change.key()));
+            // Without events, it would count as a progress notification.
+            if message.events.is_empty() {
+                return Progress::Continues;
+            }
+        }
+        let may_skip = is_grpc_proxy && !self.creation.has_private_range && grpc_proxy::may_be_incomplete(&message);
+        self.step(message, &reason, may_skip)
+    }
+
+    /// Handles the stream's `number`th answer to a progress request.
+    pub(super) fn handle_stream_progress(&mut self, message: &Message, number: u64) -> Progress {
+        match self.creation.is_covered_by(number, message.revision) {
+            true => self.step(message.clone(), "", false),
+            false => Progress::Continues,
+        }
+    }
+
+    /// `may_skip` says that the server may skip the changes after those of this message.
+    fn step(&mut self, message: Message, cancel_reason: &str, may_skip: bool) -> Progress {
         let available_from = if message.compact_revision > 0 { message.compact_revision } else { message.revision };
-        match self.cursor.step(message) {
+        match self.cursor.step(message, self.watches.0.kv_client.transport().server_features()) {
             Step::Deliver(changes) => {
                 self.set_connected(true);
-                if !changes.is_empty() && self.buffer.push(changes).is_break() {
+                if changes.is_empty() {
+                    return Progress::Continues;
+                }
+                if self.buffer.push(changes).is_break() {
                     self.cursor.wants_fragments = self.buffer.average_size() >= LARGE_CHANGE_BYTES;
                     self.buffer.interrupt(Interruption::Paused(self.cursor.clone()));
                     return Progress::Ended;
                 }
-                Progress::Continues
+                if may_skip { self.recreate() } else { Progress::Continues }
             }
             Step::ChangedBeforeStart => {
                 self.set_connected(true);
                 self.buffer.mark_changed_before_start();
                 Progress::Continues
             }
-            Step::Invalidated(why) => {
-                self.end(why, available_from);
+            Step::StartLater => self.recreate(),
+            Step::MemberBehind => {
+                self.fail();
+                Progress::Ended
+            }
+            Step::Gone(why) => {
+                self.buffer.interrupt(Interruption::Gone(why, available_from));
                 Progress::Ended
             }
             Step::CanceledByServer => {
-                self.refused(&reason);
+                self.mark_refused(cancel_reason);
                 Progress::Refused
             }
         }
     }
 
-    /// The consumer must start again: with a snapshot or, if the watch is lossless, where it is.
-    pub(super) fn invalidate(&self, why: ResyncCause) {
-        self.end(why, 0);
+    /// Ends the subscription. The watch continues when a read has shown that the store has what it has seen.
+    pub(super) fn fail(&self) {
+        let read = recovery::read_revision(&self.watches, &self.buffer.target, Duration::ZERO);
+        self.buffer.interrupt(Interruption::Failed(self.cursor.clone(), PendingRead::running(read)));
     }
 
-    /// `available_from` is the revision at which a new watch can start, if the server has named it.
-    fn end(&self, why: ResyncCause, available_from: i64) {
-        let Some(watches) = &self.lossless else { return self.buffer.invalidate(why) };
-        self.buffer.interrupt(Interruption::new(why, available_from, &self.cursor, watches, &self.buffer.target));
+    /// As [`Subscription::fail`], where no task may be started. The consumer starts the read.
+    pub(super) fn fail_without_read(&self) {
+        self.buffer.interrupt(Interruption::Failed(self.cursor.clone(), PendingRead::none()));
     }
 
     pub(super) fn set_connected(&mut self, connected: bool) {
@@ -137,37 +209,65 @@ impl Subscription {
         self.buffer.set_disconnected_since(Some(last_activity));
     }
 
-    /// The server refused the watch, or ended it.
-    pub(super) fn refused(&mut self, reason: &str) {
-        self.is_answered = true;
+    /// The server refused to create the watch.
+    pub(super) fn handle_refusal(&mut self, reason: &str) -> Progress {
+        if self.creation.has_private_range {
+            self.wants_private_range = false;
+            return self.recreate();
+        }
+        self.mark_refused(reason);
+        Progress::Refused
+    }
+
+    fn mark_refused(&mut self, reason: &str) {
+        self.creation = Creation { is_refused: true, ..Creation::default() };
         self.set_connected(false);
         if !std::mem::replace(&mut self.warned, true) {
             tracing::warn!(reason, "the server refused a watch; it starts again");
         }
     }
 
-    /// Ends the subscription, because the server did not answer its create request. The consumer learns that the watch
-    /// is not connected, also if it never was.
+    /// Ends the subscription, because etcd's gRPC proxy has dropped its create request. The consumer learns that the
+    /// watch is not connected, also if it never was. That may last, and only snapshots show changes meanwhile.
     pub(super) fn give_up(self) {
         if self.connected != Some(false) {
             self.buffer.set_connected(false);
         }
-        self.invalidate(ResyncCause::Unanswered);
+        match self.buffer.target.delivery {
+            Delivery::Lossless => self.fail(),
+            _ => self.buffer.interrupt(Interruption::Gone(ResyncCause::DroppedByProxy, 0)),
+        }
     }
 
+    /// The start revision of the server's watch.
     pub(super) fn start_revision(&self) -> i64 {
-        self.cursor.start_revision().unwrap_or(NOW)
+        self.creation.start_revision
     }
 
-    pub(super) fn request(&self) -> WatchRequest {
+    pub(super) fn request(&self, is_grpc_proxy: bool) -> WatchRequest {
         let target = &self.buffer.target;
+        let is_private = is_grpc_proxy && self.wants_private_range;
+        let private_end = is_private.then(|| grpc_proxy::private_end(&target.key, &target.end));
         WatchRequest::create(
             self.id,
             &target.key,
-            &target.end,
-            self.start_revision(),
+            private_end.as_ref().unwrap_or(&target.end),
+            self.cursor.start_revision().unwrap_or(NOW),
             target.prev_kv,
             self.cursor.wants_fragments,
         )
     }
+
+    /// Records that [`Subscription::request`] was sent, after this many progress requests.
+    pub(super) fn request_sent(&mut self, is_grpc_proxy: bool, earlier_progress_requests: u64) {
+        self.creation = Creation {
+            start_revision: self.cursor.start_revision().unwrap_or(NOW),
+            has_private_range: is_grpc_proxy && self.wants_private_range,
+            earlier_progress_requests,
+            ..Creation::default()
+        };
+    }
 }
+
+#[cfg(test)]
+mod tests;

@@ -115,6 +115,13 @@ pub(crate) struct WatchResponse {
     pub(crate) events: Vec<Event>,
 }
 
+impl WatchResponse {
+    /// Whether this answers [`WatchRequest::progress`].
+    pub(crate) fn is_stream_progress(&self) -> bool {
+        self.watch_id == -1 && !self.created && !self.canceled && self.events.is_empty()
+    }
+}
+
 #[derive(Clone, PartialEq, Message)]
 pub(crate) struct Event {
     /// 0 is a put, 1 a delete.

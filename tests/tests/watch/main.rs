@@ -3,9 +3,11 @@
 //! faults.
 
 mod filters;
+mod grpc_proxy;
 mod lossless;
 mod options;
 mod restored;
+mod resume;
 mod silent;
 mod users;
 

@@ -100,8 +100,8 @@ async fn a_watch_reports_the_removal_of_its_user_once_and_continues_when_the_use
 
     operator.user_add(auth.user.as_str(), auth.password.as_str(), None).await.expect("and adds it again");
     operator.user_grant_role(auth.user.as_str(), auth.user.as_str()).await.expect("with its role");
-    assert!(matches!(next(&mut watch).await, WatchUpdate::Snapshot { .. }));
-    let put = client.kv().put("/go-core/w/a", "").await.expect("put");
+    let put =
+        server.client().await.put("/go-core/w/a", "", None).await.expect("put").header().expect("header").revision();
     let WatchUpdate::Changes { revision, .. } = next(&mut watch).await else { panic!("a change") };
     assert_eq!(revision, put);
     let leadership = client.campaign("k", "me", Duration::from_secs(30)).await.expect("campaign");

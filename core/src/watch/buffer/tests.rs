@@ -68,7 +68,7 @@ fn an_overflow_requires_a_snapshot_and_frees_the_buffer() {
     for revision in 1..=100 {
         queue.push_within(vec![change(revision as u8, revision)], QUEUE_MAX_CHANGES, QUEUE_MAX_BYTES);
     }
-    assert_eq!(queue.take(), Some(BufferItem::Invalidated(ResyncCause::SlowConsumer)));
+    assert_eq!(queue.take(), Some(BufferItem::Discarded));
     assert_eq!((queue.bytes, queue.changes.len()), (0, 0));
 }
 

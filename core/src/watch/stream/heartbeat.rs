@@ -8,6 +8,8 @@
 //! these cases the stream gets the creation of a watch on an empty range, which etcd always refuses. That is not the
 //! default check, because etcd before 3.7 logs a warning for it once the stream's auth token has expired.
 //!
+//! The answer to a progress request also moves the position of quiet watches. So a busy stream gets that request too.
+//!
 //! Neither check is sent to etcd's gRPC proxy: old versions crash on a progress request (etcd #14151).
 
 use std::time::Duration;
@@ -38,13 +40,17 @@ pub(super) enum CheckKind {
 pub(super) struct Server {
     /// Whether it is known not to be the gRPC proxy.
     pub(super) is_known_not_grpc_proxy: bool,
-    pub(super) has_watches: bool,
+    pub(super) has_reliable_progress: bool,
+    /// The highest start revision of its watches. None if it has no watch.
+    pub(super) highest_start_revision: Option<i64>,
     pub(super) is_creating_watch: bool,
 }
 
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Action {
     Wait,
+    /// Send a progress request that is no check.
+    RequestProgress,
     Check(CheckKind),
     /// This check, which was sent at this time, has no response on the stream.
     Unanswered(CheckKind, SuspendAwareInstant),
@@ -58,9 +64,11 @@ pub(super) struct Heartbeat {
     pending_check: Option<(CheckKind, SuspendAwareInstant)>,
     /// When to call [`Heartbeat::tick`].
     due: SuspendAwareInstant,
-    /// The highest start revision of a watch on this stream, and the highest revision that its server has reported.
-    highest_start_revision: i64,
+    /// The highest revision that the stream's server has reported.
     revision: i64,
+    /// When the last progress request was sent, and how many there were.
+    progress_requested_at: SuspendAwareInstant,
+    progress_requests: u64,
     /// How many refusals of empty watches are still to come.
     pending_refusals: u32,
 }
@@ -71,8 +79,9 @@ impl Heartbeat {
             last_activity: now,
             pending_check: None,
             due: now.plus(INTERVAL),
-            highest_start_revision: 0,
             revision: 0,
+            progress_requested_at: now,
+            progress_requests: 0,
             pending_refusals: 0,
         }
     }
@@ -91,8 +100,12 @@ impl Heartbeat {
         self.due
     }
 
-    pub(super) fn creation_sent(&mut self, start_revision: i64) {
-        self.highest_start_revision = self.highest_start_revision.max(start_revision);
+    pub(super) fn progress_requests(&self) -> u64 {
+        self.progress_requests
+    }
+
+    fn record_progress_request(&mut self, now: SuspendAwareInstant) {
+        (self.progress_requested_at, self.progress_requests) = (now, self.progress_requests + 1);
     }
 
     pub(super) fn record_activity(&mut self, at: SuspendAwareInstant) {
@@ -118,14 +131,23 @@ impl Heartbeat {
         }
         let (interval, timeout) =
             if server.is_known_not_grpc_proxy { (INTERVAL, TIMEOUT) } else { (PROBE_INTERVAL, PROBE_TIMEOUT) };
+        let reports_progress =
+            server.is_known_not_grpc_proxy && server.highest_start_revision.is_some_and(|start| start <= self.revision);
         if now < self.last_activity.plus(interval) {
             self.due = self.last_activity.plus(interval);
+            if reports_progress && server.has_reliable_progress && now >= self.progress_requested_at.plus(INTERVAL) {
+                self.record_progress_request(now);
+                return Action::RequestProgress;
+            }
             return Action::Wait;
         }
         let check_kind = match server {
             Server { is_known_not_grpc_proxy: false, .. } => CheckKind::Probe,
             Server { is_creating_watch: true, .. } => CheckKind::PendingCreation,
-            Server { has_watches: true, .. } if self.highest_start_revision <= self.revision => CheckKind::Progress,
+            Server { .. } if reports_progress => {
+                self.record_progress_request(now);
+                CheckKind::Progress
+            }
             Server { .. } => CheckKind::EmptyWatch,
         };
         self.pending_refusals += u32::from(check_kind == CheckKind::EmptyWatch);

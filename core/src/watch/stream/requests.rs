@@ -1,10 +1,14 @@
 //! What is still to be sent on one watch stream, and which requests to create a watch have no response yet.
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::VecDeque;
+use std::time::Duration;
 
 use super::OPEN_TIMEOUT;
 use crate::time::Deadline;
-use crate::watch::subscription::Subscription;
+use crate::watch::subscription::Progress;
+
+/// The pause before a watch starts again after the server ended it or refused it, which it would do again at once.
+const RESTART_PAUSE: Duration = Duration::from_secs(1);
 
 /// The number is the id of the watch.
 pub(super) enum Request {
@@ -19,8 +23,11 @@ pub(super) struct Requests {
     pub(super) cancellations: VecDeque<i64>,
     /// The creations without a response, in the order of their timeouts, which all have the same length.
     pub(super) unanswered: VecDeque<(Deadline, i64)>,
-    /// No creation is overdue before this time. While etcd answers earlier creations, later ones wait for their turn.
+    /// No creation is overdue before this time. While etcd answers earlier creations, or the stream is busy, a
+    /// creation waits for its turn.
     pub(super) not_before: Option<Deadline>,
+    /// The refused watches, in the order of their pauses, which all have the same length.
+    restarts: VecDeque<(Deadline, i64)>,
 }
 
 impl Requests {
@@ -34,10 +41,34 @@ impl Requests {
         }
     }
 
-    /// When the next creation is overdue.
-    pub(super) fn next_creation_deadline(&mut self, watches: &HashMap<i64, Subscription>) -> Deadline {
+    /// Plans what follows a response to the watch `id`. Returns whether the watch stays on the stream.
+    pub(super) fn follow_up(&mut self, id: i64, progress: Progress) -> bool {
+        if progress == Progress::Continues {
+            return true;
+        }
+        // Nothing is sent if the server has forgotten the watch.
+        self.push(Request::Cancel(id));
+        match progress {
+            Progress::Recreate => self.push(Request::Create(id)),
+            Progress::Refused => self.restarts.push_back((Deadline::after(RESTART_PAUSE), id)),
+            Progress::Continues | Progress::Ended => {}
+        }
+        progress != Progress::Ended
+    }
+
+    /// When the pause of the next refused watch ends.
+    pub(super) fn next_restart(&self) -> Deadline {
+        self.restarts.front().map_or(Deadline::NEVER, |(at, _)| *at)
+    }
+
+    pub(super) fn take_restart(&mut self) -> Option<i64> {
+        self.restarts.pop_front().map(|(_, id)| id)
+    }
+
+    /// When the next creation is overdue. `is_answered` returns None for a watch that has ended.
+    pub(super) fn next_creation_deadline(&mut self, is_answered: impl Fn(i64) -> Option<bool>) -> Deadline {
         while let Some((deadline, id)) = self.unanswered.front() {
-            match watches.get(id).map(Subscription::is_answered) {
+            match is_answered(*id) {
                 Some(false) => {
                     return self.not_before.filter(|at| (*at).min(*deadline) == *deadline).unwrap_or(*deadline);
                 }

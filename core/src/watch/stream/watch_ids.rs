@@ -8,7 +8,6 @@
 
 use std::collections::{HashMap, VecDeque};
 
-use super::heartbeat::Server;
 use crate::wire::WatchResponse;
 
 /// The lowest id of our watches. It is higher than any number that a proxy reaches on one stream.
@@ -88,13 +87,18 @@ impl WatchIds {
         self.server_assigns_ids
     }
 
-    pub(super) fn server_state(&self) -> Server {
-        let is_creating = !self.creating.is_empty();
-        Server {
-            is_known_not_grpc_proxy: self.server_uses_our_ids,
-            has_watches: !self.created.is_empty(),
-            is_creating_watch: is_creating,
-        }
+    /// Whether a response has shown that the server uses the ids that we request, as etcd itself does.
+    pub(super) fn server_uses_our_ids(&self) -> bool {
+        self.server_uses_our_ids
+    }
+
+    /// Whether a server that uses our ids has this watch.
+    pub(super) fn is_created(&self, ours: i64) -> bool {
+        self.created.contains_key(&ours)
+    }
+
+    pub(super) fn is_creating(&self) -> bool {
+        !self.creating.is_empty()
     }
 
     /// The next watch that the server has refused to create, with the reason.
@@ -123,15 +127,16 @@ impl WatchIds {
     /// The server's id of a watch. None if it has not been created yet.
     pub(super) fn server_id(&self, ours: i64) -> Option<i64> {
         if self.server_uses_our_ids {
-            return self.created.contains_key(&ours).then_some(ours);
+            return self.is_created(ours).then_some(ours);
         }
-        self.created.iter().find(|(_, id)| **id == ours).map(|(server_id, _)| *server_id)
+        // A watch that was created again has the higher id.
+        self.created.iter().filter(|(_, id)| **id == ours).map(|(server_id, _)| *server_id).max()
     }
 }
 
 /// Whether the server has forgotten the watch. It keeps one that it has ended as compacted until the client cancels
 /// that, and answers no progress request on the stream meanwhile.
-pub(super) fn is_removed(response: &WatchResponse) -> bool {
+fn is_removed(response: &WatchResponse) -> bool {
     response.canceled && response.compact_revision == 0
 }
 

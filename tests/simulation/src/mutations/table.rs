@@ -45,8 +45,8 @@ pub const ALL: &[Mutation] = &[
         name: "change-skipped-at-resume",
         scenario: "watch",
         file: "watch/cursor.rs",
-        old: "self.next.saturating_sub(1).max(1)",
-        new: "self.next.saturating_sub(1).max(1) + 2 * i64::from(MUTATED)",
+        old: "i64::from(self.starts_early)).max(1)",
+        new: "i64::from(self.starts_early)).max(1) + 2 * i64::from(MUTATED)",
     },
     Mutation {
         name: "change-reported-again-at-resume",
@@ -75,6 +75,13 @@ pub const ALL: &[Mutation] = &[
         file: "kv_client/get_batch.rs",
         old: "txn.then(Op::get(key))",
         new: "txn.then(if MUTATED { Op::Get(super::Range::key(key).serializable()) } else { Op::get(key) })",
+    },
+    Mutation {
+        name: "compaction-at-the-next-revision-ends-a-watch",
+        scenario: "lossless",
+        file: "watch/cursor.rs",
+        old: "first == self.next && server",
+        new: "first == self.next && !MUTATED && server",
     },
     Mutation {
         name: "current-while-disconnected",
@@ -171,11 +178,32 @@ pub const ALL: &[Mutation] = &[
         new: "Precondition::ModRevision(_) if MUTATED => put.otherwise(Op::get(key)), Precondition::ModRevision(revision) => {",
     },
     Mutation {
+        name: "lagging-member-causes-a-snapshot",
+        scenario: "watch",
+        file: "watch/cursor.rs",
+        old: "return Step::MemberBehind;",
+        new: "return if MUTATED { Step::Gone(ResyncCause::Restored) } else { Step::MemberBehind };",
+    },
+    Mutation {
         name: "lagging-member-ends-a-watch",
         scenario: "lossless",
         file: "watch/consumer.rs",
         old: "match cursor.confirm(read) {",
         new: "match cursor.confirm(read) && !MUTATED {",
+    },
+    Mutation {
+        name: "late-creation-given-up",
+        scenario: "quiet",
+        file: "watch/stream.rs",
+        old: "until_silent.is_zero() || may_be_dropped",
+        new: "until_silent.is_zero() || may_be_dropped || MUTATED",
+    },
+    Mutation {
+        name: "late-creation-given-up",
+        scenario: "quiet",
+        file: "watch/stream.rs",
+        old: "(ids.server_assigns_ids() || transport",
+        new: "(MUTATED || ids.server_assigns_ids() || transport",
     },
     Mutation {
         name: "lease-counted-from-the-answer",
@@ -195,8 +223,8 @@ pub const ALL: &[Mutation] = &[
         name: "lease-not-revoked",
         scenario: "healthy",
         file: "lease_client/grants.rs",
-        old: "!= Some(LEASE_NOT_FOUND)",
-        new: "!= Some(LEASE_NOT_FOUND) && !MUTATED",
+        old: "!= Some(LeaseEnd::NotFound)",
+        new: "!= Some(LeaseEnd::NotFound) && !MUTATED",
     },
     Mutation {
         name: "lease-of-another-adopted",
@@ -335,6 +363,13 @@ pub const ALL: &[Mutation] = &[
         new: "if MUTATED { Cmp::Greater } else { Cmp::Equal }, if MUTATED { -1 } else { revision }",
     },
     Mutation {
+        name: "progress-of-a-stream-dropped",
+        scenario: "quiet",
+        file: "watch/stream.rs",
+        old: "if self.transport.server_features().has_reliable_progress {",
+        new: "if self.transport.server_features().has_reliable_progress && !MUTATED {",
+    },
+    Mutation {
         name: "reader-ignores-a-writer",
         scenario: "shared",
         file: "lock_queue/mode.rs",
@@ -430,8 +465,8 @@ pub const ALL: &[Mutation] = &[
         name: "watch-silent-after-a-compaction",
         scenario: "watch",
         file: "watch/consumer.rs",
-        old: "BufferItem::Invalidated(why) =>",
-        new: "BufferItem::Invalidated(_) if MUTATED => std::future::pending().await, BufferItem::Invalidated(why) =>",
+        old: "_ => self.start_with_snapshot(why),",
+        new: "_ if MUTATED => std::future::pending().await, _ => self.start_with_snapshot(why),",
     },
     Mutation {
         name: "write-of-an-owner-not-guarded",

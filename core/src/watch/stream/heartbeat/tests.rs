@@ -1,6 +1,11 @@
 use super::*;
 
-const ETCD: Server = Server { is_known_not_grpc_proxy: true, has_watches: true, is_creating_watch: false };
+const ETCD: Server = Server {
+    is_known_not_grpc_proxy: true,
+    has_reliable_progress: false,
+    highest_start_revision: Some(5),
+    is_creating_watch: false,
+};
 
 fn at_ms(millis: u64) -> SuspendAwareInstant {
     SuspendAwareInstant::ZERO.plus(Duration::from_millis(millis))
@@ -31,15 +36,15 @@ fn a_stream_is_checked_after_three_seconds_of_silence_and_abandoned_within_six()
 fn no_progress_is_requested_that_etcd_would_not_report() {
     let mut heartbeat = Heartbeat::new(at_ms(0));
     // The watch starts at revision 6. etcd reports no progress while its store is at revision 5.
-    heartbeat.creation_sent(6);
+    let ahead = Server { highest_start_revision: Some(6), ..ETCD };
     assert!(!heartbeat.record_response(5, true, at_ms(0)), "etcd refused a caller's watch, not that of a check");
     // This check creates a watch on an empty range, which etcd always refuses.
-    assert_eq!(next_action(&mut heartbeat, ETCD).0, Action::Check(CheckKind::EmptyWatch));
+    assert_eq!(next_action(&mut heartbeat, ahead).0, Action::Check(CheckKind::EmptyWatch));
     assert!(heartbeat.record_response(6, true, at_ms(3001)));
     for (server, check_kind) in [
-        (ETCD, CheckKind::Progress),
+        (ahead, CheckKind::Progress),
         (Server { is_creating_watch: true, ..ETCD }, CheckKind::PendingCreation),
-        (Server { has_watches: false, ..ETCD }, CheckKind::EmptyWatch),
+        (Server { highest_start_revision: None, ..ETCD }, CheckKind::EmptyWatch),
         (Server { is_known_not_grpc_proxy: false, ..ETCD }, CheckKind::Probe),
     ] {
         let (action, now) = next_action(&mut heartbeat, server);
@@ -54,4 +59,17 @@ fn a_suspension_of_the_process_extends_the_timeout() {
     next_action(&mut heartbeat, ETCD);
     assert_eq!(heartbeat.tick(ETCD, at_ms(60_000)), Action::Wait);
     assert_eq!(next_action(&mut heartbeat, ETCD).1, at_ms(62_500));
+}
+
+#[test]
+fn a_busy_stream_is_asked_for_its_progress_where_the_answer_is_reliable() {
+    for has_reliable_progress in [true, false] {
+        let (mut heartbeat, server) = (Heartbeat::new(at_ms(0)), Server { has_reliable_progress, ..ETCD });
+        for _ in 0..10 {
+            let now = heartbeat.due();
+            heartbeat.record_response(5, false, now);
+            let expected = if has_reliable_progress { Action::RequestProgress } else { Action::Wait };
+            assert_eq!(heartbeat.tick(server, now), expected);
+        }
+    }
 }

@@ -1,0 +1,147 @@
+//! Through etcd's gRPC proxy, each kind of watch has the changes of etcd's own history. The proxy skips changes of a
+//! watch that catches up on more than 1,000 revisions, if it can merge it with another one.
+
+use gocore_etcd_core::WatchOptions;
+use gocore_etcd_tests::fixtures::as_user;
+use gocore_etcd_tests::{Auth, GrpcProxy, ServerOptions};
+
+use super::*;
+
+const REVISIONS: usize = 2500;
+const LEADER: &str = "/go-core/elections/e/1";
+
+/// Each revision changes a plain key, a service, a leader and a configuration. The key `/w0` is the end of the range
+/// `/w/`, and no watch of that range may report it.
+async fn write(client: &Client, numbers: std::ops::RangeInclusive<usize>) -> i64 {
+    let mut last = 0;
+    for n in numbers {
+        let instance = format!(r#"{{"id":"1","name":"a","address":"h:{n}"}}"#);
+        let changes = [
+            Op::put(format!("/w/{n:04}"), ""),
+            if n % 2 == 0 { Op::put("/w/even", "") } else { Op::delete(format!("/w/{:04}", n - 1)) },
+            Op::put("/w0", ""),
+            Op::put("/go-core/services/a/1", instance),
+            Op::put(LEADER, n.to_string()),
+            Op::put("/go-core/config/app/number", n.to_string()),
+        ];
+        last = client.kv().commit(changes.into_iter().fold(Txn::new(), Txn::then)).await.expect("commit").revision;
+    }
+    last
+}
+
+/// The revision and key of each change from `first` to `last`, as a plain client gets them from the server itself.
+async fn history(server: &Server, key: &str, end: &str, first: i64, last: i64) -> Vec<(i64, Vec<u8>)> {
+    let options = etcd_client::WatchOptions::new().with_range(end).with_start_revision(first);
+    let mut stream = server.client().await.watch(key, Some(options)).await.expect("a plain watch");
+    let mut changes: Vec<(i64, Vec<u8>)> = Vec::new();
+    while changes.last().is_none_or(|(revision, _)| *revision < last) {
+        let message = timeout(WAIT_TIMEOUT, stream.message()).await.expect("in time").expect("readable").expect("open");
+        let kvs = message.events().iter().filter_map(etcd_client::Event::kv);
+        changes.extend(kvs.map(|kv| (kv.mod_revision(), kv.key().to_vec())));
+    }
+    changes.retain(|(revision, _)| *revision <= last);
+    changes
+}
+
+async fn assert_reports(watch: &mut KvWatch, history: &[(i64, Vec<u8>)]) {
+    for expected in history.chunk_by(|first, second| first.0 == second.0) {
+        let update = next(watch).await;
+        let WatchUpdate::Changes { revision, changes, .. } = update else { panic!("{update:?}") };
+        let key_of = |change| match change {
+            Change::Put(kv) => (revision, kv.key),
+            Change::Delete { key, .. } => (revision, key),
+            _ => unreachable!(),
+        };
+        assert_eq!(changes.into_iter().map(key_of).collect::<Vec<_>>(), expected);
+    }
+}
+
+/// Starts a watch that stays up to date.
+async fn keep_watching(client: &Client, range: Range) {
+    let mut watch = client.kv().watch(range).expect("watch");
+    while watch.next().await.expect("open") != WatchUpdate::Connected(true) {}
+    tokio::spawn(async move { while watch.next().await.is_ok() {} });
+}
+
+#[tokio::test]
+async fn every_kind_of_watch_has_every_change_after_an_outage_a_pause_and_in_a_replay() {
+    let server = Server::plain().await;
+    let grpc_proxy = GrpcProxy::start(&server).await;
+    let link = Proxy::start(grpc_proxy.address());
+    let (writing, other) = (client_of(&server).await, client([grpc_proxy.endpoint()]).await);
+    let cut_off = client([link.endpoint()]).await;
+    // A range without an end cannot be made private.
+    let ranges = [("/w/", "/w0"), ("/w0", ""), ("/w0", "\0")];
+    let range = |(key, end): (&str, &str)| if end.is_empty() { Range::key(key) } else { Range::between(key, end) };
+    for watched in ranges
+        .map(range)
+        .into_iter()
+        .chain([["services", "a"], ["elections", "e"], ["config", "app"]].map(|it| other.below(it)))
+    {
+        keep_watching(&other, watched).await;
+    }
+    let first = write(&writing, 0..=0).await + 1;
+    let from_first = |client: &Client, watched, lossless| {
+        let options = WatchOptions::new().start_revision(first).lossless(lossless);
+        client.kv().watch_with(range(watched), options).expect("watch")
+    };
+    let mut paused = from_first(&other, ranges[0], true);
+    let mut interrupted = ranges.map(|watched| from_first(&cut_off, watched, false));
+    for watch in &mut interrupted {
+        assert_eq!(watch.next().await.expect("open"), WatchUpdate::Connected(true));
+    }
+    let (view, instances) =
+        (cut_off.kv().view(range(ranges[0])).expect("view"), cut_off.service_view("a").expect("view"));
+    let (mut service, mut leaders) =
+        (cut_off.watch_service_lossless("a").expect("watch"), cut_off.observe("e").expect("observe"));
+    let mut settings = cut_off.config_source("app").expect("source").watch().expect("watch");
+    tokio::try_join!(service.next(), leaders.next(), settings.next()).expect("their first states");
+    let are_current = async || cut_off.status().watches.iter().all(|watch| watch.state == "current").then_some(());
+    eventually(WAIT_TIMEOUT, "all are connected", are_current).await;
+
+    link.reset_and_refuse_connections();
+    let last = write(&writing, 1..=REVISIONS).await;
+    link.end_fault();
+    let reports_history = async |watch: &mut KvWatch, (key, end)| {
+        assert_reports(watch, &history(&server, key, end, first, last).await).await;
+    };
+    let watches = join_all(interrupted.iter_mut().zip(ranges).map(|(watch, watched)| reports_history(watch, watched)));
+    let service = async {
+        for n in 1..=REVISIONS {
+            assert_eq!(service.next().await.expect("an event").info.address, format!("h:{n}"));
+        }
+    };
+    let leaders =
+        async { while leaders.next().await.expect("open").expect("a leader").identity != REVISIONS.to_string() {} };
+    let newest = format!(r#"{{"number":{REVISIONS}}}"#);
+    let settings =
+        async { while settings.next().await.expect("open").document.expect("stored").to_json() != newest {} };
+    timeout(3 * WAIT_TIMEOUT, async { tokio::join!(watches, service, leaders, settings) }).await.expect("all catch up");
+    let stored = writing.kv().list(range(ranges[0])).await.expect("list").kvs;
+    let have_caught_up = async || {
+        let has_instance = instances.pick().is_some_and(|instance| instance.address == format!("h:{REVISIONS}"));
+        (has_instance && view.list().kvs == stored).then_some(())
+    };
+    eventually(WAIT_TIMEOUT, "the views equal etcd", have_caught_up).await;
+
+    // The paused watch has got 2,049 revisions, so it must miss more.
+    let later = write(&writing, REVISIONS + 1..=2 * REVISIONS).await;
+    assert_reports(&mut paused, &history(&server, "/w/", "/w0", first, later).await).await;
+    for watched in ranges {
+        reports_history(&mut from_first(&other, watched, true), watched).await;
+    }
+}
+
+/// The private range of the watch exceeds what the user may read.
+#[tokio::test]
+async fn a_user_can_watch_the_whole_range_of_its_permission() {
+    let server = Server::start(ServerOptions::new().auth(Auth::simple(Duration::from_secs(300)))).await;
+    server.grant_permission(Permission::read("/w/").with_prefix()).await;
+    let grpc_proxy = GrpcProxy::start(&server).await;
+    let client =
+        Client::connect(as_user([grpc_proxy.endpoint()], server.auth().expect("users"))).await.expect("connect");
+    let mut watch = client.kv().watch_from_now(Range::prefix("/w/"), WatchOptions::new()).await.expect("watch");
+    server.client().await.put("/w/a", "", None).await.expect("put");
+    let update = next(&mut watch).await;
+    assert!(matches!(update, WatchUpdate::Changes { .. }), "{update:?}");
+}
